@@ -1,8 +1,7 @@
-// Without its native part: the strings that this reads are slices of larger ones, so that a kept value keeps its
-// neighbours, sixteen times its own size.
 import { Packr, RESET_BUFFER_MODE } from 'msgpackr/pack';
 import type { Envelope } from './address.ts';
 import { BadFrameError } from './errors.ts';
+import { PackedReader } from './packed-reader.ts';
 
 /** Frames above this are neither sent nor decoded. */
 export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
@@ -11,7 +10,6 @@ const packr = new Packr({
   useRecords: false,
   mapsAsObjects: true,
   encodeUndefinedAsNil: false,
-  copyBuffers: false,
 });
 
 /** Packs plain data (numbers, strings, binaries, arrays, objects) into bytes of their own. */
@@ -23,7 +21,10 @@ export function pack(value: unknown): Uint8Array<ArrayBuffer> {
 
 /** Unpacks what {@link pack} packed. Binaries in it are views into `bytes`. @throws Error when it does not decode. */
 export function unpack(bytes: Uint8Array): unknown {
-  return packr.unpack(bytes);
+  const reader = new PackedReader(bytes);
+  const value = reader.value();
+  if (!reader.isAtEnd) throw new RangeError('bytes follow the packed value');
+  return value;
 }
 
 /**

@@ -1,0 +1,123 @@
+import { Buffer } from 'node:buffer';
+
+/** Up to this size a loop copies faster than a call into Node.js. */
+const LOOPED_BYTES_MAX = 256;
+const NO_BYTES = Buffer.alloc(0);
+
+/**
+ * A movable range of a buffer. Code that handles every record or operation points one of these at each in turn: to make a
+ * view of a hundred bytes takes longer than to copy them.
+ */
+export class Span {
+  bytes: Buffer;
+  /** Of the same bytes. */
+  view: DataView;
+  start = 0;
+  end: number;
+
+  constructor(bytes: Uint8Array = NO_BYTES) {
+    this.bytes = asBuffer(bytes);
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.end = bytes.length;
+  }
+
+  get length(): number {
+    return this.end - this.start;
+  }
+
+  /** Points it at a range of the buffer of another span. */
+  pointAt(other: Span, start: number, end: number): this {
+    if (this.view !== other.view) {
+      this.bytes = other.bytes;
+      this.view = other.view;
+    }
+    this.start = start;
+    this.end = end;
+    return this;
+  }
+
+  /** Copies its bytes to a position in the buffer of `target`, which they do not overlap. Returns where they end there. */
+  copyTo(target: Span, position: number): number {
+    const { view, start, end } = this;
+    const length = end - start;
+    if (length > LOOPED_BYTES_MAX) return position + this.bytes.copy(target.bytes, position, start, end);
+    const to = target.view;
+    let from = start;
+    let at = position;
+    // `| 0` spares the checks for overflow: together with four words a round, it halves the time.
+    for (; from <= end - 16; from = (from + 16) | 0, at = (at + 16) | 0) {
+      to.setInt32(at, view.getInt32(from, true), true);
+      to.setInt32((at + 4) | 0, view.getInt32((from + 4) | 0, true), true);
+      to.setInt32((at + 8) | 0, view.getInt32((from + 8) | 0, true), true);
+      to.setInt32((at + 12) | 0, view.getInt32((from + 12) | 0, true), true);
+    }
+    for (; from <= end - 4; from += 4, at += 4) to.setInt32(at, view.getInt32(from, true), true);
+    for (; from < end; from++, at++) to.setUint8(at, view.getUint8(from));
+    return at;
+  }
+
+  /** Whether the same bytes stand at a position in the buffer of `other`. */
+  isAt(other: Span, position: number): boolean {
+    const { view, start, length } = this;
+    const there = other.view;
+    let done = 0;
+    for (; done + 4 <= length; done += 4)
+      if (there.getInt32(position + done, true) !== view.getInt32(start + done, true)) return false;
+    for (; done < length; done++)
+      if (there.getUint8(position + done) !== view.getUint8(start + done)) return false;
+    return true;
+  }
+
+  /** Reads from the three cache lines that a small record at a position takes, for a later read to find them there. */
+  prefetch(position: number): number {
+    const { view } = this;
+    const last = this.end - 1;
+    return (
+      view.getUint8(position) ^
+      view.getUint8(Math.min(position + 64, last)) ^
+      view.getUint8(Math.min(position + 128, last))
+    );
+  }
+
+  isAscii(): boolean {
+    const { view, end } = this;
+    let position = this.start;
+    let bits = 0;
+    for (; position <= end - 16; position = (position + 16) | 0) {
+      bits |= view.getInt32(position, true) | view.getInt32((position + 4) | 0, true);
+      bits |= view.getInt32((position + 8) | 0, true) | view.getInt32((position + 12) | 0, true);
+    }
+    for (; position + 4 <= end; position += 4) bits |= view.getInt32(position, true);
+    for (; position < end; position++) bits |= view.getUint8(position);
+    return (bits & 0x80808080) === 0;
+  }
+}
+
+/** Hands spans to a library that wants arrays, without a new one for each that is short. */
+export class BorrowedArrays {
+  readonly #buffer = new Span(Buffer.alloc(LOOPED_BYTES_MAX));
+  readonly #byLength = new Array<Buffer | undefined>(LOOPED_BYTES_MAX + 1);
+
+  /** Valid until the next call. */
+  of(span: Span): Buffer {
+    const { length } = span;
+    if (length > LOOPED_BYTES_MAX) return span.bytes.subarray(span.start, span.end);
+    span.copyTo(this.#buffer, 0);
+    this.#byLength[length] ??= this.#buffer.bytes.subarray(0, length);
+    return this.#byLength[length];
+  }
+}
+
+/** The same bytes, not a copy. */
+export function asBuffer(bytes: Uint8Array): Buffer {
+  return bytes.constructor === Buffer
+    ? (bytes as Buffer)
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
+const sink = new Int32Array(1);
+
+/** Takes the bits that prefetches have read: V8 leaves out reads whose result is not used. */
+export function keepReads(bits: number): void {
+  sink[0] = bits;
+}
