@@ -1,4 +1,5 @@
 import type { JournalKey } from './journal.ts';
+import type { Span } from './span.ts';
 
 /*
  * A part of a key in order-preserving bytes; no encoded part is the beginning of another one.
@@ -91,6 +92,30 @@ export function writeKey(key: JournalKey, target: Buffer, start: number): number
     position = end ?? position + target.write(encodeKey([part]), position, 'latin1');
   }
   return position;
+}
+
+/** Writes a text as it stands in a key, without its tag and its end, and points the span at it. It needs room for these two. */
+export function writeKeyText(text: string, target: Span): void {
+  target.start = 1;
+  target.end = (writePlain(text, target.bytes, 0) ?? target.bytes.write(encodeString(text), 'latin1')) - 1;
+}
+
+/** The text that {@link writeKeyText} was given. */
+export function readKeyText(text: Span): string {
+  const { bytes, start, end } = text;
+  return isPlainKeyText(text) ? bytes.toString('latin1', start, end) : unescaped(bytes.subarray(start, end));
+}
+
+/** Whether these bytes are ASCII, and stand in a key as they are. */
+export function isPlainKeyText({ view, start, end }: Span): boolean {
+  let position = start;
+  for (; position + 4 <= end; position += 4) {
+    const word = view.getInt32(position, true);
+    // A byte below 2 gets its high bit by the subtraction.
+    if (((word | (word - 0x02020202)) & 0x80808080) !== 0) return false;
+  }
+  for (; position < end; position++) if (view.getInt8(position) <= ESCAPE) return false;
+  return true;
 }
 
 function writePlain(part: string, target: Buffer, start: number): number | undefined {

@@ -290,7 +290,8 @@ export class Node {
     // The list grows while it is walked: deliveries cause deliveries.
     for (let next = 0; next < this.#local.length; next++) {
       const { to, from, message } = this.#local[next]!;
-      const event: Received<Message> = { ...message, from };
+      // A spread of so many shapes of objects goes the slow way of V8.
+      const event: Received<Message> = Object.assign({}, message, { from });
       this.#actors.deliver(to, event, from);
     }
     this.#local = [];

@@ -1,6 +1,8 @@
 import { crc32 } from 'node:zlib';
+import { checksumOf } from './checksum.ts';
 import { RecordTooLargeError } from './errors.ts';
 import { KEY_BYTES_MAX } from './key-bytes.ts';
+import { Span } from './span.ts';
 
 /** A record's payload, at most: LMDB's binding hands out larger ones as windows into the file, which a dying thread cannot hold. */
 export const RECORD_BYTES_MAX = 16 * 1024 * 1024 - 1024;
@@ -30,26 +32,27 @@ export type PackedWrite =
  * Makes a put of a key and a payload that stand in `target` already, behind the room for its header. Gives where it
  * ends: four bytes after the payload. @throws RecordTooLargeError
  */
-export function completePut(target: Buffer, start: number, keyEnd: number, payloadEnd: number): number {
+export function completePut(target: Span, start: number, keyEnd: number, payloadEnd: number): number {
   const payloadBytes = payloadEnd - keyEnd;
   if (payloadBytes > RECORD_BYTES_MAX)
     throw new RecordTooLargeError('record', payloadBytes, RECORD_BYTES_MAX);
   complete(target, start, PUT, keyEnd, payloadBytes + CHECKSUM_BYTES);
-  return target.writeUInt32LE(crc32(target.subarray(start + WRITE_HEADER_BYTES, payloadEnd)), payloadEnd);
+  target.view.setUint32(payloadEnd, checksumOf(target, start + WRITE_HEADER_BYTES, payloadEnd), true);
+  return payloadEnd + CHECKSUM_BYTES;
 }
 
 /** The same for what has a key alone. */
-export function completeDelete(target: Buffer, start: number, keyEnd: number): number {
+export function completeDelete(target: Span, start: number, keyEnd: number): number {
   return complete(target, start, DELETE, keyEnd, 0);
 }
 
 /** The same; the key is the prefix of those that are cleared. */
-export function completeClear(target: Buffer, start: number, keyEnd: number): number {
+export function completeClear(target: Span, start: number, keyEnd: number): number {
   return complete(target, start, CLEAR, keyEnd, 0);
 }
 
 function complete(
-  target: Buffer,
+  target: Span,
   start: number,
   operation: number,
   keyEnd: number,
@@ -57,25 +60,47 @@ function complete(
 ): number {
   const keyBytes = keyEnd - start - WRITE_HEADER_BYTES;
   if (keyBytes > KEY_BYTES_MAX) throw new RecordTooLargeError('key', keyBytes, KEY_BYTES_MAX);
-  target[start] = operation;
-  target.writeUInt16LE(keyBytes, start + 1);
-  target.writeUInt32LE(recordBytes, start + 3);
+  target.view.setUint8(start, operation);
+  target.view.setUint16(start + 1, keyBytes, true);
+  target.view.setUint32(start + 3, recordBytes, true);
   return keyEnd;
 }
 
-/** The writes of a run, in order. It comes from our own process, so its form is not in doubt. */
-export function* unpackWrites(bytes: Uint8Array): IterableIterator<PackedWrite> {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let position = 0;
-  while (position < bytes.byteLength) {
-    const operation = bytes[position];
-    const keyStart = position + WRITE_HEADER_BYTES;
-    const recordStart = keyStart + view.getUint16(position + 1, true);
-    const recordEnd = recordStart + view.getUint32(position + 3, true);
-    const key = bytes.subarray(keyStart, recordStart);
-    if (operation === PUT) yield { operation: 'put', key, record: bytes.subarray(recordStart, recordEnd) };
-    else yield { operation: operation === CLEAR ? 'clear' : 'delete', key };
-    position = recordEnd;
+/** Points at one write of a run at a time. The run comes from our own process, so its form is not in doubt. */
+export class WriteCursor {
+  readonly key: Span;
+  /** Empty, but for a put. The next write begins at its end. */
+  readonly record: Span;
+
+  constructor(run: Uint8Array) {
+    this.key = new Span(run);
+    this.record = new Span(run);
+  }
+
+  get operation(): PackedWrite['operation'] {
+    const operation = this.key.view.getUint8(this.key.start - WRITE_HEADER_BYTES);
+    return operation === PUT ? 'put' : operation === CLEAR ? 'clear' : 'delete';
+  }
+
+  moveTo(start: number): this {
+    const { key, record } = this;
+    key.start = start + WRITE_HEADER_BYTES;
+    key.end = key.start + key.view.getUint16(start + 1, true);
+    record.start = key.end;
+    record.end = key.end + key.view.getUint32(start + 3, true);
+    return this;
+  }
+}
+
+/** The writes of a run, in order. */
+export function* unpackWrites(run: Uint8Array): IterableIterator<PackedWrite> {
+  const write = new WriteCursor(run);
+  for (let start = 0; start < run.byteLength; start = write.record.end) {
+    const { operation, record } = write.moveTo(start);
+    const key = run.subarray(write.key.start, write.key.end);
+    yield operation === 'put'
+      ? { operation, key, record: run.subarray(record.start, record.end) }
+      : { operation, key };
   }
 }
 

@@ -9,6 +9,8 @@ import type { Clock, Random } from './world.ts';
 
 /** What a node's program is given to build its actors from. */
 export interface ProgramContext {
+  /** What the journal may grow to, where somebody has set that. */
+  readonly journalBytesMax?: number | undefined;
   /** The node's own name. */
   readonly node: string;
   /** The nodes that there are as it starts, itself among them. */

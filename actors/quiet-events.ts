@@ -62,9 +62,12 @@ export class QuietEvents {
     const candidates = this.#isPlain && !this.#isGreedy(snapshot) ? this.#types.get(event.type) : undefined;
     if (candidates === undefined) return undefined;
     const args = { context: snapshot.context, event };
-    const taken = select(this.#machine.root, snapshot.value, (node) =>
-      candidates.get(node)?.find(({ guard }) => guard === undefined || passes(guard, snapshot, args)),
-    );
+    const takenAt = (node: AnyStateNode) =>
+      candidates.get(node)?.find(({ guard }) => guard === undefined || passes(guard, snapshot, args));
+    // Mostly one active state has transitions for the event: then there is nothing to select among.
+    const active = snapshot._nodes.filter((node) => candidates.has(node));
+    const taken =
+      active.length === 1 ? listOf(takenAt(active[0]!)) : select(this.#machine.root, snapshot.value, takenAt);
     const [first] = taken;
     if (first !== undefined && taken.length === 1)
       return first.chain === undefined || isWithin(snapshot, first.chain) ? first.actions : undefined;
@@ -154,7 +157,10 @@ function select<Taken>(
   const inside =
     typeof value === 'string' ? select(node.states[value]!, {}, takenAt) : selectInside(node, value, takenAt);
   if (inside.length > 0) return inside;
-  const taken = takenAt(node);
+  return listOf(takenAt(node));
+}
+
+function listOf<Taken>(taken: Taken | undefined): readonly Taken[] {
   return taken === undefined ? [] : [taken];
 }
 

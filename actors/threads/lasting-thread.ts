@@ -1,4 +1,4 @@
-import type { Transferable, Worker } from 'node:worker_threads';
+import type { ResourceLimits, Transferable, Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
 
 /** What goes with a task. */
@@ -23,7 +23,7 @@ export class LastingThread {
   #failure: Error | undefined;
 
   /** It starts with its first task. */
-  constructor(filename: string, memoryMbMax?: number) {
+  constructor(filename: string, resourceLimits: ResourceLimits) {
     this.#pool = new Piscina({
       filename,
       minThreads: 0,
@@ -32,7 +32,7 @@ export class LastingThread {
       atomics: 'disabled',
       idleTimeout: Number.POSITIVE_INFINITY,
       recordTiming: false,
-      ...(memoryMbMax === undefined ? {} : { resourceLimits: { maxOldGenerationSizeMb: memoryMbMax } }),
+      resourceLimits,
     });
     this.#pool.on('error', (error: Error) => this.blame(error));
   }

@@ -40,6 +40,11 @@ export function freeAddressBytes(): number {
   return LIMIT_BYTES - 1024 * (numberIn('/proc/self/status', /^VmSize:\s+(\d+) kB/m) ?? 0);
 }
 
+/** Whether it is known that a large map of a small file does no harm. */
+export function hasAmpleAddresses(): boolean {
+  return process.platform === 'linux' && process.arch.endsWith('64') && LIMIT_BYTES === undefined;
+}
+
 function numberIn(file: string, pattern: RegExp): number | undefined {
   try {
     const found = pattern.exec(readFileSync(file, 'latin1'));

@@ -399,7 +399,7 @@ export class ThreadHost implements Host {
   #launch(name: string, { memory, disks, released }: PreparedNode): NodeLife {
     const { nodes } = this;
     const links = [...nodes, CLIENTS].map((peer) => this.#links.link(name, peer));
-    const { program, flushesItself } = this.#options;
+    const { program, flushesItself, journalBytesMax } = this.#options;
     const seed = this.random.integer(0, 2 ** 31 - 1);
     const inspecting = this.#listener !== undefined;
     const life = new NodeLife(
@@ -409,6 +409,7 @@ export class ThreadHost implements Host {
         nodes,
         program,
         flushesItself,
+        journalBytesMax,
         seed,
         time: this.#rest.time.memory,
         memory,

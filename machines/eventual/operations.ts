@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { isText, plainCopy } from '../replication/plain-data.ts';
 import { RECORD_KEY_BYTES_MAX } from '../replication/record-memory.ts';
 import {

@@ -3,6 +3,7 @@ import type { Memory } from '../../actors/memory.ts';
 import { withDefaults } from '../../actors/options.ts';
 import type { LoadProgram, ProgramReference } from '../../actors/program.ts';
 import type { Random } from '../../actors/world.ts';
+import { defaultsFor } from '../replication/small-journal.ts';
 import { BadServerIdError } from './errors.ts';
 import { INCARNATION_MAX, isServerId, type Origin, originOf } from './origin.ts';
 import {
@@ -26,8 +27,14 @@ export function eventualProgram(settings: Partial<EventualSettings> = {}): Progr
 }
 
 /** Restores a server from its journal and store. @throws BadServerIdError */
-export const program: LoadProgram = ({ node, nodes, memory, journal, store, random }, options) => {
-  const settings = withDefaults(EVENTUAL_DEFAULTS, options as Partial<EventualSettings>);
+export const program: LoadProgram = (
+  { journalBytesMax, node, nodes, memory, journal, store, random },
+  options,
+) => {
+  const settings = withDefaults(
+    defaultsFor(EVENTUAL_DEFAULTS, journalBytesMax),
+    options as Partial<EventualSettings>,
+  );
   const server = idOf(node);
   const records = loadServerRecords(journal, store);
   // Its records may be lost, or have a member that the host has not started yet.

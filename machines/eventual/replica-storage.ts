@@ -1,4 +1,5 @@
 import { type Effect, persist, persistBehind, send } from '../../actors/effects.ts';
+import { PART_BYTES } from '../replication/write-behind.ts';
 import { type KnownMembers, routerOf } from './messages.ts';
 import { membersRecord } from './records.ts';
 import { type Arguments, type OnlyContext, persistRedo, trimLog } from './replica-context.ts';
@@ -17,9 +18,18 @@ export const actions = {
     ];
   },
 
-  writeDirty({ context }: OnlyContext): Effect {
+  noteDirty({ context: { state } }: OnlyContext): void {
+    state.pace.beginInterval(state.versions.records.changedBytes);
+  },
+
+  beginWriting({ context }: OnlyContext): void {
+    context.state.beginTaking();
+  },
+
+  writePart({ context }: OnlyContext): Effect | undefined {
+    const writes = context.state.packTaken(PART_BYTES);
     // With the members, in case the journal is lost.
-    return persistBehind(0, [...context.state.takeDirty(), membersRecord([...context.members])]);
+    return writes && persistBehind(0, [...writes, membersRecord([...context.members])]);
   },
 
   noteDurable({ context, event }: Arguments): Effect[] {
@@ -36,6 +46,9 @@ export const guards = {
   hasLog: ({ context }: OnlyContext) => context.state.log.size > 0,
   isDirty: ({ context }: OnlyContext) => context.state.isDirty,
   mayWrite: ({ context }: OnlyContext) => context.state.mayTake,
+  isDue: ({ context: { state, settings } }: OnlyContext) =>
+    state.pace.isDue(state.versions.records.changedBytes, settings),
+  isWriting: ({ context }: OnlyContext) => context.state.isTaking,
   isVeryDirty: ({ context }: OnlyContext) =>
-    context.state.versions.dirtyBytes > context.settings.writeBehindBytes,
+    context.state.versions.records.dirtyBytes > context.settings.writeBehindBytes,
 };

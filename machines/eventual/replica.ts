@@ -33,7 +33,7 @@ export const replica = setup({
   delays: {
     learnMs: ({ context }: OnlyContext) => context.settings.learnMs,
     exchangeMs: ({ context }: OnlyContext) => context.settings.exchangeMs,
-    writeBehindMs: ({ context }: OnlyContext) => context.settings.writeBehindMs,
+    quietMs: ({ context }: OnlyContext) => context.settings.writeBehindMs,
     gossipMs: ({ context }: OnlyContext) => context.settings.gossipMs,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMsMin,
     syncRetryMs: ({ context }: OnlyContext) => syncing.pieceTimeoutMs(context),

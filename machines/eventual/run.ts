@@ -1,3 +1,4 @@
+import { Span } from '../../actors/span.ts';
 import { BadGossipError, UnknownMemberError } from './errors.ts';
 import { checkSizes, skipContents } from './operations.ts';
 import { type Origin, serverOf } from './origin.ts';
@@ -82,7 +83,7 @@ export class RunWriter {
     this.#context = undefined;
     this.#order = NO_CLOCK;
     this.#past = NO_CLOCK;
-    if (this.#bytes.byteLength > 1024 * 1024) this.#bytes = Buffer.allocUnsafeSlow(BYTES_MIN);
+    if (this.#bytes.length > 1024 * 1024) this.#bytes = Buffer.allocUnsafeSlow(BYTES_MIN);
     return run;
   }
 
@@ -120,8 +121,8 @@ export class RunWriter {
 
   #reserve(bytes: number): void {
     const needed = this.#position + bytes;
-    if (needed <= this.#bytes.byteLength) return;
-    const larger = Buffer.allocUnsafeSlow(Math.max(needed, 2 * this.#bytes.byteLength));
+    if (needed <= this.#bytes.length) return;
+    const larger = Buffer.allocUnsafeSlow(Math.max(needed, 2 * this.#bytes.length));
     this.#bytes.copy(larger, 0, 0, this.#position);
     this.#bytes = larger;
   }
@@ -139,10 +140,12 @@ export class RunReader {
   contents = 0;
   end = 0;
   isTombstone = false;
-  #keyStart = 0;
+  readonly keySpan: Span;
+  readonly contentsSpan = new Span();
 
   constructor(run: Uint8Array) {
     this.#reader = new VarintReader(run);
+    this.keySpan = new Span(this.#reader.bytes);
   }
 
   get bytes(): Buffer {
@@ -150,7 +153,7 @@ export class RunReader {
   }
 
   get key(): string {
-    return this.bytes.toString('utf8', this.#keyStart, this.contents);
+    return this.bytes.toString(undefined, this.keySpan.start, this.contents);
   }
 
   /** Moves to the next version; false at the end. @throws RangeError, SynodError for invalid bytes. */
@@ -166,12 +169,14 @@ export class RunReader {
     this.counter += step;
     this.start = reader.position;
     const keyBytes = reader.next();
-    this.#keyStart = reader.skip(keyBytes);
+    this.keySpan.start = reader.skip(keyBytes);
+    this.keySpan.end = reader.position;
     this.contents = reader.position;
     const payloadBytes = skipContents(reader);
     checkSizes(keyBytes, payloadBytes ?? 0);
     this.isTombstone = payloadBytes === undefined;
     this.end = reader.position;
+    this.contentsSpan.pointAt(this.keySpan, this.contents, this.end);
     return true;
   }
 

@@ -1,5 +1,6 @@
 import type { JournalView, JournalWrite } from '../../actors/journal.ts';
 import { PRIVATE_STATE } from '../../actors/private-state.ts';
+import { WritePace } from '../replication/write-pace.ts';
 import { skipContents } from './operations.ts';
 import type { Origin } from './origin.ts';
 import {
@@ -45,7 +46,7 @@ export interface ServerStateOptions {
 
 /**
  * The state of a server: the versions, the writes that it holds, and its write log. Changes are in memory first. {@link
- * write} and {@link takeRedo} return records for the journal, to be written at once; {@link takeDirty} those for the
+ * write} and {@link takeRedo} return records for the journal, to be written at once; {@link packTaken} those for the
  * store, to be written later.
  */
 export class ServerState {
@@ -58,6 +59,7 @@ export class ServerState {
   #unsure = new WriteSet();
   readonly versions: VersionStore;
   readonly log: WriteLog;
+  readonly pace = new WritePace();
   readonly #runBytesMax: number;
   /**
    * The merge of the orders of all versions that it has ever applied. Own writes follow it. This makes the order
@@ -70,6 +72,8 @@ export class ServerState {
   /** The number of writes of the store, with those under way. */
   #written: number;
   #transaction = 0;
+  /** The last record of the transaction that is being packed. */
+  #taking: JournalWrite | undefined;
   #flushing: {
     readonly transaction: number;
     readonly written: number;
@@ -133,9 +137,13 @@ export class ServerState {
     return this.#journal.hasRedo;
   }
 
-  /** There are changes that {@link takeDirty} has not returned yet. */
+  /** There are changes that no transaction of the store has yet. */
   get isDirty(): boolean {
     return this.#isDirty;
+  }
+
+  get isTaking(): boolean {
+    return this.#taking !== undefined;
   }
 
   get mayTake(): boolean {
@@ -251,31 +259,37 @@ export class ServerState {
     return collected;
   }
 
-  /** The unwritten changes, as one transaction for the store. */
-  takeDirty(): JournalWrite[] {
+  /** Begins a transaction for the store, with the unwritten changes. */
+  beginTaking(): void {
     const transaction = ++this.#transaction;
     const written = ++this.#written;
-    const writes: JournalWrite[] = [];
-    this.versions.takeDirty(writes, transaction);
-    writes.push(
-      stateRecord({
-        held: this.held.ranges,
-        seen: this.#seen,
-        origin: this.origin,
-        unsure: this.#unsure.ranges,
-        written,
-      }),
-    );
+    this.versions.records.beginTaking(transaction);
+    this.#taking = stateRecord({
+      held: this.held.ranges,
+      seen: this.#seen,
+      origin: this.origin,
+      unsure: this.#unsure.ranges,
+      written,
+    });
     this.#flushing.push({ transaction, written, counter: this.#counter, redo: this.#journal.lastRedo });
     this.#isDirty = false;
-    return writes;
+    this.pace.reset();
+  }
+
+  /** Packs up to about so many bytes of it; gives it when it is whole. */
+  packTaken(bytesMax = Number.POSITIVE_INFINITY): JournalWrite[] | undefined {
+    const state = this.#taking;
+    const { isDone, write } = this.versions.records.packTaken(bytesMax);
+    if (state === undefined || !isDone) return undefined;
+    this.#taking = undefined;
+    return write === undefined ? [state] : [write, state];
   }
 
   /** The oldest transaction is on disk. Returns deletions of journal records that are no longer needed. */
   persisted(): JournalWrite[] {
     const flushed = this.#flushing.shift();
     if (flushed === undefined) return [];
-    this.versions.persisted(flushed.transaction);
+    this.versions.records.persisted(flushed.transaction);
     const firstKept = Math.min(this.log.first ?? Number.POSITIVE_INFINITY, flushed.counter + 1);
     return [
       selfRecord(this.origin, true, flushed.written),

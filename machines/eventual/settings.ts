@@ -1,7 +1,8 @@
 import { countMax, milliseconds, number, optionsOf } from '../../actors/options.ts';
+import type { PaceSettings } from '../replication/write-pace.ts';
 
 /** Bounds and times of the eventually consistent store. */
-export interface EventualSettings {
+export interface EventualSettings extends PaceSettings {
   /** Interval of hello messages to all other servers. */
   readonly helloMs: number;
   /** A server that has sent nothing for this long is no longer a neighbour. */
@@ -36,10 +37,6 @@ export interface EventualSettings {
   readonly syncRetryMs: number;
   /** A transfer ends when there was no request for this long. */
   readonly syncIdleMs: number;
-  /** Changes are written to the store after this... */
-  readonly writeBehindMs: number;
-  /** ...or as soon as they have this size. */
-  readonly writeBehindBytes: number;
   /** Interval at which tombstones are collected. */
   readonly collectMs: number;
   /** Attached clients of a server, at most. */
@@ -63,7 +60,8 @@ export const EVENTUAL_DEFAULTS: EventualSettings = {
   syncRetryMs: 250,
   syncIdleMs: 2000,
   writeBehindMs: 250,
-  writeBehindBytes: 1024 * 1024,
+  writeBehindMsMax: 8000,
+  writeBehindBytes: 32 * 1024 * 1024,
   collectMs: 500,
   attachmentsMax: 16_384,
 };
@@ -86,6 +84,7 @@ export const EVENTUAL_RULE = optionsOf<EventualSettings>(
     syncRetryMs: milliseconds(1),
     syncIdleMs: milliseconds(1),
     writeBehindMs: milliseconds(0, Number.POSITIVE_INFINITY),
+    writeBehindMsMax: milliseconds(0, Number.POSITIVE_INFINITY),
     writeBehindBytes: number(0),
     collectMs: milliseconds(1),
     attachmentsMax: countMax(1),

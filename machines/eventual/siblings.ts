@@ -1,3 +1,4 @@
+import type { Span } from '../../actors/span.ts';
 import { readPayload } from '../replication/record-payload.ts';
 import { skipContents } from './operations.ts';
 import { compareOrigins, type Origin } from './origin.ts';
@@ -60,14 +61,14 @@ export function siblingBytes(
 export function writeSiblingHead(
   origin: Origin,
   counter: number,
-  context: Buffer,
-  target: Buffer,
+  context: Span,
+  target: Span,
   start: number,
 ): number {
-  let position = writeVarint(origin, target, start);
-  position = writeVarint(counter, target, position);
-  position = writeVarint(context.byteLength, target, position);
-  return position + context.copy(target, position);
+  let position = writeVarint(origin, target.bytes, start);
+  position = writeVarint(counter, target.bytes, position);
+  position = writeVarint(context.length, target.bytes, position);
+  return context.copyTo(target, position);
 }
 
 /** Whether the order of a version covers a write. */

@@ -1,5 +1,7 @@
 // Variable-length integers: seven bits in each byte, the low ones first; the high bit is set in all but the last.
 
+import { asBuffer } from '../../actors/span.ts';
+
 /** The size of the largest safe integer. */
 export const VARINT_BYTES_MAX = 8;
 
@@ -9,6 +11,7 @@ const SMALL_MAX = 2 ** 28;
 
 /** The size of a number in bytes. */
 export function varintBytes(value: number): number {
+  if (value < SMALL_MAX) return value < MORE ? 1 : value < 2 ** 14 ? 2 : value < 2 ** 21 ? 3 : 4;
   let bytes = 1;
   for (let rest = value; rest >= MORE; rest = Math.floor(rest / MORE)) bytes += 1;
   return bytes;
@@ -36,12 +39,12 @@ export class VarintReader {
   position: number;
 
   constructor(bytes: Uint8Array, position = 0) {
-    this.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.bytes = asBuffer(bytes);
     this.position = position;
   }
 
   get hasMore(): boolean {
-    return this.position < this.bytes.byteLength;
+    return this.position < this.bytes.length;
   }
 
   /** @throws RangeError if the bytes end early, or the number is too large. */
@@ -62,7 +65,7 @@ export class VarintReader {
   /** Skips bytes and returns where they begin. @throws RangeError if there are fewer. */
   skip(bytes: number): number {
     const start = this.position;
-    if (start + bytes > this.bytes.byteLength) throw new RangeError('the bytes end too early');
+    if (start + bytes > this.bytes.length) throw new RangeError('the bytes end too early');
     this.position = start + bytes;
     return start;
   }

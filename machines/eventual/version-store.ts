@@ -1,6 +1,8 @@
 import { firstEntries, SHOWN } from '../../actors/inspection.ts';
-import type { JournalKey, JournalView, JournalWrite } from '../../actors/journal.ts';
+import type { JournalKey, JournalView } from '../../actors/journal.ts';
+import { isPlainKeyText } from '../../actors/key-bytes.ts';
 import { PRIVATE_STATE } from '../../actors/private-state.ts';
+import { Span } from '../../actors/span.ts';
 import { RecordStore } from '../replication/record-store.ts';
 import { DotDigest } from './digest.ts';
 import { DotIndex } from './dot-index.ts';
@@ -41,6 +43,20 @@ interface Found {
   readonly siblings: readonly Sibling[];
 }
 
+/** The version of a key that has one, with a value. The next one changes it in place. */
+class OnlyVersion implements Version {
+  readonly key: string;
+  origin = 0;
+  counter = 0;
+  readonly isTombstone = false;
+
+  constructor(key: string, { origin, counter }: Version) {
+    this.key = key;
+    this.origin = origin;
+    this.counter = counter;
+  }
+}
+
 const NOTHING_FOUND: Found = { bytes: Buffer.alloc(0), siblings: [] };
 const NO_VERSIONS: readonly Version[] = [];
 const NO_BYTES: readonly Buffer[] = [];
@@ -54,19 +70,19 @@ const NOTHING_SHOWN: Shown = { value: undefined, order: NO_CLOCK, past: NO_CLOCK
  * record from disk.
  */
 export class VersionStore {
-  readonly #records: RecordStore;
-  readonly #known = new Map<string, readonly Version[]>();
+  readonly records: RecordStore;
+  readonly #known = new Map<string, OnlyVersion | readonly Version[]>();
   readonly #index = new DotIndex();
   readonly #versions = new DotDigest();
   readonly #shown = new DotDigest();
   readonly #tombstones = new Set<string>();
   #keys = 0;
   #context: Context | undefined;
-  #packedContext: Buffer = Buffer.alloc(0);
+  #packedContext = new Span();
 
   /** Reads all records on disk. @throws SynodError `SYNOD_CORRUPT_RECORD`. */
   constructor(store: JournalView, cacheBytesMax?: number) {
-    this.#records = new RecordStore(store, VERSIONS, cacheBytesMax);
+    this.records = new RecordStore(store, VERSIONS, cacheBytesMax);
     for (const [parts, record] of store.range(VERSIONS)) {
       const key = String(parts[VERSIONS.length]);
       const bytes = Buffer.from(record.buffer, record.byteOffset, record.byteLength);
@@ -80,15 +96,10 @@ export class VersionStore {
   }
 
   get [PRIVATE_STATE](): unknown {
-    const versions = Array.from(this.#known.keys(), (key) => {
+    return Array.from(this.#known.keys(), (key) => {
       const { bytes, siblings } = this.#find(key);
       return [key, siblings.map(({ start, end }) => bytes.subarray(start, end))];
     });
-    return [versions, this.dirtyBytes];
-  }
-
-  get dirtyBytes(): number {
-    return this.#records.dirtyBytes;
   }
 
   get [SHOWN](): unknown {
@@ -117,20 +128,17 @@ export class VersionStore {
   /** Applies a version, unless it is here already, or one that follows it. */
   apply(version: RunReader): void {
     const { origin, counter, context, key, isTombstone } = version;
-    const known = this.#known.get(key) ?? NO_VERSIONS;
+    const found = this.#known.get(key);
+    if (found instanceof OnlyVersion && !isTombstone && isFollowedBy(found, origin, counter, context)) {
+      if (found.origin !== origin || found.counter < counter) this.#replace(found, version);
+      return;
+    }
+    const known = listOf(found);
     for (const other of known) if (other.origin === origin && other.counter >= counter) return;
     const kept = known.filter((other) => !isFollowedBy(other, origin, counter, context));
     const keptBytes = this.#bytesOf(key, kept, origin, counter);
     if (keptBytes === undefined) return;
-
-    const packed = this.#packed(context);
-    let size = siblingBytes(origin, counter, packed.byteLength, version.end - version.contents);
-    for (const part of keptBytes) size += part.byteLength;
-    const record = this.#records.resize(key, size);
-    let position = record.payload;
-    for (const part of keptBytes) position += part.copy(record.slab, position);
-    position = writeSiblingHead(origin, counter, packed, record.slab, position);
-    version.bytes.copy(record.slab, position, version.contents, version.end);
+    this.#write(key, keptBytes, version);
     this.#note(key, known, [...kept, { origin, counter, isTombstone }]);
   }
 
@@ -138,16 +146,16 @@ export class VersionStore {
   drop(origin: Origin, counter: number): void {
     const key = this.#index.get(origin, counter);
     if (key === undefined) return;
-    const known = this.#known.get(key) ?? NO_VERSIONS;
+    const known = listOf(this.#known.get(key));
     const { bytes, siblings } = this.#find(key);
     const isKept = (version: Version) => version.origin !== origin || version.counter !== counter;
     const parts = siblings.filter(isKept).map(({ start, end }) => Buffer.from(bytes.subarray(start, end)));
-    const record = this.#records.resize(
+    const record = this.records.resize(
       key,
       parts.reduce((size, part) => size + part.byteLength, 0),
     );
-    let position = record.payload;
-    for (const part of parts) position += part.copy(record.slab, position);
+    let position = record.start;
+    for (const part of parts) position += part.copy(record.bytes, position);
     this.#note(key, known, known.filter(isKept));
   }
 
@@ -179,8 +187,8 @@ export class VersionStore {
   collect(stable: VectorClock): number {
     const keys = this.collectable(stable);
     for (const key of keys) {
-      this.#note(key, this.#known.get(key) ?? NO_VERSIONS, NO_VERSIONS);
-      this.#records.resize(key, 0);
+      this.#note(key, listOf(this.#known.get(key)), NO_VERSIONS);
+      this.records.resize(key, 0);
     }
     return keys.length;
   }
@@ -200,25 +208,45 @@ export class VersionStore {
       const shown = shownOf(readSiblings(bytes, start, end));
       return shown === undefined ? undefined : valueIn(bytes, shown);
     };
-    for (const [key, value] of this.#records.scan('', from, read)) {
+    for (const [key, value] of this.records.scan('', from, read)) {
       if (value !== undefined) yield [key, value];
     }
   }
 
-  /** Appends the unwritten records to a transaction. Transaction numbers must rise. */
-  takeDirty(writes: JournalWrite[], transaction: number): void {
-    this.#records.takeDirty(writes, transaction);
+  /** The common case, in which nothing is made that the garbage collector would have to keep. */
+  #replace(only: OnlyVersion, version: RunReader): void {
+    this.#write(only.key, NO_BYTES, version);
+    this.#index.delete(only.origin, only.counter);
+    this.#toggle(only);
+    only.origin = version.origin;
+    only.counter = version.counter;
+    this.#index.set(only.origin, only.counter, only.key);
+    this.#toggle(only);
   }
 
-  /** The transactions up to this one are on disk. */
-  persisted(transaction: number): void {
-    this.#records.persisted(transaction);
+  #toggle({ origin, counter }: OnlyVersion): void {
+    this.#versions.toggle(origin, counter);
+    this.#shown.toggle(origin, counter);
+  }
+
+  /** Writes the record of a key: packed versions that stay, and a new one. */
+  #write(key: string, kept: readonly Buffer[], version: RunReader): void {
+    const { origin, counter, keySpan } = version;
+    const packed = this.#packed(version.context);
+    let size = siblingBytes(origin, counter, packed.length, version.end - version.contents);
+    for (const part of kept) size += part.byteLength;
+    const record = isPlainKeyText(keySpan)
+      ? this.records.resizeBytes(keySpan, size)
+      : this.records.resize(key, size);
+    let position = record.start;
+    for (const part of kept) position += part.copy(record.bytes, position);
+    version.contentsSpan.copyTo(record, writeSiblingHead(origin, counter, packed, record, position));
   }
 
   #find(key: string): Found {
-    const record = this.#known.has(key) ? this.#records.find(key) : undefined;
-    if (record === undefined || record.payload === record.end) return NOTHING_FOUND;
-    return { bytes: record.slab, siblings: readSiblings(record.slab, record.payload, record.end) };
+    const record = this.#known.has(key) ? this.records.find(key) : undefined;
+    if (record === undefined) return NOTHING_FOUND;
+    return { bytes: record.bytes, siblings: readSiblings(record.bytes, record.start, record.end) };
   }
 
   /** Copies of the packed versions in `kept`; undefined if one of them follows the write. */
@@ -247,10 +275,10 @@ export class VersionStore {
     }
   }
 
-  #packed(context: Context): Buffer {
+  #packed(context: Context): Span {
     if (context !== this.#context) {
       this.#context = context;
-      this.#packedContext = packContext(context);
+      this.#packedContext = new Span(packContext(context));
     }
     return this.#packedContext;
   }
@@ -269,7 +297,8 @@ export class VersionStore {
     }
     this.#show(shownOf(before), -1);
     this.#show(shownOf(now), 1);
-    if (now.length > 0) this.#known.set(key, now);
+    if (now.length === 1 && !now[0]!.isTombstone) this.#known.set(key, new OnlyVersion(key, now[0]!));
+    else if (now.length > 0) this.#known.set(key, now);
     else this.#known.delete(key);
     if (now.some(({ isTombstone }) => isTombstone)) this.#tombstones.add(key);
     else this.#tombstones.delete(key);
@@ -280,4 +309,8 @@ export class VersionStore {
     this.#shown.toggle(version.origin, version.counter);
     this.#keys += step;
   }
+}
+
+function listOf(known: OnlyVersion | readonly Version[] = NO_VERSIONS): readonly Version[] {
+  return known instanceof OnlyVersion ? [known] : known;
 }

@@ -7,6 +7,7 @@ import { loadAcceptorRecords } from '../paxos/acceptor-records.ts';
 import { compareBallots, LOWEST_BALLOT } from '../paxos/ballot.ts';
 import { commander } from '../paxos/commander.ts';
 import { scout } from '../paxos/scout.ts';
+import { defaultsFor } from '../replication/small-journal.ts';
 import { validator } from '../two-phase-commit/coordinator/validator.ts';
 import { GroupJournal } from '../two-phase-commit/journal.ts';
 import { LockTable } from '../two-phase-commit/locks.ts';
@@ -49,9 +50,15 @@ export function paxosCommitProgram(options: PaxosCommitOptions): ProgramReferenc
 }
 
 /** Restores a node of Paxos Commit from its journal and store. */
-export const program: LoadProgram = ({ node, memory, journal: disk, store, random }, options) => {
+export const program: LoadProgram = (
+  { journalBytesMax, node, memory, journal: disk, store, random },
+  options,
+) => {
   const { nodes, settings: changed } = options as PaxosCommitOptions;
-  const settings = withDefaults<PaxosCommitSettings>(PAXOS_COMMIT_DEFAULTS, changed);
+  const settings = withDefaults<PaxosCommitSettings>(
+    defaultsFor(PAXOS_COMMIT_DEFAULTS, journalBytesMax),
+    changed,
+  );
   const [first, ...followers] = nodes;
   if (first === undefined || followers.length === 0 || followers.length > HANDED_OUT_MAX)
     throw new TypeError(`Paxos Commit takes 2 to ${HANDED_OUT_MAX + 1} nodes`);

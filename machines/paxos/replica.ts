@@ -6,7 +6,7 @@ import { type LogSize, newReplicaContext, UNWRITTEN_SHARE } from '../replication
 import * as snapshots from '../replication/replica-snapshots.ts';
 import { installing } from '../replication/replica-snapshots.ts';
 import * as writing from '../replication/write-behind.ts';
-import { writeBehindLog } from '../replication/write-behind.ts';
+import { writeBehind } from '../replication/write-behind.ts';
 import { ACCEPTED_SLOTS_MAX } from './acceptor-records.ts';
 import { emptyDecisionLog } from './decisions.ts';
 import * as catchingUp from './replica-catch-up.ts';
@@ -111,7 +111,7 @@ export const replica = setup({
         },
       },
     },
-    writeBehind: writeBehindLog,
+    writeBehind,
     /** Replicas exchange their progress, from which acceptors learn the floor. */
     gossiping: {
       initial: 'waiting',
@@ -121,7 +121,7 @@ export const replica = setup({
             progressMs: {
               target: 'waiting',
               reenter: true,
-              actions: ['tellProgress', 'collect', 'expireForwarded', 'expireUnconfirmed'],
+              actions: ['tellProgress', 'collect', 'admitHeld', 'expireForwarded', 'expireUnconfirmed'],
             },
           },
         },

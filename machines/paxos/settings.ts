@@ -46,7 +46,7 @@ export const PAXOS_DEFAULTS: PaxosSettings = {
   progressMs: 40,
   lagMs: 20,
   catchUpBytesMax: 1024 * 1024,
-  decisionBytesMax: 48 * 1024 * 1024,
+  decisionBytesMax: 96 * 1024 * 1024,
   snapshotIdleMs: 2000,
   queriesMax: 65_536,
 };

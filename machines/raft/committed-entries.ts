@@ -103,8 +103,8 @@ export function tellCaughtUp(context: ServerContext): Effect[] {
     : [];
 }
 
-/** Entries kept for slow followers take a quarter of the log at most: at half of it the leader stops appending. */
+/** Entries kept for slow followers take an eighth of the log at most: at half of it the leader stops appending. */
 function isOverKept({ log, settings }: ServerContext, base: number, bytes: number): boolean {
   const { logKeptBytes, logBytesMax } = settings;
-  return bytes > Math.min(logKeptBytes, logBytesMax / 4) || lastIndex(log) - base > LOG_ENTRIES_MAX / 4;
+  return bytes > Math.min(logKeptBytes, logBytesMax / 8) || lastIndex(log) - base > LOG_ENTRIES_MAX / 8;
 }

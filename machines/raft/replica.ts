@@ -12,7 +12,7 @@ import * as snapshots from '../replication/replica-snapshots.ts';
 import { installing } from '../replication/replica-snapshots.ts';
 import type { ReplicatedState } from '../replication/replicated-state.ts';
 import * as writing from '../replication/write-behind.ts';
-import { writeBehindLog } from '../replication/write-behind.ts';
+import { writeBehind } from '../replication/write-behind.ts';
 import type { Configuration } from './configuration.ts';
 import type { Durable, HandOver, Installed, RaftReplicaMessage } from './messages.ts';
 import { type Anchor, anchorAfter, LOG_ENTRIES_MAX, toAnchor } from './records.ts';
@@ -111,7 +111,7 @@ export const replica = setup({
         installing,
       },
     },
-    writeBehind: writeBehindLog,
+    writeBehind,
     ageing: {
       initial: 'waiting',
       states: {
@@ -120,7 +120,7 @@ export const replica = setup({
             ageingMs: {
               target: 'waiting',
               reenter: true,
-              actions: ['expireForwarded', 'expireUnconfirmed'],
+              actions: ['admitHeld', 'expireForwarded', 'expireUnconfirmed'],
             },
           },
         },

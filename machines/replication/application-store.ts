@@ -11,10 +11,10 @@ export class ApplicationStore implements ApplicationState {
   /** The same data, for queries. */
   readonly reader: ReadableState;
   readonly operations = new OperationState(this);
-  readonly #records: RecordStore;
+  readonly records: RecordStore;
 
   constructor(journal: JournalView, generation: number, application: string, cacheBytesMax?: number) {
-    this.#records = new RecordStore(journal, dataPrefix(generation, application), cacheBytesMax);
+    this.records = new RecordStore(journal, dataPrefix(generation, application), cacheBytesMax);
     this.reader = { get: (key) => this.get(key), scan: (prefix, from) => this.scan(prefix, from) };
   }
 
@@ -24,18 +24,18 @@ export class ApplicationStore implements ApplicationState {
 
   /** The approximate size of {@link takeDirty}. */
   get dirtyBytes(): number {
-    return this.#records.dirtyBytes;
+    return this.records.dirtyBytes;
   }
 
   /** Set once the journal could not be read. The application is not to blame: the node must end. */
   get failure(): { readonly error: unknown } | undefined {
-    return this.#records.failure;
+    return this.records.failure;
   }
 
   get(key: string): unknown {
-    const record = this.#records.find(key);
-    if (record === undefined || record.payload === record.end) return undefined;
-    return readPayload(record.slab, record.payload, record.end);
+    const record = this.records.find(key);
+    if (record === undefined) return undefined;
+    return readPayload(record.bytes, record.start, record.end);
   }
 
   put(key: string, value: unknown): void {
@@ -49,31 +49,31 @@ export class ApplicationStore implements ApplicationState {
 
   /** Writes a value that {@link checkedWrite} has packed, and that takes so many bytes; null deletes the key. */
   write(key: string, value: Packable | null, bytes: number): void {
-    const record = this.#records.resize(key, bytes);
-    if (value !== null) writePayload(value, record.slab, record.payload);
+    const record = this.records.resize(key, bytes);
+    if (value !== null) writePayload(value, record.bytes, record.start);
   }
 
   /** The current entries. The iterator is invalid after the next write. */
   scan(prefix: string, from = prefix): IterableIterator<readonly [key: string, value: unknown]> {
-    return this.#records.scan(prefix, from, readPayload);
+    return this.records.scan(prefix, from, readPayload);
   }
 
   /** As those of {@link RecordStore}. */
   beginTaking(transaction: number): void {
-    this.#records.beginTaking(transaction);
+    this.records.beginTaking(transaction);
   }
 
   packTaken(bytesMax: number): PackedPart {
-    return this.#records.packTaken(bytesMax);
+    return this.records.packTaken(bytesMax);
   }
 
   /** Appends the unwritten records to a transaction. */
   takeDirty(writes: JournalWrite[], transaction: number): void {
-    this.#records.takeDirty(writes, transaction);
+    this.records.takeDirty(writes, transaction);
   }
 
   /** The transactions up to this one are on disk. */
   persisted(transaction: number): void {
-    this.#records.persisted(transaction);
+    this.records.persisted(transaction);
   }
 }

@@ -3,7 +3,8 @@ import type { JournalView, JournalWrite } from '../../actors/journal.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
 import type { ChangeDigest } from './change-digest.ts';
-import type { NamedOperation } from './command.ts';
+import type { ScannedChunk } from './command.ts';
+import { DirectAccess } from './direct-access.ts';
 import { UnknownApplicationError } from './errors.ts';
 import { packedBytesOver, RESULT_BYTES_MAX } from './limits.ts';
 import { failureOf, type Refusal, tooLargeResult } from './refusal.ts';
@@ -18,6 +19,7 @@ interface Running {
   readonly application: Application;
   readonly store: ApplicationStore;
   readonly digest: ChangeDigest;
+  readonly direct: DirectAccess | undefined;
   /** The number of operations that it has applied. */
   version: number;
 }
@@ -71,7 +73,9 @@ export class Applications {
       const { name } = application;
       const store = new ApplicationStore(this.#journal, generation, name);
       const version = known.get(name) ?? 0;
-      this.#running.set(name, { application, store, digest: this.digests.of(name), version });
+      const digest = this.digests.of(name);
+      const direct = DirectAccess.of(application, store.records, digest);
+      this.#running.set(name, { application, store, digest, direct, version });
     }
     this.#otherVersions = versions.filter(([name]) => !this.#running.has(name));
     this.#taking = [];
@@ -96,7 +100,7 @@ export class Applications {
    * The result of an operation. One that throws fails on every replica, without effect. It is in the log of all of them:
    * if it ended a replica, it would do so after every restart.
    */
-  apply([name, operation]: NamedOperation): unknown {
+  apply(name: string, operation: unknown): unknown {
     const running = this.#running.get(name);
     if (running === undefined) return { refused: 'SYNOD_UNKNOWN_APPLICATION' } satisfies Refusal;
     const { application, store, digest } = running;
@@ -113,6 +117,26 @@ export class Applications {
     if (store.failure !== undefined) throw store.failure.error;
     const bytes = packedBytesOver(RESULT_BYTES_MAX, result);
     return bytes === undefined ? result : tooLargeResult(bytes);
+  }
+
+  /** A function that does the same for the operation at a place of the chunk. */
+  applierOf(chunk: ScannedChunk): (place: number) => unknown {
+    const { application, reader, starts } = chunk;
+    const running = this.#running.get(application);
+    const put = running?.direct?.putterOf(chunk);
+    return (place) => {
+      if (put?.(place) === true) {
+        running!.version += 1;
+        return true;
+      }
+      reader.position = starts[place]!;
+      return this.apply(application, reader.value());
+    };
+  }
+
+  /** Not to be kept, as {@link reader}. */
+  directAccess(application: string): DirectAccess | undefined {
+    return this.#running.get(application)?.direct;
   }
 
   /** Begins a transaction with the unwritten records of all applications. */

@@ -1,3 +1,4 @@
+import type { Span } from '../../actors/span.ts';
 import type { Packable } from './record-payload.ts';
 
 /** Slots whose digests a replica keeps: as many as another one may be behind. */
@@ -31,6 +32,13 @@ export class ChangeDigest {
     else this.#noteBytes(value);
   }
 
+  /** The same as {@link noteWrite} and the result true, of ASCII texts and packed values that are given as bytes. */
+  noteDirectPut(key: Span, value: Span): void {
+    this.#noteBytes(key.bytes, key.start, key.length);
+    this.#noteBytes(value.bytes, value.start, value.length);
+    this.#noteNumber(1);
+  }
+
   /** An operation has this result, which is plain data. */
   noteResult(result: unknown): void {
     if (typeof result === 'string') this.#noteText(result);
@@ -59,7 +67,7 @@ export class ChangeDigest {
 
   #noteNumber(number: number): void {
     // Each takes 32 bits of it.
-    const parts = number ^ (number / 2 ** 32) ^ ((number % 1) * 2 ** 32);
+    const parts = number >>> 0 === number ? number : number ^ (number / 2 ** 32) ^ ((number % 1) * 2 ** 32);
     this.#hash = Math.imul(this.#hash ^ parts, PRIME) ^ 1;
   }
 
@@ -67,23 +75,26 @@ export class ChangeDigest {
     const { length } = text;
     let hash = Math.imul(this.#hash ^ length, PRIME);
     const step = this.#stepThrough(length);
-    for (let place = this.#offset % step; place < length; place += step)
+    for (let place = this.#firstBy(step); place < length; place += step)
       hash = Math.imul(hash ^ text.charCodeAt(place), PRIME);
     this.#hash = hash;
   }
 
-  #noteBytes(bytes: Uint8Array): void {
-    const { length } = bytes;
+  #noteBytes(bytes: Uint8Array, start = 0, length = bytes.length): void {
     let hash = Math.imul(this.#hash ^ length, PRIME);
     const step = this.#stepThrough(length);
-    for (let place = this.#offset % step; place < length; place += step)
-      hash = Math.imul(hash ^ bytes[place]!, PRIME);
+    for (let place = this.#firstBy(step); place < length; place += step)
+      hash = Math.imul(hash ^ bytes[start + place]!, PRIME);
     this.#hash = hash;
+  }
+
+  #firstBy(step: number): number {
+    return this.#offset < step ? this.#offset : this.#offset % step;
   }
 
   /** How many bytes to go on by, so that no more are read than are left. */
   #stepThrough(length: number): number {
-    if (this.#bytesLeft <= 0) return Number.POSITIVE_INFINITY;
+    if (this.#bytesLeft <= 0) return this.#offset + length + 1; // beyond the end
     const step = Math.ceil(length / this.#bytesLeft) || 1;
     this.#bytesLeft -= length / step;
     return step;

@@ -37,14 +37,18 @@ export type Query = {
   readonly type: 'query';
   readonly id: number;
   readonly linearizable: boolean;
-  readonly questions: readonly (readonly [application: string, query: unknown])[];
+  readonly questions: readonly Question[] | PackedQuestions;
 };
+export type Question = readonly [application: string, query: unknown];
+/** Many queries to one application as a packed list, which a replica may answer without decoding it. */
+export type PackedQuestions = { readonly application: string; readonly queries: Uint8Array };
 /** Answers to the queries from `first` on, in their order; the others follow in further messages. */
 export type Answers = {
   readonly type: 'answers';
   readonly id: number;
   readonly first: number;
-  readonly answers: readonly Answer[];
+  /** To {@link PackedQuestions} of which none has failed, they may be a packed list of the answers alone. */
+  readonly answers: readonly Answer[] | Uint8Array;
   /** Set in the last message if all answers would be too large: repeat the queries after these. */
   readonly askAgain?: true;
 };

@@ -1,4 +1,6 @@
 import { pack, unpack } from '../../actors/codec.ts';
+import { packTexts } from '../../actors/pack-texts.ts';
+import { PackedReader } from '../../actors/packed-reader.ts';
 import { BadChunkError } from './errors.ts';
 
 /** One operation of an application, by the application's name. */
@@ -27,6 +29,8 @@ export interface OperationsChunk {
   readonly operations: readonly NamedOperation[];
 }
 
+export type ChunkNumbers = Omit<OperationsChunk, 'kind' | 'operations'>;
+
 /** A client's commands. The client packs them, and all nodes pass the bytes on as they are. */
 export type Chunk = OpenChunk | OperationsChunk | CloseChunk;
 
@@ -51,15 +55,25 @@ const CLOSE = 2;
 export function encodeChunk(chunk: Chunk): Uint8Array<ArrayBuffer> {
   if (chunk.kind === 'open') return pack([OPEN, checkedNonce(chunk.nonce)]);
   if (chunk.kind === 'close') return pack([CLOSE, checkedSession(chunk.session)]);
-  const { session, first, acknowledged, operations } = chunk;
-  checkNumbers(session, first, acknowledged, operations.length);
-  const header = [OPERATIONS, session, first, acknowledged, operations.map(([, operation]) => operation)];
-  const names = new Map<string, number>();
-  for (const [application] of operations) {
-    if (!names.has(application)) names.set(application, names.size);
-  }
-  if (names.size === 1) return pack([...header, operations[0]![0]]);
-  return pack([...header, [...names.keys()], operations.map(([application]) => names.get(application))]);
+  return encodeOperations(
+    chunk,
+    chunk.operations.map(([application, operation]) => ({ application, operations: [operation] })),
+  );
+}
+
+/** The same for operations that are in lists by application. */
+export function encodeOperations(
+  { session, first, acknowledged }: ChunkNumbers,
+  parts: readonly { readonly application: string; readonly operations: readonly unknown[] }[],
+): Uint8Array<ArrayBuffer> {
+  const all = parts.length === 1 ? parts[0]!.operations : parts.flatMap(({ operations }) => operations);
+  checkNumbers(session, first, acknowledged, all.length);
+  const names = [...new Set(parts.map(({ application }) => application))];
+  if (names.length === 1) return packTexts([OPERATIONS, session, first, acknowledged, all, names[0]]);
+  const indexes = parts.flatMap(({ application, operations }) =>
+    operations.map(() => names.indexOf(application)),
+  );
+  return pack([OPERATIONS, session, first, acknowledged, all, names, indexes]);
 }
 
 /** @throws BadChunkError for invalid bytes. Binaries in the operations are views into `bytes`. */
@@ -76,6 +90,34 @@ export function decodeChunk(bytes: Uint8Array): Chunk {
   if (parts[0] === CLOSE && parts.length === 2) return { kind: 'close', session: checkedSession(parts[1]) };
   if (parts[0] === OPERATIONS && (parts.length === 6 || parts.length === 7)) return decodeOperations(parts);
   throw new BadChunkError('a chunk is of an unknown kind');
+}
+
+/** Operations of one application that are known to decode, and are not decoded yet. */
+export interface ScannedChunk extends ChunkNumbers {
+  readonly application: string;
+  readonly reader: PackedReader;
+  /** Where each operation begins. */
+  readonly starts: readonly number[];
+}
+
+/** Undefined unless it is a valid chunk of one application whose operations are flat lists: {@link decodeChunk} takes any. */
+export function scanChunk(bytes: Uint8Array): ScannedChunk | undefined {
+  const reader = new PackedReader(bytes);
+  try {
+    if (reader.listLength() !== 6 || !reader.takes(OPERATIONS)) return undefined;
+    const numbers = [reader.value(), reader.value(), reader.value(), reader.listLength()] as const;
+    const { session, first, acknowledged } = checkNumbers(...numbers);
+    const starts = new Array<number>(numbers[3]);
+    for (let place = 0; place < starts.length; place++) {
+      starts[place] = reader.position;
+      if (!reader.skipTuple()) return undefined;
+    }
+    const application = reader.value();
+    if (typeof application !== 'string' || !reader.isAtEnd) return undefined;
+    return { session, first, acknowledged, application, reader, starts };
+  } catch {
+    return undefined;
+  }
 }
 
 function decodeOperations(parts: readonly unknown[]): OperationsChunk {

@@ -16,11 +16,15 @@ const OVERHEAD_BYTES = 16;
 /** The approximate size of plain data in memory. */
 export function estimateBytes(value: unknown): number {
   if (typeof value === 'string') return OVERHEAD_BYTES + value.length;
-  if (typeof value !== 'object' || value === null) return 8;
-  if (value instanceof Uint8Array) return 2 * OVERHEAD_BYTES + value.byteLength;
+  return typeof value !== 'object' || value === null ? 8 : estimateObject(value);
+}
+
+function estimateObject(value: object): number {
   let bytes = 2 * OVERHEAD_BYTES;
   if (Array.isArray(value)) {
-    for (const item of value) bytes += estimateBytes(item);
+    for (let index = 0; index < value.length; index++) bytes += estimateBytes(value[index]);
+  } else if (value instanceof Uint8Array) {
+    bytes += value.byteLength;
   } else {
     for (const [key, item] of Object.entries(value))
       bytes += OVERHEAD_BYTES + key.length + estimateBytes(item);
@@ -58,26 +62,19 @@ export function wellFormed(value: string): string {
 }
 
 function copyOf(value: unknown, depth: number, isAnswer: boolean): unknown {
-  switch (typeof value) {
-    case 'string':
-      return wellFormed(value);
-    case 'number':
-      return isAnswer ? value : value + 0; // -0 comes back from disk as 0
-    case 'boolean':
-    case 'undefined':
-      return value;
-    case 'object':
-      return value === null ? null : copyObject(value, depth + 1, isAnswer);
-    default:
-      if (typeof value === 'bigint' && isAnswer && BigInt.asIntN(64, value) === value) return value;
-      throw new TypeError(`a ${typeof value} is not plain data`);
-  }
+  // Not a switch, for which V8 makes the name of the type.
+  if (typeof value === 'string') return wellFormed(value);
+  if (typeof value === 'number') return isAnswer ? value : value + 0; // -0 comes back from disk as 0
+  if (typeof value === 'boolean' || value === undefined || value === null) return value;
+  if (typeof value === 'object') return copyObject(value, depth + 1, isAnswer);
+  if (typeof value === 'bigint' && isAnswer && BigInt.asIntN(64, value) === value) return value;
+  throw new TypeError(`a ${typeof value} is not plain data`);
 }
 
 /** A loop: `map` would keep holes, and `Array.from` takes four times as long. */
 function copyArray(items: readonly unknown[], depth: number, isAnswer: boolean): unknown[] {
-  const copy: unknown[] = [];
-  for (let index = 0; index < items.length; index++) copy.push(copyOf(items[index], depth, isAnswer));
+  const copy = new Array<unknown>(items.length);
+  for (let index = 0; index < items.length; index++) copy[index] = copyOf(items[index], depth, isAnswer);
   return copy;
 }
 

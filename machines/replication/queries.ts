@@ -1,6 +1,7 @@
 import type { Address } from '../../actors/address.ts';
+import { unpack } from '../../actors/codec.ts';
 import { CorruptJournalError, CorruptRecordError } from '../../actors/errors.ts';
-import type { Answer, Answers, Followed } from './client-messages.ts';
+import type { Answer, Answers, Followed, Query, Question } from './client-messages.ts';
 import { ANSWERS_BYTES_MAX, packedBytesOver, partsBySize, RESULT_BYTES_MAX, sizeMark } from './limits.ts';
 import { answerCopy, estimateBytes } from './plain-data.ts';
 import { failureOf, notAsync } from './refusal.ts';
@@ -10,7 +11,7 @@ import type { ReplicatedState } from './replicated-state.ts';
 export interface WaitingQuery {
   readonly client: Address;
   readonly id: number;
-  readonly questions: readonly (readonly [application: string, query: unknown])[];
+  readonly questions: Query['questions'];
 }
 
 /** A query that waits for a newer state (`follow`). */
@@ -24,6 +25,31 @@ export interface Watcher {
 
 /** Answers queries from the applied state, up to `ANSWERS_BYTES_MAX`. */
 export function answersTo({ id, questions }: WaitingQuery, state: ReplicatedState): Answers[] {
+  if (!('queries' in questions)) return answerEach(id, questions, state);
+  const { application, queries } = questions;
+  const answers = attempt(() => state.directAccess(application)?.getAll(queries));
+  if (answers !== undefined) return [{ type: 'answers', id, first: 0, answers }];
+  const decoded = attempt(() => unpack(queries));
+  // As a frame that does not decode: it is dropped, and ends no node.
+  if (!Array.isArray(decoded)) return [];
+  return answerEach(
+    id,
+    decoded.map((query) => [application, query]),
+    state,
+  );
+}
+
+/** Undefined where it fails, unless for a damaged record. */
+function attempt<Result>(work: () => Result): Result | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (isDamage(error)) throw error;
+    return undefined;
+  }
+}
+
+function answerEach(id: number, questions: readonly Question[], state: ReplicatedState): Answers[] {
   const answers: Answer[] = [];
   let bytes = 0;
   for (const [name, query] of questions) {
@@ -67,8 +93,12 @@ function answerTo(name: string, query: unknown, state: ReplicatedState): Answer 
     const message = `${name} has an answer of ${bytes} bytes, over ${RESULT_BYTES_MAX}: ask for less at a time`;
     return [undefined, 'SYNOD_RESULT_TOO_LARGE', message];
   } catch (error) {
-    if (error instanceof CorruptRecordError || error instanceof CorruptJournalError) throw error;
+    if (isDamage(error)) throw error;
     const { code, message } = failureOf(name, error, 'SYNOD_QUERY_FAILED');
     return [undefined, code, message];
   }
+}
+
+function isDamage(error: unknown): boolean {
+  return error instanceof CorruptRecordError || error instanceof CorruptJournalError;
 }

@@ -1,159 +1,257 @@
-import type { JournalKey } from '../../actors/journal.ts';
-import { keyBytes, writeKey } from '../../actors/key-bytes.ts';
-
-/** The approximate overhead of a record in memory: its entry, and the text of its key. */
-const OVERHEAD_BYTES = 144;
+import { keepReads, Span } from '../../actors/span.ts';
+import { ChangeQueue } from './change-queue.ts';
+import { hashOf, NOWHERE, RecordIndex } from './record-index.ts';
 
 /** The approximate size of an application's cache. Records that are not on disk yet do not count. */
-export const CACHE_BYTES_MAX = 64 * 1024 * 1024;
+export const CACHE_BYTES_MAX = 48 * 1024 * 1024;
 
 /** Longest key of an application's record, in UTF-8 bytes. */
 export const RECORD_KEY_BYTES_MAX = 768;
 
-/** Records share buffers of this size. */
-const SLAB_BYTES_MAX = 64 * 1024;
+/*
+ * A record in its slab. One without a payload is absent.
+ *
+ *   | size 4 | payload bytes 4 | last change 8 | key bytes 2 | state 2 | key ... | payload ... | unused |
+ */
+const SIZE = 0;
+const PAYLOAD_BYTES = 4;
+const CHANGE = 8;
+const KEY_BYTES = 16;
+const STATE = 18;
+const HEADER_BYTES = 20;
+
+/** The states: whether it was used since it came to its place; or it has moved from there. */
+const UNUSED = 0;
+const USED = 1;
+const MOVED = 2;
+
+/** An address is the number of a slab, and a position in it in units of the alignment. */
+const ALIGNMENT = 8;
+const POSITION_BITS = 13;
+const POSITION_MASK = 2 ** POSITION_BITS - 1;
+const SLABS_MAX = 2 ** (32 - POSITION_BITS);
+const SLAB_BYTES_MAX = ALIGNMENT * 2 ** POSITION_BITS;
+/** Slabs begin small: most stores of a simulation have a few records. */
 const SLAB_BYTES_MIN = 1024;
+/** A larger record has a slab of its own. */
+const SHARING_BYTES_MAX = SLAB_BYTES_MAX / 4;
+
+/** What a record takes in the index, in the mean. */
+const INDEX_BYTES = 24;
+/** What a record takes besides its key and payload, at most. */
+const OVERHEAD_BYTES = HEADER_BYTES + ALIGNMENT + INDEX_BYTES;
+/** A full cache examines this many bytes for each one that is added, so that eviction keeps up and never takes long. */
+const EXAMINED_PER_ADDED = 4;
+
 /**
- * The cache has at least this many slabs, and a slab at least this many records: a larger record has a buffer of its own.
- */
-const SLABS_MIN = 64;
-const SLAB_RECORDS_MIN = 16;
-
-const NO_SLAB = Buffer.alloc(0);
-
-/** A record in memory is on disk, newer than on disk, part of a transaction that is being packed, or being written. */
-export type RecordState = 'clean' | 'dirty' | 'taken' | 'flushing';
-
-/**
- * A record in memory. Its bytes are in a buffer that it shares with others, outside of the heap, because values that live for a
- * second or two would keep the garbage collector busy.
+ * A cache of records outside of the heap: it has no object for a record, so the garbage collector has nothing to look at.
+ * Records are appended to slabs, and evicted in the same order; one that was used meanwhile, or is not on disk, is appended
+ * again (second chance).
  *
- *   start      payload          end      limit
- *   | key bytes | payload ...    | unused |
- *
- * The key bytes are those of the journal. A record without a payload is absent.
- */
-export interface MemoryRecord {
-  readonly key: string;
-  slab: Buffer;
-  start: number;
-  payload: number;
-  end: number;
-  limit: number;
-  state: RecordState;
-  /** The transaction that writes it, while it is flushing. */
-  transaction: number;
-}
-
-/**
- * A cache of records in two generations. A used record moves to the young one. When that has half of the allowed bytes it
- * becomes the old one, and the previous old one is evicted. Each generation has slabs of its own, which are freed with
- * it.
+ * It is a cursor: {@link key}, {@link payload} and {@link change} are those of the record that was selected last.
  */
 export class RecordMemory {
+  readonly changes = new ChangeQueue();
+  /** The keys and payloads that are not on disk, or more. Its owner counts them. */
+  unwrittenBytes = 0;
   readonly #bytesMax: number;
-  readonly #slabBytes: number;
-  /** A buffer for the key of a new record, which begins with the common prefix. */
-  readonly #newKey: Buffer;
-  readonly #prefixBytes: number;
-  #young = new Map<string, MemoryRecord>();
-  #old = new Map<string, MemoryRecord>();
-  #youngBytes = 0;
-  #slab = NO_SLAB;
-  #slabUsed = 0;
+  readonly #index = new RecordIndex();
+  /** By number, each a span of its records. None has the number 0, so that no address is {@link NOWHERE}. */
+  readonly #slabs: (Span | undefined)[] = [undefined];
+  readonly #freeNumbers: number[] = [];
+  /** The numbers of the slabs, the oldest first. */
+  readonly #order: number[] = [];
+  /** The number of the slab that takes new records. */
+  #open = 0;
+  #spare: Span | undefined;
+  #bytes = 0;
 
-  /** @param prefix the part of the journal key before the record's key. */
-  constructor(prefix: JournalKey, bytesMax = CACHE_BYTES_MAX) {
+  #address = NOWHERE;
+  #slab = new Span();
+  #position = 0;
+  readonly #key = new Span();
+  readonly #payload = new Span();
+
+  constructor(bytesMax = CACHE_BYTES_MAX) {
     this.#bytesMax = bytesMax;
-    this.#slabBytes = Math.min(Math.max(SLAB_BYTES_MIN, Math.ceil(bytesMax / SLABS_MIN)), SLAB_BYTES_MAX);
-    const before = keyBytes(prefix);
-    this.#prefixBytes = before.byteLength;
-    // An escaped character takes two bytes.
-    this.#newKey = Buffer.concat([before, Buffer.alloc(2 * RECORD_KEY_BYTES_MAX + 2)]);
   }
 
-  /** Whether it is time to {@link rotate}. */
-  get isFull(): boolean {
-    return this.#youngBytes * 2 > this.#bytesMax;
+  get key(): Span {
+    const start = this.#position + HEADER_BYTES;
+    return this.#key.pointAt(this.#slab, start, start + this.keyBytes);
   }
 
-  find(key: string): MemoryRecord | undefined {
-    const young = this.#young.get(key);
-    if (young !== undefined) return young;
-    const old = this.#old.get(key);
-    if (old !== undefined) this.#join(old);
-    return old;
+  get payload(): Span {
+    const start = this.#position + HEADER_BYTES + this.keyBytes;
+    return this.#payload.pointAt(this.#slab, start, start + this.payloadBytes);
   }
 
-  /** Adds a clean record with room for a payload, which the caller writes. */
-  add(key: string, payloadBytes: number): MemoryRecord {
-    const payload = writeKey([key], this.#newKey, this.#prefixBytes);
-    const record: MemoryRecord = {
-      key,
-      slab: this.#newKey,
-      start: 0,
-      payload,
-      end: payload,
-      limit: payload,
-      state: 'clean',
-      transaction: 0,
-    };
-    this.#move(record, payload + payloadBytes);
-    record.end += payloadBytes;
-    this.#young.set(key, record);
-    this.#youngBytes += OVERHEAD_BYTES + key.length;
-    return record;
+  get keyBytes(): number {
+    return this.#slab.view.getUint16(this.#position + KEY_BYTES, true);
+  }
+
+  get payloadBytes(): number {
+    return this.#slab.view.getInt32(this.#position + PAYLOAD_BYTES, true);
+  }
+
+  /** The number of its last change; 0: none. */
+  get change(): number {
+    return this.#slab.view.getFloat64(this.#position + CHANGE, true);
+  }
+
+  /** Selects the record of a key; false if it is not in memory. */
+  find(key: Span, hash: number): boolean {
+    const index = this.#index;
+    for (let bucket = index.first(hash); ; bucket = index.next(hash, bucket)) {
+      if (!this.#select(index.addressIn(bucket))) return false;
+      if (this.keyBytes === key.length && key.isAt(this.#slab, this.#position + HEADER_BYTES)) break;
+    }
+    if (this.#state() !== USED) this.#setState(USED);
+    return true;
+  }
+
+  /**
+   * Brings the records of the first `count` hashes into the processor's cache. One lookup waits for main memory two or three
+   * times in a row; in these short loops the waits of many overlap.
+   */
+  prefetch(hashes: Int32Array, count: number): void {
+    const index = this.#index;
+    let bits = 0;
+    for (let place = 0; place < count; place++) bits ^= index.peek(hashes[place]!);
+    for (let place = 0; place < count; place++) {
+      const address = index.addressIn(index.first(hashes[place]!));
+      bits ^= this.#slabs[address >>> POSITION_BITS]?.prefetch((address & POSITION_MASK) * ALIGNMENT) ?? 0;
+    }
+    keepReads(bits);
+  }
+
+  /** Selects the record of a change that is not on disk; false if it has a later one. */
+  findChanged(change: number): boolean {
+    return this.#select(this.changes.at(change));
+  }
+
+  /** Adds and selects a record with room for a payload, which the caller writes. */
+  add(key: Span, hash: number, payloadBytes: number): void {
+    this.#append(key, payloadBytes, 0);
+    this.#index.add(hash, this.#address);
   }
 
   /** Makes room for a new payload, which the caller writes. */
-  resize(record: MemoryRecord, payloadBytes: number): void {
-    record.end = record.payload;
-    const bytes = record.payload - record.start + payloadBytes;
-    if (record.start + bytes > record.limit) this.#move(record, bytes);
-    record.end = record.payload + payloadBytes;
+  resize(payloadBytes: number): void {
+    if (HEADER_BYTES + this.keyBytes + payloadBytes > this.#size()) this.#move(payloadBytes);
+    else this.#slab.view.setInt32(this.#position + PAYLOAD_BYTES, payloadBytes, true);
   }
 
-  /** Evicts the old generation, except for the `kept` records, which do not count as bytes of the new one. */
-  rotate(...kept: readonly Iterable<MemoryRecord>[]): void {
-    this.#old = this.#young;
-    this.#young = new Map();
-    this.#slab = NO_SLAB;
-    this.#slabUsed = 0;
-    for (const records of kept) {
-      for (const record of records)
-        if (!this.#old.has(record.key) && !this.#young.has(record.key)) this.#join(record);
+  /** Gives the record the number of the next change: it stays in memory until that is on disk. */
+  noteChange(): void {
+    this.changes.set(this.change, NOWHERE);
+    this.#slab.view.setFloat64(this.#position + CHANGE, this.changes.push(this.#address), true);
+  }
+
+  /** Evicts records if the cache has no room for one of this size. No record is selected after it. */
+  makeRoom(bytes: number): void {
+    const added = bytes + OVERHEAD_BYTES;
+    const bytesMax =
+      this.#bytesMax + this.unwrittenBytes + this.changes.size * OVERHEAD_BYTES - OVERHEAD_BYTES;
+    for (let left = added * EXAMINED_PER_ADDED; this.#bytes > bytesMax && this.#bytes > 0 && left > 0; )
+      left -= this.#evictOldest();
+  }
+
+  // Methods: a private accessor is a call into the runtime of V8.
+  #size(): number {
+    return this.#slab.view.getInt32(this.#position + SIZE, true);
+  }
+
+  #state(): number {
+    return this.#slab.view.getUint8(this.#position + STATE);
+  }
+
+  #setState(state: number): void {
+    this.#slab.view.setUint8(this.#position + STATE, state);
+  }
+
+  #select(address: number): boolean {
+    if (address === NOWHERE) return false;
+    this.#address = address;
+    this.#slab = this.#slabs[address >>> POSITION_BITS]!;
+    this.#position = (address & POSITION_MASK) * ALIGNMENT;
+    return true;
+  }
+
+  /** Evicts the oldest record, or gives it its second chance. Returns its size. */
+  #evictOldest(): number {
+    const number = this.#order[0]!;
+    const slab = this.#slabs[number]!;
+    this.#select(addressOf(number, slab.start));
+    const size = this.#size();
+    if (this.#state() === UNUSED && this.change < this.changes.first) {
+      this.#index.remove(hashOf(this.key), this.#address);
+    } else if (this.#state() !== MOVED) {
+      const { payload } = this;
+      this.#move(payload.length);
+      payload.copyTo(this.#slab, this.#position + HEADER_BYTES + this.keyBytes);
     }
-    this.#youngBytes = 0;
+    this.#bytes -= size + INDEX_BYTES;
+    slab.start += size;
+    if (slab.length === 0) this.#freeOldestSlab();
+    return size;
   }
 
-  /** Moves a record to the young generation. */
-  #join(record: MemoryRecord): void {
-    this.#move(record, record.end - record.start);
-    this.#young.set(record.key, record);
-    this.#youngBytes += OVERHEAD_BYTES + record.key.length;
+  /** Appends the selected record anew, without its payload. */
+  #move(payloadBytes: number): void {
+    const { key, change } = this;
+    const former = this.#address;
+    this.#setState(MOVED);
+    this.#append(key, payloadBytes, change);
+    this.#index.replace(hashOf(key), former, this.#address);
+    this.changes.set(change, this.#address);
   }
 
-  /** Moves a record to where there is room for `bytes`. */
-  #move(record: MemoryRecord, bytes: number): void {
-    let slab: Buffer;
-    let start = 0;
-    if (bytes * SLAB_RECORDS_MIN > this.#slabBytes) {
-      slab = Buffer.allocUnsafeSlow(bytes);
-    } else {
-      if (this.#slabUsed + bytes > this.#slab.byteLength) {
-        this.#slab = Buffer.allocUnsafeSlow(this.#slabBytes);
-        this.#slabUsed = 0;
-      }
-      slab = this.#slab;
-      start = this.#slabUsed;
-      this.#slabUsed += bytes;
-    }
-    record.slab.copy(slab, start, record.start, record.end);
-    record.payload += start - record.start;
-    record.end += start - record.start;
-    record.slab = slab;
-    record.start = start;
-    record.limit = start + bytes;
-    this.#youngBytes += bytes;
+  #append(key: Span, payloadBytes: number, change: number): void {
+    const size = (HEADER_BYTES + key.length + payloadBytes + ALIGNMENT - 1) & -ALIGNMENT;
+    const number = this.#slabFor(size);
+    const slab = this.#slabs[number]!;
+    const { view, end: position } = slab;
+    slab.end += size;
+    this.#bytes += size + INDEX_BYTES;
+    view.setInt32(position + SIZE, size, true);
+    view.setInt32(position + PAYLOAD_BYTES, payloadBytes, true);
+    view.setFloat64(position + CHANGE, change, true);
+    view.setUint16(position + KEY_BYTES, key.length, true);
+    view.setUint8(position + STATE, UNUSED);
+    key.copyTo(slab, position + HEADER_BYTES);
+    this.#select(addressOf(number, position));
   }
+
+  /** The number of a slab that has room for a record. */
+  #slabFor(size: number): number {
+    if (size > SHARING_BYTES_MAX) return this.#addSlab(new Span(Buffer.allocUnsafeSlow(size)));
+    const open = this.#slabs[this.#open];
+    if (open !== undefined && open.end + size <= open.bytes.length) return this.#open;
+    const bytes = Math.min(Math.max(SLAB_BYTES_MIN, this.#bytes, size), SLAB_BYTES_MAX);
+    this.#open = this.#addSlab(this.#spare ?? new Span(Buffer.allocUnsafeSlow(bytes)));
+    this.#spare = undefined;
+    return this.#open;
+  }
+
+  #addSlab(slab: Span): number {
+    const number = this.#freeNumbers.pop() ?? this.#slabs.length;
+    if (number >= SLABS_MAX) throw new RangeError('more than 8 GiB of records wait for the disk');
+    this.#slabs[number] = slab.pointAt(slab, 0, 0);
+    this.#order.push(number);
+    return number;
+  }
+
+  #freeOldestSlab(): void {
+    const number = this.#order.shift()!;
+    const slab = this.#slabs[number]!;
+    if (slab.bytes.length === SLAB_BYTES_MAX) this.#spare = slab;
+    if (number === this.#open) this.#open = 0;
+    this.#slabs[number] = undefined;
+    this.#freeNumbers.push(number);
+  }
+}
+
+function addressOf(slab: number, position: number): number {
+  return (slab << POSITION_BITS) | (position / ALIGNMENT);
 }

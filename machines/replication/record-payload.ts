@@ -1,12 +1,14 @@
+import { Buffer } from 'node:buffer';
 import { pack, unpack } from '../../actors/codec.ts';
+import { STR_32 } from '../../actors/packed-reader.ts';
+import type { Span } from '../../actors/span.ts';
 import { plainCopy } from './plain-data.ts';
 
 /** Texts up to this many UTF-16 units are packed in place, which is faster than `pack` and a copy. */
-const TEXT_LENGTH_MAX = 512;
+export const TEXT_LENGTH_MAX = 512;
 
-/** MessagePack's tag of a string with a length of 32 bits. */
-const STRING_32 = 0xdb;
-const STRING_HEADER_BYTES = 5;
+/** The header of such a text has a length of 32 bits. */
+export const TEXT_HEADER_BYTES = 5;
 
 /** A value that is ready to be written as a payload: a short text, or packed bytes. */
 export type Packable = string | Uint8Array;
@@ -18,25 +20,31 @@ export function packable(value: unknown): Packable {
 /** What a value takes; null, of a deleted key: nothing. */
 export function payloadBytes(value: Packable | null): number {
   if (value === null) return 0;
-  return typeof value === 'string' ? STRING_HEADER_BYTES + Buffer.byteLength(value) : value.byteLength;
+  return typeof value === 'string' ? TEXT_HEADER_BYTES + Buffer.byteLength(value) : value.byteLength;
 }
 
 /** Writes a payload that `unpack` can read. */
 export function writePayload(value: Packable, target: Buffer, start: number): void {
   if (typeof value === 'string') {
-    target[start] = STRING_32;
-    target.writeUInt32BE(target.write(value, start + STRING_HEADER_BYTES), start + 1);
+    target[start] = STR_32;
+    target.writeUInt32BE(target.write(value, start + TEXT_HEADER_BYTES), start + 1);
   } else {
     target.set(value, start);
   }
 }
 
+/** Begins the payload of a short text of so many bytes, and returns where these belong. */
+export function writeTextHeader({ view, start }: Span, bytes: number): number {
+  view.setUint8(start, STR_32);
+  view.setUint32(start + 1, bytes);
+  return start + TEXT_HEADER_BYTES;
+}
+
 /** Whether {@link readPayload} can read the bytes. */
 export function isPayload(bytes: Buffer, start: number, end: number): boolean {
-  if (bytes[start] === STRING_32) {
+  if (bytes[start] === STR_32) {
     return (
-      end - start >= STRING_HEADER_BYTES &&
-      bytes.readUInt32BE(start + 1) === end - start - STRING_HEADER_BYTES
+      end - start >= TEXT_HEADER_BYTES && bytes.readUInt32BE(start + 1) === end - start - TEXT_HEADER_BYTES
     );
   }
   try {
@@ -49,7 +57,7 @@ export function isPayload(bytes: Buffer, start: number, end: number): boolean {
 
 /** The value of a payload, as a copy. */
 export function readPayload(bytes: Buffer, start: number, end: number): unknown {
-  if (bytes[start] === STRING_32) return bytes.toString('utf8', start + STRING_HEADER_BYTES, end);
+  if (bytes[start] === STR_32) return bytes.toString(undefined, start + TEXT_HEADER_BYTES, end);
   return unpacked(bytes.subarray(start, end));
 }
 

@@ -1,4 +1,5 @@
 import type { JournalKey, JournalView, JournalWrite } from '../../actors/journal.ts';
+import { keyBytes, readKeyText, writeKeyText } from '../../actors/key-bytes.ts';
 import {
   CHECKSUM_BYTES,
   completeDelete,
@@ -6,8 +7,11 @@ import {
   RECORD_BYTES_MAX,
   WRITE_HEADER_BYTES,
 } from '../../actors/packed-writes.ts';
+import { PRIVATE_STATE } from '../../actors/private-state.ts';
+import { asBuffer, Span } from '../../actors/span.ts';
 import { plainCopy, wellFormed } from './plain-data.ts';
-import { CACHE_BYTES_MAX, type MemoryRecord, RECORD_KEY_BYTES_MAX, RecordMemory } from './record-memory.ts';
+import { hashOf } from './record-index.ts';
+import { RECORD_KEY_BYTES_MAX, RecordMemory } from './record-memory.ts';
 import { type Packable, packable } from './record-payload.ts';
 
 /** Reads a value from a payload. It must copy the bytes, which are reused. */
@@ -22,13 +26,15 @@ export interface PackedPart {
   readonly write?: JournalWrite;
 }
 
-/** Dirty records of one moment, as far as they are packed. */
+/** The changes of one transaction, as far as they are packed. */
 interface Taking {
-  readonly records: readonly MemoryRecord[];
+  /** The first change that is not packed. The last one is that before the dirty ones. */
   next: number;
-  readonly run: Buffer<ArrayBuffer>;
-  bytes: number;
+  readonly run: Span;
 }
+
+/** When a transaction is on disk, the cache makes room for this much at once; for the rest, as records are added. */
+const FREED_BYTES_MAX = 1024 * 1024;
 
 /**
  * Records that are written behind: a write-back cache over the journal. Reads do not depend on where a record is.
@@ -38,25 +44,42 @@ interface Taking {
  *                      ▲                    │   resize          │
  *                      └────────────────────┴───────────────────┘
  *
- * Thousands of records take milliseconds to pack, so that is done in parts. A taken record that is about to change is
- * packed before.
+ * A record that becomes dirty gets the number of a change, and each state is a range of these numbers. Thousands of records
+ * take milliseconds to pack, so that is done in parts. A taken record that is about to change is packed before.
+ *
+ * A key is a text, or its bytes as `writeKeyText` writes them. A payload that is returned is valid until the next call.
  */
 export class RecordStore {
   readonly #journal: JournalView;
   readonly #prefix: JournalKey;
+  /** The bytes of a journal key before and after those of a record's key. */
+  readonly #before: Span;
+  readonly #after: Span;
+  /** What a record takes in a transaction besides its key and payload. */
+  readonly #framingBytes: number;
   readonly #memory: RecordMemory;
-  #dirty: MemoryRecord[] = [];
-  /** The transactions that are being written, the oldest first. */
-  #flushing: { readonly transaction: number; readonly records: readonly MemoryRecord[] }[] = [];
+  #firstDirty = 1;
   #dirtyBytes = 0;
+  #changedBytes = 0;
+  /** The transactions that are being written, the oldest first, each with the change after its last one. */
+  readonly #flushing: { readonly transaction: number; readonly end: number; readonly bytes: number }[] = [];
   #taking: Taking | undefined;
   #failure: { readonly error: unknown } | undefined;
 
   /** @param prefix the part of the journal key before the record's key. */
-  constructor(journal: JournalView, prefix: JournalKey, cacheBytesMax = CACHE_BYTES_MAX) {
+  constructor(journal: JournalView, prefix: JournalKey, cacheBytesMax?: number) {
     this.#journal = journal;
     this.#prefix = prefix;
-    this.#memory = new RecordMemory(prefix, cacheBytesMax);
+    const empty = keyBytes([...prefix, '']);
+    this.#before = new Span(empty.subarray(0, -1));
+    this.#after = new Span(empty.subarray(-1));
+    this.#framingBytes = WRITE_HEADER_BYTES + empty.byteLength + CHECKSUM_BYTES;
+    this.#memory = new RecordMemory(cacheBytesMax);
+  }
+
+  /** Its owner tells the records. */
+  get [PRIVATE_STATE](): unknown {
+    return this.#dirtyBytes;
   }
 
   /** The approximate size of {@link takeDirty}. */
@@ -64,35 +87,58 @@ export class RecordStore {
     return this.#dirtyBytes;
   }
 
+  /** The same, if no change had replaced another. */
+  get changedBytes(): number {
+    return this.#changedBytes;
+  }
+
   /** Set once the journal could not be read, for an application may have caught the error. */
   get failure(): { readonly error: unknown } | undefined {
     return this.#failure;
   }
 
-  /** The record; without a payload, or undefined, if it is absent. It is valid until the next call. */
-  find(key: string): MemoryRecord | undefined {
-    return this.#memory.find(key) ?? this.#load(key);
+  /** As {@link RecordMemory.prefetch}. */
+  prefetch(hashes: Int32Array, count: number): void {
+    this.#memory.prefetch(hashes, count);
+  }
+
+  /** The payload of a record; undefined if it is absent. */
+  find(key: string): Span | undefined {
+    return fits(key) && key.isWellFormed() ? this.findBytes(bytesOfKey(key)) : undefined;
+  }
+
+  findBytes(key: Span, hash = hashOf(key)): Span | undefined {
+    if (!this.#memory.find(key, hash)) this.#load(key, hash);
+    const { payload } = this.#memory;
+    return payload.length === 0 ? undefined : payload;
   }
 
   /**
-   * Makes a record dirty, with room for a new payload, which the caller writes; 0 bytes delete it.
+   * Makes a record dirty, and returns room for its new payload, which the caller writes; 0 bytes delete it.
    * @throws RangeError if the key is too long.
    */
-  resize(key: string, payloadBytes: number): MemoryRecord {
-    let record = this.#memory.find(key);
-    if (record === undefined) {
-      checkKey(key);
-      record = this.#memory.add(key, payloadBytes);
+  resize(key: string, payloadBytes: number): Span {
+    checkKey(key);
+    return this.resizeBytes(bytesOfKey(key), payloadBytes);
+  }
+
+  resizeBytes(key: Span, payloadBytes: number, hash = hashOf(key)): Span {
+    const memory = this.#memory;
+    memory.makeRoom(key.length + payloadBytes);
+    let addedBytes = this.#framingBytes + key.length + payloadBytes;
+    this.#changedBytes += addedBytes;
+    if (memory.find(key, hash)) {
+      const { change } = memory;
+      if (change >= this.#firstDirty) addedBytes = payloadBytes - memory.payloadBytes;
+      else if (this.#taking !== undefined && change >= this.#taking.next) this.#pack(this.#taking.run);
+      memory.resize(payloadBytes);
     } else {
-      if (record.state === 'taken') this.#pack(record);
-      if (record.state === 'dirty') this.#dirtyBytes -= bytesOf(record);
-      this.#memory.resize(record, payloadBytes);
+      memory.add(key, hash, payloadBytes);
     }
-    if (record.state !== 'dirty') this.#dirty.push(record);
-    record.state = 'dirty';
-    this.#dirtyBytes += bytesOf(record);
-    this.#bound();
-    return record;
+    if (memory.change < this.#firstDirty) memory.noteChange();
+    this.#dirtyBytes += addedBytes;
+    memory.unwrittenBytes += addedBytes;
+    return memory.payload;
   }
 
   /**
@@ -106,52 +152,35 @@ export class RecordStore {
   ): IterableIterator<readonly [key: string, value: Value]> {
     const start = compareKeys(from, prefix) < 0 ? prefix : from;
     checkKey(start);
-    const isWanted = (key: string) => key.startsWith(prefix) && compareKeys(key, start) >= 0;
-    const newer: [key: string, value: Value | undefined][] = [];
-    for (const record of this.#dirty)
-      if (isWanted(record.key)) newer.push([record.key, currentValue(record, read)]);
-    for (const flushing of this.#flushing) {
-      for (const record of flushing.records) {
-        if (isFlushing(record, flushing.transaction) && isWanted(record.key))
-          newer.push([record.key, currentValue(record, read)]);
-      }
-    }
-    newer.sort(([a], [b]) => compareKeys(a, b));
-    return mergeEntries(newer, this.#stored(prefix, start), (record) =>
+    return mergeEntries(this.#unwritten(prefix, start, read), this.#stored(prefix, start), (record) =>
       read(asBuffer(record), 0, record.byteLength),
     );
   }
 
   /** Begins a transaction with all records that are dirty now. Transaction numbers must rise; {@link persisted} ends the flush. */
   beginTaking(transaction: number): void {
-    const records = this.#dirty;
-    for (const record of records) {
-      record.state = 'taken';
-      record.transaction = transaction;
-    }
-    this.#flushing.push({ transaction, records });
-    const run = Buffer.allocUnsafeSlow(this.#dirtyBytes);
-    this.#taking = { records, next: 0, run, bytes: 0 };
-    this.#dirty = [];
+    const run = new Span(Buffer.allocUnsafeSlow(this.#dirtyBytes));
+    run.end = 0;
+    this.#taking = { next: this.#firstDirty, run };
+    this.#firstDirty = this.#memory.changes.next;
+    this.#flushing.push({ transaction, end: this.#firstDirty, bytes: this.#dirtyBytes });
     this.#dirtyBytes = 0;
+    this.#changedBytes = 0;
   }
 
   /** Packs more of the records that were taken, up to about so many bytes. */
   packTaken(bytesMax: number): PackedPart {
     const taking = this.#taking;
     if (taking === undefined) return { bytes: 0, isDone: true };
-    const before = taking.bytes;
-    const { records } = taking;
-    while (taking.next < records.length && taking.bytes - before < bytesMax) {
-      const record = records[taking.next]!;
-      if (record.state === 'taken') this.#pack(record);
-      taking.next += 1;
-    }
-    const bytes = taking.bytes - before;
-    if (taking.next < records.length) return { bytes, isDone: false };
+    const { run } = taking;
+    const before = run.end;
+    for (; taking.next < this.#firstDirty && run.end - before < bytesMax; taking.next++)
+      if (this.#memory.findChanged(taking.next)) this.#pack(run);
+    const bytes = run.end - before;
+    if (taking.next < this.#firstDirty) return { bytes, isDone: false };
     this.#taking = undefined;
-    if (records.length === 0) return { bytes, isDone: true };
-    return { bytes, write: { packed: taking.run.subarray(0, taking.bytes) }, isDone: true };
+    if (run.end === 0) return { bytes, isDone: true };
+    return { bytes, write: { packed: run.bytes.subarray(0, run.end) as Buffer<ArrayBuffer> }, isDone: true };
   }
 
   /** Takes and packs all dirty records at once, for a transaction. */
@@ -164,24 +193,35 @@ export class RecordStore {
   /** The transactions up to this one are on disk. */
   persisted(transaction: number): void {
     while (this.#flushing[0] !== undefined && this.#flushing[0].transaction <= transaction) {
-      const { records, transaction: flushed } = this.#flushing.shift()!;
-      for (const record of records) if (isFlushing(record, flushed)) record.state = 'clean';
+      const { end, bytes } = this.#flushing.shift()!;
+      this.#memory.changes.first = end;
+      this.#memory.unwrittenBytes -= bytes;
     }
+    this.#memory.makeRoom(FREED_BYTES_MAX);
   }
 
-  #pack(record: MemoryRecord): void {
-    const taking = this.#taking!;
-    taking.bytes = packRecord(record, taking.run, taking.bytes);
-    record.state = 'flushing';
+  /** Appends the selected record to a run, as a write of a transaction. */
+  #pack(run: Span): void {
+    const { key, payload } = this.#memory;
+    const start = run.end;
+    const keyEnd = this.#after.copyTo(
+      run,
+      key.copyTo(run, this.#before.copyTo(run, start + WRITE_HEADER_BYTES)),
+    );
+    run.end =
+      payload.length === 0
+        ? completeDelete(run, start, keyEnd)
+        : completePut(run, start, keyEnd, payload.copyTo(run, keyEnd));
   }
 
-  #load(key: string): MemoryRecord | undefined {
-    if (!fits(key)) return undefined;
-    const payload = this.#read(key);
-    const record = this.#memory.add(key, payload?.byteLength ?? 0);
-    if (payload !== undefined) record.slab.set(payload, record.payload);
-    this.#bound();
-    return record;
+  /** Reads a record from the journal, and selects it. */
+  #load(key: Span, hash: number): void {
+    const stored = this.#read(readKeyText(key));
+    const bytes = stored?.byteLength ?? 0;
+    this.#memory.makeRoom(key.length + bytes);
+    this.#memory.add(key, hash, bytes);
+    const { payload } = this.#memory;
+    if (stored !== undefined) payload.bytes.set(stored, payload.start);
   }
 
   #read(key: string): Uint8Array | undefined {
@@ -193,9 +233,26 @@ export class RecordStore {
     }
   }
 
-  #bound(): void {
-    if (this.#memory.isFull)
-      this.#memory.rotate(this.#dirty, ...this.#flushing.map(({ records }) => records));
+  /** The records of a scan that are not on disk, in order; the value of a deleted one is undefined. */
+  #unwritten<Value>(prefix: string, start: string, read: ReadRecord<Value>): [string, Value | undefined][] {
+    const entries: [string, Value | undefined][] = [];
+    if (!fits(prefix)) return entries;
+    const memory = this.#memory;
+    // Half of a surrogate pair has no bytes to compare.
+    const wanted = bytesOfKey(prefix.isWellFormed() ? prefix : '');
+    for (let change = memory.changes.first; change < memory.changes.next; change++) {
+      if (!memory.findChanged(change)) continue;
+      const { key } = memory;
+      if (key.length < wanted.length || !wanted.isAt(key, key.start)) continue;
+      const text = readKeyText(key);
+      if (!text.startsWith(prefix) || compareKeys(text, start) < 0) continue;
+      const { payload } = memory;
+      entries.push([
+        text,
+        payload.length === 0 ? undefined : read(payload.bytes, payload.start, payload.end),
+      ]);
+    }
+    return entries.sort(([a], [b]) => compareKeys(a, b));
   }
 
   *#stored(prefix: string, start: string): IterableIterator<[key: string, record: Uint8Array]> {
@@ -213,29 +270,13 @@ export class RecordStore {
   }
 }
 
-/** Whether a record is being written by this transaction; it may have changed since. */
-function isFlushing(record: MemoryRecord, transaction: number): boolean {
-  return (record.state === 'flushing' || record.state === 'taken') && record.transaction === transaction;
-}
+/** An escaped character takes two bytes. */
+const keyBuffer = new Span(Buffer.alloc(2 * RECORD_KEY_BYTES_MAX + 2));
 
-/** Writes a record into a run, as a write of a transaction; gives where it ends. */
-function packRecord({ slab, start, payload, end }: MemoryRecord, run: Buffer, position: number): number {
-  const keyEnd = position + WRITE_HEADER_BYTES + payload - start;
-  slab.copy(run, position + WRITE_HEADER_BYTES, start, end);
-  if (payload === end) return completeDelete(run, position, keyEnd);
-  return completePut(run, position, keyEnd, keyEnd + end - payload);
-}
-
-/** The size of a record in a transaction, at most. */
-function bytesOf({ start, end }: MemoryRecord): number {
-  return WRITE_HEADER_BYTES + end - start + CHECKSUM_BYTES;
-}
-
-function currentValue<Value>(
-  { slab, payload, end }: MemoryRecord,
-  read: ReadRecord<Value>,
-): Value | undefined {
-  return payload === end ? undefined : read(slab, payload, end);
+/** Of a key that fits; valid until the next call. */
+function bytesOfKey(key: string): Span {
+  writeKeyText(key, keyBuffer);
+  return keyBuffer;
 }
 
 /** The entries of both lists in order. An entry of `newer` replaces one of `older`, or deletes it if undefined. */
@@ -259,10 +300,6 @@ export function* mergeEntries<Older, Value>(
   for (const [key, value] of newer.slice(next)) {
     if (value !== undefined) yield [key, value];
   }
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 /** @throws RangeError for a key that is too long. */

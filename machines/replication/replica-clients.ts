@@ -17,6 +17,7 @@ import { splitResults } from './refusal.ts';
 import { assertReplicaEvent, type ReplicaArguments, type ReplicaContext } from './replica-context.ts';
 import type { ConfirmRead, Leadership, Propose } from './replica-messages.ts';
 import type { ReplicatedState } from './replicated-state.ts';
+import { isThrottled, roundBytes } from './throttle.ts';
 
 /** Clients that wait for answers, at most; the least recent one is dropped. */
 const CLIENTS_MAX = 65_536;
@@ -34,7 +35,9 @@ export const actions = {
     assertReplicaEvent(event, 'request');
     const { chunk, key } = event;
     const client = event.client ?? event.from;
-    if (context.leader === undefined) return hold(context, { type: 'request', chunk, key, client });
+    // Behind those of its session that wait: it would be refused for the gap.
+    if (context.held.has(key) || !admits(context, chunk))
+      return hold(context, { type: 'request', chunk, key, client });
     // Forwarded to a node that no longer leads: the client will find the new leader.
     if (event.client !== undefined && context.leader !== context.node) return undefined;
     return forward(context, { type: 'request', chunk, key, client });
@@ -52,6 +55,21 @@ export const actions = {
     context.heldBytes = 0;
     const questions = [...context.unconfirmed.keys()].flatMap((ticket) => askLeader(context, ticket));
     return [...turnedAway, ...requests.map((request) => forward(context, request)), ...questions];
+  },
+
+  /** Begins a round of the throttle. Sessions take turns. */
+  admitHeld({ context }: Pick<ReplicaArguments, 'context'>): Effect[] {
+    context.allowedBytes = isThrottled(context) ? Math.min(context.allowedBytes, 0) + roundBytes(context) : 0;
+    const effects: Effect[] = [];
+    for (const [key, requests] of context.held) {
+      if (!admits(context, requests[0]!.chunk)) break;
+      const request = requests.shift()!;
+      context.held.delete(key);
+      if (requests.length > 0) context.held.set(key, requests);
+      context.heldBytes -= request.chunk.byteLength;
+      effects.push(forward(context, request));
+    }
+    return effects;
   },
 
   expireForwarded({ context }: Pick<ReplicaArguments, 'context'>): void {
@@ -143,7 +161,15 @@ function leadershipOf({ leader }: ReplicaContext): Leadership {
   return { type: 'leadership', leader };
 }
 
-/** No leader is known: the request waits for one, if there is room. */
+/** Whether a chunk may go to the leader now; the throttle counts it then. */
+function admits(context: ReplicaContext, chunk: Uint8Array): boolean {
+  if (!isThrottled(context)) return context.leader !== undefined;
+  if (context.allowedBytes <= 0) return false;
+  context.allowedBytes -= chunk.byteLength;
+  return true;
+}
+
+/** The request waits until it is admitted, if there is room. */
 function hold(context: ReplicaContext, request: Request): Effect | undefined {
   const sameSession = context.held.get(request.key) ?? [];
   if (sameSession.some(({ chunk }) => Buffer.compare(chunk, request.chunk) === 0)) return undefined;

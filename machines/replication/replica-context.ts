@@ -13,10 +13,10 @@ export interface LogSize {
 }
 
 /**
- * The part of a log that may wait for the store. The leader stops appending at a half, and a quarter may be kept for slow
- * nodes: an eighth is half of what remains.
+ * The part of a log that may wait for the store. The leader stops appending at a half, and an eighth may be kept for slow
+ * nodes: that leaves an eighth for what arrives while the store is written.
  */
-export const UNWRITTEN_SHARE = 1 / 8;
+export const UNWRITTEN_SHARE = 1 / 4;
 
 export interface UnconfirmedQuery {
   readonly query: WaitingQuery;
@@ -40,9 +40,11 @@ export interface ReplicaContext {
   leader: string | undefined;
   /** Clients that wait for answers, by session, or by the nonce of its opening. */
   readonly clients: Map<number | string, Address>;
-  /** Requests that wait for a leader to be known, by session or nonce. */
+  /** Requests that wait for a leader to be known, or for the next round of a throttled one, by session or nonce. */
   held: Map<number | string, Request[]>;
   heldBytes: number;
+  /** What a throttled leader may still admit in this round; below 0, later rounds pay for it. */
+  allowedBytes: number;
   /**
    * Requests that were recently forwarded to another node, the latest list first. If its leader has failed, they are
    * forwarded to the next one.
@@ -79,6 +81,7 @@ export function newReplicaContext(
     clients: new Map(),
     held: new Map(),
     heldBytes: 0,
+    allowedBytes: 0,
     forwarded: [[]],
     unconfirmed: new Map(),
     heldQueries: [],

@@ -4,12 +4,13 @@ import type { Application, ReadableState } from './application.ts';
 import { Applications } from './applications.ts';
 import { bytesOf } from './batch.ts';
 import type { Outcome } from './client-messages.ts';
-import { type Chunk, decodeChunk, type NamedOperation, type OperationsChunk } from './command.ts';
+import { type Chunk, type ChunkNumbers, decodeChunk, scanChunk } from './command.ts';
+import type { DirectAccess } from './direct-access.ts';
 import { BadChunkError } from './errors.ts';
 import { estimateBytes } from './plain-data.ts';
 import { listResults } from './refusal.ts';
 import type { ReplicaDigests } from './replica-digests.ts';
-import { DISCARDED, resultOf, type Session, SessionTable } from './session-table.ts';
+import { DISCARDED, resultOf, SessionTable } from './session-table.ts';
 import { type SnapshotChunk, type SnapshotCursor, SnapshotSource } from './snapshot.ts';
 import { clearGeneration, SnapshotInstall } from './snapshot-install.ts';
 import {
@@ -48,7 +49,7 @@ export class ReplicatedState {
   /** The size of the results of the current slot. */
   #resultBytes = 0;
   /** The transactions that are being written, the oldest first. */
-  #flushing: { readonly transaction: number; readonly applied: number }[] = [];
+  #flushing: { readonly transaction: number; readonly applied: number; readonly logBytes: number }[] = [];
   #lastTransaction = 0;
   /** The transaction that is being packed. */
   #taking: { readonly writes: JournalWrite[]; readonly header: Uint8Array } | undefined;
@@ -88,9 +89,14 @@ export class ReplicatedState {
     return this.#sessions.dirtyBytes + this.#applications.dirtyBytes;
   }
 
+  /** The transactions that are being written, the oldest first, each with the size of its slots in the log. */
+  get flushing(): readonly { readonly logBytes: number }[] {
+    return this.#flushing;
+  }
+
   /** The number of applied slots that {@link takeDirty} has not returned yet: the log must keep them. */
   get untakenSlots(): number {
-    return this.#applied - this.#taken;
+    return this.#applied - this.#taken();
   }
 
   /** The size of these slots in the log; {@link dirtyBytes} may be much less if keys are overwritten. */
@@ -130,6 +136,11 @@ export class ReplicatedState {
     return this.#applications.reader(application);
   }
 
+  /** Not to be kept either. */
+  directAccess(application: string): DirectAccess | undefined {
+    return this.#applications.directAccess(application);
+  }
+
   /** The number of operations that the application has ever applied; at the same index it is the same on every replica. */
   version(application: string): number {
     return this.#applications.version(application);
@@ -142,7 +153,7 @@ export class ReplicatedState {
   beginTaking(): boolean {
     if (!this.mayTake) return false;
     const transaction = ++this.#lastTransaction;
-    this.#flushing.push({ transaction, applied: this.#applied });
+    this.#flushing.push({ transaction, applied: this.#applied, logBytes: this.#untakenBytes });
     this.#untakenBytes = 0;
     const generation = this.#generation;
     const writes: JournalWrite[] = [...this.#outdated].flatMap(clearGeneration);
@@ -176,7 +187,7 @@ export class ReplicatedState {
 
   /** Whether there are changes that no transaction has yet. */
   get isDirty(): boolean {
-    return this.#applied > this.#taken || this.#outdated.size > 0;
+    return this.#applied > this.#taken() || this.#outdated.size > 0;
   }
 
   /** Whether another transaction may begin. */
@@ -255,7 +266,7 @@ export class ReplicatedState {
   }
 
   /** The last slot that a transaction has. */
-  get #taken(): number {
+  #taken(): number {
     return this.#flushing.at(-1)?.applied ?? this.#durable;
   }
 
@@ -265,6 +276,9 @@ export class ReplicatedState {
   }
 
   #applyChunk(bytes: Uint8Array): Outcome {
+    const scanned = scanChunk(bytes);
+    if (scanned !== undefined)
+      return this.#applyOperations(scanned, scanned.starts.length, this.#applications.applierOf(scanned));
     let chunk: Chunk;
     try {
       chunk = decodeChunk(bytes);
@@ -273,7 +287,12 @@ export class ReplicatedState {
       if (error instanceof BadChunkError) return { kind: 'malformed', error: error.message };
       throw error;
     }
-    if (chunk.kind === 'operations') return this.#applyOperations(chunk);
+    if (chunk.kind === 'operations') {
+      const { operations } = chunk;
+      return this.#applyOperations(chunk, operations.length, (place) =>
+        this.#applications.apply(...operations[place]!),
+      );
+    }
     if (chunk.kind === 'close') {
       this.#sessions.close(chunk.session);
       return { kind: 'closed', session: chunk.session };
@@ -281,25 +300,25 @@ export class ReplicatedState {
     return { kind: 'opened', nonce: chunk.nonce, session: this.#sessions.open() };
   }
 
-  #applyOperations({ session: number, first, acknowledged, operations }: OperationsChunk): Outcome {
+  #applyOperations(
+    { session: number, first, acknowledged }: ChunkNumbers,
+    count: number,
+    apply: (place: number) => unknown,
+  ): Outcome {
     const session = this.#sessions.use(number);
     if (session === undefined) return { kind: 'expired', session: number };
     this.#sessions.acknowledge(session, acknowledged);
     const expected = session.last + 1;
     if (first > expected) return { kind: 'gap', session: number, expected };
-    const results = operations.map((operation, position) => {
-      const isRepeated = first + position < expected;
-      const result = isRepeated ? resultOf(session, first + position) : this.#applyNext(session, operation);
+    const results = new Array<unknown>(count);
+    for (let place = 0; place < count; place++) {
+      const isRepeated = first + place < expected;
+      const result = isRepeated ? resultOf(session, first + place) : apply(place);
+      if (!isRepeated) this.#sessions.keep(session, result);
       this.#resultBytes += estimateBytes(result);
-      return this.#resultBytes > SLOT_RESULT_BYTES_MAX ? DISCARDED : result;
-    });
+      results[place] = this.#resultBytes > SLOT_RESULT_BYTES_MAX ? DISCARDED : result;
+    }
     return { kind: 'results', session: number, first, ...listResults(results) };
-  }
-
-  #applyNext(session: Session, operation: NamedOperation): unknown {
-    const result = this.#applications.apply(operation);
-    this.#sessions.keep(session, result);
-    return result;
   }
 
   #load(): void {

@@ -4,41 +4,20 @@ import type { ReplicaArguments, ReplicaContext } from './replica-context.ts';
 import { isSwitching } from './replica-snapshots.ts';
 import type { ReplicaSettings } from './settings.ts';
 
-/** A region of replicas and participants: changes are written some time after the answers; until then a log has them. */
+/**
+ * A region of replicas and participants: changes are written some time after the answers; until then a log has them. Records
+ * may change again and again, and of each only the last change is written. So it checks at intervals whether that is due; and
+ * then packs the transaction in parts, between which the actor does its work.
+ */
 export const writeBehind = {
   initial: 'clean',
   states: {
     clean: { always: { guard: 'isDirty', target: 'dirty' } },
     dirty: {
+      entry: 'noteDirty',
       always: [
         // A snapshot has replaced the dirty state.
         { guard: not('isDirty'), target: 'clean' },
-        { guard: and(['isVeryDirty', 'mayWrite']), target: 'clean', actions: 'writeDirty' },
-      ],
-      after: {
-        writeBehindMs: [
-          { guard: 'mayWrite', target: 'clean', actions: 'writeDirty' },
-          { target: 'dirty', reenter: true },
-        ],
-      },
-    },
-  },
-  on: { persisted: { guard: 'isBehindToken', actions: 'noteDurable' } },
-} as const;
-
-/**
- * The same for replicas of a log, whose store may be large, and its records changed again and again: of each only the last
- * change is written. So they wait until nothing more comes, or for `writeBehindMs`; and then pack the transaction in parts,
- * between which the replica does its work.
- */
-export const writeBehindLog = {
-  initial: 'clean',
-  states: {
-    clean: writeBehind.states.clean,
-    dirty: {
-      entry: 'noteDirty',
-      always: [
-        writeBehind.states.dirty.always[0],
         { guard: and(['isVeryDirty', 'mayWrite']), target: 'writing', actions: 'beginWriting' },
       ],
       after: {
@@ -54,7 +33,7 @@ export const writeBehindLog = {
       after: { 0: { target: 'writing', reenter: true } },
     },
   },
-  on: writeBehind.on,
+  on: { persisted: { guard: 'isBehindToken', actions: 'noteDurable' } },
 } as const;
 
 /** At least so long nothing is applied to a log that is at rest. */
@@ -62,7 +41,7 @@ const QUIET_MS = 20;
 /** And for this part of `writeBehindMs`: under load a disk that is slow for a moment must not get more to do. */
 const QUIET_PART = 1 / 40;
 /** Packed in one turn: about a millisecond of work. */
-const PART_BYTES = 384 * 1024;
+export const PART_BYTES = 384 * 1024;
 
 type OnlyContext = Pick<ReplicaArguments, 'context'>;
 

@@ -21,12 +21,15 @@ interface Waiting<Owner> {
   readonly isExclusive: boolean;
 }
 
+/** In place of an exclusive lock that nobody waits for, as most are. */
+const HELD = 'held';
+
 /**
  * Shared and exclusive locks on keys. An owner requests all its keys at once, and each key is granted in the order of
  * arrival. So an owner waits only for earlier ones, and there is no deadlock.
  */
 export class LockTable<Owner extends LockOwner> {
-  readonly #locks = new Map<string, Lock<Owner>>();
+  readonly #locks = new Map<string, Lock<Owner> | typeof HELD>();
 
   get [PRIVATE_STATE](): unknown {
     return this.#locks;
@@ -58,7 +61,7 @@ export class LockTable<Owner extends LockOwner> {
   areReadable(keys: Iterable<string>): boolean {
     for (const key of keys) {
       const lock = this.#locks.get(key);
-      if (lock !== undefined && (lock.isExclusive || lock.waiting.length > 0)) return false;
+      if (lock !== undefined && (lock === HELD || lock.isExclusive || lock.waiting.length > 0)) return false;
     }
     return true;
   }
@@ -66,7 +69,10 @@ export class LockTable<Owner extends LockOwner> {
   #request(key: string, owner: Owner, isExclusive: boolean): void {
     const lock = this.#locks.get(key);
     if (lock === undefined) {
-      this.#locks.set(key, { holders: 1, isExclusive, waiting: [] });
+      this.#locks.set(key, isExclusive ? HELD : { holders: 1, isExclusive, waiting: [] });
+    } else if (lock === HELD) {
+      this.#locks.set(key, { holders: 1, isExclusive: true, waiting: [{ owner, isExclusive }] });
+      owner.missing += 1;
     } else if (!isExclusive && !lock.isExclusive && lock.waiting.length === 0) {
       lock.holders += 1;
     } else {
@@ -78,6 +84,10 @@ export class LockTable<Owner extends LockOwner> {
   #release(key: string, owner: Owner, hadAll: boolean, granted: Owner[]): void {
     const lock = this.#locks.get(key);
     if (lock === undefined) throw new Error(`the lock of "${key}" is released, which is not locked`);
+    if (lock === HELD) {
+      this.#locks.delete(key);
+      return;
+    }
     const place = hadAll ? -1 : lock.waiting.findIndex((waiting) => waiting.owner === owner);
     if (place >= 0) {
       lock.waiting.splice(place, 1);
@@ -108,7 +118,7 @@ export function keysOf({ reads, conditions, writes }: Transaction): {
   readonly shared: string[];
   readonly exclusive: string[];
 } {
-  const exclusive = writes.map(([key]) => key);
+  const exclusive = writes.map((write) => write[0]);
   if (reads.length === 0 && conditions.length === 0) return { shared: [], exclusive };
   const written = new Set(exclusive);
   const read = new Set<string>();
@@ -124,10 +134,10 @@ export function keysOfAll(transactions: readonly Transaction[]): {
 } {
   const shared = new Set<string>();
   const exclusive = new Set<string>();
-  for (const transaction of transactions) {
-    const keys = keysOf(transaction);
-    for (const key of keys.exclusive) exclusive.add(key);
-    for (const key of keys.shared) shared.add(key);
+  for (const { reads, conditions, writes } of transactions) {
+    for (const write of writes) exclusive.add(write[0]);
+    for (const read of reads) shared.add(read[0]);
+    for (const condition of conditions) shared.add(condition[0]);
   }
   for (const key of shared) if (exclusive.has(key)) shared.delete(key);
   return { shared, exclusive };

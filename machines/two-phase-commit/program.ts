@@ -1,5 +1,6 @@
 import { withDefaults } from '../../actors/options.ts';
 import type { LoadProgram, Program, ProgramReference } from '../../actors/program.ts';
+import { defaultsFor } from '../replication/small-journal.ts';
 import { type CoordinatorInput, coordinator } from './coordinator/coordinator.ts';
 import { groupCoordinator } from './coordinator/group-coordinator.ts';
 import { loadParticipants, nextIncarnation } from './coordinator/records.ts';
@@ -33,9 +34,15 @@ export function twoPhaseCommitProgram(options: TwoPhaseCommitOptions): ProgramRe
  * Restores a node of two-phase commit from its journal and store. The roles' names are part of addresses, and never
  * change.
  */
-export const program: LoadProgram = ({ node, memory, journal: disk, store, random }, options) => {
+export const program: LoadProgram = (
+  { journalBytesMax, node, memory, journal: disk, store, random },
+  options,
+) => {
   const { nodes, settings: changed } = options as TwoPhaseCommitOptions;
-  const settings = withDefaults<TwoPhaseCommitSettings>(TWO_PHASE_COMMIT_DEFAULTS, changed);
+  const settings = withDefaults<TwoPhaseCommitSettings>(
+    defaultsFor(TWO_PHASE_COMMIT_DEFAULTS, journalBytesMax),
+    changed,
+  );
   const [first, ...founders] = nodes;
   if (first === undefined || founders.length === 0)
     throw new TypeError('two-phase commit takes two nodes or more');

@@ -1,4 +1,5 @@
 import { countMax, flag, milliseconds, number, oneOf, optionsOf, type Rules } from '../../actors/options.ts';
+import type { PaceSettings } from '../replication/write-pace.ts';
 
 /**
  * The decision that is presumed where the leader has no record of a transaction. It saves records and acknowledgements.
@@ -8,7 +9,7 @@ export const PRESUMPTIONS = ['nothing', 'abort', 'commit'] as const;
 export type Presume = (typeof PRESUMPTIONS)[number];
 
 /** Bounds and times of two-phase commit. */
-export interface TwoPhaseCommitSettings {
+export interface TwoPhaseCommitSettings extends PaceSettings {
   readonly presume: Presume;
   /** Whether transactions without common keys share one round of messages and records. */
   readonly groupCommit: boolean;
@@ -40,10 +41,6 @@ export interface TwoPhaseCommitSettings {
   readonly sessionTransactionsMax: number;
   /** Reads that wait at a follower, at most; more are refused. */
   readonly readsMax: number;
-  /** Committed writes reach the store's disk at most this much later... */
-  readonly writeBehindMs: number;
-  /** ...or as soon as this many bytes wait. */
-  readonly writeBehindBytes: number;
   /**
    * A joining node is given up when it sends nothing for this long. Before it becomes a follower, commits wait at most
    * this long for open groups to end, and again at most this long for the node to flush its store. A round trip and a
@@ -74,7 +71,8 @@ export const TWO_PHASE_COMMIT_DEFAULTS: TwoPhaseCommitSettings = {
   sessionTransactionsMax: 65_536,
   readsMax: 65_536,
   writeBehindMs: 20,
-  writeBehindBytes: 1024 * 1024,
+  writeBehindMsMax: 8000,
+  writeBehindBytes: 32 * 1024 * 1024,
   learnerTimeoutMs: 2000,
   tidyMs: 20,
   pageBytesMax: 1024 * 1024,
@@ -98,6 +96,7 @@ export const TWO_PHASE_COMMIT_RULES: Rules<TwoPhaseCommitSettings> = {
   sessionTransactionsMax: countMax(1),
   readsMax: countMax(1),
   writeBehindMs: milliseconds(0, Number.POSITIVE_INFINITY),
+  writeBehindMsMax: milliseconds(0, Number.POSITIVE_INFINITY),
   writeBehindBytes: number(0),
   learnerTimeoutMs: milliseconds(1),
   tidyMs: milliseconds(0),

@@ -1,3 +1,5 @@
+import { Buffer } from 'node:buffer';
+import { asBuffer } from '../../actors/span.ts';
 import { BadTransactionError } from './errors.ts';
 import { checkTransaction, TRANSACTION_BYTES_MAX, type Transaction, type Value } from './transaction.ts';
 
@@ -25,6 +27,8 @@ const NUMBER_BYTES = 8;
 type Item = Value | number | null;
 type Pair = readonly [string, Item];
 
+const NO_PAIRS: readonly never[] = [];
+
 /**
  * Packs a transaction. All nodes pass these bytes on as they are. @throws BadTransactionError for one that
  * {@link decodeTransaction} would refuse.
@@ -32,13 +36,13 @@ type Pair = readonly [string, Item];
 export function encodeTransaction(transaction: Transaction): Uint8Array<ArrayBuffer> {
   checkTransaction(transaction);
   const bytes = transactionBytes(transaction);
-  checkSize(bytes.byteLength);
+  checkSize(bytes.length);
   return bytes;
 }
 
 /** @throws BadTransactionError for invalid bytes. Binaries in it are views into `bytes`. */
 export function decodeTransaction(bytes: Uint8Array): Transaction {
-  checkSize(bytes.byteLength);
+  checkSize(bytes.length);
   const transaction = readTransaction(bytes);
   checkTransaction(transaction);
   return transaction;
@@ -52,31 +56,21 @@ function checkSize(bytes: number): void {
 }
 
 export function transactionBytes({ reads, conditions, writes }: Transaction): Uint8Array<ArrayBuffer> {
-  const lists: readonly (readonly Pair[])[] = [reads, conditions, writes];
-  let bytesMax = 1;
-  for (const list of lists) {
-    bytesMax += HEADER_BYTES;
-    for (const [key, item] of list) bytesMax += bytesMaxOf(key) + bytesMaxOf(item);
-  }
-  const bytes = Buffer.allocUnsafe(bytesMax);
+  const bytes = Buffer.allocUnsafe(1 + listBytes(reads) + listBytes(conditions) + listBytes(writes));
   bytes[0] = LIST_OF_3;
-  let position = 1;
-  for (const list of lists) {
-    position = writeHeader(LIST, list.length * 2, bytes, position);
-    for (const [key, item] of list) position = writeItem(item, bytes, writeItem(key, bytes, position));
-  }
-  return bytes.subarray(0, position);
+  writeList(writes, bytes, writeList(conditions, bytes, writeList(reads, bytes, 1)));
+  return bytes;
 }
 
 /** Concatenates packed transactions behind the header of a list. */
 export function packGroup(transactions: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   let bytes = HEADER_BYTES;
-  for (const transaction of transactions) bytes += transaction.byteLength;
+  for (const transaction of transactions) bytes += transaction.length;
   const packed = Buffer.allocUnsafeSlow(bytes);
   let position = writeHeader(LIST, transactions.length, packed, 0);
   for (const transaction of transactions) {
     packed.set(transaction, position);
-    position += transaction.byteLength;
+    position += transaction.length;
   }
   return packed;
 }
@@ -91,13 +85,27 @@ function readTransaction(bytes: Uint8Array): Transaction {
 /** Binaries in the transactions are views into `bytes`. @throws BadTransactionError for invalid bytes. */
 export function unpackGroup(bytes: Uint8Array): Transaction[] {
   const reader = new Reader(bytes);
-  return Array.from({ length: reader.header(LIST) }, () => reader.transaction());
+  const transactions: Transaction[] = [];
+  for (let left = reader.header(LIST); left > 0; left--) transactions.push(reader.transaction());
+  return transactions;
 }
 
-function bytesMaxOf(item: Item): number {
-  // A UTF-16 unit takes three bytes at most.
-  if (typeof item === 'string') return HEADER_BYTES + item.length * 3;
-  return item instanceof Uint8Array ? HEADER_BYTES + item.byteLength : 1 + NUMBER_BYTES;
+function listBytes(list: readonly Pair[]): number {
+  let bytes = HEADER_BYTES;
+  for (const pair of list) bytes += itemBytes(pair[0]) + itemBytes(pair[1]);
+  return bytes;
+}
+
+function writeList(list: readonly Pair[], target: Buffer, start: number): number {
+  let position = writeHeader(LIST, list.length * 2, target, start);
+  for (const pair of list) position = writeItem(pair[1], target, writeItem(pair[0], target, position));
+  return position;
+}
+
+function itemBytes(item: Item): number {
+  if (typeof item === 'string') return HEADER_BYTES + Buffer.byteLength(item);
+  if (item === null) return 1;
+  return item instanceof Uint8Array ? HEADER_BYTES + item.length : 1 + NUMBER_BYTES;
 }
 
 function writeHeader(kind: number, length: number, target: Buffer, start: number): number {
@@ -120,7 +128,7 @@ function writeItem(item: Item, target: Buffer, start: number): number {
     return writeHeader(TEXT, length, target, start) + length;
   }
   target.set(item, contents);
-  return writeHeader(BINARY, item.byteLength, target, start) + item.byteLength;
+  return writeHeader(BINARY, item.length, target, start) + item.length;
 }
 
 /** Reads bytes from front to back. */
@@ -128,12 +136,12 @@ class Reader {
   readonly #bytes: Buffer;
   #position = 0;
 
-  constructor({ buffer, byteOffset, byteLength }: Uint8Array) {
-    this.#bytes = Buffer.from(buffer, byteOffset, byteLength);
+  constructor(bytes: Uint8Array) {
+    this.#bytes = asBuffer(bytes);
   }
 
   get isAtEnd(): boolean {
-    return this.#position === this.#bytes.byteLength;
+    return this.#position === this.#bytes.length;
   }
 
   transaction(): Transaction {
@@ -150,18 +158,21 @@ class Reader {
   header(kind: number): number {
     const start = this.#position;
     this.#position = start + HEADER_BYTES;
-    if (this.#bytes[start] !== kind || this.#position > this.#bytes.byteLength) throw broken();
+    if (this.#bytes[start] !== kind || this.#position > this.#bytes.length) throw broken();
     return this.#bytes.readUInt32BE(start + 1);
   }
 
-  #pairs<Second extends Item>(isSecond: (item: Item) => item is Second): [string, Second][] {
+  #pairs<Second extends Item>(isSecond: (item: Item) => item is Second): readonly [string, Second][] {
     const items = this.header(LIST);
-    const pairs: [string, Second][] = [];
+    if (items === 0) return NO_PAIRS;
+    if (items > this.#bytes.length - this.#position) throw broken();
+    // Of its exact size: a list that grows takes room for seventeen.
+    const pairs = new Array<[string, Second]>((items + 1) >> 1);
     for (let item = 0; item < items; item += 2) {
       const key = this.#item();
       const second = this.#item();
       if (typeof key !== 'string' || !isSecond(second)) throw broken();
-      pairs.push([key, second]);
+      pairs[item >> 1] = [key, second];
     }
     return pairs;
   }
@@ -176,16 +187,16 @@ class Reader {
     if (kind === NUMBER) {
       const start = this.#position + 1;
       this.#position = start + NUMBER_BYTES;
-      if (this.#position > bytes.byteLength) throw broken();
+      if (this.#position > bytes.length) throw broken();
       return bytes.readDoubleBE(start);
     }
     const length = this.header(kind === BINARY ? BINARY : TEXT);
     const start = this.#position;
     this.#position += length;
-    if (this.#position > bytes.byteLength) throw broken();
+    if (this.#position > bytes.length) throw broken();
     return kind === BINARY
       ? new Uint8Array(bytes.buffer, bytes.byteOffset + start, length)
-      : bytes.toString('utf8', start, this.#position);
+      : bytes.toString(undefined, start, this.#position);
   }
 }
 

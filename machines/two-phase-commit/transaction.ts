@@ -35,23 +35,21 @@ export function checkTransaction({ reads, conditions, writes }: Transaction): vo
   for (const [, version] of reads) {
     if (!isVersion(version)) throw new BadTransactionError('a read has an invalid version');
   }
-  for (const [what, list] of [
-    ['condition', conditions],
-    ['write', writes],
-  ] as const) {
-    checkKeys(what, list);
-    for (const [, value] of list) {
-      if (!isValueOrNone(value))
-        throw new BadTransactionError(
-          `the value of a ${what} is neither a well-formed text nor a binary, or over ${VALUE_BYTES_MAX} bytes`,
-        );
-    }
-  }
+  checkValues('condition', conditions);
+  checkValues('write', writes);
+}
+
+function checkValues(what: string, list: readonly Write[]): void {
+  checkKeys(what, list);
+  if (list.every((pair) => isValueOrNone(pair[1]))) return;
+  throw new BadTransactionError(
+    `the value of a ${what} is neither a well-formed text nor a binary, or over ${VALUE_BYTES_MAX} bytes`,
+  );
 }
 
 function checkKeys(what: string, list: readonly (readonly [string, unknown])[]): void {
-  for (const [key] of list) {
-    if (!isKey(key))
+  for (const pair of list) {
+    if (!isKey(pair[0]))
       throw new BadTransactionError(
         `the key of a ${what} is not a well-formed text of 1 to ${KEY_BYTES_MAX} bytes`,
       );

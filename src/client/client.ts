@@ -3,6 +3,7 @@ import type { Application } from '../../machines/replication/application.ts';
 import type { Follow, Followed, ReplicaStatus } from '../../machines/replication/client-messages.ts';
 import { ClosedError, TimeoutError, type Unanswered } from '../errors.ts';
 import { plainInput } from './application-data.ts';
+import { type CallKind, kindOf } from './call-group.ts';
 import type { ClientOptions, QueryOptions } from './client-options.ts';
 import { QUERY_OPTIONS, WAIT_OPTIONS } from './client-options.ts';
 import type { Gateway } from './gateway.ts';
@@ -53,8 +54,8 @@ export class Client implements AsyncDisposable {
   readonly name: string;
   readonly #gateway: Gateway;
   readonly #session: Session;
-  /** The application of the last call, which was checked then. */
-  #checked: unknown = NO_OPTIONS;
+  #lastOperation: CallKind | undefined;
+  #lastQuery: CallKind | undefined;
   readonly #queries: Queries;
   /** To single nodes. */
   readonly #requests: Requests<Followed | ReplicaStatus>;
@@ -126,11 +127,11 @@ export class Client implements AsyncDisposable {
     // Not async, here and in `query`: a second promise for each operation is a tenth of its cost at the client.
     try {
       this.#assertOpen('an operation');
-      if (application !== this.#checked) checkOption(APPLICATION, application, 'application');
-      this.#checked = application;
+      if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(WAIT_OPTIONS, options);
       application.check?.(operation);
-      return this.#session.execute(application.name, operation, options?.timeoutMs ?? this.#timeoutMs);
+      this.#lastOperation = kindOf(application, options?.timeoutMs ?? this.#timeoutMs, this.#lastOperation);
+      return this.#session.execute(this.#lastOperation, operation);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -144,15 +145,15 @@ export class Client implements AsyncDisposable {
   ): Promise<Exclude<Answer, { readonly refused: string }>> {
     try {
       this.#assertOpen('a query');
-      if (application !== this.#checked) checkOption(APPLICATION, application, 'application');
-      this.#checked = application;
+      if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(QUERY_OPTIONS, options);
       application.checkQuery?.(query);
       const { timeoutMs = this.#timeoutMs, consistency = 'linearizable', node } = options ?? NO_OPTIONS;
+      this.#lastQuery = kindOf(application, timeoutMs, this.#lastQuery);
       const answer =
         consistency === 'linearizable'
-          ? this.#queries.askLinearizable(application.name, query, timeoutMs)
-          : this.#queries.askStale(application.name, query, timeoutMs, node?.toString());
+          ? this.#queries.askLinearizable(this.#lastQuery, query)
+          : this.#queries.askStale(this.#lastQuery, query, node?.toString());
       return answer as Promise<Exclude<Answer, { readonly refused: string }>>;
     } catch (error) {
       return Promise.reject(error);

@@ -65,9 +65,9 @@ export class CommitSession {
   }
 }
 
-function settleWith(call: Call<Committed>, [, outcome, detail]: Outcome): void {
-  if (outcome === 'committed') call.resolve({ outcome });
-  else if (outcome === 'aborted') call.resolve({ outcome, reason: detail });
+function settleWith(call: Call<Committed>, outcome: Outcome): void {
+  if (outcome[1] === 'committed') call.resolve({ outcome: 'committed' });
+  else if (outcome[1] === 'aborted') call.resolve({ outcome: 'aborted', reason: outcome[2] });
   else
     call.reject(
       new UnknownOutcomeError(call.what, 'the leader was restarted, or no longer keeps the session'),

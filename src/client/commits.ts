@@ -64,17 +64,19 @@ export class Commits implements GatewayUser {
 
   /** Transactions that no answer has come for. */
   get inFlight(): number {
-    const sessions = this.#mayMove ? this.#sessions : [this.#session];
-    return sessions.reduce((sum, session) => sum + (session?.commits.length ?? 0), this.#waiting.length);
+    let count = this.#waiting.length + (this.#session?.commits.length ?? 0);
+    for (const { commits } of this.#formerSessions) if (this.#mayMove) count += commits.length;
+    return count;
   }
 
   /**
    * Commits a transaction. @throws UnknownOutcomeError: it has happened or not; TimeoutError: it may happen yet;
    * NoLeaderError, OverloadedError: it has not happened and will not.
    */
-  async commit(transaction: Uint8Array, timeoutMs: number): Promise<Committed> {
+  commit(transaction: Uint8Array, timeoutMs: number): Promise<Committed> {
     const call = new Call<Committed>('a commit', this.#gateway.clock.now(), timeoutMs);
-    if (this.inFlight >= this.#inFlightMax) throw new OverloadedError(call.what, this.#inFlightMax);
+    if (this.inFlight >= this.#inFlightMax)
+      return Promise.reject(new OverloadedError(call.what, this.#inFlightMax));
     this.#waiting.push({ transaction, call, fromSlot: undefined, sentMs: NEVER, isAnswered: false });
     this.#gateway.noteWaiting();
     return call.promise;
@@ -174,7 +176,7 @@ export class Commits implements GatewayUser {
     const session = this.#sessions.find((other) => other.number === number);
     if (session?.settle(outcomes)) this.#backoff.reset(this.#gateway.clock.now());
     // A leader that does not know the session was restarted, and the news has not arrived here.
-    const hasEnded = isOver === true || outcomes.some(([, outcome]) => outcome === 'unknown');
+    const hasEnded = isOver === true || outcomes.some((outcome) => outcome[1] === 'unknown');
     if (session === undefined || session !== this.#session || !hasEnded) return;
     this.#abandonSession();
     this.#gateway.requestFlush();
@@ -230,7 +232,7 @@ export class Commits implements GatewayUser {
       if (commit === undefined || !this.#isDue(commit, nowMs)) break;
       commit.sentMs = nowMs;
       transactions.push(commit.transaction);
-      bytes += commit.transaction.byteLength;
+      bytes += commit.transaction.length;
     }
     return transactions;
   }

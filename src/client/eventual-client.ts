@@ -70,12 +70,12 @@ export class EventualClient implements AsyncDisposable {
    *   it may have been stored, or be yet, before any later write of this client at this server. BadOperationError: a key
    *   or a value that cannot be stored.
    */
-  put(key: string, value: StoreValue, options: { readonly timeoutMs?: number } = {}): Promise<void> {
+  put(key: string, value: StoreValue, options?: { readonly timeoutMs?: number }): Promise<void> {
     return this.#write('a put', key, value, options);
   }
 
   /** Deletes a key, whether it has a value or not. @throws as {@link put}. */
-  delete(key: string, options: { readonly timeoutMs?: number } = {}): Promise<void> {
+  delete(key: string, options?: { readonly timeoutMs?: number }): Promise<void> {
     return this.#write('a delete', key, undefined, options);
   }
 
@@ -84,7 +84,7 @@ export class EventualClient implements AsyncDisposable {
    * @throws DependencyError when the server lacks any write that this session has read or written, whatever the key;
    *   UnreachableError; TimeoutError.
    */
-  get(key: string, options: { readonly timeoutMs?: number } = {}): Promise<StoreValue | undefined> {
+  get(key: string, options?: { readonly timeoutMs?: number }): Promise<StoreValue | undefined> {
     return this.#begin('a get', options, (call) => {
       checkKey(key);
       return { kind: 'read', key, call };
@@ -122,7 +122,7 @@ export class EventualClient implements AsyncDisposable {
     what: string,
     key: string,
     value: StoreValue | undefined,
-    options: { readonly timeoutMs?: number },
+    options: { readonly timeoutMs?: number } | undefined,
   ): Promise<void> {
     // The operation is packed now: later changes of the value by the caller do not show in it.
     return this.#begin<void>(what, options, (call) => ({
@@ -135,14 +135,14 @@ export class EventualClient implements AsyncDisposable {
   // Not async: a second promise for each write is a good part of its cost at the client.
   #begin<Value>(
     what: string,
-    options: { readonly timeoutMs?: number },
+    options: { readonly timeoutMs?: number } | undefined,
     stepOf: (call: Call<Value>) => Step,
   ): Promise<Value> {
     try {
       if (this.#closed) throw new ClosedError(what);
       if (this.#inFlight >= this.#inFlightMax) throw new OverloadedError(what, this.#inFlightMax);
       checkOptions(WAIT_OPTIONS, options);
-      const { timeoutMs = this.#timeoutMs } = options;
+      const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
       const call = new Call<Value>(what, this.#gateway.clock.now(), timeoutMs, () => this.#noteSettled());
       const step = stepOf(call);
       this.#inFlight += 1;

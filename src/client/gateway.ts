@@ -23,7 +23,7 @@ export interface GatewayUser {
 type ClientHost = Pick<Host, 'nodes' | 'clients' | 'clock' | 'random' | 'send' | 'hold'>;
 
 /** Calls that wait until the current event has been processed, at most. */
-const FLUSH_CALLS = 256;
+const FLUSH_CALLS = 512;
 /** How often deadlines and retries are checked. */
 const TICK_MS = 25;
 /** A target that has completed no request for this long may be cut off. */
@@ -130,6 +130,11 @@ export class Gateway {
     if (last?.user === user) last.position = position;
     else this.#order.push({ user, position });
     this.noteWaiting();
+  }
+
+  /** Whether the last operations that wait are this user's. */
+  isLastEnqueued(user: GatewayUser): boolean {
+    return this.#order.at(-1)?.user === user;
   }
 
   /** One more call is to be sent. Many calls of one event are sent in parts, so that the nodes can begin with the first. */

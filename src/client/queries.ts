@@ -1,26 +1,22 @@
 import type { Message } from '../../actors/address.ts';
-import type { Answer, Answers, Query } from '../../machines/replication/client-messages.ts';
+import { unpack } from '../../actors/codec.ts';
+import { packTexts } from '../../actors/pack-texts.ts';
+import type { Answer, Answers, Query, Question } from '../../machines/replication/client-messages.ts';
 import { partsBySize, sizeMark } from '../../machines/replication/limits.ts';
 import { ClosedError, type RefusedError, type Unanswered } from '../errors.ts';
 import { plainInput, refusalIn, refusedError } from './application-data.ts';
-import { Backoff, Call } from './call.ts';
+import { Backoff } from './call.ts';
+import { CallGroup, type CallKind } from './call-group.ts';
 import type { Gateway, GatewayUser } from './gateway.ts';
-
-interface PendingQuery {
-  readonly application: string;
-  readonly query: unknown;
-  /** A rough size of it. */
-  readonly bytes: number;
-  readonly call: Call<unknown>;
-}
 
 /** Queries that are sent in one message. */
 interface Batch {
   readonly linearizable: boolean;
   /** The one node to ask; undefined: the gateway's target. */
   readonly node: string | undefined;
-  /** Those that are settled leave their place empty: a batch that the collector has moved would keep them for long. */
-  readonly queries: (PendingQuery | undefined)[];
+  readonly groups: readonly CallGroup[];
+  /** So many queries of the first group were answered before, and are left out. */
+  readonly skipped: number;
   /** A rough size of them. */
   readonly bytes: number;
   readonly backoff: Backoff;
@@ -31,6 +27,9 @@ interface Batch {
 /** About the most bytes of queries that are sent and not answered; larger ones go alone. */
 const UNDER_WAY_BYTES_MAX = 16 * 1024 * 1024;
 
+/** For fewer, to pack them apart costs more than it saves. */
+const PACKED_QUERIES_MIN = 4;
+
 /** The queries of a client. Linearizable ones of one moment are sent, and confirmed by a majority, together. */
 export class Queries implements GatewayUser {
   readonly #name: string;
@@ -38,14 +37,11 @@ export class Queries implements GatewayUser {
   readonly #unanswered: Unanswered;
   readonly #batches = new Map<number, Batch>();
   /** Linearizable ones of this moment. */
-  readonly #waiting: PendingQuery[] = [];
+  readonly #waiting: CallGroup[] = [];
   /** Batches that wait until others are answered. */
   readonly #unsent: number[] = [];
   #bytesUnderWay = 0;
   #nextId = 1;
-  #lastApplication = '';
-  /** How errors name a query to it. */
-  #what = '';
 
   constructor(name: string, gateway: Gateway, unanswered: Unanswered) {
     this.#name = name;
@@ -54,58 +50,49 @@ export class Queries implements GatewayUser {
   }
 
   /** Asks for an answer that reflects every operation completed before this call. @throws BadOperationError. */
-  askLinearizable(application: string, query: unknown, timeoutMs: number): Promise<unknown> {
-    const pending = this.#query(application, query, timeoutMs);
-    this.#waiting.push(pending);
+  askLinearizable(kind: CallKind, query: unknown): Promise<unknown> {
+    const { copy, bytes } = plainInput(kind.application, 'a query', query);
+    let calls = this.#waiting.at(-1);
+    if (calls?.takes(kind, bytes) !== true) {
+      calls = groupOf(kind);
+      this.#waiting.push(calls);
+    }
+    const answer = calls.add(copy, bytes);
     this.#gateway.noteWaiting();
-    return pending.call.promise;
+    return answer;
   }
 
   /** Asks one node, or the gateway's target, for an answer from what it has applied. @throws BadOperationError. */
-  askStale(
-    application: string,
-    query: unknown,
-    timeoutMs: number,
-    node: string | undefined,
-  ): Promise<unknown> {
-    const pending = this.#query(application, query, timeoutMs);
-    this.#send(false, [pending], node);
-    return pending.call.promise;
+  askStale(kind: CallKind, query: unknown, node: string | undefined): Promise<unknown> {
+    const { copy, bytes } = plainInput(kind.application, 'a query', query);
+    const calls = groupOf(kind);
+    const answer = calls.add(copy, bytes);
+    this.#send(false, [calls], node);
+    return answer;
   }
 
   flush(): void {
-    if (this.#waiting.length === 0) return;
-    const queries = this.#waiting.splice(0);
-    this.#send(true, queries, undefined);
-    // As in a batch: an array that the collector has moved keeps what it holds.
-    queries.length = 0;
+    if (this.#waiting.length > 0) this.#send(true, this.#waiting.splice(0), undefined);
   }
 
   receive(message: Message, node: string): void {
     if (message.type !== 'answers') return;
-    const { id, first, answers, askAgain } = message as Answers;
+    const { id, askAgain } = message as Answers;
     const batch = this.#batches.get(id);
     if (batch === undefined) return;
-    const { linearizable, queries } = batch;
+    const { linearizable, groups } = batch;
     if (linearizable) this.#gateway.noteServed(node);
-    for (const [index, answer] of answers.entries()) {
-      const query = queries[first + index];
-      if (query === undefined) continue;
-      queries[first + index] = undefined;
-      const error = errorIn(query.application, answer);
-      if (error === undefined) query.call.resolve(answer[0]);
-      else query.call.reject(error);
-    }
-    const rest = queries.filter((query) => query !== undefined && !query.call.isSettled);
+    settle(batch, message as Answers);
+    const rest = groups.filter((calls) => !calls.isSettled);
     if (askAgain !== true && rest.length > 0) return;
     this.#end(id, batch);
-    if (rest.length > 0) this.#send(linearizable, rest as PendingQuery[], batch.node);
+    if (rest.length > 0) this.#send(linearizable, rest, batch.node);
   }
 
   tick(nowMs: number): boolean {
     for (const [id, batch] of this.#batches) {
-      for (const query of batch.queries) query?.call.expire(nowMs, this.#unanswered);
-      if (batch.queries.every((query) => query?.call.isSettled !== false)) this.#end(id, batch);
+      for (const calls of batch.groups) calls.expire(nowMs, this.#unanswered);
+      if (batch.groups.every((calls) => calls.isSettled)) this.#end(id, batch);
       else if (batch.sentTo !== undefined && batch.backoff.isDue(nowMs)) {
         if (batch.node === undefined) this.#gateway.noteSilent(batch.sentTo, nowMs);
         this.#post(id, batch);
@@ -120,25 +107,25 @@ export class Queries implements GatewayUser {
   }
 
   close(): void {
-    const batched = [...this.#batches.values()].flatMap(({ queries }) => queries);
-    for (const query of [...batched, ...this.#waiting]) query?.call.reject(new ClosedError('a query'));
+    const batched = [...this.#batches.values()].flatMap(({ groups }) => groups);
+    for (const calls of [...batched, ...this.#waiting]) calls.rejectRest(() => new ClosedError('a query'));
   }
 
-  #query(application: string, query: unknown, timeoutMs: number): PendingQuery {
-    const { copy, bytes } = plainInput(application, 'a query', query);
-    if (application !== this.#lastApplication) {
-      this.#lastApplication = application;
-      this.#what = `a query to ${application}`;
-    }
-    const call = new Call<unknown>(this.#what, this.#gateway.clock.now(), timeoutMs);
-    return { application, query: copy, bytes, call };
-  }
-
-  #send(linearizable: boolean, all: readonly PendingQuery[], node: string | undefined): void {
-    for (const { items: queries, bytes } of partsBySize(all, (query) => query.bytes)) {
+  #send(linearizable: boolean, all: readonly CallGroup[], node: string | undefined): void {
+    const nowMs = this.#gateway.clock.now();
+    for (const calls of all) calls.seal(nowMs);
+    for (const { items: groups, bytes } of partsBySize(all, (calls) => calls.bytes)) {
       const id = this.#nextId++;
-      const backoff = new Backoff(this.#gateway.clock.now());
-      this.#batches.set(id, { linearizable, node, queries: [...queries], bytes, backoff, sentTo: undefined });
+      const skipped = groups[0]!.inputs.findIndex((_, place) => groups[0]!.isPending(place));
+      this.#batches.set(id, {
+        linearizable,
+        node,
+        groups,
+        skipped,
+        bytes,
+        backoff: new Backoff(nowMs),
+        sentTo: undefined,
+      });
       this.#unsent.push(id);
     }
     this.#sendUnsent();
@@ -158,26 +145,62 @@ export class Queries implements GatewayUser {
 
   #end(id: number, batch: Batch): void {
     this.#batches.delete(id);
+    // A table that the map has left in old memory still has the batch, and would keep all its queries for long.
+    for (const calls of batch.groups) if (calls.isSettled) calls.inputs.length = 0;
     if (batch.sentTo === undefined) return;
     this.#bytesUnderWay -= batch.bytes;
     this.#sendUnsent();
   }
 
   #post(id: number, batch: Batch): void {
-    const { linearizable, queries, bytes, backoff } = batch;
+    const { linearizable, bytes, backoff } = batch;
     const nowMs = this.#gateway.clock.now();
     const node = batch.node ?? this.#gateway.target;
     if (node === batch.sentTo) backoff.retry(nowMs);
     else backoff.reset(nowMs);
     batch.sentTo = node;
-    // One that is settled keeps its place, so that the answers keep theirs.
-    const questions = queries.map((one) =>
-      one === undefined || one.call.isSettled
-        ? (['', undefined] as const)
-        : ([one.application, one.query] as const),
-    );
+    const questions = questionsOf(batch);
     const message: Query = { type: 'query', id, linearizable, questions, ...sizeMark(bytes) };
     this.#gateway.send(this.#name, node, message);
+  }
+}
+
+function groupOf(kind: CallKind): CallGroup {
+  return new CallGroup(kind, `a query to ${kind.application}`);
+}
+
+function questionsOf({ groups, skipped }: Batch): Query['questions'] {
+  const {
+    kind: { application },
+    inputs,
+  } = groups[0]!;
+  if (groups.every((calls) => calls.kind.application === application && !calls.hasOutcomes)) {
+    const queries = groups.length === 1 ? inputs : groups.flatMap((calls) => calls.inputs);
+    if (queries.length >= PACKED_QUERIES_MIN) return { application, queries: packTexts(queries) };
+  }
+  // One that is settled keeps its place, so that the answers keep theirs.
+  return groups
+    .flatMap((calls) =>
+      calls.inputs.map(
+        (query, place): Question =>
+          calls.isPending(place) ? [calls.kind.application, query] : ['', undefined],
+      ),
+    )
+    .slice(skipped);
+}
+
+/** Gives each answer to the query in its place. */
+function settle({ groups, skipped }: Batch, { first, answers }: Answers): void {
+  const isPacked = answers instanceof Uint8Array;
+  const values = isPacked ? (unpack(answers) as unknown[]) : answers.map((answer) => answer[0]);
+  let index = 0 - skipped - first;
+  for (const calls of groups) {
+    for (let place = 0; place < calls.inputs.length && index < values.length; place++, index++) {
+      if (index < 0 || !calls.isPending(place)) continue;
+      const error = isPacked ? undefined : errorIn(calls.kind.application, answers[index]!);
+      if (error === undefined) calls.resolve(place, values[index]);
+      else calls.reject(place, error);
+    }
   }
 }
 

@@ -1,7 +1,8 @@
 import type { Message } from '../../actors/address.ts';
 import type { Outcome, Reply, Request } from '../../machines/replication/client-messages.ts';
-import { encodeChunk } from '../../machines/replication/command.ts';
+import { encodeChunk, encodeOperations } from '../../machines/replication/command.ts';
 import { sizeMark } from '../../machines/replication/limits.ts';
+import { isRefusal } from '../../machines/replication/refusal.ts';
 import { RESULT_FORGOTTEN } from '../../machines/replication/session-table.ts';
 import {
   ClosedError,
@@ -12,6 +13,7 @@ import {
 } from '../errors.ts';
 import { plainInput, refusalIn } from './application-data.ts';
 import { Backoff, Call } from './call.ts';
+import { CallGroup, type CallKind } from './call-group.ts';
 import type { Gateway, GatewayUser } from './gateway.ts';
 import { NumberedQueue } from './numbered-queue.ts';
 import { SessionEnd } from './session-end.ts';
@@ -25,15 +27,15 @@ const UNDER_WAY_BYTES_MAX = 16 * 1024 * 1024;
 /** How much longer the answer may take for each mebibyte that is under way. */
 const EXTRA_MS_PER_MIB = 100;
 
-interface PendingOperation {
-  readonly application: string;
-  readonly operation: unknown;
-  /** A rough size of all that this client has handed in before, and with this one. */
+/** Consecutive operations. A chunk has whole groups. */
+interface PendingGroup {
+  readonly calls: CallGroup;
+  /** The number of its first operation. */
+  readonly first: number;
+  /** A rough size of all that this client has handed in before. */
   readonly startBytes: number;
-  readonly endBytes: number;
-  readonly call: Call<unknown>;
-  /** The cluster has answered; the caller may have been told before that there was no answer in time. */
-  isAnswered: boolean;
+  /** So many of them the cluster has answered; callers may have been told before that there was no answer in time. */
+  answered: number;
 }
 
 /**
@@ -49,11 +51,16 @@ export class Session implements GatewayUser {
   #session: number | undefined;
   #nonce: string | undefined;
   #openings = 0;
-  /** Operations from the first one unanswered on. */
-  #operations = new NumberedQueue<PendingOperation>();
+  /** From the first one with an unanswered operation on. */
+  readonly #groups = new NumberedQueue<PendingGroup>();
+  /** The last one, while operations may join it. */
+  #open: CallGroup | undefined;
+  #nextOperation = 1;
+  /** All operations up to this one are answered. */
+  #acknowledged = 0;
   /** A rough size of all operations that were handed in. */
   #bytes = 0;
-  /** Operations before this one need not be sent, unless there is a reason to send them again. */
+  /** Groups before this one need not be sent, unless there is a reason to send them again. */
   #nextToSend = 1;
   readonly #backoff: Backoff;
   #idleWaiters: (() => void)[] = [];
@@ -72,29 +79,30 @@ export class Session implements GatewayUser {
 
   /** Operations that no answer has come for. */
   get inFlight(): number {
-    return this.#operations.size;
+    return this.#nextOperation - 1 - this.#acknowledged;
   }
 
   /** Resolves when nothing is under way. */
   idle(): Promise<void> {
-    if (this.#operations.size === 0) return Promise.resolve();
-    return new Promise((resolve) => this.#idleWaiters.push(resolve));
+    if (this.#groups.size === 0) return Promise.resolve();
+    // One step later, as the promises of a group: their callers hear first.
+    return new Promise<void>((resolve) => this.#idleWaiters.push(resolve)).then();
   }
 
   /** Hands an operation to the cluster. @throws OverloadedError, BadOperationError, OperationTooLargeError. */
-  execute(application: string, operation: unknown, timeoutMs: number): Promise<unknown> {
-    const what = `an operation of ${application}`;
-    if (this.#operations.size >= this.#inFlightMax) throw new OverloadedError(what, this.#inFlightMax);
-    const { copy, bytes } = plainInput(application, 'an operation', operation);
-    const startBytes = this.#bytes;
-    const endBytes = startBytes + bytes;
-    this.#bytes = endBytes;
-    const nowMs = this.#gateway.clock.now();
-    if (this.#operations.size === 0) this.#backoff.reset(nowMs);
-    const call = new Call<unknown>(what, nowMs, timeoutMs);
-    const pending = { application, operation: copy, startBytes, endBytes, call, isAnswered: false };
-    this.#gateway.enqueue(this, this.#operations.push(pending));
-    return call.promise;
+  execute(kind: CallKind, operation: unknown): Promise<unknown> {
+    if (this.inFlight >= this.#inFlightMax) throw new OverloadedError(whatOf(kind), this.#inFlightMax);
+    const { copy, bytes } = plainInput(kind.application, 'an operation', operation);
+    // The operations of several clients leave in the order of their calls.
+    const calls =
+      this.#open?.takes(kind, bytes) && this.#gateway.isLastEnqueued(this)
+        ? this.#open
+        : this.#openGroup(kind);
+    const result = calls.add(copy, bytes);
+    this.#bytes += bytes;
+    this.#nextOperation += 1;
+    this.#gateway.enqueue(this, this.#groups.next - 1);
+    return result;
   }
 
   /** Opens the session, if it is not: resolves when the cluster knows it. @throws TimeoutError, NoQuorumError. */
@@ -109,21 +117,23 @@ export class Session implements GatewayUser {
   }
 
   /** Sends what has not been sent, up to a position: the opening of the session first. */
-  flush(position = this.#operations.next - 1): void {
+  flush(position = this.#groups.next - 1): void {
+    this.#open?.seal(this.#gateway.clock.now());
+    this.#open = undefined;
     if (this.#session === undefined) {
       if (this.#nonce === undefined && this.#isWaiting) this.#sendOpening();
       return;
     }
-    const operations = this.#operations;
-    const first = operations.at(operations.first);
+    const groups = this.#groups;
+    const first = groups.at(groups.first);
     if (first === undefined) return;
     const end = Math.max(position + 1, this.#nextToSend);
-    let number = Math.max(this.#nextToSend, operations.first);
+    let number = Math.max(this.#nextToSend, groups.first);
     while (number < end) {
       const chunk = this.#chunkFrom(number, end);
       // An answer makes room for the rest.
-      if (number > operations.first && chunk.at(-1)!.endBytes - first.startBytes > UNDER_WAY_BYTES_MAX) break;
-      this.#sendChunk(this.#session, number, chunk);
+      if (number > groups.first && endBytesOf(chunk.at(-1)!) - first.startBytes > UNDER_WAY_BYTES_MAX) break;
+      this.#sendChunk(this.#session, chunk);
       number += chunk.length;
     }
     this.#nextToSend = number;
@@ -149,7 +159,7 @@ export class Session implements GatewayUser {
 
   tick(nowMs: number): boolean {
     if (!this.#isWaiting) return false;
-    for (const { call } of this.#operations) call.expire(nowMs, this.#unanswered);
+    for (const { calls } of this.#groups) calls.expire(nowMs, this.#unanswered);
     for (const call of this.#openCalls) call.expire(nowMs, this.#unanswered);
     this.#openCalls = this.#openCalls.filter(({ isSettled }) => !isSettled);
     if (this.#backoff.isDue(nowMs, this.#extraMs)) {
@@ -173,26 +183,47 @@ export class Session implements GatewayUser {
   }
 
   get #isWaiting(): boolean {
-    return this.#operations.size > 0 || this.#openCalls.length > 0;
+    return this.#groups.size > 0 || this.#openCalls.length > 0;
   }
 
   /** How much longer than usual an answer may take, for what is under way. */
   get #extraMs(): number {
-    const first = this.#operations.at(this.#operations.first);
-    const last = this.#operations.at(this.#nextToSend - 1);
+    const first = this.#groups.at(this.#groups.first);
+    const last = this.#groups.at(this.#nextToSend - 1);
     if (first === undefined || last === undefined) return 0;
-    return ((last.endBytes - first.startBytes) / 1024 ** 2) * EXTRA_MS_PER_MIB;
+    return ((endBytesOf(last) - first.startBytes) / 1024 ** 2) * EXTRA_MS_PER_MIB;
   }
 
-  /** Operations from one number on, as many as one chunk may carry. */
-  #chunkFrom(from: number, end: number): readonly PendingOperation[] {
-    const chunk = [this.#operations.at(from)!];
-    const { startBytes } = chunk[0]!;
-    const last = Math.min(end, from + CHUNK_OPERATIONS_MAX);
-    for (let number = from + 1; number < last; number++) {
-      const operation = this.#operations.at(number)!;
-      if (operation.endBytes - startBytes > CHUNK_BYTES_MAX) break;
-      chunk.push(operation);
+  #openGroup(kind: CallKind): CallGroup {
+    const nowMs = this.#gateway.clock.now();
+    if (this.#groups.size === 0) this.#backoff.reset(nowMs);
+    this.#open?.seal(nowMs);
+    this.#open = new CallGroup(kind, whatOf(kind));
+    this.#groups.push({
+      calls: this.#open,
+      first: this.#nextOperation,
+      startBytes: this.#bytes,
+      answered: 0,
+    });
+    return this.#open;
+  }
+
+  /** The number of the group that has an operation; that of the first group for an earlier one. */
+  #groupOf(operation: number): number {
+    let number = this.#groups.first;
+    while ((this.#groups.at(number + 1)?.first ?? Number.POSITIVE_INFINITY) <= operation) number++;
+    return number;
+  }
+
+  /** Groups from one number on, as many as one chunk may carry. */
+  #chunkFrom(from: number, end: number): readonly PendingGroup[] {
+    const chunk = [this.#groups.at(from)!];
+    const { first, startBytes } = chunk[0]!;
+    for (let number = from + 1; number < end; number++) {
+      const group = this.#groups.at(number)!;
+      if (endOf(group) - first > CHUNK_OPERATIONS_MAX || endBytesOf(group) - startBytes > CHUNK_BYTES_MAX)
+        break;
+      chunk.push(group);
     }
     return chunk;
   }
@@ -202,10 +233,15 @@ export class Session implements GatewayUser {
     this.#sendRequest(encodeChunk({ kind: 'open', nonce: this.#nonce }), this.#nonce);
   }
 
-  #sendChunk(session: number, first: number, chunk: readonly PendingOperation[]): void {
-    const acknowledged = this.#operations.first - 1;
-    const operations = chunk.map(({ application, operation }) => [application, operation] as const);
-    this.#sendRequest(encodeChunk({ kind: 'operations', session, first, acknowledged, operations }), session);
+  #sendChunk(session: number, chunk: readonly PendingGroup[]): void {
+    const { first } = chunk[0]!;
+    const answered = Math.max(0, this.#acknowledged + 1 - first);
+    const parts = chunk.map(({ calls: { kind, inputs } }, place) => ({
+      application: kind.application,
+      operations: place === 0 && answered > 0 ? inputs.slice(answered) : inputs,
+    }));
+    const numbers = { session, first: first + answered, acknowledged: this.#acknowledged };
+    this.#sendRequest(encodeOperations(numbers, parts), session);
   }
 
   #sendRequest(chunk: Uint8Array, key: number | string): void {
@@ -215,36 +251,52 @@ export class Session implements GatewayUser {
 
   #noteResults({ first, results, messages }: Extract<Outcome, { kind: 'results' }>, nowMs: number): void {
     const messageAt = new Map(messages);
-    results.forEach((result, index) => {
-      const operation = this.#operations.at(first + index);
-      if (operation === undefined || operation.isAnswered) return;
-      operation.isAnswered = true;
-      const { call, application } = operation;
-      const error = refusalIn(result, application, 'an operation', messageAt.get(index));
-      if (error === undefined) call.resolve(result);
-      else call.reject(error.code === RESULT_FORGOTTEN ? new ResultForgottenError(call.what) : error);
-    });
-    const before = this.#operations.first;
-    while (this.#operations.at(this.#operations.first)?.isAnswered === true) this.#operations.shift();
-    if (this.#operations.first === before) return;
+    const end = first + results.length;
+    for (let number = this.#groupOf(first); number < this.#groups.next; number++) {
+      const group = this.#groups.at(number)!;
+      if (group.first >= end) break;
+      const { calls } = group;
+      const [from, to] = [Math.max(first, group.first), Math.min(end, endOf(group))];
+      for (let operation = from; operation < to; operation++) {
+        const result = results[operation - first];
+        const place = operation - group.first;
+        if (!isRefusal(result)) calls.resolve(place, result);
+        else if (result.refused === RESULT_FORGOTTEN)
+          calls.reject(place, new ResultForgottenError(calls.what));
+        else
+          calls.reject(
+            place,
+            refusalIn(result, calls.kind.application, 'an operation', messageAt.get(operation - first))!,
+          );
+      }
+      // Behind a reply that was lost, the rest of the group is sent again.
+      if (from <= group.first + group.answered) group.answered = Math.max(group.answered, to - group.first);
+    }
+    const before = this.#acknowledged;
+    for (const group of this.#groups) {
+      this.#acknowledged = group.first + group.answered - 1;
+      if (group.answered < group.calls.inputs.length) break;
+      this.#groups.shift();
+    }
+    if (this.#acknowledged === before) return;
     this.#backoff.reset(nowMs);
-    if (this.#operations.size === 0) this.#noteIdle();
-    else if (this.#nextToSend < this.#operations.next) this.#gateway.requestFlush();
+    if (this.#groups.size === 0) this.#noteIdle();
+    else if (this.#nextToSend < this.#groups.next) this.#gateway.requestFlush();
   }
 
   /** Chunks behind a gap are all answered so; what is sent for the first answer serves them all. */
   #fillGap(expected: number): void {
-    if (expected < this.#operations.first || expected >= this.#nextToSend || expected === this.#lastGap)
-      return;
+    const unsent = this.#groups.at(this.#nextToSend)?.first ?? this.#nextOperation;
+    if (expected <= this.#acknowledged || expected >= unsent || expected === this.#lastGap) return;
     this.#lastGap = expected;
-    this.#nextToSend = expected;
+    this.#nextToSend = Math.min(this.#nextToSend, this.#groupOf(expected));
     this.#gateway.requestFlush();
   }
 
   #sendAllAgain(): void {
     this.#lastGap = 0;
     if (this.#session === undefined) this.#nonce = undefined;
-    this.#nextToSend = this.#operations.first;
+    this.#nextToSend = this.#groups.first;
     this.#gateway.requestFlush();
   }
 
@@ -253,21 +305,30 @@ export class Session implements GatewayUser {
     this.#session = undefined;
     this.#nonce = undefined;
     this.#failAll((what) => new SessionExpiredError(what));
-    this.#operations = new NumberedQueue();
-    this.#nextToSend = 1;
+    this.#nextOperation = 1;
+    this.#acknowledged = 0;
   }
 
   #failAll(errorOf: (what: string) => Error): void {
-    for (
-      let operation = this.#operations.shift();
-      operation !== undefined;
-      operation = this.#operations.shift()
-    )
-      operation.call.reject(errorOf(operation.call.what));
+    while (this.#groups.size > 0) this.#groups.shift()!.calls.rejectRest(errorOf);
+    this.#acknowledged = this.#nextOperation - 1;
     this.#noteIdle();
   }
 
   #noteIdle(): void {
     for (const resolve of this.#idleWaiters.splice(0)) resolve();
   }
+}
+
+function whatOf({ application }: CallKind): string {
+  return `an operation of ${application}`;
+}
+
+/** The number of the operation after its last. */
+function endOf({ first, calls }: PendingGroup): number {
+  return first + calls.inputs.length;
+}
+
+function endBytesOf({ startBytes, calls }: PendingGroup): number {
+  return startBytes + calls.bytes;
 }

@@ -1,6 +1,7 @@
 import { checkOptions } from '../../actors/options.ts';
 import { PARTICIPANT, type Read, type Values } from '../../machines/two-phase-commit/client-messages.ts';
 import type { Value } from '../../machines/two-phase-commit/transaction.ts';
+import { transactionBytes } from '../../machines/two-phase-commit/transaction-bytes.ts';
 import { ClosedError, NoFollowerError, TimeoutError, TransactionOpenError } from '../errors.ts';
 import type { ClientOptions } from './client-options.ts';
 import { WAIT_OPTIONS } from './client-options.ts';
@@ -10,6 +11,7 @@ import type { Gateway } from './gateway.ts';
 import { Requests } from './requests.ts';
 import {
   checkKey,
+  checkValue,
   Transaction,
   type TransactionOptions,
   type TransactionOutcome,
@@ -90,8 +92,20 @@ export class TransactionClient implements AsyncDisposable {
   }
 
   /** Sets a key, as a transaction of its own. @throws as {@link Transaction.commit}. */
-  async put(key: string, value: Value, options?: TransactionOptions): Promise<TransactionOutcome> {
-    return this.#alone((transaction) => transaction.put(key, value), options);
+  put(key: string, value: Value, options?: TransactionOptions): Promise<TransactionOutcome> {
+    // Neither async nor by a `Transaction`: their promises and tables would be most of its cost at the client.
+    try {
+      this.#assertOpen('a transaction');
+      checkKey(key);
+      checkValue(value);
+      checkOptions(WAIT_OPTIONS, options);
+      const transaction = transactionBytes({ reads: [], conditions: [], writes: [[key, value]] });
+      return this.#commits
+        .commit(transaction, options?.timeoutMs ?? this.#timeoutMs)
+        .then(({ outcome }) => outcome);
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /** Deletes a key, if it is there, as a transaction of its own. @throws as {@link Transaction.commit}. */

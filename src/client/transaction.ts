@@ -161,7 +161,8 @@ export function checkKey(key: unknown): void {
   if (problem !== undefined) throw problem;
 }
 
-function checkValue(value: unknown): void {
+/** @throws BadOperationError, ValueTooLargeError. */
+export function checkValue(value: unknown): void {
   const problem = valueProblemOf(STORE, value);
   if (problem !== undefined) throw problem;
 }

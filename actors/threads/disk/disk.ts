@@ -11,6 +11,9 @@ import { createExitGate, forgetExitGate } from './exit-gate.ts';
 import { createFlushTimes } from './flush-times.ts';
 import type { Incarnations } from './incarnation.ts';
 
+/** The thread makes few objects, and large buffers hang on them until they are collected. */
+const YOUNG_MB_MAX = 3;
+
 /** How a node's files were left. */
 export interface ClosedFolder {
   /** Whether all was written, and they are closed. */
@@ -64,7 +67,9 @@ export class Disk {
    */
   constructor(journalBytesMax: number, collectMs = 0, warn: (warning: Error) => void = () => {}) {
     this.#warn = warn;
-    this.#thread = new LastingThread(threadFile('disk-thread', import.meta.url));
+    this.#thread = new LastingThread(threadFile('disk-thread', import.meta.url), {
+      maxYoungGenerationSizeMb: YOUNG_MB_MAX,
+    });
     const { port1, port2 } = new MessageChannel();
     this.#control = port1;
     this.#control.on('message', (reply: DiskReply) => this.#settle(reply));

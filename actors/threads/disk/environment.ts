@@ -2,8 +2,9 @@ import { closeSync, fstatSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RootDatabase } from 'lmdb';
 import { boundsBelowBytes } from '../../key-bytes.ts';
-import { payloadOf, putsAnything, recordOf, unpackWrites } from '../../packed-writes.ts';
-import { ensureAddressSpace, freeAddressBytes } from '../process-limits.ts';
+import { payloadOf, putsAnything, recordOf, WriteCursor } from '../../packed-writes.ts';
+import { BorrowedArrays, keepReads, Span } from '../../span.ts';
+import { ensureAddressSpace, freeAddressBytes, hasAmpleAddresses } from '../process-limits.ts';
 import { OldCopyError, WrongFolderError } from '../thread-errors.ts';
 import { diskErrorOf } from './disk-errors.ts';
 import { withinGate } from './exit-gate.ts';
@@ -19,15 +20,21 @@ import {
 import { ENVIRONMENT, open } from './lmdb.ts';
 import { bytesOf } from './packed-transaction.ts';
 import { LOG_KEY, type LogMark, logMarkRecord, readLogMark } from './write-ahead-log.ts';
+import { writeOrderOf } from './write-order.ts';
 
 /** Keys that a clear holds in memory at a time. */
 const CLEAR_KEYS_MAX = 512;
+
+/** Writes that are fetched together. */
+const AHEAD = 32;
 
 /** Where an environment remembers whose it is: before all keys of records, which no reader of these comes to see. */
 const OWNER_KEY = Buffer.of(0);
 
 /** What is mapped beyond twice the file; the binding maps more when the file outgrows that. */
 const MAP_BYTES = 64 * 1024 * 1024;
+/** The same where addresses cost nothing: a map that was outgrown stays, and its pages count twice in the memory of the process. */
+const AMPLE_MAP_BYTES = 1024 * 1024 * 1024;
 
 /** How an environment is written. */
 export interface EnvironmentSettings {
@@ -45,6 +52,8 @@ export class Environment {
   readonly #db: RootDatabase<Uint8Array, Uint8Array>;
   readonly #file: number;
   readonly #isNew: boolean;
+  readonly #keys = new BorrowedArrays();
+  readonly #records = new BorrowedArrays();
   /** The node's present one, where there are several. */
   #incarnation: string | undefined;
   /** The size of the file. */
@@ -58,7 +67,7 @@ export class Environment {
     try {
       this.#isNew = !hasFiles(folder);
       reserveFiles(folder);
-      const mapSize = 2 * fileBytesOf(folder) + MAP_BYTES;
+      const mapSize = 2 * fileBytesOf(folder) + (hasAmpleAddresses() ? AMPLE_MAP_BYTES : MAP_BYTES);
       ensureAddressSpace(folder, mapSize);
       const options = { ...ENVIRONMENT, mapSize };
       this.#db = withinGate(exitGate, () => open<Uint8Array, Uint8Array>(folder, options));
@@ -165,10 +174,17 @@ export class Environment {
   }
 
   #put(run: Uint8Array): void {
-    for (const write of unpackWrites(run)) {
-      if (write.operation === 'put') this.#db.putSync(write.key, write.record);
-      else if (write.operation === 'delete') this.#db.removeSync(write.key);
-      else this.#clear(write.key);
+    const write = new WriteCursor(run);
+    const all = new Span(run);
+    const starts = writeOrderOf(run);
+    for (let place = 0; place < starts.length; place++) {
+      if (place % AHEAD === 0) prefetch(all, starts, place);
+      const { operation } = write.moveTo(starts[place]!);
+      // Within a synchronous transaction LMDB has copied them when it returns.
+      const key = this.#keys.of(write.key);
+      if (operation === 'put') this.#db.putSync(key, this.#records.of(write.record));
+      else if (operation === 'delete') this.#db.removeSync(key);
+      else this.#clear(key);
     }
   }
 
@@ -180,6 +196,14 @@ export class Environment {
       if (keys.length < CLEAR_KEYS_MAX) return;
     }
   }
+}
+
+/** In the order of their keys, writes are all over their run: the waits for main memory overlap if they are fetched together. */
+function prefetch(run: Span, starts: Uint32Array, first: number): void {
+  let bits = 0;
+  for (let place = first; place < Math.min(first + AHEAD, starts.length); place++)
+    bits ^= run.prefetch(starts[place]!);
+  keepReads(bits);
 }
 
 /** Bytes of the pages that hold something, in the tree of records and in that of free pages. */

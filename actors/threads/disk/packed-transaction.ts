@@ -7,6 +7,7 @@ import {
   completePut,
   WRITE_HEADER_BYTES,
 } from '../../packed-writes.ts';
+import { Span } from '../../span.ts';
 
 /** The runs of one transaction, in their order, each in bytes of its own. */
 export type PackedTransaction = readonly Uint8Array<ArrayBuffer>[];
@@ -36,20 +37,21 @@ export function packTransaction(writes: readonly JournalWrite[]): PackedTransact
 export function packRun(writes: readonly JournalWrite[]): Uint8Array<ArrayBuffer> {
   // Not from the pool: these bytes are transferred.
   const bytes = Buffer.allocUnsafeSlow(writes.reduce((sum, write) => sum + bytesMaxOf(write), 0));
+  const run = new Span(bytes);
   let position = 0;
   for (const write of writes) {
     if ('packed' in write) {
       bytes.set(write.packed, position);
       position += write.packed.byteLength;
     } else if ('clear' in write) {
-      position = completeClear(bytes, position, writeKey(write.clear, bytes, position + WRITE_HEADER_BYTES));
+      position = completeClear(run, position, writeKey(write.clear, bytes, position + WRITE_HEADER_BYTES));
     } else {
       const keyEnd = writeKey(write.key, bytes, position + WRITE_HEADER_BYTES);
       if (write.value === undefined) {
-        position = completeDelete(bytes, position, keyEnd);
+        position = completeDelete(run, position, keyEnd);
       } else {
         bytes.set(write.value, keyEnd);
-        position = completePut(bytes, position, keyEnd, keyEnd + write.value.byteLength);
+        position = completePut(run, position, keyEnd, keyEnd + write.value.byteLength);
       }
     }
   }

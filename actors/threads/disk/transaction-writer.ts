@@ -125,8 +125,7 @@ export class TransactionWriter {
     this.#waiting.push(transaction);
     this.#waitingBytes += bytesOf(transaction);
     this.#cameMs = realClock.now();
-    if (this.#waitingBytes >= COLLECTED_BYTES_MAX) this.#flush();
-    else if (!this.#isCollecting) this.#collect();
+    if (!this.#isCollecting || this.#waitingBytes >= COLLECTED_BYTES_MAX) this.#collect();
   }
 
   /**
@@ -163,9 +162,11 @@ export class TransactionWriter {
 
   /** Waits for company: what else this turn of the event loop brings, or, where that was asked, what the next moments do. */
   #collect(): void {
+    this.#cancelCollecting();
     this.#isCollecting = true;
     const { collectMs } = this.#settings;
-    if (collectMs === 0) this.#soon(() => this.#flush());
+    // Never at once: the stores of this thread take turns when they are behind.
+    if (collectMs === 0 || this.#waitingBytes >= COLLECTED_BYTES_MAX) this.#soon(() => this.#flush());
     else this.#flushWhenQuiet(realClock.now() + collectMs);
   }
 
@@ -199,7 +200,7 @@ export class TransactionWriter {
     let count = 0;
     for (const transaction of this.#waiting) {
       const bytesAfter = bytes + bytesOf(transaction);
-      if (!this.#hasRoomFor(transaction, bytesAfter)) break;
+      if (bytes >= COLLECTED_BYTES_MAX || !this.#hasRoomFor(transaction, bytesAfter)) break;
       bytes = bytesAfter;
       count += 1;
     }

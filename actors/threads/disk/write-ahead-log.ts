@@ -48,6 +48,8 @@ export class WriteAheadLog {
   #sequence: number;
   /** The last entry that is durable elsewhere. */
   #before: number;
+  /** What {@link read} reads into: its entries are valid until the next call. */
+  #content: Buffer | undefined;
 
   /** @param after what it is to go on from. */
   private constructor(folder: string, after: LogStart) {
@@ -120,7 +122,8 @@ export class WriteAheadLog {
    * @throws CorruptJournalError when the log is cut short, or an entry is damaged that others follow; as {@link diskErrorOf}.
    */
   read(last?: number): Uint8Array[] {
-    const log = Buffer.allocUnsafeSlow(this.#bytes);
+    this.#content ??= Buffer.allocUnsafeSlow(this.#bytes);
+    const log = this.#content;
     const bytes = explaining(this.#folder, () => readSync(this.#file, log, 0, log.byteLength, 0));
     if (bytes < log.byteLength) throw damagedLog(this.#folder, 'is cut short');
     const entries: Uint8Array[] = [];

@@ -105,7 +105,7 @@ export class Link<Out, In> {
 
   /** Takes in the frames that have arrived and wait for their event. */
   drain(): void {
-    for (let taken = 0; taken < DRAIN_MESSAGES_MAX && this.#hasWaiting; taken++) {
+    for (let taken = 0; taken < DRAIN_MESSAGES_MAX && this.#hasWaiting(); taken++) {
       const arrived: { message: Uint8Array | In } | undefined = receiveMessageOnPort(this.#port);
       if (arrived === undefined) return;
       this.#take(arrived.message);
@@ -117,7 +117,7 @@ export class Link<Out, In> {
   }
 
   /** To look into the port costs more than most turns have to do. */
-  get #hasWaiting(): boolean {
+  #hasWaiting(): boolean {
     return Atomics.load(this.#waiting, this.#mine) > 0;
   }
 

@@ -1,5 +1,5 @@
 import type { Envelope, Message } from '../../address.ts';
-import { packFrames, unpackFrame } from '../../codec.ts';
+import { packFrames, unpack, unpackFrame } from '../../codec.ts';
 import { isForConnection } from './handshake.ts';
 
 /** How the messages of a version of the wire differ from those that the roles of this release send and receive. */
@@ -18,8 +18,19 @@ export interface Wire {
   forms: Readonly<Record<number, WireForm>>;
 }
 
+/** Version 1 has no packed lists of queries; and what is not asked packed is not answered packed. */
+const VERSION_1: WireForm = {
+  toWire(message) {
+    const { questions } = message as { readonly questions?: { application?: string; queries?: Uint8Array } };
+    if (message.type !== 'query' || questions?.queries === undefined) return message;
+    const queries = unpack(questions.queries) as unknown[];
+    return { ...message, questions: queries.map((query) => [questions.application, query]) };
+  },
+  fromWire: (message) => message,
+};
+
 /** Tests of upgrades change it before a node starts. */
-export const WIRE: Wire = { min: 1, max: 1, forms: {} };
+export const WIRE: Wire = { min: 1, max: 2, forms: { 1: VERSION_1 } };
 
 /** The version that both sides speak; undefined when there is none. */
 export function commonVersion({ min, max }: Pick<Wire, 'min' | 'max'>): number | undefined {

@@ -33,6 +33,7 @@ export interface NodeThreadTask {
   readonly disks: NodeDisks | undefined;
   /** Whether it flushes its journal itself: see {@link JournalSettings}. */
   readonly flushesItself: boolean | undefined;
+  readonly journalBytesMax: number | undefined;
   readonly memory: Memory;
   /** The name of this process's clients. */
   readonly clients: string;

@@ -14,6 +14,9 @@ import type { NodeThreadTask } from './node-messages.ts';
  */
 const COLLECTED_MB_MIN = 96;
 
+/** Half of V8's default: the buffers of frames are freed only when the young objects are collected. */
+const YOUNG_MB_MAX = 24;
+
 /** What threads of nodes are to be. */
 export interface NodeThreadsOptions {
   /** Megabytes of heap for each; by default what Node.js gives a thread. */
@@ -79,7 +82,10 @@ export class NodeThread {
     this.#loadingMsMax = loadingMsMax;
     // V8 reads it when a thread starts, whoever starts it in this process, and keeps to half of `memoryMbMax`.
     setFlagsFromString(`--initial-old-space-size=${COLLECTED_MB_MIN}`);
-    this.#thread = new LastingThread(threadFile('node-thread', import.meta.url), memoryMbMax);
+    this.#thread = new LastingThread(threadFile('node-thread', import.meta.url), {
+      maxYoungGenerationSizeMb: YOUNG_MB_MAX,
+      ...(memoryMbMax !== undefined && { maxOldGenerationSizeMb: memoryMbMax }),
+    });
   }
 
   /** Loads a module ahead. When it does not load, the node that needs it will say so. */

@@ -84,7 +84,7 @@ export class ThreadWorld implements World {
 
   /** Opens the journal and the store, and loads the program; the host says when to run it. @throws what either throws. */
   async load(): Promise<void> {
-    const { name, nodes, disks, memory, program, flushesItself } = this.#task;
+    const { name, nodes, disks, memory, program, flushesItself, journalBytesMax } = this.#task;
     const { clock, random } = this;
     if (disks === undefined) {
       // A flush that ends inside of its turn would let go of what it holds before what goes early.
@@ -107,7 +107,7 @@ export class ThreadWorld implements World {
     const inject = this.#node.inject.bind(this.#node);
     const tracer = () => this.traceState;
     const context = { node: name, nodes, memory, journal, store, random, clock, timeMs, inject, tracer };
-    const loaded = await loadProgram(program, context);
+    const loaded = await loadProgram(program, { ...context, journalBytesMax });
     this.#node.load(loaded);
     await this.#openNetwork(loaded);
     this.tell({ type: 'loaded' });

@@ -87,13 +87,14 @@ function take(
     return outcome;
   }
   outcomes.set(number, undefined);
-  enqueue(context, { session, number, bytes, ...keysOf(transaction), missing: 0 });
+  const { shared, exclusive } = keysOf(transaction);
+  enqueue(context, { session, number, bytes, shared, exclusive, missing: 0 });
   return undefined;
 }
 
 function enqueue(context: CoordinatorContext, transaction: RequestedTransaction): void {
   context.pending += 1;
-  context.pendingBytes += transaction.bytes.byteLength;
+  context.pendingBytes += transaction.bytes.length;
   if (context.settings.readOnlyVotes && transaction.exclusive.length === 0) {
     context.unvalidated.push(transaction);
   } else if (context.locks.request(transaction)) {
@@ -120,7 +121,7 @@ function hasRoomFor(
 ): boolean {
   return (
     pending < settings.pendingTransactionsMax &&
-    (pending === 0 || pendingBytes + bytes.byteLength <= settings.pendingBytesMax) &&
+    (pending === 0 || pendingBytes + bytes.length <= settings.pendingBytesMax) &&
     outcomes.size < settings.sessionTransactionsMax
   );
 }

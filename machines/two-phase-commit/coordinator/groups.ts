@@ -122,7 +122,7 @@ function takeMembers(
   let count = 0;
   let bytes = 0;
   for (const transaction of list) {
-    bytes += transaction.bytes.byteLength;
+    bytes += transaction.bytes.length;
     if (count > 0 && (!groupCommit || count >= groupTransactionsMax || bytes > groupBytesMax)) break;
     count += 1;
   }
@@ -236,7 +236,7 @@ export function noteOutcomes(
 ): void {
   members.forEach(({ session, number, bytes }, place) => {
     context.pending -= 1;
-    context.pendingBytes -= bytes.byteLength;
+    context.pendingBytes -= bytes.length;
     if (number >= session.below) session.outcomes.set(number, outcome(place));
   });
 }

@@ -12,7 +12,7 @@ import type { RequestedTransaction } from './sessions.ts';
  */
 export interface CoordinatedGroup extends Group {
   /** Its transactions in their order; none if it was begun in an earlier run, for its clients no longer wait. */
-  readonly members: readonly RequestedTransaction[];
+  members: readonly RequestedTransaction[];
   readonly votes: Votes;
   decision: Decision | undefined;
   readonly acknowledged: Set<string>;
@@ -110,6 +110,9 @@ export class OpenGroups {
   }
 
   end(id: TransactionId): void {
+    const group = this.#groups.get(id);
+    // A table that the map has outgrown may still have it, and would keep its transactions from the collector.
+    if (group !== undefined) group.members = [];
     this.#groups.delete(id);
   }
 

@@ -100,11 +100,11 @@ export const actions = {
   noteDone({ context, event }: Arguments): void {
     assertEvent(event, 'done');
     const { group, decision, vote, hasWritten } = event.output;
-    context.groups.delete(group);
+    removeGroup(context, group);
     if (decision === undefined) return;
     context.kept.set(group, { decision, isDurable: !hasWritten, vote });
     if (hasWritten) context.written.push(group);
-    removeEnded(context);
+    else removeEnded(context);
   },
 };
 
@@ -148,15 +148,25 @@ export function spawnGroupParticipant(
   return spawn('follower', key, { state, group } satisfies GroupParticipantInput);
 }
 
+/** Tables that a map has outgrown stay in old memory with their entries: the collector would carry all transactions there. */
+function removeGroup({ groups }: ParticipantContext, id: TransactionId): void {
+  const group = groups.get(id);
+  if (group === undefined) return;
+  groups.delete(id);
+  group.contents = [];
+  group.holder = { ...group.holder, shared: [], exclusive: [] };
+}
+
 /** Removes decisions below the mark whose writes are durable: no node requests them, and no redo is needed. */
 export function removeEnded({ kept, state }: ParticipantContext): void {
   const { journal, mark } = state;
-  for (const [id, { isDurable }] of kept) {
-    if (id >= mark || !isDurable) continue;
+  // Under load thousands wait for the store: `for ... of` would make a pair for each, at every message.
+  kept.forEach(({ isDurable }, id) => {
+    if (!isDurable || id >= mark) return;
     kept.delete(id);
     journal.raiseMark(mark);
     journal.removeLazily(id);
-  }
+  });
 }
 
 /** Recovery: redoes committed groups from the journal, and starts actors for the groups in doubt. */

@@ -35,8 +35,8 @@ export interface ParticipantState {
 
 /** A group at a participant, with the state of the protocol. */
 export interface VotedGroup extends Group {
-  readonly contents: readonly Transaction[];
-  readonly holder: KeyHolder;
+  contents: readonly Transaction[];
+  holder: KeyHolder;
   /** The refused transactions of its vote; undefined: it has not voted. */
   vote: Refusals | undefined;
   /** The number of requests for the decision since the coordinator last answered that there is none yet. */

@@ -27,7 +27,7 @@ export const participant = setup({
   },
   actions: { ...groups.actions, ...reads.actions, ...upkeep.actions },
   delays: {
-    writeBehindMs: ({ context: { state } }: OnlyContext) => state.settings.writeBehindMs,
+    quietMs: ({ context: { state } }: OnlyContext) => state.settings.writeBehindMs,
     tidyMs: ({ context: { state } }: OnlyContext) => state.settings.tidyMs,
     decisionTimeoutMs: ({ context: { state } }: OnlyContext) => state.settings.decisionTimeoutMs,
   },

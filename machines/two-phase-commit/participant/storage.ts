@@ -1,6 +1,7 @@
 import { assertEvent } from 'xstate';
 import { addressOf } from '../../../actors/address.ts';
 import { type Effect, persist, persistBehind, send } from '../../../actors/effects.ts';
+import { PART_BYTES } from '../../replication/write-behind.ts';
 import type { JournalPage, Noted, ParticipantStatus } from '../client-messages.ts';
 import { journalPage } from '../journal-page.ts';
 import type { EndReq, Stored } from '../messages.ts';
@@ -21,11 +22,23 @@ export const actions = {
     return membership.state === 'member' ? recoverGroups(context) : [persist(...journal.clear())];
   },
 
-  writeDirty({ context }: OnlyContext): Effect {
-    const writes = context.state.store.takeDirty();
-    context.flushing.push(context.written);
-    context.written = [];
-    return persistBehind(BEHIND, writes);
+  noteDirty({
+    context: {
+      state: { store },
+    },
+  }: OnlyContext): void {
+    store.pace.beginInterval(store.changedBytes);
+  },
+
+  beginWriting,
+
+  writePart: ({ context }: OnlyContext) => writeTaken(context, PART_BYTES),
+
+  /** All at once, behind the rest of what is being packed. */
+  writeDirty({ context }: OnlyContext): Effect[] {
+    const rest = writeTaken(context);
+    beginWriting({ context });
+    return [...rest, ...writeTaken(context)];
   },
 
   noteDurable({ context }: OnlyContext): Effect[] {
@@ -92,6 +105,12 @@ export const guards = {
   isBehindToken: ({ event }: Arguments) => event.type === 'persisted' && event.token === BEHIND,
   isDirty: ({ context }: OnlyContext) => isDirty(context),
   mayWrite: ({ context }: OnlyContext) => isDirty(context) && context.state.store.flushing < FLUSHING_MAX,
+  isDue: ({
+    context: {
+      state: { store, settings },
+    },
+  }: OnlyContext) => store.pace.isDue(store.changedBytes, settings),
+  isWriting: ({ context }: OnlyContext) => context.state.store.isTaking,
   isVeryDirty: ({ context: { state } }: OnlyContext) =>
     state.store.dirtyBytes > state.settings.writeBehindBytes,
   isUntidy: ({ context }: OnlyContext) => context.state.journal.hasLazy,
@@ -101,4 +120,15 @@ export const guards = {
 /** Groups have written to the store; or, on a joining node, the actor that joins. */
 function isDirty({ written, state }: ParticipantContext): boolean {
   return written.length > 0 || state.store.dirtyBytes > 0;
+}
+
+function beginWriting({ context }: OnlyContext): void {
+  context.state.store.beginTaking();
+  context.flushing.push(context.written);
+  context.written = [];
+}
+
+function writeTaken({ state }: ParticipantContext, bytesMax?: number): Effect[] {
+  const writes = state.store.packTaken(bytesMax);
+  return writes === undefined ? [] : [persistBehind(BEHIND, writes)];
 }

@@ -4,6 +4,7 @@ import type { JournalKey, JournalView, JournalWrite } from '../../../actors/jour
 import { PRIVATE_STATE } from '../../../actors/private-state.ts';
 import { ApplicationStore } from '../../replication/application-store.ts';
 import { dataPrefix } from '../../replication/state-records.ts';
+import { WritePace } from '../../replication/write-pace.ts';
 import type { AbortReason } from '../client-messages.ts';
 import type { Decision } from '../presumption.ts';
 import type { Transaction, Value } from '../transaction.ts';
@@ -29,16 +30,18 @@ const MARK: JournalKey = ['store'];
  * those that are not on the store's disk yet.
  */
 export class VersionedStore {
+  readonly pace = new WritePace();
   readonly #disk: JournalView;
-  #records: ApplicationStore;
+  #data: ApplicationStore;
   #lastTransaction = 0;
   readonly #flushing: number[] = [];
   #isMarked: boolean;
+  #isTaking = false;
 
   constructor(disk: JournalView) {
     this.#disk = disk;
     this.#isMarked = disk.get(MARK) !== undefined;
-    this.#records = new ApplicationStore(disk, GENERATION, NAME);
+    this.#data = new ApplicationStore(disk, GENERATION, NAME);
   }
 
   get [PRIVATE_STATE](): unknown {
@@ -54,9 +57,18 @@ export class VersionedStore {
     return !this.#isMarked;
   }
 
-  /** The approximate size of {@link takeDirty}. */
+  /** The approximate size of the unwritten changes. */
   get dirtyBytes(): number {
-    return this.#records.dirtyBytes;
+    return this.#data.dirtyBytes;
+  }
+
+  get changedBytes(): number {
+    return this.#data.records.changedBytes;
+  }
+
+  /** Whether a transaction has begun that is not whole. */
+  get isTaking(): boolean {
+    return this.#isTaking;
   }
 
   /** The number of flushes that are under way. */
@@ -70,7 +82,7 @@ export class VersionedStore {
   }
 
   get(key: string): Entry | undefined {
-    const stored = this.#records.get(key) as StoredEntry | undefined;
+    const stored = this.#data.get(key) as StoredEntry | undefined;
     return stored === undefined ? undefined : entryOf(stored);
   }
 
@@ -80,7 +92,7 @@ export class VersionedStore {
     const refusals = new Set(refused);
     contents.forEach(({ writes }, place) => {
       if (refusals.has(place)) return;
-      for (const [key, value] of writes) this.put(key, id + place, value);
+      for (const write of writes) this.put(write[0], id + place, write[1]);
     });
   }
 
@@ -97,34 +109,43 @@ export class VersionedStore {
 
   /** The entries in the order of keys. The iterator is invalid after the next write. */
   *entries(start = ''): IterableIterator<readonly [key: string, entry: Entry]> {
-    for (const [key, entry] of this.#records.scan('', start)) yield [key, entryOf(entry as StoredEntry)];
+    for (const [key, entry] of this.#data.scan('', start)) yield [key, entryOf(entry as StoredEntry)];
   }
 
   put(key: string, version: TransactionId, value: Value | null): void {
-    if (value === null) this.#records.delete(key);
-    else this.#records.put(key, typeof value === 'string' ? `${version} ${value}` : [version, value]);
+    if (value === null) this.#data.delete(key);
+    else this.#data.put(key, typeof value === 'string' ? `${version} ${value}` : [version, value]);
   }
 
   /** Deletes everything. The store must not be read before the returned write is on disk. */
   clear(): JournalWrite[] {
-    this.#records = new ApplicationStore(this.#disk, GENERATION, NAME);
+    this.#data = new ApplicationStore(this.#disk, GENERATION, NAME);
     return [{ clear: dataPrefix(GENERATION, NAME) }, ...this.#mark()];
   }
 
-  /** The unwritten changes, to be written as one transaction. */
-  takeDirty(): JournalWrite[] {
+  /** Begins a transaction with the unwritten changes. */
+  beginTaking(): void {
     this.#lastTransaction += 1;
     this.#flushing.push(this.#lastTransaction);
-    const writes: JournalWrite[] = this.#mark();
-    this.#records.takeDirty(writes, this.#lastTransaction);
-    return writes;
+    this.#data.records.beginTaking(this.#lastTransaction);
+    this.#isTaking = true;
+    this.pace.reset();
+  }
+
+  /** Packs up to about so many bytes of it; gives it when it is whole. After {@link clear} it has no records. */
+  packTaken(bytesMax = Number.POSITIVE_INFINITY): JournalWrite[] | undefined {
+    if (!this.#isTaking) return undefined;
+    const { isDone, write } = this.#data.records.packTaken(bytesMax);
+    if (!isDone) return undefined;
+    this.#isTaking = false;
+    return write === undefined ? this.#mark() : [...this.#mark(), write];
   }
 
   /** The oldest flush is on disk. */
   persisted(): void {
     const transaction = this.#flushing.shift();
     if (transaction === undefined) throw new Error('a transaction is on disk that was never written');
-    this.#records.persisted(transaction);
+    this.#data.persisted(transaction);
   }
 
   #mark(): JournalWrite[] {

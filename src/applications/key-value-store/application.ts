@@ -4,9 +4,17 @@ import type {
   ApplicationState,
   ReadableState,
 } from '../../../machines/replication/application.ts';
+import { declareDirectForms } from '../../../machines/replication/direct-access.ts';
 import type { Refusal } from '../../../machines/replication/refusal.ts';
 import { BadOperationError } from '../errors.ts';
-import { boundProblemOf, isWhole, keyProblemOf, valueProblemOf } from '../limits.ts';
+import {
+  boundProblemOf,
+  isWhole,
+  KEY_BYTES_MAX,
+  keyProblemOf,
+  VALUE_BYTES_MAX,
+  valueProblemOf,
+} from '../limits.ts';
 
 /** Most entries in one page of a scan. */
 export const SCAN_ENTRIES_MAX = 1000;
@@ -96,6 +104,8 @@ export const kv: Application<KvOperation, KvResult, KvQuery, KvAnswer> = {
   },
 };
 
+declareDirectForms(kv, { put: PUT, get: GET, keyBytesMax: KEY_BYTES_MAX, valueBytesMax: VALUE_BYTES_MAX });
+
 function applyChecked(operation: KvOperation, state: ApplicationState): boolean {
   const key = operation[1];
   switch (operation[0]) {
@@ -132,7 +142,8 @@ function answerChecked(query: KvQuery, state: ReadableState): KvAnswer {
 
 function problemOf(operation: unknown): SynodError | undefined {
   if (!Array.isArray(operation)) return new BadOperationError(NAME, 'an operation is not a list');
-  const [type, key, first, second]: unknown[] = operation;
+  // By index: to destructure a list takes an iterator.
+  const { 0: type, 1: key, 2: first }: unknown[] = operation;
   switch (type) {
     case PUT:
       return keyProblemOf(NAME, key) ?? valueProblemOf(NAME, first);
@@ -142,7 +153,7 @@ function problemOf(operation: unknown): SynodError | undefined {
       return (
         keyProblemOf(NAME, key) ??
         (first === null ? undefined : valueProblemOf(NAME, first)) ??
-        valueProblemOf(NAME, second)
+        valueProblemOf(NAME, operation[3])
       );
     default:
       return new BadOperationError(NAME, 'an operation is of no known type');
@@ -151,8 +162,8 @@ function problemOf(operation: unknown): SynodError | undefined {
 
 function queryProblemOf(query: unknown): SynodError | undefined {
   if (!Array.isArray(query)) return new BadOperationError(NAME, 'a query is not a list');
+  if (query[0] === GET) return keyProblemOf(NAME, query[1]);
   const [type, key, from, limit]: unknown[] = query;
-  if (type === GET) return keyProblemOf(NAME, key);
   if (type !== SCAN) return new BadOperationError(NAME, 'a query is of no known type');
   if (!isWhole(limit, 1))
     return new BadOperationError(NAME, 'the limit of a scan is not a whole number from 1');

@@ -1,8 +1,9 @@
 import { checkOption, checkOptions, countMax, optionsOf } from '../../../actors/options.ts';
-import type { Client } from '../../client/client.ts';
+import { CONVERT } from '../../client/call-group.ts';
+import { Client } from '../../client/client.ts';
 import type { QueryOptions } from '../../client/client-options.ts';
 import { CLIENT, QUERY_RULES } from '../../client/client-options.ts';
-import { type KvPage, type KvValue, kv, kvOperation, kvQuery } from './application.ts';
+import { type KvOperation, type KvPage, type KvValue, kv, kvOperation, kvQuery } from './application.ts';
 
 /** How long to wait for an answer. */
 export interface WaitOptions {
@@ -38,12 +39,22 @@ export interface ScanOptions extends QueryOptions {
 
 const SCAN_OPTIONS = optionsOf<ScanOptions>({ ...QUERY_RULES, limit: countMax(0) });
 
+const GETTING = { ...kv, [CONVERT]: valueFrom };
+const PUTTING = { ...kv, [CONVERT]: nothing };
+
 /** Opens the key-value store of a cluster that carries the application {@link kv}. */
 export function openKeyValueStore(client: Client): KeyValueStore {
   checkOption(CLIENT, client, 'client');
+  // What stands in for a client, as in a test, knows no conversion.
+  const converts: boolean = client instanceof Client;
   return {
-    get: (key, options) => client.query(kv, kvQuery.get(key), options).then(valueFrom),
-    put: (key, value, options) => client.execute(kv, kvOperation.put(key, value), options).then(nothing),
+    get: converts
+      ? (key, options) => client.query(GETTING, kvQuery.get(key), options) as Promise<KvValue | undefined>
+      : (key, options) => client.query(kv, kvQuery.get(key), options).then(valueFrom),
+    put: converts
+      ? (key, value, options) =>
+          client.execute<KvOperation, void>(PUTTING, kvOperation.put(key, value), options)
+      : (key, value, options) => client.execute(kv, kvOperation.put(key, value), options).then(nothing),
     delete: (key, options) => client.execute(kv, kvOperation.delete(key), options),
     compareAndSet: (key, expected, value, options) =>
       client.execute(kv, kvOperation.compareAndSet(key, expected ?? null, value), options),

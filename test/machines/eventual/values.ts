@@ -61,7 +61,8 @@ export class TestServer {
   /** What is new reaches the store. */
   writeBehind(): void {
     this.persist();
-    this.store.commit(this.state.takeDirty(), () => {});
+    this.state.beginTaking();
+    this.store.commit(this.state.packTaken()!, () => {});
     this.journal.commit(this.state.persisted(), () => {});
   }
 

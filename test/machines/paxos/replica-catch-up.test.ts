@@ -255,7 +255,7 @@ describe('the replica, catching up', () => {
     });
 
     it('writes at once when much of the log waits for that, though the store has the same key again and again', () => {
-      const { decide, behind } = currentReplica({ acceptedBytesMax: 8 * 3 * bytesOf([chunkOf(2)]) });
+      const { decide, behind } = currentReplica({ acceptedBytesMax: 4 * 3 * bytesOf([chunkOf(2)]) });
       for (let slot = 1; slot <= 3; slot++) decide(slot);
       expect(behind).to.have.length(0);
       decide(4);

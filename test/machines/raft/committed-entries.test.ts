@@ -81,14 +81,14 @@ describe('a log is compacted (thesis, chapter 5)', () => {
     expect(driver.termsOnDisk()).to.deep.equal([3, 3]);
   });
 
-  it('up to a quarter of its bytes, however much is to be kept: at a half its leader stops', () => {
-    const driver = following(5, { settings: { logBytesMax: ENTRY_BYTES * 4 * 2 } });
+  it('up to an eighth of its bytes, however much is to be kept: at a half its leader stops', () => {
+    const driver = following(5, { settings: { logBytesMax: ENTRY_BYTES * 8 * 2 } });
     driver.durable(5);
     expect(driver.onDisk().log.base).to.deep.equal(at(3, 3));
   });
 
-  it('up to a quarter of its ring, however small the entries', () => {
-    const count = LOG_ENTRIES_MAX / 4 + 3;
+  it('up to an eighth of its ring, however small the entries', () => {
+    const count = LOG_ENTRIES_MAX / 8 + 3;
     const log = logOf(Array.from({ length: count }, () => 1));
     const driver = new ServerDriver({ term: 1, log, applied: count });
     driver.durable(count);

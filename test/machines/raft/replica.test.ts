@@ -171,15 +171,15 @@ describe('the replica of a Raft node', () => {
     });
 
     it('at once when much of the log waits for that, in bytes or in entries', () => {
-      const bytes = currentReplica({ logBytesMax: 8 * 3 * bytesOf(commandAt(2).batch) });
+      const bytes = currentReplica({ logBytesMax: 4 * 3 * bytesOf(commandAt(2).batch) });
       bytes.committed(1, commandsFrom(1, 3));
       expect(bytes.behind).to.have.length(0);
       bytes.committed(4, commandsFrom(4, 1));
       expect(bytes.behind).to.have.length(1);
       const entries = currentReplica();
-      entries.committed(1, commandsFrom(1, LOG_ENTRIES_MAX / 8));
+      entries.committed(1, commandsFrom(1, LOG_ENTRIES_MAX / 4));
       expect(entries.behind).to.have.length(0);
-      entries.committed(LOG_ENTRIES_MAX / 8 + 1, commandsFrom(LOG_ENTRIES_MAX / 8 + 1, 1));
+      entries.committed(LOG_ENTRIES_MAX / 4 + 1, commandsFrom(LOG_ENTRIES_MAX / 4 + 1, 1));
       expect(entries.behind).to.have.length(1);
     });
   });

@@ -188,7 +188,19 @@ function keptOf(
 
 /** As it is read from a run, but with another order. */
 function withOrder(version: RunReader, order: readonly number[]): RunReader {
-  const { origin, counter, key, isTombstone, bytes, start, contents, end } = version;
+  const { origin, counter, key, isTombstone, keySpan, contentsSpan, bytes, start, contents, end } = version;
   const context = { ...version.context, order };
-  return { origin, counter, key, isTombstone, bytes, start, contents, end, context } as unknown as RunReader;
+  return {
+    origin,
+    counter,
+    key,
+    isTombstone,
+    keySpan,
+    contentsSpan,
+    bytes,
+    start,
+    contents,
+    end,
+    context,
+  } as unknown as RunReader;
 }

@@ -1,40 +1,11 @@
 import { expect } from 'chai';
-import type { Clock } from '../../../actors/world.ts';
-import type { Answers, Query } from '../../../machines/replication/client-messages.ts';
-import { openKeyValueStore } from '../../../src/applications/key-value-store/client.ts';
-import { Client } from '../../../src/client/client.ts';
-import { Gateway } from '../../../src/client/gateway.ts';
+import { pack, unpack } from '../../../actors/codec.ts';
+import type { Answers, PackedQuestions, Query } from '../../../machines/replication/client-messages.ts';
 import { TimeoutError } from '../../../src/errors.ts';
-import { StageHost } from './stage-host.ts';
+import { openStore } from './staged-store.ts';
 
 /** How often a gateway looks whether anything waits for an answer. */
 const TICK_MS = 25;
-
-/** The key-value store of a client, on a host of one node. Its thread is `busyMs` late. */
-function openStore(busyMs = () => 0) {
-  const host = new StageHost(['0']);
-  // As in Node.js: timers that are due come before `setImmediate`.
-  host.clock.soon = (run) => {
-    host.clock.after(0, run);
-  };
-  const { nodes, random } = host;
-  const clock: Clock = {
-    now: () => host.clock.now() + busyMs(),
-    soon: (run) => host.clock.soon(run),
-    after: (ms, run) => host.clock.after(ms, run),
-  };
-  const send = host.send.bind(host);
-  const gateway = new Gateway({ nodes, random, clock, send }, 'replica');
-  host.attach({
-    receive: (envelopes, from) => gateway.receive(envelopes, from),
-    ended: (node) => gateway.nodeEnded(node),
-    warn: () => {},
-  });
-  gateway.nodeStarted('0');
-  const unanswered = (what: string, timeoutMs: number) => new TimeoutError(what, timeoutMs);
-  const client = new Client('client', gateway, { unanswered, closed: () => {} });
-  return { host, gateway, store: openKeyValueStore(client) };
-}
 
 describe('a query', () => {
   it('that is lost is sent again, also when the gateway had just seen that nothing waits', async () => {
@@ -72,5 +43,36 @@ describe('a query', () => {
     const unanswered = getWhileBusy();
     await host.pass(200);
     expect(await unanswered).to.be.instanceOf(TimeoutError);
+  });
+});
+
+describe('queries of one moment', () => {
+  const KEYS = ['a', 'b', 'c', 'd'];
+
+  it('are sent as one packed list, and each gets its own of the packed answers', async () => {
+    const { host, store } = openStore();
+    const values = Promise.all(KEYS.map((key) => store.get(key)));
+    await host.pass(1);
+    const { id, questions } = host.arrived[0]!.message as Query;
+    expect(unpack((questions as PackedQuestions).queries)).to.deep.equal(KEYS.map((key) => [0, key]));
+    host.answer(host.arrived[0]!, { type: 'answers', id, first: 0, answers: pack(['A', null, '', 'D']) });
+    expect(await values).to.deep.equal(['A', undefined, '', 'D']);
+  });
+
+  it('are asked again from where the answers ended, and fail one by one', async () => {
+    const { host, store } = openStore();
+    const values = Promise.all(KEYS.map((key) => store.get(key).catch(({ code }) => code)));
+    const answer = async (answers: Answers['answers']) => {
+      await host.pass(1);
+      const query = host.arrived.pop()!;
+      const { id, questions } = query.message as Query;
+      host.answer(query, { type: 'answers', id, first: 0, answers, askAgain: true });
+      return questions;
+    };
+    await answer([['A']]);
+    const rest = await answer([[undefined, 'SYNOD_QUERY_FAILED', 'no'], ['C']]);
+    expect(rest).to.deep.equal(KEYS.slice(1).map((key) => ['kv', [0, key]]));
+    await host.pass(20_000);
+    expect(await values).to.deep.equal(['A', 'SYNOD_QUERY_FAILED', 'C', 'SYNOD_TIMEOUT']);
   });
 });

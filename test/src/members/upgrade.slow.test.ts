@@ -31,16 +31,16 @@ describe('two releases whose messages differ', function () {
 
     // Nobody understands a release that is two versions ahead, and both sides say so.
     await processes.end(2, 'SIGTERM');
-    processes.preloaded = ['./wire-3.js'];
+    processes.preloaded = ['./wire-4.js'];
     const refused = processes.start(2).catch(() => {});
-    const reason = 'it speaks versions 3 to 3 of the messages between nodes, and node 0 1 to 1';
+    const reason = 'it speaks versions 4 to 4 of the messages between nodes, and node 0 1 to 2';
     const hasSaid = (node: number) =>
       processes.warnings.some((warning) => warning.startsWith(`node ${node}`) && warning.includes(reason));
     while (!hasSaid(0) || !hasSaid(2)) await pause(10);
     await processes.end(2, 'SIGKILL');
     await refused;
 
-    processes.preloaded = ['./wire-2.js'];
+    processes.preloaded = ['./wire-3.js'];
     for (const node of [2, 0, 1]) {
       await processes.end(node, 'SIGTERM');
       await processes.start(node);

@@ -65,7 +65,8 @@ function caughtUp(): Stage {
 }
 
 function flush({ state }: Stage): void {
-  state.store.takeDirty();
+  state.store.beginTaking();
+  state.store.packTaken();
   state.store.persisted();
 }
 

@@ -1,0 +1,74 @@
+import { expect } from 'chai';
+import { kv } from '../../../src/applications/key-value-store/application.ts';
+import { openKeyValueStore } from '../../../src/applications/key-value-store/client.ts';
+import { createCluster } from '../../../src/cluster/create-cluster.ts';
+import { temporaryFolder } from '../../../src/temporary-folder.ts';
+
+const KEYS = Array.from({ length: 1000 }, (_, number) => `key ${number}`);
+/** Each round is more than a store packs in one turn, and more than `writeBehindBytes`. */
+const valueIn = (round: number, key: string) =>
+  `${key.endsWith('7') ? '\ufeff' : ''}${key} ${round}`.padEnd(1500, '.');
+const settings = { writeBehindBytes: 1_200_000 };
+const wait = { timeoutMs: 120_000 };
+
+const OPEN = {
+  async raft(dataDir: string) {
+    const cluster = await createCluster({ protocol: 'raft', nodes: 3, application: kv, dataDir, settings });
+    return { cluster, store: openKeyValueStore(await cluster.client(wait)) };
+  },
+  async '2pc'(dataDir: string) {
+    const cluster = await createCluster({
+      protocol: '2pc',
+      nodes: 2,
+      dataDir,
+      settings: { ...settings, voteTimeoutMs: wait.timeoutMs },
+    });
+    return { cluster, store: await cluster.client(wait) };
+  },
+  async eventual(dataDir: string) {
+    const cluster = await createCluster({ protocol: 'eventual', nodes: 1, dataDir, settings });
+    return { cluster, store: await cluster.client({ node: 0, ...wait }) };
+  },
+};
+
+describe('a store that is packed in parts while its records change', () => {
+  for (const [protocol, open] of Object.entries(OPEN)) {
+    it(`has every acknowledged value after all nodes of ${protocol} have crashed`, async () => {
+      await using folder = await temporaryFolder();
+      let round = 0;
+      for (const rounds of [3, 14, 0]) {
+        const opened = await open(folder.path);
+        await using cluster = opened.cluster;
+        const { store } = opened;
+        const values = await Promise.all(KEYS.map((key) => store.get(key)));
+        expect(
+          KEYS.filter((key, place) => values[place] !== (round === 0 ? undefined : valueIn(round, key))),
+        ).to.deep.equal([]);
+        await Promise.all(
+          KEYS.map(async (key) => {
+            for (let more = 1; more <= rounds; more++) await store.put(key, valueIn(round + more, key));
+          }),
+        );
+        round += rounds;
+        await Promise.all(cluster.nodes.map((node) => cluster.crash(node)));
+      }
+    });
+  }
+});
+
+describe('a journal that must stay small', () => {
+  for (const [protocol, setting, value] of [
+    ['raft', 'logBytesMax', 128 * 1024 ** 2],
+    ['paxos', 'acceptedBytesMax', 128 * 1024 ** 2],
+    ['eventual', 'writeBehindMsMax', 0],
+  ] as const) {
+    it(`has the store of ${protocol} written sooner`, async () => {
+      const options = { nodes: 1, journalBytesMax: 96 * 1024 ** 2 };
+      await using cluster = await (protocol === 'eventual'
+        ? createCluster({ protocol, ...options })
+        : createCluster({ protocol, application: kv, ...options }));
+      const actors = await cluster.actors(0, { roles: ['replica'], path: ['settings', setting] });
+      expect(actors?.map(({ context }) => context)).to.deep.equal([value]);
+    });
+  }
+});
