@@ -1,7 +1,11 @@
+import { performance } from 'node:perf_hooks';
 import { build, type Histogram } from 'hdr-histogram-js';
 
 /** The highest latency that is recorded; longer ones count as this. */
 const LATENCY_US_MAX = 60_000_000;
+
+/** Shorter ones are counted in a plain list first: the histogram takes as long for one as a client does for half a read. */
+const COUNTED_US = 32_768;
 
 /** Starts the operation of this number. */
 export type StartOperation = (number: number) => Promise<unknown>;
@@ -23,6 +27,7 @@ export class ClosedLoop {
     highestTrackableValue: LATENCY_US_MAX,
     numberOfSignificantValueDigits: 3,
   });
+  readonly #counts = new Uint32Array(COUNTED_US);
   #started = 0;
   #inFlight = 0;
   #completed = 0;
@@ -46,11 +51,14 @@ export class ClosedLoop {
   /** Measures the operations that end while `wait` is pending. @throws the error of an operation that has failed. */
   async measure(wait: () => Promise<void>): Promise<Measurement> {
     this.#histogram.reset();
+    this.#counts.fill(0);
     const completedBefore = this.#completed;
     const startedMs = performance.now();
     await wait();
     const seconds = (performance.now() - startedMs) / 1000;
     if (this.#failure !== undefined) throw this.#failure.cause;
+    for (const [us, count] of this.#counts.entries())
+      if (count > 0) this.#histogram.recordValueWithCount(us, count);
     return {
       perSecond: (this.#completed - completedBefore) / seconds,
       p50Ms: this.#histogram.getValueAtPercentile(50) / 1000,
@@ -68,16 +76,18 @@ export class ClosedLoop {
   }
 
   #startWorker(): void {
-    let startedMs = 0;
+    // In an object, where a number is changed in place.
+    const started = { ms: performance.now() };
     const next = () => {
-      startedMs = performance.now();
       this.#operation(this.#started++).then(succeed, fail);
     };
     const succeed = () => {
       this.#completed++;
-      this.#histogram.recordValue(
-        Math.min(Math.max(1, Math.round((performance.now() - startedMs) * 1000)), LATENCY_US_MAX),
-      );
+      const nowMs = performance.now();
+      const us = Math.max(1, Math.round((nowMs - started.ms) * 1000));
+      started.ms = nowMs;
+      if (us < COUNTED_US) this.#counts[us]!++;
+      else this.#histogram.recordValue(Math.min(us, LATENCY_US_MAX));
       if (this.#running) next();
       else this.#endWorker();
     };

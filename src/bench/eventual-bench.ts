@@ -14,6 +14,7 @@ import {
 } from '../scenario/store-workload.ts';
 import { ClosedLoop, type Measurement, type StartOperation } from './closed-loop.ts';
 import { median, rounded } from './figures.ts';
+import { warmUpMs } from './rates.ts';
 import { makeWorkload, uniform, type Workload } from './workload.ts';
 
 /** What can be measured of the eventually consistent store. */
@@ -22,7 +23,6 @@ export type EventualOperation = (typeof EVENTUAL_OPERATIONS)[number];
 
 /** Puts of a workload that are under way at most: one at a time, and as `synod run` has them. */
 const WORKLOAD_IN_FLIGHT = [1, 4096];
-const WARM_UP_MS = 2000;
 /** Load before the measurement, so that the code is compiled: `inFlight` puts for `ms`; of a short workload, `times` its puts. */
 const WORKLOAD_WARM_UP = { ms: 20_000, times: 10, inFlight: 5 };
 const PROGRESS_MS = 200;
@@ -117,7 +117,7 @@ async function* rateRows(
   const start = operationOf(operation, clients, workload);
   for (const level of inFlight) {
     const what = `${operation}, ${level} in flight`;
-    await measureRound(cluster, start, level, WARM_UP_MS, options.signal, (part) =>
+    await measureRound(cluster, start, level, warmUpMs(seconds), options.signal, (part) =>
       tell(`${what}: warming up`, part / 10),
     );
     const measured: Round[] = [];

@@ -68,11 +68,16 @@ interface Score {
   memoryBytes: number;
 }
 
+/** Before rounds of so many seconds. */
+export function warmUpMs(seconds: number): number {
+  return Math.min(WARM_UP_MS_MAX, WARM_UP_ROUNDS * seconds * 1000);
+}
+
 /** Lets a system run until it is as fast as one that has run for long. */
 export async function warmUp({ name, system }: Contestant, plan: RatePlan): Promise<void> {
   const { operation, inFlight, workload, seconds, signal, tell } = plan;
   const loop = new ClosedLoop(starterOf(operation, system, workload));
-  const ms = Math.min(WARM_UP_MS_MAX, WARM_UP_ROUNDS * seconds * 1000);
+  const ms = warmUpMs(seconds);
   loop.start(Math.max(inFlight, WARM_UP_IN_FLIGHT_MIN));
   try {
     await loop.measure(() => wait(ms, signal, () => tell(`${name.protocol}, ${operation}: warming up`, 0)));

@@ -29,7 +29,11 @@ export type Choice = (operation: number) => number;
 /** Each key as often as any other. */
 export function uniform(keyCount: number): Choice {
   const stride = STRIDES.find((prime) => keyCount % prime !== 0) ?? 1;
-  return (operation) => (operation * stride) % keyCount;
+  return (operation) => {
+    const far = operation * stride;
+    // Beyond 32 bits `%` takes a tenth of the time of a read.
+    return (far - Math.floor(far / keyCount) * keyCount) | 0;
+  };
 }
 
 /** A few keys very often, wherever they stand among the others. */
