@@ -3,9 +3,12 @@ import type { AcceptorRecords } from './acceptor-records.ts';
 import type { AckSet } from './ack-set.ts';
 import type { Ballot, Pvalue, Slot } from './ballot.ts';
 import type { AcceptorMessage } from './messages.ts';
+import type { Cursor } from './pvalue-pages.ts';
 import type { AcceptorBounds, PaxosSettings } from './settings.ts';
 
-type AcceptorSettings = Pick<PaxosSettings, 'retryMs' | 'acceptedBytesMax'> & AcceptorBounds;
+type AcceptorSettings = Pick<PaxosSettings, 'retryMs' | 'acceptedBytesMax'> &
+  Partial<Pick<PaxosSettings, 'catchUpBytesMax'>> &
+  AcceptorBounds;
 
 export interface AcceptorInput {
   readonly node: string;
@@ -44,6 +47,8 @@ export interface AcceptorContext {
   readonly nonce: number;
   /** During recovery: the acceptors that have answered. */
   helpers: AckSet;
+  /** During recovery: how far the others have told their pvalues. */
+  readonly cursors: Map<Address, Cursor>;
   /** During recovery: the last slot that may be decided already, as a leader tells it. */
   decidedUpTo: Slot | undefined;
   /** During recovery: the last slot that the replica on this node has applied durably. */

@@ -8,6 +8,7 @@ import { acceptedRecord, floorRecords, livesRecord, promiseRecord } from './acce
 import { addAck, type Incarnations, isMajority, mergeIncarnations, NO_ACKS } from './ack-set.ts';
 import { compareBallots, highestBallot } from './ballot.ts';
 import type { AskLife, KnownLife, Readmit, Recollection, Recovered } from './messages.ts';
+import { FIRST_PAGE, leadsOn, pageOf } from './pvalue-pages.ts';
 
 /**
  * Recovery of an acceptor that has lost its journal, and with it promises and acceptances that others rely on. It begins
@@ -45,24 +46,21 @@ export const actions = {
   },
 
   askReadmission({ context }: OnlyContext): Effect[] {
-    const { nonce, life } = context;
-    return missingHelpers(context).map((acceptor) =>
-      send<Readmit>(acceptor, { type: 'readmit', nonce, life }),
-    );
+    return missingHelpers(context).map((acceptor) => askHelper(context, acceptor));
   },
 
   /** The new incarnation is on disk before the answer leaves: any later answer from here tells of it too. */
   readmit({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'readmit');
     context.lives = mergeIncarnations(context.lives, { [nodeOf(event.from)]: event.life });
-    const { ballot, accepted, floor, life, lives } = context;
+    const { ballot, floor, life, lives } = context;
     return [
       persist(livesRecord(life, lives)),
       send<Recollection>(event.from, {
         type: 'recollection',
         nonce: event.nonce,
         ballot,
-        accepted: [...accepted.values()],
+        ...pageOf(context, event, 0),
         floor,
         ...incarnationsOf(context),
       }),
@@ -73,9 +71,9 @@ export const actions = {
    * Adopts the highest promise, the accepted pvalues and the floor of the helpers. A helper that has itself lost its
    * journal since it answered is asked again.
    */
-  mergeRecollection({ context, event }: Arguments): void {
+  mergeRecollection({ context, event }: Arguments): Effect | undefined {
     assertEvent(event, 'recollection');
-    context.helpers = addAck(context.helpers, event);
+    if (event.next === undefined) context.helpers = addAck(context.helpers, event);
     context.lives = context.helpers.lives;
     context.ballot = highestBallot(context.ballot, event.ballot);
     context.floor = Math.max(context.floor, event.floor);
@@ -85,6 +83,9 @@ export const actions = {
       context.acceptedBytes += bytesOf(pvalue.batch) - (known === undefined ? 0 : bytesOf(known.batch));
       context.accepted.set(pvalue.slot, pvalue);
     }
+    if (!leadsOn(event, context.cursors.get(event.from))) return undefined;
+    context.cursors.set(event.from, event.next!);
+    return askHelper(context, event.from);
   },
 
   /**
@@ -152,6 +153,15 @@ export function incarnationsOf({ life, lives }: AcceptorContext): Incarnations {
     ...(life === 0 ? {} : { life }),
     ...(lives.size === 0 ? {} : { lives: Object.fromEntries(lives) }),
   };
+}
+
+function askHelper({ nonce, life, cursors }: AcceptorContext, acceptor: Address): Effect {
+  return send<Readmit>(acceptor, {
+    type: 'readmit',
+    nonce,
+    life,
+    cursor: cursors.get(acceptor) ?? FIRST_PAGE,
+  });
 }
 
 function missingHelpers({ node, nodes, helpers }: AcceptorContext): Address[] {

@@ -14,6 +14,7 @@ import {
 import { NO_ACKS } from './ack-set.ts';
 import { compareBallots, LOWEST_BALLOT, type Pvalue, type Slot } from './ballot.ts';
 import type { Accepted, P1b, P2b, ReadAck } from './messages.ts';
+import { pageOf } from './pvalue-pages.ts';
 
 /**
  * The acceptor (PMMC, figure 4): it promises ever higher ballots, and accepts pvalues of the ballot that it has promised.
@@ -52,6 +53,7 @@ export const acceptor = setup({
     hasLostJournal: input.hasLostJournal,
     nonce: input.nonce,
     helpers: NO_ACKS,
+    cursors: new Map(),
     decidedUpTo: undefined,
     replicaDurable: 0,
   }),
@@ -166,15 +168,12 @@ function accept({ context, event }: Arguments): readonly Effect[] {
 
 function answerP1a({ context, event }: Arguments): Effect {
   assertEvent(event, 'p1a');
-  const accepted: Pvalue[] = [];
   // A preempted scout does not need the pvalues, which may have many megabytes.
-  if (compareBallots(context.ballot, event.ballot) === 0) {
-    for (const pvalue of context.accepted.values()) if (pvalue.slot >= event.fromSlot) accepted.push(pvalue);
-  }
+  const isPromised = compareBallots(context.ballot, event.ballot) === 0;
   return send<P1b>(event.from, {
     type: 'p1b',
     ballot: context.ballot,
-    accepted,
+    ...(isPromised ? pageOf(context, event, event.fromSlot) : { accepted: [] }),
     floor: context.floor,
     ...(context.keptFrom < context.floor ? { keptFrom: context.keptFrom } : {}),
     ...(context.idsBelow === undefined ? {} : { idsBelow: context.idsBelow }),

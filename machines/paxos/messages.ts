@@ -6,6 +6,7 @@ import type { ChangeReport } from '../replication/replica-digests.ts';
 import type { ConfirmRead, Propose, ReadConfirmed, WriteStore } from '../replication/replica-messages.ts';
 import type { Incarnations } from './ack-set.ts';
 import type { Ballot, Pvalue, Slot } from './ballot.ts';
+import type { Page, Paged } from './pvalue-pages.ts';
 
 // Between leaders, through their scouts and commanders, and acceptors (PMMC, figures 4 and 6).
 
@@ -13,23 +14,23 @@ import type { Ballot, Pvalue, Slot } from './ballot.ts';
  * Phase 1: asks for a promise, and for the accepted pvalues from `fromSlot` on. `reservesIds`: the leader gives only ids
  * that a majority has recorded as reserved; without it, leaders derive ids from their ballots.
  */
-export type P1a = {
+export type P1a = Paged & {
   readonly type: 'p1a';
   readonly ballot: Ballot;
   readonly fromSlot: Slot;
   readonly reservesIds?: true;
 };
 /** The acceptor's ballot, and its pvalues; slots below `floor` are decided. */
-export type P1b = Incarnations & {
-  readonly type: 'p1b';
-  readonly ballot: Ballot;
-  readonly accepted: readonly Pvalue[];
-  readonly floor: Slot;
-  /** `accepted` is complete from this slot on; from the floor by default. */
-  readonly keptFrom?: Slot;
-  /** All ids below are reserved; without it, leaders may have derived ids from their ballots. */
-  readonly idsBelow?: number;
-};
+export type P1b = Incarnations &
+  Page & {
+    readonly type: 'p1b';
+    readonly ballot: Ballot;
+    readonly floor: Slot;
+    /** `accepted` is complete from this slot on; from the floor by default. */
+    readonly keptFrom?: Slot;
+    /** All ids below are reserved; without it, leaders may have derived ids from their ballots. */
+    readonly idsBelow?: number;
+  };
 /** Phase 2: asks to accept a pvalue. The answer goes to `learner`, or to the sender; `idsBelow`: ids below are reserved. */
 export type P2a = { readonly type: 'p2a'; readonly learner?: Address; readonly idsBelow?: number } & Pvalue;
 /** The acceptor's ballot; if it is the commander's, the slot is accepted. */
@@ -44,15 +45,15 @@ export type ReadAck = { readonly type: 'readAck'; readonly ballot: Ballot; reado
 export type AskLife = { readonly type: 'askLife'; readonly nonce: number };
 export type KnownLife = { readonly type: 'knownLife'; readonly nonce: number; readonly life: number };
 /** The sender has begun this incarnation. The receiver records that, and answers with a {@link Recollection}. */
-export type Readmit = { readonly type: 'readmit'; readonly nonce: number; readonly life: number };
+export type Readmit = Paged & { readonly type: 'readmit'; readonly nonce: number; readonly life: number };
 /** All that the sender has promised and accepted; slots below `floor` are decided, and no longer kept. */
-export type Recollection = Incarnations & {
-  readonly type: 'recollection';
-  readonly nonce: number;
-  readonly ballot: Ballot;
-  readonly accepted: readonly Pvalue[];
-  readonly floor: Slot;
-};
+export type Recollection = Incarnations &
+  Page & {
+    readonly type: 'recollection';
+    readonly nonce: number;
+    readonly ballot: Ballot;
+    readonly floor: Slot;
+  };
 
 // Within a node, from the acceptor and to it.
 

@@ -1,9 +1,10 @@
 import { assign, setup } from 'xstate';
-import { addressOf, type Received } from '../../actors/address.ts';
+import { type Address, addressOf, type Received } from '../../actors/address.ts';
 import { type Effect, send } from '../../actors/effects.ts';
 import { type AckSet, addAck, isMajority, NO_ACKS } from './ack-set.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from './ballot.ts';
 import type { P1a, ScoutMessage } from './messages.ts';
+import { type Cursor, FIRST_PAGE, leadsOn } from './pvalue-pages.ts';
 
 export interface ScoutInput {
   readonly ballot: Ballot;
@@ -41,6 +42,8 @@ export type ScoutOutcome =
 
 interface ScoutContext extends ScoutInput {
   readonly promised: AckSet;
+  /** How far acceptors have told their pvalues. */
+  readonly cursors: ReadonlyMap<Address, Cursor>;
   readonly accepted: ReadonlyMap<Slot, Pvalue>;
   readonly floor: Slot;
   readonly keptFrom: Slot;
@@ -62,10 +65,18 @@ export const scout = setup({
   guards: {
     preempts: ({ context, event }: Arguments) => compareBallots(event.ballot, context.ballot) > 0,
     completesMajority: ({ context, event }: Arguments) =>
-      promises(context, event) && isMajority(addAck(context.promised, event), context.nodes),
+      promises(context, event) &&
+      event.next === undefined &&
+      isMajority(addAck(context.promised, event), context.nodes),
+    leadsOn: ({ context, event }: Arguments) =>
+      promises(context, event) && leadsOn(event, context.cursors.get(event.from)),
   },
   actions: {
     askAcceptors,
+    noteCursor: assign({
+      cursors: ({ context, event }) => new Map(context.cursors).set(event.from, event.next!),
+    }),
+    askNextPage: ({ context, event }: Arguments) => ask(context, event.from),
     gather: assign(({ context, event }) => gathered(context, event)),
     notePreemption: assign({ preemptedBy: ({ event }) => event.ballot }),
   },
@@ -75,6 +86,7 @@ export const scout = setup({
   context: ({ input }) => ({
     ...input,
     promised: NO_ACKS,
+    cursors: new Map(),
     accepted: new Map(),
     floor: input.fromSlot,
     keptFrom: input.fromSlot,
@@ -89,6 +101,7 @@ export const scout = setup({
         p1b: [
           { guard: 'preempts', target: 'preempted', actions: 'notePreemption' },
           { guard: 'completesMajority', target: 'adopted', actions: 'gather' },
+          { guard: 'leadsOn', actions: ['gather', 'noteCursor', 'askNextPage'] },
           { actions: 'gather' },
         ],
       },
@@ -102,11 +115,20 @@ export const scout = setup({
 
 /** After the flush: the promise of this node must be durable before another acceptor completes the majority. */
 function askAcceptors({ context }: { context: ScoutContext }): readonly Effect[] {
-  const { ballot, fromSlot, reservesIds } = context;
-  const message: P1a = { type: 'p1a', ballot, fromSlot, ...(reservesIds ? { reservesIds } : {}) };
   return context.nodes
     .filter((node) => !context.promised.answered.has(node))
-    .map((node) => send(addressOf(node, 'acceptor'), message));
+    .map((node) => ask(context, addressOf(node, 'acceptor')));
+}
+
+function ask({ ballot, fromSlot, reservesIds, cursors }: ScoutContext, acceptor: Address): Effect {
+  const cursor = cursors.get(acceptor) ?? FIRST_PAGE;
+  return send<P1a>(acceptor, {
+    type: 'p1a',
+    ballot,
+    fromSlot,
+    cursor,
+    ...(reservesIds ? { reservesIds } : {}),
+  });
 }
 
 /** A late answer to the p1a of an older ballot does not promise this one. */
@@ -128,7 +150,8 @@ function gathered(context: ScoutContext, event: ScoutEvent): Partial<ScoutContex
     idsBelow: Math.max(context.ids.idsBelow, event.idsBelow ?? 0),
     areAllReserved: context.ids.areAllReserved && event.idsBelow !== undefined,
   };
-  return { promised: addAck(context.promised, event), accepted, floor, keptFrom, ids };
+  const promised = event.next === undefined ? addAck(context.promised, event) : context.promised;
+  return { promised, accepted, floor, keptFrom, ids };
 }
 
 function outcomeOf({ ballot, accepted, floor, keptFrom, ids, preemptedBy }: ScoutContext): ScoutOutcome {

@@ -6,6 +6,7 @@ import type { AcceptorInput } from '../../../machines/paxos/acceptor-context.ts'
 import { loadAcceptorRecords } from '../../../machines/paxos/acceptor-records.ts';
 import { type Ballot, LOWEST_BALLOT, type Slot } from '../../../machines/paxos/ballot.ts';
 import type { Recollection } from '../../../machines/paxos/messages.ts';
+import { FIRST_PAGE } from '../../../machines/paxos/pvalue-pages.ts';
 import { early, persisted, RoleDriver, receivers, sent } from '../role-driver.ts';
 import { ballot, NODES, pvalue, settings } from './values.ts';
 
@@ -128,7 +129,10 @@ describe('an acceptor that has lost its journal', () => {
       'e/acceptor',
     ]);
     expect(sent(knownLife('e', 1), 'readmit')).to.deep.equal(
-      ['b', 'c', 'd', 'e'].map((node) => [`${node}/acceptor`, { type: 'readmit', nonce: NONCE, life: 3 }]),
+      ['b', 'c', 'd', 'e'].map((node) => [
+        `${node}/acceptor`,
+        { type: 'readmit', cursor: FIRST_PAGE, nonce: NONCE, life: 3 },
+      ]),
     );
   });
 

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { Ballot, Pvalue, Slot } from '../../../machines/paxos/ballot.ts';
 import type { P1b } from '../../../machines/paxos/messages.ts';
+import { FIRST_PAGE } from '../../../machines/paxos/pvalue-pages.ts';
 import { type ScoutOutcome, scout } from '../../../machines/paxos/scout.ts';
 import { early, RoleDriver, receivers, sent } from '../role-driver.ts';
 import { ballot, NODES, pvalue } from './values.ts';
@@ -27,7 +28,7 @@ function scouting(nodes: readonly string[] = NODES, fromSlot: Slot = 1) {
 describe('the scout (PMMC, figure 6)', () => {
   it('asks every acceptor to adopt its ballot, the own one included, once the own promise can be on disk', () => {
     const { role } = scouting(NODES, 7);
-    const p1a = { type: 'p1a', ballot: MINE, fromSlot: 7 };
+    const p1a = { type: 'p1a', cursor: FIRST_PAGE, ballot: MINE, fromSlot: 7 };
     expect(sent(role.started)).to.deep.equal([
       ['a/acceptor', p1a],
       ['b/acceptor', p1a],

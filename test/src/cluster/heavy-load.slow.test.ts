@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'chai';
 import { kv } from '../../../src/applications/key-value-store/application.ts';
 import { openKeyValueStore } from '../../../src/applications/key-value-store/client.ts';
@@ -67,8 +69,45 @@ describe('a journal that must stay small', () => {
       await using cluster = await (protocol === 'eventual'
         ? createCluster({ protocol, ...options })
         : createCluster({ protocol, application: kv, ...options }));
-      const actors = await cluster.actors(0, { roles: ['replica'], path: ['settings', setting] });
-      expect(actors?.map(({ context }) => context)).to.deep.equal([value]);
+      const actors = await cluster.actors({ roles: ['replica'], path: ['settings', setting] });
+      expect(actors[0]?.map(({ context }) => context)).to.deep.equal([value]);
     });
   }
+});
+
+describe('Multi-Paxos with more in its log than a frame takes', () => {
+  it('starts again, and takes back a node that has lost its journal', async () => {
+    await using folder = await temporaryFolder();
+    const errors: Error[] = [];
+    const options = {
+      protocol: 'paxos',
+      nodes: 3,
+      application: kv,
+      dataDir: folder.path,
+      settings: {
+        writeBehindMs: 1e9,
+        acceptedBytesMax: 2 ** 32,
+        decisionBytesMax: 2 ** 32,
+        retryMs: 500,
+        electionTimeoutMs: 1000,
+      },
+      onNodeEnded: (_: number, error?: Error) => void (error && errors.push(error)),
+    } as const;
+    {
+      await using cluster = await createCluster(options);
+      const store = openKeyValueStore(await cluster.client(wait));
+      for (let number = 1; number <= 66; number++)
+        await store.put('large', new Uint8Array(1024 ** 2).fill(number));
+    }
+    await using cluster = await createCluster(options);
+    const store = openKeyValueStore(await cluster.client(wait));
+    expect((await store.get('large'))![0]).to.equal(66);
+    await cluster.crash(2);
+    rmSync(join(folder.path, '2', 'journal'), { recursive: true });
+    await cluster.restart(2);
+    await cluster.settled();
+    await cluster.crash(0);
+    expect((await store.get('large'))![0]).to.equal(66);
+    expect(errors).to.deep.equal([]);
+  });
 });
