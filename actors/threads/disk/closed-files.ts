@@ -1,4 +1,4 @@
-import { type BigIntStats, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { type BigIntStats, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { realClock } from '../real-time.ts';
 
@@ -22,6 +22,11 @@ export async function noteClosed(folder: string): Promise<void> {
   } catch {
     // A full disk, for example.
   }
+}
+
+/** Has the next start look through the files: a disk may damage them without the system knowing. */
+export function forgetClosed(folder: string): void {
+  rmSync(noteOf(folder), { force: true });
 }
 
 /** Whether nothing has changed the environment since it was closed. */

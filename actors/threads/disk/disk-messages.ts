@@ -36,8 +36,8 @@ export type DiskReply =
     }
   | { readonly type: 'refused'; readonly request: number; readonly error: PackedError };
 
-/** What a node posts: a packed transaction for the disk; or {@link Settle}. */
-export type DiskPost = PackedTransaction | Settle;
+/** What a node posts: a packed transaction for the disk; {@link Settle}; or that it has read something damaged. */
+export type DiskPost = PackedTransaction | Settle | { readonly isDamaged: true };
 
 /**
  * LMDB is to show all that is durable, and this transaction, if there is one. The node may wait for it: its flag, one shared

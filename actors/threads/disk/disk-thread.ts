@@ -2,7 +2,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { CorruptJournalError } from '../../errors.ts';
 import { realClock } from '../real-time.ts';
 import { packError } from '../thread-errors.ts';
-import { isAsClosed, noteClosed } from './closed-files.ts';
+import { forgetClosed, isAsClosed, noteClosed } from './closed-files.ts';
 import {
   type DiskNews,
   type DiskPost,
@@ -110,6 +110,7 @@ async function succeed(
 /** Writes what the node at the other end of the port posts, until that is closed; then closes the files. */
 async function serve(writer: TransactionWriter, folder: string, port: MessagePort): Promise<Closed> {
   let hasGone = false;
+  let isDamaged = false;
   let unheard: unknown;
   writer.attach({
     durable: (landed, isAhead) => port.postMessage({ landed, isAhead } satisfies DiskNews),
@@ -123,6 +124,8 @@ async function serve(writer: TransactionWriter, folder: string, port: MessagePor
       const outcome = !writer.settle(post) ? UNSETTLED : writer.hasRoomForLog ? SETTLED : NEARLY_FULL;
       Atomics.store(post.flag, 0, outcome);
       Atomics.notify(post.flag, 0);
+    } else if ('isDamaged' in post) {
+      isDamaged = true;
     } else {
       writer.write(post);
     }
@@ -133,7 +136,8 @@ async function serve(writer: TransactionWriter, folder: string, port: MessagePor
   hasGone = true;
   try {
     const isSound = await writer.close();
-    if (isSound) await noteClosed(folder);
+    if (isDamaged) forgetClosed(folder);
+    else if (isSound) await noteClosed(folder);
     return { isSound, error: unheard };
   } catch (error) {
     return { isSound: false, error };

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
+import type { Transaction } from 'lmdb';
 import type { Journal, JournalKey, JournalView, JournalWrite } from '../../journal.ts';
 import { realClock } from '../real-time.ts';
 import { DiskFailedError, unpackError } from '../thread-errors.ts';
@@ -74,7 +75,7 @@ export class LmdbJournal implements Journal {
     } catch (cause) {
       throw diskErrorOf(join(folder, 'data.mdb'), cause);
     }
-    this.#view = new LmdbView(folder, this.#db, undefined);
+    this.#view = this.#viewIn(undefined);
     this.#log = settings.flushesItself === false ? undefined : openLog(folder, this.#db);
     disk.on('message', (news: DiskNews) => {
       if ('landed' in news) this.#landed(news.landed, news.isAhead);
@@ -109,7 +110,7 @@ export class LmdbJournal implements Journal {
     this.#settleForReading();
     this.#db.resetReadTxn();
     const transaction = this.#db.useReadTransaction();
-    return new LmdbView(this.#folder, this.#db, transaction);
+    return this.#viewIn(transaction);
   }
 
   get settled(): JournalView {
@@ -118,6 +119,12 @@ export class LmdbJournal implements Journal {
 
   get flushes(): number {
     return this.#flushes;
+  }
+
+  #viewIn(transaction: Transaction | undefined): LmdbView {
+    return new LmdbView(this.#folder, this.#db, transaction, () =>
+      this.#disk.postMessage({ isDamaged: true } satisfies DiskPost),
+    );
   }
 
   #flush(): void {

@@ -14,9 +14,12 @@ export class LmdbView implements JournalView, Disposable {
   readonly #folder: string;
   readonly #db: Reader;
   readonly #transaction: Transaction | undefined;
+  readonly #damaged: () => void;
   #disposed = false;
 
-  constructor(folder: string, db: Reader, transaction: Transaction | undefined) {
+  /** `damaged` is called before a read fails. */
+  constructor(folder: string, db: Reader, transaction: Transaction | undefined, damaged: () => void) {
+    this.#damaged = damaged;
     this.#folder = folder;
     this.#db = db;
     this.#transaction = transaction;
@@ -63,14 +66,16 @@ export class LmdbView implements JournalView, Disposable {
 
   #payloadOf(key: Uint8Array, record: Uint8Array): Uint8Array {
     const payload = payloadOf(key, record);
-    if (payload === undefined) throw new CorruptRecordError(this.#folder, JSON.stringify(keyOf(key)));
-    return payload;
+    if (payload !== undefined) return payload;
+    this.#damaged();
+    throw new CorruptRecordError(this.#folder, JSON.stringify(keyOf(key)));
   }
 
   #guarded<T>(read: () => T): T {
     try {
       return read();
     } catch (cause) {
+      this.#damaged();
       throw diskErrorOf(join(this.#folder, 'data.mdb'), cause);
     }
   }
