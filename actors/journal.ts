@@ -4,10 +4,11 @@ export type JournalKey = readonly (string | number)[];
 /**
  * One change of a transaction: put a record, delete it (`value` undefined), or clear all records below a prefix; or
  * a run of puts and deletes in the form of `packed-writes.ts`, in a buffer of its own, for those who write thousands at a
- * time.
+ * time. A record that `isTransient` is expected to be deleted or replaced soon, as an entry of a log is. It is as durable as any
+ * other, and cheaper if that is so.
  */
 export type JournalWrite =
-  | { readonly key: JournalKey; readonly value: Uint8Array | undefined }
+  | { readonly key: JournalKey; readonly value: Uint8Array | undefined; readonly isTransient?: boolean }
   | { readonly clear: JournalKey }
   | { readonly packed: Uint8Array<ArrayBuffer> };
 
@@ -37,7 +38,7 @@ export interface Journal extends JournalView {
   snapshot(): JournalView & Disposable;
   /**
    * The records as an earlier read has shown them, or newer. It never waits, as other reads do where the disk has to catch up
-   * first. Undefined: none does.
+   * first. Its `get` also shows a transient record that is durable, and was not written since. Undefined: no read waits.
    */
   readonly settled?: JournalView;
   /** Flushes that have ended; transactions that share one count for one. */

@@ -13,6 +13,7 @@ export const CHECKSUM_BYTES = 4;
 const PUT = 1;
 const DELETE = 2;
 const CLEAR = 3;
+const TRANSIENT_PUT = 4;
 
 /*
  * Writes on their way to the disk are one run of bytes, write after write. A record is the last two parts of a
@@ -32,11 +33,17 @@ export type PackedWrite =
  * Makes a put of a key and a payload that stand in `target` already, behind the room for its header. Gives where it
  * ends: four bytes after the payload. @throws RecordTooLargeError
  */
-export function completePut(target: Span, start: number, keyEnd: number, payloadEnd: number): number {
+export function completePut(
+  target: Span,
+  start: number,
+  keyEnd: number,
+  payloadEnd: number,
+  isTransient = false,
+): number {
   const payloadBytes = payloadEnd - keyEnd;
   if (payloadBytes > RECORD_BYTES_MAX)
     throw new RecordTooLargeError('record', payloadBytes, RECORD_BYTES_MAX);
-  complete(target, start, PUT, keyEnd, payloadBytes + CHECKSUM_BYTES);
+  complete(target, start, isTransient ? TRANSIENT_PUT : PUT, keyEnd, payloadBytes + CHECKSUM_BYTES);
   target.view.setUint32(payloadEnd, checksumOf(target, start + WRITE_HEADER_BYTES, payloadEnd), true);
   return payloadEnd + CHECKSUM_BYTES;
 }
@@ -74,12 +81,16 @@ export class WriteCursor {
 
   constructor(run: Uint8Array) {
     this.key = new Span(run);
-    this.record = new Span(run);
+    this.record = new Span().pointAt(this.key, 0, 0);
   }
 
   get operation(): PackedWrite['operation'] {
     const operation = this.key.view.getUint8(this.key.start - WRITE_HEADER_BYTES);
-    return operation === PUT ? 'put' : operation === CLEAR ? 'clear' : 'delete';
+    return operation === DELETE ? 'delete' : operation === CLEAR ? 'clear' : 'put';
+  }
+
+  get isTransient(): boolean {
+    return this.key.view.getUint8(this.key.start - WRITE_HEADER_BYTES) === TRANSIENT_PUT;
   }
 
   moveTo(start: number): this {

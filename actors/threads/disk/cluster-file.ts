@@ -6,10 +6,10 @@ import { flushFile, flushNames, isThere } from './files.ts';
 import type { Incarnations } from './incarnation.ts';
 
 /**
- * The layout that this version writes. It reads those before: version 1 knew neither members nor who ran, and logs of
- * version 2 have one half.
+ * The layout that this version writes. It reads those before: version 1 knew neither members nor who ran; logs of
+ * version 2 have one segment, and those of version 3 two.
  */
-const FORMAT_VERSION = 3;
+const FORMAT_VERSION = 4;
 
 const FILE = 'cluster.json';
 
@@ -55,7 +55,7 @@ export function readClusterFile(path: string): ClusterFile | undefined {
     throw new CorruptFolderError(path, `its ${FILE} is not one of ours`);
   }
   const { formatVersion } = content;
-  if (formatVersion !== 1 && formatVersion !== 2 && formatVersion !== FORMAT_VERSION) {
+  if (![1, 2, 3, FORMAT_VERSION].includes(formatVersion as number)) {
     throw new WrongFolderError(
       path,
       `its format is ${JSON.stringify(formatVersion)}, this version writes ${FORMAT_VERSION}`,

@@ -1,7 +1,9 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { PackedError } from '../thread-errors.ts';
 import type { Incarnations } from './incarnation.ts';
+import type { Checkpoint, Upkeep } from './log-segments.ts';
 import type { PackedTransaction } from './packed-transaction.ts';
+import type { LogEntry } from './write-ahead-log.ts';
 
 /** What the host asks of the disk thread. */
 export type DiskRequest =
@@ -36,23 +38,31 @@ export type DiskReply =
     }
   | { readonly type: 'refused'; readonly request: number; readonly error: PackedError };
 
-/** What a node posts: a packed transaction for the disk; {@link Settle}; or that it has read something damaged. */
-export type DiskPost = PackedTransaction | Settle | { readonly isDamaged: true };
+/** A transaction for LMDB, or one with its place in the log. */
+export type DiskWrite = PackedTransaction | LogEntry<PackedTransaction[number]>;
 
-/**
- * LMDB is to show all that is durable, and this transaction, if there is one. The node may wait for it: its flag, one shared
- * integer, is set and notified when that is so, to {@link SETTLED}, or {@link NEARLY_FULL} when LMDB has no room for another
- * log, or to {@link UNSETTLED} when it cannot be.
- */
-export interface Settle {
-  readonly transaction: PackedTransaction;
-  /** The last entry that the node has written to the log itself, if it does. */
-  readonly logged: number | undefined;
-  readonly flag: Int32Array;
-}
+/** What a node posts. The disk thread keeps to the order. */
+export type DiskPost =
+  | DiskWrite
+  | { readonly upkeep: Upkeep }
+  /** The node waits for this: the flag, one shared integer, is set to {@link SETTLED} or {@link UNSETTLED}, and notified. */
+  | { readonly settle: Checkpoint; readonly flag: Int32Array }
+  /** It has read something damaged. */
+  | { readonly isDamaged: true };
+
 export const SETTLED = 1;
 export const UNSETTLED = 2;
-export const NEARLY_FULL = 3;
 
-/** What a node hears of its transactions: so many more are on disk, though LMDB may not show all of them yet; or why no more will be. */
-export type DiskNews = { readonly landed: number; readonly isAhead: boolean } | PackedError;
+/** How a log stands. */
+export interface LogState {
+  /** The last entry that LMDB has. */
+  readonly sequence: number;
+  readonly bytes: number;
+  /** Whether LMDB could take all that the log can hold. If not, it takes or refuses each transaction itself. */
+  readonly hasRoom: boolean;
+}
+
+/** What a node hears: so many more transactions are on disk, or its upkeep has ended; or why nothing more will be written. */
+export type DiskNews =
+  | { readonly landed: number; readonly log: LogState | undefined; readonly upkeep?: 'done' | 'refused' }
+  | PackedError;

@@ -8,7 +8,6 @@ import {
   type DiskPost,
   type DiskReply,
   type DiskRequest,
-  NEARLY_FULL,
   SETTLED,
   UNSETTLED,
 } from './disk-messages.ts';
@@ -112,18 +111,22 @@ async function serve(writer: TransactionWriter, folder: string, port: MessagePor
   let hasGone = false;
   let isDamaged = false;
   let unheard: unknown;
+  const tell = (news: DiskNews) => port.postMessage(news);
   writer.attach({
-    durable: (landed, isAhead) => port.postMessage({ landed, isAhead } satisfies DiskNews),
+    durable: (landed) => tell({ landed, log: writer.logState }),
     failed: (error) => {
       if (hasGone) unheard = error;
-      else port.postMessage(packError(error) satisfies DiskNews);
+      else tell(packError(error));
     },
   });
   port.on('message', (post: DiskPost) => {
     if ('flag' in post) {
-      const outcome = !writer.settle(post) ? UNSETTLED : writer.hasRoomForLog ? SETTLED : NEARLY_FULL;
-      Atomics.store(post.flag, 0, outcome);
+      Atomics.store(post.flag, 0, writer.keepUp(post.settle) ? SETTLED : UNSETTLED);
       Atomics.notify(post.flag, 0);
+      tell({ landed: 0, log: writer.logState });
+    } else if ('upkeep' in post) {
+      const upkeep = writer.keepUp(post.upkeep) ? 'done' : 'refused';
+      tell({ landed: 0, log: writer.logState, upkeep });
     } else if ('isDamaged' in post) {
       isDamaged = true;
     } else {

@@ -18,8 +18,8 @@ import {
   readIncarnation,
 } from './incarnation.ts';
 import { ENVIRONMENT, open } from './lmdb.ts';
+import { LOG_KEY, type LogMark, logMarkRecord, readLogMark } from './log-mark.ts';
 import { bytesOf } from './packed-transaction.ts';
-import { LOG_KEY, type LogMark, logMarkRecord, readLogMark } from './write-ahead-log.ts';
 import { writeOrderOf } from './write-order.ts';
 
 /** Keys that a clear holds in memory at a time. */

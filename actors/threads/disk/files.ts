@@ -126,7 +126,7 @@ export function reserveFiles(folder: string): void {
 }
 
 /** Makes a file of so many zeros: on disk, or not there at all. @throws what the file system throws. */
-export function makeFile(path: string, bytes: number): void {
+function makeFile(path: string, bytes: number): void {
   const file = openSync(path, 'w');
   try {
     writeFileSync(file, Buffer.alloc(bytes));

@@ -1,16 +1,21 @@
 import { join } from 'node:path';
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import type { Transaction } from 'lmdb';
+import { CorruptRecordError } from '../../errors.ts';
 import type { Journal, JournalKey, JournalView, JournalWrite } from '../../journal.ts';
+import { keyBytes } from '../../key-bytes.ts';
+import { payloadOf, WRITE_HEADER_BYTES } from '../../packed-writes.ts';
 import { realClock } from '../real-time.ts';
-import { DiskFailedError, unpackError } from '../thread-errors.ts';
+import { DiskFailedError, type PackedError, unpackError } from '../thread-errors.ts';
 import { diskErrorOf } from './disk-errors.ts';
-import { type DiskNews, type DiskPost, NEARLY_FULL, SETTLED } from './disk-messages.ts';
+import { type DiskNews, type DiskPost, SETTLED } from './disk-messages.ts';
 import { type FlushTimes, noteFlush } from './flush-times.ts';
 import { ENVIRONMENT, open } from './lmdb.ts';
 import { LmdbView, type Reader } from './lmdb-view.ts';
+import { readLogMark } from './log-mark.ts';
+import { LogSegments } from './log-segments.ts';
 import { bytesOf, type PackedTransaction, packTransaction } from './packed-transaction.ts';
-import { readLogMark, WriteAheadLog } from './write-ahead-log.ts';
+import { type LogEntry, WriteAheadLog } from './write-ahead-log.ts';
 
 /** The disk thread is there for as long as its host: who waits longer, whatever else it writes, waits in vain. */
 const SETTLE_MS_MAX = 60_000;
@@ -19,6 +24,8 @@ const SETTLE_MS_MAX = 60_000;
 const STALL_MS = 50;
 /** For so long after a stall the disk thread waits for the disk. */
 const CALM_MS = 30_000;
+/** A log that was not allowed to grow does not ask again for so long. */
+const REFUSED_MS = 10_000;
 
 /** How a node writes a journal. */
 export interface JournalSettings {
@@ -39,28 +46,39 @@ interface Commit {
   readonly durable: () => void;
 }
 
+interface Log {
+  readonly file: WriteAheadLog;
+  readonly segments: LogSegments;
+}
+
 /**
  * A node's journal as the node's own thread sees it: reads go straight to LMDB through a handle that cannot
- * write, so that the thread may end at any instruction; transactions go to the disk thread as bytes, or first to a log.
+ * write, so that the thread may end at any instruction; transactions go to a log, from which the disk thread brings them
+ * to LMDB. Where there is no log, or even an empty one has no room for them, they go to the disk thread as they are.
  */
 export class LmdbJournal implements Journal {
+  readonly settled: JournalView = {
+    get: (key) => this.#transientRecord(key) ?? this.#view.get(key),
+    range: (prefix, from) => this.#view.range(prefix, from),
+  };
   readonly #folder: string;
   readonly #disk: MessagePort;
   readonly #db: Reader;
   readonly #view: LmdbView;
   readonly #settings: JournalSettings;
-  /** The one that this thread writes; undefined while the disk thread does. */
-  #log: WriteAheadLog | undefined;
-  /** The flag of the half of the log that the disk thread brings to LMDB, or was the last to. */
-  #bringing: Int32Array | undefined;
+  readonly #log: Log | undefined;
+  #hasRoomForLog = true;
+  #isKeepingUp = false;
+  #refusedMs = Number.NEGATIVE_INFINITY;
   /** When the disk last took long; and since when something waits for the disk thread. */
   #stalledMs = Number.NEGATIVE_INFINITY;
   #waitingSinceMs = 0;
-  #hasFailed = false;
+  #failure: Error | undefined;
+  /** Those that have no place yet. */
   #waiting: Commit[] = [];
+  /** Those that the disk thread writes, with their sequences if they are for the log. */
+  #posted: { readonly sequence: number | undefined; readonly durable: () => void }[] = [];
   #flushes = 0;
-  /** Something is durable that LMDB does not show yet. */
-  #isAhead = false;
 
   /**
    * @param disk the port at whose other end the disk thread has opened `folder`.
@@ -76,45 +94,38 @@ export class LmdbJournal implements Journal {
       throw diskErrorOf(join(folder, 'data.mdb'), cause);
     }
     this.#view = this.#viewIn(undefined);
-    this.#log = settings.flushesItself === false ? undefined : openLog(folder, this.#db);
+    this.#log = openLog(folder, this.#db);
     disk.on('message', (news: DiskNews) => {
-      if ('landed' in news) this.#landed(news.landed, news.isAhead);
+      if ('landed' in news) this.#hear(news);
       else this.#fail(unpackError(news));
     });
     disk.on('close', () => this.#fail(new DiskFailedError(folder, new Error('the disk thread has ended'))));
   }
 
   get(key: JournalKey): Uint8Array | undefined {
-    this.#settleForReading();
+    this.#settle();
     return this.#view.get(key);
   }
 
   range(prefix: JournalKey, from?: JournalKey): IterableIterator<readonly [JournalKey, Uint8Array]> {
-    this.#settleForReading();
+    this.#settle();
     return this.#view.range(prefix, from);
   }
 
   /** @throws RecordTooLargeError, or RangeError for a key that is none; then nothing is written. */
   commit(writes: readonly JournalWrite[], durable: () => void): void {
     const transaction = packTransaction(writes);
-    const isFirst = this.#waiting.length === 0;
-    if (isFirst) this.#waitingSinceMs = realClock.now();
-    if (isFirst && this.#log === undefined && this.#mayTakeBack()) this.#takeBack();
-    this.#waiting.push({ transaction, durable });
-    if (this.#log === undefined) this.#post(transaction);
+    if (this.#failure !== undefined || this.#waiting.push({ transaction, durable }) > 1) return;
     // What the turn sends early does not wait for the disk; sockets hand it to the system in a microtask that comes after this.
-    else if (isFirst) queueMicrotask(() => queueMicrotask(() => this.#flush()));
+    if (this.#mayFlush()) queueMicrotask(() => queueMicrotask(() => this.#write()));
+    else this.#write(false);
   }
 
   snapshot(): JournalView & Disposable {
-    this.#settleForReading();
+    this.#settle();
     this.#db.resetReadTxn();
     const transaction = this.#db.useReadTransaction();
     return this.#viewIn(transaction);
-  }
-
-  get settled(): JournalView {
-    return this.#view;
   }
 
   get flushes(): number {
@@ -127,145 +138,136 @@ export class LmdbJournal implements Journal {
     );
   }
 
-  #flush(): void {
-    if (this.#log === undefined) return;
-    const { flushTimes, flushesItself } = this.#settings;
-    let longestMs = 0;
-    for (const { transaction, durable } of this.#waiting.splice(0)) {
-      if (this.#hasFailed) return;
-      const sinceMs = realClock.now();
-      try {
-        this.#write(transaction);
-      } catch (cause) {
-        this.#fail(diskErrorOf(this.#folder, cause));
-        return;
-      }
-      const tookMs = realClock.now() - sinceMs;
-      longestMs = Math.max(longestMs, tookMs);
-      if (flushTimes !== undefined) noteFlush(flushTimes, tookMs);
-      this.#flushes += 1;
-      durable();
-    }
-    if (longestMs > STALL_MS && flushesItself === undefined) this.#handOver();
+  /** Whether this thread writes the next entry of the log. */
+  #mayFlush(): boolean {
+    if (this.#log === undefined || this.#posted.length > 0) return false;
+    return this.#settings.flushesItself ?? realClock.now() - this.#stalledMs > CALM_MS;
   }
 
-  #write(transaction: PackedTransaction): void {
-    const log = this.#log!;
-    const bytes = bytesOf(transaction);
-    if (!log.hasRoomFor(bytes)) {
-      const mayTurnOver = this.#bringing === undefined || this.#outcomeOf(this.#bringing) === SETTLED;
-      if (mayTurnOver) this.#turnOver(log);
-      if (!mayTurnOver || !log.hasRoomFor(bytes)) {
-        this.#settle(transaction);
-        return;
+  /** Writes what waits, as far as there is room; the rest waits for the upkeep of the log. */
+  #write(mayFlush = this.#mayFlush()): void {
+    if (this.#failure !== undefined) return;
+    const segments = this.#log?.segments;
+    const entries: LogEntry[] = [];
+    let count = 0;
+    for (const { transaction, durable } of this.#waiting) {
+      const entry = this.#hasRoomForLog ? segments?.place(transaction) : undefined;
+      if (entry === undefined && segments?.isEmpty === false) break;
+      count += 1;
+      if (entry !== undefined && mayFlush && this.#posted.length === 0) {
+        entries.push(entry);
+      } else {
+        if (this.#posted.push({ sequence: entry?.sequence, durable }) === 1)
+          this.#waitingSinceMs = realClock.now();
+        this.#disk.postMessage((entry ?? transaction) satisfies DiskPost, buffersOf(transaction));
       }
     }
-    log.append(transaction);
-    this.#isAhead = true;
+    const commits = this.#waiting.splice(0, count);
+    if (entries.length > 0) this.#flush(entries);
+    if (this.#failure !== undefined) return;
+    // After the flush: a checkpoint leaves out what these entries replace.
+    if (segments !== undefined && !this.#isKeepingUp) this.#keepUp(segments);
+    if (entries.length > 0) for (const { durable } of commits) durable();
   }
 
-  /** The disk thread brings to LMDB what this half of the log has, and the other one takes what comes. */
-  #turnOver(log: WriteAheadLog): void {
-    this.#bringing = this.#postSettle([]);
-    log.turnOver();
-  }
-
-  #post(transaction: PackedTransaction): void {
-    this.#disk.postMessage(transaction satisfies DiskPost, buffersOf(transaction));
-  }
-
-  /** From here on the disk thread writes the log, once it has brought to LMDB what this one has written. */
-  #handOver(): void {
-    if (this.#log === undefined || this.#hasFailed) return;
-    this.#postSettle([]);
-    this.#log.close();
-    this.#log = undefined;
-    this.#stalledMs = realClock.now();
-    // What has come meanwhile.
-    for (const { transaction } of this.#waiting) this.#post(transaction);
-  }
-
-  #mayTakeBack(): boolean {
-    const { flushesItself } = this.#settings;
-    return flushesItself === undefined && !this.#hasFailed && realClock.now() - this.#stalledMs > CALM_MS;
-  }
-
-  /** Nothing waits for the disk thread: this one writes the log again. */
-  #takeBack(): void {
-    this.#stalledMs = realClock.now();
+  #flush(entries: readonly LogEntry[]): void {
+    const { flushTimes } = this.#settings;
+    const sinceMs = realClock.now();
     try {
-      this.#settle([]);
-      this.#log = openLog(this.#folder, this.#db);
-    } catch {
-      // The disk thread goes on, and tells what ails the disk.
+      this.#log!.file.append(entries);
+    } catch (cause) {
+      this.#fail(diskErrorOf(this.#folder, cause));
+      return;
     }
+    const nowMs = realClock.now();
+    if (nowMs - sinceMs > STALL_MS) this.#stalledMs = nowMs;
+    if (flushTimes !== undefined) noteFlush(flushTimes, nowMs - sinceMs);
+    this.#flushes += 1;
   }
 
-  /** A journal is read where a node starts, and hardly ever later. */
-  #settleForReading(): void {
-    if (this.#isAhead) this.#settle([]);
+  #keepUp(segments: LogSegments): void {
+    const [next] = this.#waiting;
+    const mayGrow = this.#hasRoomForLog && realClock.now() - this.#refusedMs > REFUSED_MS;
+    const upkeep = segments.upkeep(mayGrow, next && bytesOf(next.transaction));
+    if (upkeep === undefined) return;
+    this.#isKeepingUp = true;
+    this.#disk.postMessage({ upkeep } satisfies DiskPost);
   }
 
-  /** Has LMDB show all that is durable, and this. It blocks. @throws why it does not. */
-  #settle(transaction: PackedTransaction): void {
-    this.#outcomeOf(this.#postSettle(transaction));
-    this.#bringing = undefined;
-    this.#isAhead = false;
+  #hear({ landed, log, upkeep }: Exclude<DiskNews, PackedError>): void {
+    const nowMs = realClock.now();
+    // Else reads would go on showing the state that this turn of the event loop has first seen.
     this.#db.resetReadTxn();
-    this.#log?.restart();
+    if (log !== undefined) {
+      this.#log?.segments.release(log);
+      this.#hasRoomForLog = log.hasRoom;
+    }
+    if (upkeep !== undefined) this.#isKeepingUp = false;
+    if (upkeep === 'refused') this.#refusedMs = nowMs;
+    if (landed > 0) {
+      if (nowMs - this.#waitingSinceMs > STALL_MS) this.#stalledMs = nowMs;
+      this.#waitingSinceMs = nowMs;
+      this.#flushes += 1;
+      for (const { durable } of this.#posted.splice(0, landed)) durable();
+    }
+    this.#write();
   }
 
-  #postSettle(transaction: PackedTransaction): Int32Array {
+  /** A transient record that is durable, and in the log. */
+  #transientRecord(key: JournalKey): Uint8Array | undefined {
+    const bytes = keyBytes(key);
+    const place = this.#log?.segments.placeOf(bytes);
+    if (place === undefined || this.#posted.some(({ sequence }) => sequence === place.sequence))
+      return undefined;
+    if (this.#failure !== undefined) throw this.#failure;
+    const write = this.#log!.file.read(place.position, place.bytes);
+    const payload = payloadOf(bytes, write.subarray(WRITE_HEADER_BYTES + bytes.length));
+    if (payload === undefined) throw new CorruptRecordError(this.#folder, JSON.stringify(key));
+    return payload;
+  }
+
+  /** Blocks until LMDB shows all that is durable: a journal is read where a node starts, and hardly ever later. */
+  #settle(): void {
+    const segments = this.#log?.segments;
+    if (segments === undefined || segments.isEmpty) return;
+    if (this.#failure !== undefined) throw this.#failure;
     const flag = new Int32Array(new SharedArrayBuffer(4));
-    const logged = this.#log?.start.sequence;
-    this.#disk.postMessage({ transaction, logged, flag } satisfies DiskPost, buffersOf(transaction));
-    return flag;
-  }
-
-  /** Blocks until LMDB shows what was to be brought there. @throws why it does not. */
-  #outcomeOf(flag: Int32Array): number {
+    const settle = segments.checkpoint();
+    this.#disk.postMessage({ settle, flag } satisfies DiskPost);
     Atomics.wait(flag, 0, 0, SETTLE_MS_MAX);
-    const outcome = Atomics.load(flag, 0);
-    if (outcome !== SETTLED && outcome !== NEARLY_FULL) throw this.#reason();
-    return outcome;
+    if (Atomics.load(flag, 0) !== SETTLED) {
+      this.#fail(this.#reason());
+      throw this.#failure;
+    }
+    this.#db.resetReadTxn();
+    segments.release({ sequence: settle.logged });
   }
 
   /** Why the disk thread could not. */
   #reason(): Error {
-    // Its port hears of nothing else where this thread writes the log; what is taken from it here is heard nowhere else.
-    const news = this.#log && (receiveMessageOnPort(this.#disk)?.message as DiskNews | undefined);
-    if (news === undefined || 'landed' in news)
-      return new DiskFailedError(this.#folder, new Error('what is durable cannot be read'));
-    const error = unpackError(news);
-    this.#fail(error);
-    return error;
-  }
-
-  #landed(transactions: number, isAhead: boolean): void {
-    const nowMs = realClock.now();
-    if (nowMs - this.#waitingSinceMs > STALL_MS) this.#stalledMs = nowMs;
-    this.#waitingSinceMs = nowMs;
-    this.#flushes += 1;
-    this.#isAhead = isAhead;
-    // Else reads would go on showing the state that this turn of the event loop has first seen.
-    this.#db.resetReadTxn();
-    for (const { durable } of this.#waiting.splice(0, transactions)) durable();
+    for (;;) {
+      const news = receiveMessageOnPort(this.#disk)?.message as DiskNews | undefined;
+      if (news === undefined)
+        return new DiskFailedError(this.#folder, new Error('what is durable cannot be read'));
+      if (!('landed' in news)) return unpackError(news);
+    }
   }
 
   #fail(error: Error): void {
-    if (this.#hasFailed) return;
-    this.#hasFailed = true;
+    if (this.#failure !== undefined) return;
+    this.#failure = error;
     this.#waiting = [];
-    this.#log?.close();
+    this.#posted = [];
+    this.#log?.file.close();
     this.#settings.failed(error);
   }
 }
 
-/** The log that the disk thread has made; where there was no room for one there is none. */
-function openLog(folder: string, db: Reader): WriteAheadLog | undefined {
+/** The log that the disk thread has made; a store has none, nor has a journal without room for one. */
+function openLog(folder: string, db: Reader): Log | undefined {
   const mark = readLogMark(db);
   if (mark?.isOpen !== true) return undefined;
-  return WriteAheadLog.reopen(folder, mark);
+  return { file: WriteAheadLog.reopen(folder, mark), segments: new LogSegments(mark) };
 }
 
 function buffersOf(transaction: PackedTransaction): ArrayBuffer[] {

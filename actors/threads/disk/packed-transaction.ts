@@ -51,7 +51,7 @@ export function packRun(writes: readonly JournalWrite[]): Uint8Array<ArrayBuffer
         position = completeDelete(run, position, keyEnd);
       } else {
         bytes.set(write.value, keyEnd);
-        position = completePut(run, position, keyEnd, keyEnd + write.value.byteLength);
+        position = completePut(run, position, keyEnd, keyEnd + write.value.byteLength, write.isTransient);
       }
     }
   }

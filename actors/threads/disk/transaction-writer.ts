@@ -1,26 +1,25 @@
 import { join } from 'node:path';
 import { DiskFullError } from '../../errors.ts';
 import type { Cancel } from '../../world.ts';
-import { freshSeed, realClock } from '../real-time.ts';
+import { realClock } from '../real-time.ts';
+import { Checkpointer } from './checkpointer.ts';
 import { diskErrorOf } from './disk-errors.ts';
-import type { Settle } from './disk-messages.ts';
+import type { DiskWrite, LogState } from './disk-messages.ts';
 import { Environment, type EnvironmentSettings } from './environment.ts';
 import { type FlushTimes, noteFlush } from './flush-times.ts';
 import type { Incarnations } from './incarnation.ts';
+import type { Upkeep } from './log-segments.ts';
 import { bytesOf, type PackedTransaction } from './packed-transaction.ts';
-import { damagedLog, LOG_BYTES, type LogMark, WriteAheadLog } from './write-ahead-log.ts';
 
 /** Who waits for company waits no longer when none has come for this long. */
 const QUIET_MS = 50;
 /** Bytes of transactions that wait for company, at most. */
 const COLLECTED_BYTES_MAX = 16 * 1024 * 1024;
 
-const NOTHING_MORE = { transaction: [], logged: undefined };
-
 /** Told of transactions, in the order in which they were written. */
 export interface TransactionListener {
-  /** So many more transactions are on disk. `isAhead`: readers of LMDB do not see all of them before {@link TransactionWriter.settle}. */
-  durable(transactions: number, isAhead: boolean): void;
+  /** So many more transactions are on disk. */
+  durable(transactions: number): void;
   /** Nobody is told of the transactions from here on. What was being written may be there in the next life. */
   failed(error: Error): void;
 }
@@ -43,11 +42,7 @@ export interface WriterSettings extends EnvironmentSettings {
  *   idle ──write──▶ collecting ──written and flushed in one step──▶ idle, or collecting again
  *                   (more join)
  *
- * Where nobody waits for company they go to a log first. When that is full, all that it has becomes one commit of LMDB:
- *
- *   transactions ──▶ log, durable ──▶ ... ──▶ log is full ──▶ LMDB, and the log begins anew
- *
- * A node may also write the log itself (see LmdbJournal), and come here only to have what is in it brought to LMDB.
+ * Where nobody waits for company there is a log, in which the node gives transactions their places (see LmdbJournal).
  *
  * This thread waits for the disk: one flush after another is done sooner in the mean than several at a time, which a disk
  * serves in turns; who needs a majority of them has it with the second of three. And nothing is ever written after one
@@ -57,12 +52,10 @@ export class TransactionWriter {
   readonly #folder: string;
   readonly #environment: Environment;
   readonly #settings: WriterSettings;
-  readonly #log: WriteAheadLog | undefined;
+  readonly #checkpointer: Checkpointer | undefined;
   #listener: TransactionListener | undefined;
-  #waiting: PackedTransaction[] = [];
+  #waiting: DiskWrite[] = [];
   #waitingBytes = 0;
-  /** What it has written to the log itself: it need not read that back. */
-  #ahead: Uint8Array[] = [];
   #isCollecting = false;
   #cancelCollecting: Cancel = () => {};
   /** When the last transaction came. */
@@ -72,12 +65,12 @@ export class TransactionWriter {
   private constructor(
     folder: string,
     environment: Environment,
-    log: WriteAheadLog | undefined,
+    checkpointer: Checkpointer | undefined,
     settings: WriterSettings,
   ) {
     this.#folder = folder;
     this.#environment = environment;
-    this.#log = log;
+    this.#checkpointer = checkpointer;
     this.#settings = settings;
   }
 
@@ -96,8 +89,9 @@ export class TransactionWriter {
     const environment = new Environment(folder, settings);
     try {
       environment.claim(owner, incarnations);
-      const log = settings.collectMs === 0 ? openLog(folder, environment) : undefined;
-      return new TransactionWriter(folder, environment, log, settings);
+      const checkpointer =
+        settings.collectMs === 0 ? await Checkpointer.open(folder, environment) : undefined;
+      return new TransactionWriter(folder, environment, checkpointer, settings);
     } catch (error) {
       await environment.close();
       throw diskErrorOf(join(folder, 'data.mdb'), error);
@@ -109,9 +103,11 @@ export class TransactionWriter {
     return this.#environment.isEmpty;
   }
 
-  /** Whether LMDB could take all that a log holds. */
-  get hasRoomForLog(): boolean {
-    return this.#environment.hasRoom(LOG_BYTES);
+  /** Undefined without a log, and after a failure. */
+  get logState(): LogState | undefined {
+    if (this.#checkpointer === undefined || this.#failure !== undefined) return undefined;
+    const { mark, hasRoom } = this.#checkpointer;
+    return { sequence: mark.sequence, bytes: mark.bytes, hasRoom };
   }
 
   /** Sets who is told from here on. */
@@ -120,44 +116,41 @@ export class TransactionWriter {
   }
 
   /** Writes one transaction, all of it or nothing, after those before it. The bytes are the writer's from here on. */
-  write(transaction: PackedTransaction): void {
+  write(transaction: DiskWrite): void {
     if (this.#failure !== undefined) return;
     this.#waiting.push(transaction);
-    this.#waitingBytes += bytesOf(transaction);
+    this.#waitingBytes += bytesOf(runsOf(transaction));
     this.#cameMs = realClock.now();
     if (!this.#isCollecting || this.#waitingBytes >= COLLECTED_BYTES_MAX) this.#collect();
   }
 
-  /**
-   * Brings to LMDB what is in the log, for readers to see and for the log to begin anew; and, of a node that writes its log
-   * itself, a transaction that the log had no room for. False when it cannot.
-   */
-  settle({ transaction, logged }: Pick<Settle, 'transaction' | 'logged'> = NOTHING_MORE): boolean {
-    if (this.#failure !== undefined) return false;
-    const bytes = bytesOf(transaction);
-    this.#attempt(() => {
-      if (!this.#environment.hasRoomFor(transaction, bytes)) {
-        // What is ahead may have deleted something.
-        this.#commit([], true, logged);
-        if (!this.#environment.hasRoomFor(transaction, bytes)) throw this.#tooLarge();
-      }
-      this.#commit(transaction, true, logged);
-    }, bytes);
-    return this.#failure === undefined;
+  /** Makes room in the log, after it has written what waits. False when it does not. */
+  keepUp(upkeep: Upkeep): boolean {
+    while (this.#waiting.length > 0) this.#flush();
+    if (this.#failure !== undefined || this.#checkpointer === undefined) return false;
+    try {
+      if ('growBy' in upkeep) return this.#checkpointer.grow(upkeep.growBy);
+      this.#checkpointer.checkpoint(upkeep);
+      return true;
+    } catch (cause) {
+      this.#fail(cause);
+      return false;
+    }
   }
 
   /** Writes what waits, and lets go of the files. @returns whether all was written. */
   async close(): Promise<boolean> {
     while (this.#waiting.length > 0) this.#flush();
     try {
-      if (this.#failure === undefined) this.#attempt(() => this.#commit([], false));
       // What could not be brought to LMDB is for the next life to find.
-      if (this.#failure === undefined) this.#log?.remove();
-      else this.#log?.close();
-      return this.#failure === undefined;
-    } finally {
-      await this.#environment.close();
+      if (this.#failure !== undefined) this.#checkpointer?.log.close();
+      else if (this.#checkpointer !== undefined) await this.#checkpointer.close(true);
+      else this.#environment.commit([], undefined, true);
+    } catch (cause) {
+      this.#fail(cause);
     }
+    await this.#environment.close();
+    return this.#failure === undefined;
   }
 
   /** Waits for company: what else this turn of the event loop brings, or, where that was asked, what the next moments do. */
@@ -192,123 +185,51 @@ export class TransactionWriter {
     });
   }
 
-  /** Writes what waits, as far as there is room for it. */
+  /** Writes what waits, as far as it goes to the same file, and there is room for it. */
   #flush(): void {
     this.#cancelCollecting();
     this.#isCollecting = false;
+    if (this.#failure !== undefined) return;
+    const isForLog = isEntry(this.#waiting[0]!);
     let bytes = 0;
     let count = 0;
-    for (const transaction of this.#waiting) {
-      const bytesAfter = bytes + bytesOf(transaction);
-      if (bytes >= COLLECTED_BYTES_MAX || !this.#hasRoomFor(transaction, bytesAfter)) break;
+    for (const write of this.#waiting) {
+      const bytesAfter = bytes + bytesOf(runsOf(write));
+      if (bytes >= COLLECTED_BYTES_MAX || isEntry(write) !== isForLog) break;
+      if (!isEntry(write) && !this.#environment.hasRoomFor(write, bytesAfter)) break;
       bytes = bytesAfter;
       count += 1;
     }
-    if (this.#failure !== undefined) return;
-    const runs = this.#waiting.splice(0, count).flat();
+    const writes = this.#waiting.splice(0, count);
     this.#waitingBytes -= bytes;
-    const { flushTimes } = this.#settings;
+    const { flushTimes, journalBytesMax } = this.#settings;
     const sinceMs = realClock.now();
-    this.#attempt(() => {
-      if (count === 0) throw this.#tooLarge();
-      if (this.#log?.hasRoomFor(bytes) === true) this.#append(this.#log, runs);
-      else this.#commit(runs, true);
-    }, bytes);
-    if (this.#failure !== undefined) return;
+    try {
+      if (count === 0)
+        throw new DiskFullError(this.#folder, new Error(`journalBytesMax is ${journalBytesMax} bytes`));
+      if (isForLog) this.#checkpointer!.log.append(writes.filter(isEntry));
+      else this.#environment.commit(writes.flatMap(runsOf));
+    } catch (cause) {
+      this.#fail(cause, bytes);
+      return;
+    }
     if (flushTimes !== undefined) noteFlush(flushTimes, realClock.now() - sinceMs);
-    this.#listener?.durable(count, this.#aheadBytes > 0);
+    this.#listener?.durable(count);
     if (this.#waiting.length > 0) this.#collect();
   }
 
-  #hasRoomFor(transaction: PackedTransaction, bytes: number): boolean {
-    if (this.#environment.hasRoomFor(transaction, this.#aheadBytes + bytes)) return true;
-    // What is ahead may have deleted something.
-    return this.#aheadBytes > 0 && this.settle() && this.#environment.hasRoomFor(transaction, bytes);
-  }
-
-  get #aheadBytes(): number {
-    return this.#log?.size ?? 0;
-  }
-
-  #tooLarge(): Error {
-    const { journalBytesMax } = this.#settings;
-    return new DiskFullError(this.#folder, new Error(`journalBytesMax is ${journalBytesMax} bytes`));
-  }
-
-  #append(log: WriteAheadLog, runs: readonly Uint8Array[]): void {
-    log.append(runs);
-    for (const run of runs) this.#ahead.push(run);
-  }
-
-  /**
-   * Brings to LMDB what is in the log, and more.
-   * @param isOpen whether more will follow before the files are closed.
-   * @param logged the last entry that must be there.
-   */
-  #commit(runs: readonly Uint8Array[], isOpen: boolean, logged?: number): void {
-    const log = this.#log;
-    const ahead = log === undefined || this.#ahead.length > 0 ? this.#ahead : log.read(logged);
-    if (logged !== undefined && (log === undefined || log.start.sequence < logged))
-      throw damagedLog(this.#folder, 'has lost its last entry');
-    this.#environment.commit([...ahead, ...runs], log && { ...log.start, isOpen }, !isOpen);
-    this.#ahead = [];
-    log?.restart();
-  }
-
-  /** @param bytes what it is to write. */
-  #attempt(write: () => void, bytes = 0): void {
-    try {
-      write();
-    } catch (cause) {
-      this.#failure = diskErrorOf(join(this.#folder, 'data.mdb'), cause, bytes);
-      this.#waiting = [];
-      this.#listener?.failed(this.#failure);
-    }
+  /** @param bytes what it was to write. */
+  #fail(cause: unknown, bytes = 0): void {
+    this.#failure = diskErrorOf(join(this.#folder, 'data.mdb'), cause, bytes);
+    this.#waiting = [];
+    this.#listener?.failed(this.#failure);
   }
 }
 
-/**
- * Opens the log that runs ahead of an environment, once all that the last life has left there is in LMDB. None where there is
- * no room for one, or for what it would bring: then LMDB has to do alone.
- */
-function openLog(folder: string, environment: Environment): WriteAheadLog | undefined {
-  const mark = environment.logMark;
-  const left = mark?.isOpen === true ? recoverLog(folder, environment, mark) : undefined;
-  const hasRoom = environment.hasRoom(LOG_BYTES);
-  if (left !== undefined) {
-    if (hasRoom && left.start.bytes === LOG_BYTES) return left;
-    environment.commit([], { ...left.start, isOpen: false });
-    left.remove();
-  }
-  return hasRoom ? beginLog(folder, environment, (left?.start ?? mark)?.sequence ?? 0) : undefined;
+function isEntry(write: DiskWrite): write is Exclude<DiskWrite, PackedTransaction> {
+  return 'position' in write;
 }
 
-function recoverLog(folder: string, environment: Environment, mark: LogMark): WriteAheadLog {
-  const log = WriteAheadLog.reopen(folder, mark);
-  try {
-    const left = log.read();
-    if (left.length > 0) environment.commit(left, { ...log.start, isOpen: true });
-    log.restart();
-    return log;
-  } catch (error) {
-    log.close();
-    throw error;
-  }
-}
-
-function beginLog(folder: string, environment: Environment, sequence: number): WriteAheadLog | undefined {
-  const start = { sequence, salt: freshSeed(), bytes: LOG_BYTES };
-  let log: WriteAheadLog | undefined;
-  try {
-    // The file first: where there must be one, its absence is damage.
-    log = WriteAheadLog.create(folder, start);
-    environment.commit([], { ...start, isOpen: true });
-    return log;
-  } catch (cause) {
-    // The file stays: the mark may have reached the disk all the same.
-    log?.close();
-    const error = diskErrorOf(join(folder, 'data.mdb'), cause);
-    if (error instanceof DiskFullError) return undefined;
-    throw error;
-  }
+function runsOf(write: DiskWrite): PackedTransaction {
+  return isEntry(write) ? write.runs : write;
 }

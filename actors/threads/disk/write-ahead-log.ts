@@ -1,173 +1,201 @@
 import { closeSync, fdatasyncSync, openSync, readSync, rmSync, writeSync, writevSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { pack, unpack } from '../../codec.ts';
 import { CorruptJournalError } from '../../errors.ts';
-import { payloadOf, recordOf } from '../../packed-writes.ts';
 import { diskErrorOf } from './disk-errors.ts';
-import { flushNames, isThere, makeFile } from './files.ts';
+import { flushNames, isThere } from './files.ts';
+import type { LogMark } from './log-mark.ts';
 import { bytesOf } from './packed-transaction.ts';
 
-/** What one half of a log takes. Its file has its whole size from the start: to grow would cost a flush more. */
-export const HALF_BYTES = 1024 * 1024;
-export const LOG_BYTES = 2 * HALF_BYTES;
+export const SEGMENT_BYTES = 1024 * 1024;
+export const HEADER_BYTES = 14;
 
-const HEADER_BYTES = 14;
 const SEQUENCE_BYTES = 6;
+/** Added to the size of an entry that shares its flush with the one before: it does not prove that one durable. */
+const SHARES_FLUSH = 2 ** 31;
 /** Entries begin at multiples of this, so that one behind a damaged one is found. */
 const ALIGNMENT = 16;
+/** Linux caches a file in pieces of the size in which it was written, and looks through a whole piece at every flush. */
+const ZEROS_BYTES = 64 * 1024;
 
-/** What a log goes on from. */
-export interface LogStart {
-  /** The last entry whose content is durable elsewhere. */
+/** One transaction in a log. */
+export interface LogEntry<Run extends Uint8Array = Uint8Array> {
   readonly sequence: number;
-  /** Where its checksums begin. Nobody outside knows it: or a value that looks like an entry could be taken for one. */
-  readonly salt: number;
-  /** The size of its file. In folders of version 2 it is one half. */
-  readonly bytes: number;
+  readonly position: number;
+  readonly runs: readonly Run[];
+}
+
+/** What an entry takes whose runs have so many bytes. */
+export function entryBytesOf(bytes: number): number {
+  return Math.ceil((HEADER_BYTES + bytes) / ALIGNMENT) * ALIGNMENT;
+}
+
+export function segmentsFor(entryBytes: number): number {
+  return Math.ceil(entryBytes / SEGMENT_BYTES);
 }
 
 /**
- * Transactions that are durable and not yet in LMDB. Here one write and one flush make them so; a commit of LMDB takes
- * about five writes and two flushes, one after the other. One file of two halves: while one is brought to LMDB, the other
- * takes what comes. Each is written from its start again and again:
+ * The file of transactions that are durable and not yet in LMDB. Here one write and one flush make them so; a commit of LMDB
+ * takes about five writes and two flushes, one after the other. Its segments are used in any order, and each is written from its
+ * start again and again. An entry that is larger than a segment begins an extent of several.
  *
  *   | sequence 6 | bytes 4 | checksum 4 | runs of writes ... | next entry ... | what is left of the round before ...
  *
- * Sequences rise by one from entry to entry, through all rounds. Who brings the entries to LMDB need not be the one that has
- * written them, and may be its next life.
+ * Sequences rise by one from entry to entry. All methods throw as {@link diskErrorOf}.
  */
 export class WriteAheadLog {
   readonly #folder: string;
   readonly #file: number;
   readonly #salt: number;
-  readonly #bytes: number;
-  /** Where the half begins that takes what comes, and how much it has taken. */
-  #half = 0;
-  #size = 0;
-  #sequence: number;
-  /** The last entry that is durable elsewhere. */
-  #before: number;
-  /** What {@link read} reads into: its entries are valid until the next call. */
-  #content: Buffer | undefined;
+  #bytes: number;
+  /** What segments are read into. */
+  #segment: Buffer | undefined;
 
-  /** @param after what it is to go on from. */
-  private constructor(folder: string, after: LogStart) {
+  private constructor(folder: string, flags: string, salt: number, bytes: number) {
     this.#folder = folder;
-    this.#file = openSync(pathOf(folder), 'r+');
-    this.#salt = after.salt;
-    this.#bytes = after.bytes;
-    this.#sequence = after.sequence;
-    this.#before = after.sequence;
+    this.#file = explaining(folder, () => openSync(pathOf(folder), flags));
+    this.#salt = salt;
+    this.#bytes = bytes;
   }
 
-  /** Makes an empty one, in the place of any that is there. @throws as {@link diskErrorOf}. */
-  static create(folder: string, start: LogStart): WriteAheadLog {
-    return explaining(folder, () => {
-      makeFile(pathOf(folder), start.bytes);
-      flushNames(folder);
-      return new WriteAheadLog(folder, start);
-    });
-  }
-
-  /** Opens one that there must be. @throws CorruptJournalError when it is gone; as {@link diskErrorOf}. */
-  static reopen(folder: string, start: LogStart): WriteAheadLog {
-    return explaining(folder, () => {
-      if (!isThere(pathOf(folder))) throw damagedLog(folder, 'is gone');
-      return new WriteAheadLog(folder, start);
-    });
-  }
-
-  /** What is to be remembered once all that it holds is durable elsewhere. */
-  get start(): LogStart {
-    return { sequence: this.#sequence, salt: this.#salt, bytes: this.#bytes };
-  }
-
-  /** Bytes that were appended through this object to this half. */
-  get size(): number {
-    return this.#size;
-  }
-
-  /** Whether there is room for an entry of so many bytes before the log must {@link restart}, or {@link turnOver}. */
-  hasRoomFor(bytes: number): boolean {
-    return this.#size + HEADER_BYTES + bytes <= HALF_BYTES;
-  }
-
-  /** Goes on in the other half. What that held must be durable elsewhere, and what comes next must fit. */
-  turnOver(): void {
-    this.#half = HALF_BYTES - this.#half;
-    this.#size = 0;
-  }
-
-  /** Adds one entry, which is durable when this returns. @throws as {@link diskErrorOf}. */
-  append(runs: readonly Uint8Array[]): void {
-    const bytes = bytesOf(runs);
-    const header = Buffer.allocUnsafe(HEADER_BYTES);
-    header.writeUIntLE(this.#sequence + 1, 0, SEQUENCE_BYTES);
-    header.writeUInt32LE(bytes, SEQUENCE_BYTES);
-    header.writeUInt32LE(checksumOf(header, runs, this.#salt), HEADER_BYTES - 4);
-    explaining(this.#folder, () => {
-      writeAll(this.#file, [header, ...runs], this.#half + this.#size);
-      fdatasyncSync(this.#file);
-    });
-    this.#sequence += 1;
-    this.#size = aligned(this.#size + HEADER_BYTES + bytes);
-  }
-
-  /**
-   * The entries that are not durable elsewhere, whoever has written them, each the runs of one flush. Make them so, and
-   * {@link restart}. A last one that is not whole counts as never finished: the power went while it was written, and
-   * nobody was told of it. That it has rotted since cannot be told from that.
-   * @param last up to this one: others may still be written.
-   * @throws CorruptJournalError when the log is cut short, or an entry is damaged that others follow; as {@link diskErrorOf}.
-   */
-  read(last?: number): Uint8Array[] {
-    this.#content ??= Buffer.allocUnsafeSlow(this.#bytes);
-    const log = this.#content;
-    const bytes = explaining(this.#folder, () => readSync(this.#file, log, 0, log.byteLength, 0));
-    if (bytes < log.byteLength) throw damagedLog(this.#folder, 'is cut short');
-    const entries: Uint8Array[] = [];
-    // They may begin in either half.
-    for (const half of [0, HALF_BYTES, 0]) this.#readHalf(log.subarray(half), entries, last);
-    this.#sequence = this.#before + entries.length;
-    if (last === undefined && this.#hasLater(log)) throw damagedLog(this.#folder, 'has a damaged entry');
-    return entries;
-  }
-
-  /** Adds those that follow the ones that there are. */
-  #readHalf(log: Buffer, entries: Uint8Array[], last = Number.POSITIVE_INFINITY): void {
-    for (let position = 0; this.#before + entries.length < last; ) {
-      const sequence = this.#before + entries.length;
-      const entry = entryAt(log, position, { sequence, salt: this.#salt });
-      if (entry?.sequence !== sequence + 1) return;
-      entries.push(entry.runs);
-      position = entry.end;
+  /** Makes an empty one, in the place of any that is there. */
+  static create(folder: string, { salt, bytes }: LogMark): WriteAheadLog {
+    const log = new WriteAheadLog(folder, 'w+', salt, 0);
+    try {
+      log.growTo(bytes);
+      explaining(folder, () => flushNames(folder));
+      return log;
+    } catch (error) {
+      log.close();
+      log.remove();
+      throw error;
     }
   }
 
-  /** Whether there is an entry after the last one that was read. */
-  #hasLater(log: Buffer): boolean {
-    const after = { sequence: this.#sequence, salt: this.#salt };
-    for (let position = 0; position < log.byteLength; position += ALIGNMENT)
-      if (entryAt(log, position, after) !== undefined) return true;
-    return false;
+  /** Opens one that there must be. @throws CorruptJournalError when it is gone. */
+  static reopen(folder: string, { salt, bytes }: LogMark): WriteAheadLog {
+    if (!explaining(folder, () => isThere(pathOf(folder)))) throw damagedLog(folder, 'is gone');
+    return new WriteAheadLog(folder, 'r+', salt, bytes);
   }
 
-  /** All that it holds is durable elsewhere: begins anew. */
-  restart(): void {
-    this.#half = 0;
-    this.#size = 0;
-    this.#before = this.#sequence;
+  /** Segments are written before they are used: an entry that made the file grow would cost a flush more. */
+  growTo(bytes: number): void {
+    const zeros = Buffer.alloc(ZEROS_BYTES);
+    explaining(this.#folder, () => {
+      for (let position = this.#bytes; position < bytes; position += ZEROS_BYTES)
+        writeAll(this.#file, [zeros], position);
+      fdatasyncSync(this.#file);
+    });
+    this.#bytes = bytes;
+  }
+
+  /** Writes entries, which are durable when this returns. All before them must be. */
+  append(entries: readonly LogEntry[]): void {
+    explaining(this.#folder, () => {
+      for (const entry of entries) {
+        const { sequence, position, runs } = entry;
+        const header = Buffer.allocUnsafe(HEADER_BYTES);
+        header.writeUIntLE(sequence, 0, SEQUENCE_BYTES);
+        header.writeUInt32LE(bytesOf(runs) + (entry === entries[0] ? 0 : SHARES_FLUSH), SEQUENCE_BYTES);
+        header.writeUInt32LE(checksumOf(header, runs, this.#salt), HEADER_BYTES - 4);
+        writeAll(this.#file, [header, ...runs], position);
+      }
+      fdatasyncSync(this.#file);
+    });
+  }
+
+  /** @throws CorruptJournalError when the file is cut short. */
+  read(position: number, bytes: number, target: Buffer = Buffer.allocUnsafeSlow(bytes)): Buffer {
+    if (explaining(this.#folder, () => readSync(this.#file, target, 0, bytes, position)) < bytes)
+      throw damagedLog(this.#folder, 'is cut short');
+    return target;
+  }
+
+  /** The whole entries of an extent that begins with this sequence, each as one run; valid until the next call. */
+  readExtent(start: number, first: number): LogEntry[] {
+    let extent = this.#readSegment(start);
+    const bytes = segmentsFor(entryBytesOf(sizeAt(extent, 0))) * SEGMENT_BYTES;
+    if (bytes > SEGMENT_BYTES && start + bytes <= this.#bytes) extent = this.read(start, bytes);
+    const entries: LogEntry[] = [];
+    for (let offset = 0; offset < extent.length; ) {
+      const sequence = first + entries.length;
+      const run = sequenceAt(extent, offset) === sequence ? this.#runAt(extent, offset) : undefined;
+      if (run === undefined) break;
+      entries.push({ sequence, position: start + offset, runs: [run] });
+      offset += entryBytesOf(run.length);
+    }
+    return entries;
+  }
+
+  /**
+   * The entries after a mark, in steps of about a segment's work. A last flush that is not whole counts as never finished: the
+   * power went while it was written, and nobody was told of it. That it has rotted since cannot be told from that.
+   * @throws CorruptJournalError, at the end, when an entry is damaged that was durable.
+   */
+  *recover({ sequence, logged }: LogMark): Generator<readonly LogEntry[]> {
+    // Its writer may have ended before a flush.
+    this.append([]);
+    const starts = Array.from(
+      { length: this.#bytes / SEGMENT_BYTES },
+      (_, segment) => segment * SEGMENT_BYTES,
+    );
+    const heads = starts.map((start) => ({ start, first: sequenceAt(this.read(start, HEADER_BYTES), 0) }));
+    let last = sequence;
+    for (const { start, first } of heads.sort((a, b) => a.first - b.first)) {
+      if (first !== last + 1) continue;
+      const entries = this.readExtent(start, first);
+      last += entries.length;
+      yield entries;
+    }
+    for (const start of starts) {
+      if (last < logged || this.#hasFlushAfter(last, start))
+        throw damagedLog(this.#folder, 'has a damaged entry');
+      yield [];
+    }
   }
 
   close(): void {
     closeSync(this.#file);
   }
 
-  /** Closes it, and leaves nothing behind. */
+  /** After {@link close}. */
   remove(): void {
-    this.close();
     rmSync(pathOf(this.#folder), { force: true });
+  }
+
+  /** Whether a flush begins in this segment with an entry after that one. */
+  #hasFlushAfter(last: number, start: number): boolean {
+    const segment = this.#readSegment(start);
+    const view = new DataView(segment.buffer);
+    for (let offset = 0; offset < SEGMENT_BYTES; offset += ALIGNMENT) {
+      const sequence = view.getUint32(offset, true) + view.getUint16(offset + 4, true) * 2 ** 32;
+      // No log has more. Most of what stands there is no entry, and its checksum would take long.
+      if (sequence <= last || sequence > last + this.#bytes / ALIGNMENT) continue;
+      const bytes = HEADER_BYTES + view.getUint32(offset + SEQUENCE_BYTES, true);
+      if (
+        bytes >= SHARES_FLUSH ||
+        (offset === 0 ? start + bytes > this.#bytes : offset + bytes > SEGMENT_BYTES)
+      )
+        continue;
+      if (this.#runAt(bytes > SEGMENT_BYTES ? this.read(start, bytes) : segment, offset) !== undefined)
+        return true;
+    }
+    return false;
+  }
+
+  #readSegment(start: number): Buffer {
+    this.#segment ??= Buffer.allocUnsafeSlow(SEGMENT_BYTES);
+    return this.read(start, SEGMENT_BYTES, this.#segment);
+  }
+
+  /** The writes of the entry that begins there, if it is whole. */
+  #runAt(extent: Buffer, offset: number): Uint8Array | undefined {
+    const start = offset + HEADER_BYTES;
+    const end = start + sizeAt(extent, offset);
+    if (end > extent.length) return undefined;
+    const run = extent.subarray(start, end);
+    const header = extent.subarray(offset, start);
+    return header.readUInt32LE(HEADER_BYTES - 4) === checksumOf(header, [run], this.#salt) ? run : undefined;
   }
 }
 
@@ -176,29 +204,12 @@ export function damagedLog(folder: string, how: string): Error {
   return new CorruptJournalError(folder, new Error(`the log of its last transactions ${how}`));
 }
 
-interface Entry {
-  readonly sequence: number;
-  readonly runs: Uint8Array;
-  readonly end: number;
+function sequenceAt(extent: Buffer, offset: number): number {
+  return extent.readUIntLE(offset, SEQUENCE_BYTES);
 }
 
-/** The entry that begins there, if a whole one does that belongs to this round. */
-function entryAt(
-  log: Buffer,
-  position: number,
-  { sequence: after, salt }: Pick<LogStart, 'sequence' | 'salt'>,
-): Entry | undefined {
-  const start = position + HEADER_BYTES;
-  if (start > log.byteLength) return undefined;
-  const sequence = log.readUIntLE(position, SEQUENCE_BYTES);
-  // No round has more. Most of what stands there is no entry, and its checksum would take long.
-  if (sequence <= after || sequence > after + LOG_BYTES / ALIGNMENT) return undefined;
-  const bytes = log.readUInt32LE(position + SEQUENCE_BYTES);
-  if (start + bytes > log.byteLength) return undefined;
-  const runs = log.subarray(start, start + bytes);
-  const header = log.subarray(position, start);
-  if (header.readUInt32LE(HEADER_BYTES - 4) !== checksumOf(header, [runs], salt)) return undefined;
-  return { sequence, runs, end: aligned(start + bytes) };
+function sizeAt(extent: Buffer, offset: number): number {
+  return extent.readUInt32LE(offset + SEQUENCE_BYTES) & (SHARES_FLUSH - 1);
 }
 
 function checksumOf(header: Buffer, runs: readonly Uint8Array[], salt: number): number {
@@ -228,35 +239,6 @@ function writeAll(file: number, runs: readonly Uint8Array[], position: number): 
     written += writeSync(file, bytes, written, bytes.byteLength - written, position + written);
 }
 
-function aligned(position: number): number {
-  return Math.ceil(position / ALIGNMENT) * ALIGNMENT;
-}
-
 function pathOf(folder: string): string {
   return join(folder, 'ahead.log');
-}
-
-/** Where an environment remembers how its log stands to it: before all keys of records, which no reader of these comes to see. */
-export const LOG_KEY = Buffer.of(0, 1);
-
-/** How the log that runs ahead of an environment stands to it: all up to its start is in the environment. */
-export interface LogMark extends LogStart {
-  /** Whether there may be more in the log. */
-  readonly isOpen: boolean;
-}
-
-/** The record of a mark. */
-export function logMarkRecord({ isOpen, sequence, salt, bytes }: LogMark): Buffer {
-  return recordOf(LOG_KEY, pack([isOpen, sequence, salt, bytes]));
-}
-
-type LogMarkFields = [isOpen: boolean, sequence: number, salt: number, bytes?: number];
-
-/** The mark that the last commit has left which had one. */
-export function readLogMark(records: { get(key: Buffer): Uint8Array | undefined }): LogMark | undefined {
-  const record = records.get(LOG_KEY);
-  const payload = record && payloadOf(LOG_KEY, record);
-  if (payload === undefined) return undefined;
-  const [isOpen, sequence, salt, bytes = HALF_BYTES] = unpack(Buffer.from(payload)) as LogMarkFields;
-  return { isOpen, sequence, salt, bytes };
 }

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { openDataFolder } from '../../../actors/threads/disk/data-folder.ts';
 import { Disk } from '../../../actors/threads/disk/disk.ts';
-import { packTransaction } from '../../../actors/threads/disk/packed-transaction.ts';
 import { TransactionWriter } from '../../../actors/threads/disk/transaction-writer.ts';
 import { verifyEnvironment } from '../../../actors/threads/disk/verify-environment.ts';
 import { withFs } from './changed-fs.ts';
+import { throughLog } from './log-entries.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
 
 const SETTINGS = {
@@ -14,7 +14,6 @@ const SETTINGS = {
   collectMs: 0,
   exitGate: new Int32Array(new SharedArrayBuffer(4)),
 };
-const TRANSACTION = packTransaction([{ key: ['k'], value: new Uint8Array(2000) }]);
 
 const CODES = {
   EIO: 'SYNOD_DISK_FAILED',
@@ -69,7 +68,7 @@ describe('an error of the disk', () => {
         () =>
           new Promise((resolve, reject) => {
             writer.attach({ durable: resolve, failed: reject });
-            writer.write(TRANSACTION);
+            throughLog(writer)([{ key: ['k'], value: Uint8Array.of(1) }]);
           }),
         'SYNOD_DISK_FAILED',
         'ahead.log',

@@ -5,6 +5,7 @@ import { runInNewContext } from 'node:vm';
 import { expect } from 'chai';
 import { packTransaction } from '../../../actors/threads/disk/packed-transaction.ts';
 import { TransactionWriter } from '../../../actors/threads/disk/transaction-writer.ts';
+import { throughLog } from './log-entries.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
 
 const SECRET = 'a password that was in memory';
@@ -22,6 +23,7 @@ describe('the files of a journal', () => {
       exitGate: new Int32Array(new SharedArrayBuffer(4)),
     };
     const writer = await TransactionWriter.open(folder(), 'test', settings);
+    const log = throughLog(writer);
     for (let round = 0; round < 10; round++) {
       // Memory that is free again, and has the secret in it.
       for (const bytes of BLOCK_BYTES)
@@ -35,7 +37,8 @@ describe('the files of a journal', () => {
       await new Promise<void>((resolve, reject) =>
         writer.attach({ durable: () => resolve(), failed: reject }),
       );
-      expect(writer.settle()).to.equal(true);
+      log(writes);
+      await new Promise((resolve, reject) => writer.attach({ durable: resolve, failed: reject }));
     }
     const files = readdirSync(folder());
     expect(files).to.include.members(['data.mdb', 'ahead.log']);

@@ -7,6 +7,7 @@ import type { JournalWrite } from '../../../actors/journal.ts';
 import { LmdbJournal } from '../../../actors/threads/disk/lmdb-journal.ts';
 import { packTransaction } from '../../../actors/threads/disk/packed-transaction.ts';
 import { TransactionWriter } from '../../../actors/threads/disk/transaction-writer.ts';
+import { throughLog } from './log-entries.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
 
 const SETTINGS = {
@@ -24,15 +25,12 @@ describe('the log that runs ahead of a journal', () => {
   /** Writes transactions, one flush after the other, and copies the files as they are then: as a dead process leaves them. */
   async function dieAfter(count: number, bytes = 100, end = Buffer.alloc(0)): Promise<void> {
     const writer = await TransactionWriter.open(live(), 'test', SETTINGS);
+    const write = throughLog(writer);
     for (let number = 1; number <= count; number++) {
       const durable = new Promise<void>((resolve, reject) =>
         writer.attach({ durable: () => resolve(), failed: reject }),
       );
-      writer.write(
-        packTransaction([
-          { key: ['k', number], value: Buffer.concat([Buffer.alloc(bytes, `value ${number} `), end]) },
-        ]),
-      );
+      write([{ key: ['k', number], value: Buffer.concat([Buffer.alloc(bytes, `value ${number} `), end]) }]);
       await durable;
     }
     cpSync(live(), dead(), { recursive: true });
@@ -69,10 +67,11 @@ describe('the log that runs ahead of a journal', () => {
 
   it('gives the next life what followed a transaction of nothing', async () => {
     const writer = await TransactionWriter.open(live(), 'test', SETTINGS);
+    const write = throughLog(writer);
     const durably = (...writes: JournalWrite[]) =>
       new Promise<void>((resolve, reject) => {
         writer.attach({ durable: () => resolve(), failed: reject });
-        writer.write(packTransaction(writes));
+        write(writes);
       });
     await durably();
     await durably({ key: ['k', 1], value: Buffer.from('value') });
