@@ -1,5 +1,6 @@
 import type { Address, Received } from '../../actors/address.ts';
-import type { AcceptorRecords } from './acceptor-records.ts';
+import type { Kept } from '../replication/batch.ts';
+import type { AcceptorRecords, ReadBatch } from './acceptor-records.ts';
 import type { AckSet } from './ack-set.ts';
 import type { Ballot, Pvalue, Slot } from './ballot.ts';
 import type { AcceptorMessage } from './messages.ts';
@@ -7,7 +8,7 @@ import type { Cursor } from './pvalue-pages.ts';
 import type { AcceptorBounds, PaxosSettings } from './settings.ts';
 
 type AcceptorSettings = Pick<PaxosSettings, 'retryMs' | 'acceptedBytesMax'> &
-  Partial<Pick<PaxosSettings, 'catchUpBytesMax'>> &
+  Partial<Pick<PaxosSettings, 'catchUpBytesMax' | 'logCacheBytes'>> &
   AcceptorBounds;
 
 export interface AcceptorInput {
@@ -17,6 +18,8 @@ export interface AcceptorInput {
   readonly settings: AcceptorSettings;
   /** What the acceptor promised and accepted in earlier runs. */
   readonly records: AcceptorRecords;
+  /** Without it all pvalues stay in memory. */
+  readonly readBatch?: ReadBatch;
   /** It ran before, and its journal is gone or cannot be trusted. */
   readonly hasLostJournal: boolean;
   /** Tells this run without a journal from others of the same node. */
@@ -31,12 +34,16 @@ export interface AcceptorContext {
   /** The highest ballot promised. */
   ballot: Ballot;
   /** The most recent pvalue of each slot from `keptFrom` on (PMMC, section 4.1). */
-  readonly accepted: Map<Slot, Pvalue>;
+  readonly accepted: Map<Slot, Kept<Pvalue>>;
+  /** The slots whose batches are in memory, and the pvalues that will leave it when they are on disk. */
+  readonly cached: Set<Slot>;
+  unloading: readonly Pvalue[];
+  readonly readBatch: ReadBatch | undefined;
   /** The bytes of the slots from `floor` on. */
   acceptedBytes: number;
   /** Slots below are decided, and durably applied by a majority. */
   floor: Slot;
-  /** Slots from here to the floor are decided, and kept for new leaders. */
+  /** Slots from here to the floor are decided, and kept for new leaders of Paxos Commit, or for replicas that are behind. */
   keptFrom: Slot;
   /** All ids below are reserved; undefined: leaders may have given ids by their ballots. */
   idsBelow: number | undefined;

@@ -4,7 +4,7 @@ import { type Effect, persist, send } from '../../actors/effects.ts';
 import { bytesOf } from '../replication/batch.ts';
 import type { ConfirmRead, WriteStore } from '../replication/replica-messages.ts';
 import type { AcceptorContext, Arguments, OnlyContext } from './acceptor-context.ts';
-import { acceptedRecord, floorRecords, livesRecord, promiseRecord } from './acceptor-records.ts';
+import { acceptedRecord, floorRecords, livesRecord, loaded, promiseRecord } from './acceptor-records.ts';
 import { addAck, type Incarnations, isMajority, mergeIncarnations, NO_ACKS } from './ack-set.ts';
 import { compareBallots, highestBallot } from './ballot.ts';
 import type { AskLife, KnownLife, Readmit, Recollection, Recovered } from './messages.ts';
@@ -60,7 +60,7 @@ export const actions = {
         type: 'recollection',
         nonce: event.nonce,
         ballot,
-        ...pageOf(context, event, 0),
+        ...pageOf(context, event, floor),
         floor,
         ...incarnationsOf(context),
       }),
@@ -123,11 +123,13 @@ export const actions = {
       context.acceptedBytes -= bytesOf(batch);
     }
     context.keptFrom = floor;
+    context.cached.clear();
+    for (const slot of accepted.keys()) context.cached.add(slot);
     return [
       persist(
         promiseRecord(ballot),
         ...floorRecords(floor, []),
-        ...[...accepted.values()].map(acceptedRecord),
+        ...[...accepted.values()].map((pvalue) => acceptedRecord(loaded(pvalue, context.readBatch))),
         livesRecord(life, lives),
       ),
       send<Recovered>(addressOf(node, 'leader'), { type: 'recovered', ballot, floor }),

@@ -1,7 +1,7 @@
 import { pack, unpack } from '../../actors/codec.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/errors.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../actors/journal.ts';
-import { bytesOf } from '../replication/batch.ts';
+import { type Batch, bytesOf, isLoaded, type Kept } from '../replication/batch.ts';
 import { type Ballot, compareBallots, LOWEST_BALLOT, type Pvalue, type Slot } from './ballot.ts';
 
 /** The persistent state of an acceptor. */
@@ -53,14 +53,37 @@ export function livesRecord(life: number | undefined, lives: ReadonlyMap<string,
 
 /** An accepted pvalue. */
 export function acceptedRecord({ ballot, slot, batch }: Pvalue): JournalWrite {
-  return { key: ringKey(slot), value: pack([slot, ballot.round, ballot.leader, ...batch]) };
+  return {
+    key: ringKey(slot),
+    value: pack([slot, ballot.round, ballot.leader, ...batch]),
+    isTransient: true,
+  };
+}
+
+/** Reads the batch that was accepted for a slot in a ballot; undefined if its record is deleted or replaced. */
+export type ReadBatch = (slot: Slot, ballot: Ballot) => Batch | undefined;
+
+export function batchReader(journal: JournalView): ReadBatch {
+  return (slot, ballot) => {
+    const record = journal.get(ringKey(slot));
+    const read = record && toPvalue(unpack(record));
+    return read?.slot === slot && compareBallots(read.ballot, ballot) === 0 ? read.batch : undefined;
+  };
+}
+
+/** A pvalue that an acceptor keeps, with its batch. @throws SynodError `SYNOD_CORRUPT_RECORD` if the journal lacks it. */
+export function loaded(pvalue: Kept<Pvalue>, readBatch: ReadBatch | undefined): Pvalue {
+  if (isLoaded(pvalue)) return pvalue;
+  const batch = readBatch?.(pvalue.slot, pvalue.ballot);
+  if (batch === undefined) throw corrupt(`lost the slot ${pvalue.slot}`);
+  return { ...pvalue, batch };
 }
 
 /**
  * The new floor, to be written before a slot overwrites one below it; and the deletion of large dropped slots, which bounds
  * the bytes of the ring. `keptFrom`: for an acceptor that keeps slots below the floor.
  */
-export function floorRecords(floor: Slot, dropped: Iterable<Pvalue>, keptFrom?: Slot): JournalWrite[] {
+export function floorRecords(floor: Slot, dropped: Iterable<Kept<Pvalue>>, keptFrom?: Slot): JournalWrite[] {
   const writes: JournalWrite[] = [{ key: FLOOR, value: pack(floor) }];
   // With the floor that it belongs to: earlier versions raise the floor and leave this record as it is.
   if (keptFrom !== undefined) writes.push({ key: KEPT, value: pack([floor, keptFrom]) });

@@ -2,6 +2,7 @@ import { assertEvent, setup } from 'xstate';
 import { addressOf } from '../../actors/address.ts';
 import { type Effect, persist, send, sendEarly } from '../../actors/effects.ts';
 import { bytesOf } from '../replication/batch.ts';
+import * as cache from './acceptor-cache.ts';
 import type { AcceptorContext, AcceptorEvent, AcceptorInput, Arguments } from './acceptor-context.ts';
 import * as lostJournal from './acceptor-lost-journal.ts';
 import {
@@ -31,7 +32,16 @@ export const acceptor = setup({
     isFull: ({ context, event }: Arguments) =>
       event.type === 'p2a' && compareBallots(event.ballot, context.ballot) >= 0 && !hasRoom(context, event),
   },
-  actions: { ...lostJournal.actions, promise, accept, answerP1a, answerP2a, answerReadCheck, collect },
+  actions: {
+    ...lostJournal.actions,
+    ...cache.actions,
+    promise,
+    accept,
+    answerP1a,
+    answerP2a,
+    answerReadCheck,
+    collect,
+  },
   delays: { retryMs: ({ context }: Pick<Arguments, 'context'>) => context.settings.retryMs },
 }).createMachine({
   id: 'acceptor',
@@ -42,6 +52,9 @@ export const acceptor = setup({
     settings: input.settings,
     ballot: input.records.ballot,
     accepted: new Map(input.records.accepted.map((pvalue) => [pvalue.slot, pvalue])),
+    cached: new Set(input.records.accepted.map(({ slot }) => slot)),
+    unloading: [],
+    readBatch: input.readBatch,
     acceptedBytes: input.records.accepted
       .filter(({ slot }) => slot >= input.records.floor)
       .reduce((bytes, { batch }) => bytes + bytesOf(batch), 0),
@@ -118,6 +131,8 @@ export const acceptor = setup({
     ],
     readCheck: { actions: 'answerReadCheck' },
     collect: { actions: 'collect' },
+    applied: { actions: 'chooseUnloaded' },
+    persisted: { actions: 'unload' },
     askLife: { actions: 'answerAskLife' },
     readmit: { actions: 'readmit' },
   },
@@ -161,6 +176,7 @@ function accept({ context, event }: Arguments): readonly Effect[] {
   if (replaced >= context.keptFrom) effects.push(dropBelow(context, replaced + 1));
   context.acceptedBytes += bytesOf(batch) - (before === undefined ? 0 : bytesOf(before.batch));
   context.accepted.set(slot, pvalue);
+  context.cached.add(slot);
   effects.push(persist(acceptedRecord(pvalue)));
   effects.push(send<Accepted>(context.replica, { type: 'accepted', ...pvalue }));
   return effects;
@@ -170,12 +186,13 @@ function answerP1a({ context, event }: Arguments): Effect {
   assertEvent(event, 'p1a');
   // A preempted scout does not need the pvalues, which may have many megabytes.
   const isPromised = compareBallots(context.ballot, event.ballot) === 0;
+  const keptFrom = context.settings.slotsRecalled === undefined ? context.floor : context.keptFrom;
   return send<P1b>(event.from, {
     type: 'p1b',
     ballot: context.ballot,
-    ...(isPromised ? pageOf(context, event, event.fromSlot) : { accepted: [] }),
+    ...(isPromised ? pageOf(context, event, Math.max(event.fromSlot, keptFrom)) : { accepted: [] }),
     floor: context.floor,
-    ...(context.keptFrom < context.floor ? { keptFrom: context.keptFrom } : {}),
+    ...(keptFrom < context.floor ? { keptFrom } : {}),
     ...(context.idsBelow === undefined ? {} : { idsBelow: context.idsBelow }),
     ...lostJournal.incarnationsOf(context),
   });
@@ -205,7 +222,11 @@ function collect({ context, event }: Arguments): Effect | undefined {
     if (slot >= floor && slot < event.floor) context.acceptedBytes -= bytesOf(batch);
   }
   context.floor = event.floor;
-  return dropBelow(context, event.floor - (settings.slotsRecalled ?? 0));
+  const { slotsRecalled } = settings;
+  return dropBelow(
+    context,
+    slotsRecalled === undefined ? cache.firstKept(context) : event.floor - slotsRecalled,
+  );
 }
 
 /** Drops the slots below `slot`, all of which are decided. */
@@ -213,7 +234,11 @@ function dropBelow(context: AcceptorContext, slot: Slot): Effect {
   const { accepted, floor, settings } = context;
   context.keptFrom = Math.max(context.keptFrom, slot);
   const dropped = [...accepted.values()].filter((pvalue) => pvalue.slot < context.keptFrom);
-  for (const pvalue of dropped) accepted.delete(pvalue.slot);
-  const keptFrom = settings.slotsRecalled === undefined ? undefined : context.keptFrom;
+  for (const pvalue of dropped) {
+    accepted.delete(pvalue.slot);
+    context.cached.delete(pvalue.slot);
+  }
+  const keptFrom =
+    settings.slotsRecalled === undefined && context.keptFrom >= floor ? undefined : context.keptFrom;
   return persist(...floorRecords(floor, dropped, keptFrom));
 }

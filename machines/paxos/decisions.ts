@@ -1,11 +1,15 @@
 import { type Batch, bytesOf } from '../replication/batch.ts';
+import type { ReadBatch } from './acceptor-records.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from './ballot.ts';
+import type { Unloading } from './messages.ts';
 
 /** The slots that a replica has learned of, around the one that it applies next. */
 export interface DecisionLog {
   /** Decided batches: those that wait for an earlier slot, and the last ones that were applied. */
   readonly decided: Map<Slot, Batch>;
   decidedBytes: number;
+  /** Applied slots whose batch is left to the journal, each with the ballot in which it was accepted there. */
+  readonly unloaded: Map<Slot, Ballot>;
   /** Pvalues that the acceptor on this node has accepted, from the next slot on: most will be decided. */
   readonly accepted: Map<Slot, Pvalue>;
   /** Slots decided in this ballot, whose batch is not known yet. */
@@ -15,7 +19,14 @@ export interface DecisionLog {
 }
 
 export function emptyDecisionLog(highest: Slot): DecisionLog {
-  return { decided: new Map(), decidedBytes: 0, accepted: new Map(), announced: new Map(), highest };
+  return {
+    decided: new Map(),
+    decidedBytes: 0,
+    unloaded: new Map(),
+    accepted: new Map(),
+    announced: new Map(),
+    highest,
+  };
 }
 
 /** The acceptor on this node has accepted a pvalue. */
@@ -57,6 +68,21 @@ export function addDecided(log: DecisionLog, slot: Slot, batch: Batch): void {
   log.decidedBytes += bytesOf(batch);
 }
 
+/** Lets go of applied batches that the journal has. */
+export function unload(log: DecisionLog, { pvalues, keptFrom }: Unloading): void {
+  for (const { ballot, slot, batch } of pvalues) {
+    // What was accepted here need not be what was decided.
+    if (log.decided.get(slot) !== batch) continue;
+    log.decided.delete(slot);
+    log.decidedBytes -= bytesOf(batch);
+    log.unloaded.set(slot, ballot);
+  }
+  for (const slot of log.unloaded.keys()) {
+    if (slot >= keptFrom) break;
+    log.unloaded.delete(slot);
+  }
+}
+
 /** Deletes the oldest applied batches beyond `bytesMax`. */
 export function prune(log: DecisionLog, applied: Slot, bytesMax: number): void {
   if (log.decidedBytes <= bytesMax) return;
@@ -82,11 +108,18 @@ export function skipTo(log: DecisionLog, applied: Slot): void {
 }
 
 /** Consecutive decided batches from `first` up to `last`, of about `bytesMax` bytes; none if the first is deleted. */
-export function decisionsFrom(log: DecisionLog, first: Slot, last: Slot, bytesMax: number): Batch[] {
+export function decisionsFrom(
+  log: DecisionLog,
+  first: Slot,
+  last: Slot,
+  bytesMax: number,
+  read?: ReadBatch,
+): Batch[] {
   const batches: Batch[] = [];
   let bytes = 0;
   for (let slot = first; slot <= last; slot++) {
-    const batch = log.decided.get(slot);
+    const ballot = log.unloaded.get(slot);
+    const batch = ballot === undefined ? log.decided.get(slot) : read?.(slot, ballot);
     if (batch === undefined) break;
     bytes += bytesOf(batch);
     if (batches.length > 0 && bytes > bytesMax) break;

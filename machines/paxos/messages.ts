@@ -1,4 +1,5 @@
 import type { Address } from '../../actors/address.ts';
+import type { PersistedEvent } from '../../actors/effects.ts';
 import type { PeerDown } from '../../actors/program.ts';
 import type { Batch } from '../replication/batch.ts';
 import type { StatusRequest } from '../replication/client-messages.ts';
@@ -113,7 +114,15 @@ export type Decisions = {
   readonly batches: readonly Batch[];
 };
 
+/** From an acceptor to the replica on its node: the journal has these pvalues, and none below `keptFrom`. */
+export type Unloading = {
+  readonly type: 'unloading';
+  readonly pvalues: readonly Pvalue[];
+  readonly keptFrom: Slot;
+};
+
 export type AcceptorMessage =
+  | PersistedEvent
   | P1a
   | P2a
   | ReadCheck
@@ -147,6 +156,7 @@ export type OpenSlots = { readonly type: 'openSlots' };
 /** What a replica receives only under Multi-Paxos. */
 export type PaxosReplicaMessage =
   | Accepted
+  | Unloading
   | Decision
   | Progress
   | AskProgress

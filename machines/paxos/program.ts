@@ -7,7 +7,7 @@ import { defaultsFor } from '../replication/small-journal.ts';
 import { snapshotSender } from '../replication/snapshot-sender.ts';
 import { acceptor } from './acceptor.ts';
 import type { AcceptorInput } from './acceptor-context.ts';
-import { loadAcceptorRecords } from './acceptor-records.ts';
+import { batchReader, loadAcceptorRecords } from './acceptor-records.ts';
 import { compareBallots, LOWEST_BALLOT } from './ballot.ts';
 import { commander } from './commander.ts';
 import { leader } from './leader.ts';
@@ -38,6 +38,7 @@ export const program: LoadProgram = async (world, options) => {
   const { nodes, applications: references, settings: changed } = options as PaxosOptions;
   const settings = withDefaults<PaxosSettings>(defaultsFor(PAXOS_DEFAULTS, world.journalBytesMax), changed);
   const records = loadAcceptorRecords(journal);
+  const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications);
   const programs = programsOf(applications, node, 'leader', state, world);
@@ -51,7 +52,7 @@ export const program: LoadProgram = async (world, options) => {
     start: [
       {
         role: 'acceptor',
-        input: { node, nodes, settings, records, hasLostJournal, nonce } satisfies AcceptorInput,
+        input: { node, nodes, settings, records, readBatch, hasLostJournal, nonce } satisfies AcceptorInput,
       },
       {
         role: 'replica',
@@ -60,6 +61,7 @@ export const program: LoadProgram = async (world, options) => {
           nodes,
           settings,
           state,
+          readBatch,
           programs: Object.keys(programs.roles),
         } satisfies ReplicaInput,
       },

@@ -1,4 +1,5 @@
-import { bytesOf } from '../replication/batch.ts';
+import { bytesOf, type Kept } from '../replication/batch.ts';
+import { loaded, type ReadBatch } from './acceptor-records.ts';
 import type { Pvalue, Slot } from './ballot.ts';
 
 /*
@@ -24,23 +25,29 @@ const CATCH_UPS_PER_PAGE = 8;
 const PAGE_BYTES_MAX = 8 * 1024 * 1024;
 
 interface Acceptor {
-  readonly accepted: ReadonlyMap<Slot, Pvalue>;
+  readonly accepted: ReadonlyMap<Slot, Kept<Pvalue>>;
+  readonly readBatch?: ReadBatch | undefined;
   readonly life: number;
   readonly settings: { readonly catchUpBytesMax?: number };
 }
 
 /** The page of the pvalues from `fromSlot` on that a request asks for. */
-export function pageOf({ accepted, life, settings }: Acceptor, { cursor }: Paged, fromSlot: Slot): Page {
+export function pageOf(
+  { accepted, life, settings, readBatch }: Acceptor,
+  { cursor }: Paged,
+  fromSlot: Slot,
+): Page {
   // After a lost journal it may have other pvalues than it has told.
   const first = cursor?.life === life ? Math.max(fromSlot, cursor.slot) : fromSlot;
   const rest = [...accepted.values()].filter(({ slot }) => slot >= first).sort((a, b) => a.slot - b.slot);
-  if (cursor === undefined) return { accepted: rest };
+  const load = (pvalue: Kept<Pvalue>) => loaded(pvalue, readBatch);
+  if (cursor === undefined) return { accepted: rest.map(load) };
   let room = Math.min(PAGE_BYTES_MAX, CATCH_UPS_PER_PAGE * (settings.catchUpBytesMax ?? PAGE_BYTES_MAX));
   for (const [place, { slot, batch }] of rest.entries()) {
-    if (room <= 0) return { accepted: rest.slice(0, place), next: { slot, life } };
+    if (room <= 0) return { accepted: rest.slice(0, place).map(load), next: { slot, life } };
     room -= bytesOf(batch);
   }
-  return { accepted: rest };
+  return { accepted: rest.map(load) };
 }
 
 /** Whether a page leads on from the last one; to ask on after a repeated page would double all that follow. */

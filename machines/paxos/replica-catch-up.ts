@@ -3,6 +3,7 @@ import { addressOf, nodeOf } from '../../actors/address.ts';
 import { type Effect, send } from '../../actors/effects.ts';
 import { majorityOf } from '../replication/batch.ts';
 import { warnOfDifferences } from '../replication/replica-digests.ts';
+import type { WriteStore } from '../replication/replica-messages.ts';
 import { offerSnapshot } from '../replication/replica-snapshots.ts';
 import { decisionsFrom } from './decisions.ts';
 import type { Applied, AskProgress, CatchUp, Collect, Decisions, Progress } from './messages.ts';
@@ -78,11 +79,20 @@ export const actions = {
   sendDecisions({ context, event }: Arguments): Effect[] {
     assertEvent(event, 'catchUp');
     const { state, log, settings } = context;
-    const batches = decisionsFrom(log, event.fromSlot, state.applied, settings.catchUpBytesMax);
+    const batches = decisionsFrom(
+      log,
+      event.fromSlot,
+      state.applied,
+      settings.catchUpBytesMax,
+      context.readBatch,
+    );
     if (batches.length > 0) {
       return [send<Decisions>(event.from, { type: 'decisions', firstSlot: event.fromSlot, batches })];
     }
-    return event.fromSlot <= state.durable ? offerSnapshot(context, event.from, event.fromSlot - 1) : [];
+    if (event.fromSlot <= state.durable) return offerSnapshot(context, event.from, event.fromSlot - 1);
+    // The decision is deleted, and no snapshot has it yet. The other replica asks again.
+    const isUntaken = event.fromSlot > state.applied - state.untakenSlots && event.fromSlot <= state.applied;
+    return isUntaken ? [send<WriteStore>(context.self, { type: 'writeStore' })] : [];
   },
 };
 

@@ -1,6 +1,7 @@
 import { type Address, addressOf, type Received } from '../../actors/address.ts';
 import type { ReplicaContext, ReplicaEvent } from '../replication/replica-context.ts';
 import type { ReplicatedState } from '../replication/replicated-state.ts';
+import type { ReadBatch } from './acceptor-records.ts';
 import type { Slot } from './ballot.ts';
 import type { DecisionLog } from './decisions.ts';
 import type { PaxosReplicaMessage, Progress } from './messages.ts';
@@ -11,6 +12,8 @@ export interface ReplicaInput {
   readonly nodes: readonly string[];
   readonly settings: PaxosSettings;
   readonly state: ReplicatedState;
+  /** That of the acceptor on this node. */
+  readonly readBatch?: ReadBatch;
   /** Roles that are told who leads. */
   readonly programs?: readonly string[];
 }
@@ -19,6 +22,7 @@ export interface PaxosReplicaContext extends ReplicaContext {
   readonly nodes: readonly string[];
   readonly settings: PaxosSettings;
   readonly log: DecisionLog;
+  readonly readBatch: ReadBatch | undefined;
   /** The last known progress of the other replicas. */
   readonly peers: Map<string, Pick<Progress, 'applied' | 'durable'>>;
   /** The nodes whose replicas have sent their progress since this one started... */

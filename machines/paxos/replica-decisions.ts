@@ -2,7 +2,7 @@ import { assertEvent } from 'xstate';
 import type { Effect } from '../../actors/effects.ts';
 import { answerWaiting, applyNext, report } from '../replication/replica-clients.ts';
 import type { Pvalue } from './ballot.ts';
-import { addDecided, noteDecided, noteAccepted as notePvalue, prune, skipTo } from './decisions.ts';
+import { addDecided, noteDecided, noteAccepted as notePvalue, prune, skipTo, unload } from './decisions.ts';
 import type { Accepted } from './messages.ts';
 import type { Arguments, OnlyContext } from './replica-context.ts';
 
@@ -27,6 +27,11 @@ export const actions = {
   },
 
   applyDecided,
+
+  unloadDecided({ context, event }: Arguments): void {
+    assertEvent(event, 'unloading');
+    unload(context.log, event);
+  },
 
   noteInstalled({ context }: OnlyContext): Effect[] {
     skipTo(context.log, context.state.applied);

@@ -45,6 +45,7 @@ export const PAXOS_DEFAULTS: PaxosSettings = {
   writeBehindBytes: 32 * 1024 * 1024,
   progressMs: 40,
   lagMs: 20,
+  logCacheBytes: 512 * 1024,
   catchUpBytesMax: 1024 * 1024,
   decisionBytesMax: 96 * 1024 * 1024,
   snapshotIdleMs: 2000,

@@ -1,8 +1,8 @@
 import { assertEvent } from 'xstate';
 import type { Message } from '../../actors/address.ts';
-import { type Effect, persist, send, sendLazily } from '../../actors/effects.ts';
+import { awaitDurable, type Effect, persist, send, sendLazily } from '../../actors/effects.ts';
 import { bytesOf } from '../replication/batch.ts';
-import { compact, configurationAt, entriesFrom, lastIndex, logAfter, termAt } from './log.ts';
+import { compact, configurationAt, entriesFrom, lastIndex, logAfter, termAt, unload } from './log.ts';
 import type { CaughtUp, Committed } from './messages.ts';
 import { baseRecords, LOG_ENTRIES_MAX, resetRecords, toAnchor } from './records.ts';
 import { type Arguments, adoptTerm, type ServerContext } from './server-context.ts';
@@ -17,6 +17,12 @@ export const actions = {
     assertEvent(event, 'handOver');
     context.deliveredIndex = event.index;
     return [...deliverCommitted(context), ...tellCaughtUp(context)];
+  },
+
+  /** The committed entries up to the token are on disk. */
+  unloadDelivered({ context, event }: Arguments): void {
+    assertEvent(event, 'persisted');
+    unload(context.log, event.token);
   },
 
   /** Log compaction without a copy: the replica's state on disk is the snapshot. */
@@ -86,9 +92,17 @@ function deliverCommitted(context: ServerContext): Effect[] {
     deliveredIndex + 1,
     Math.min(commitIndex, lastIndex(log)),
     Number.POSITIVE_INFINITY,
+    context.readEntry,
   );
   context.deliveredIndex = deliveredIndex + entries.length;
-  return [toReplica<Committed>(context, { type: 'committed', first: deliveredIndex + 1, entries })];
+  const delivery = toReplica<Committed>(context, { type: 'committed', first: deliveredIndex + 1, entries });
+  const { logCacheBytes } = context.settings;
+  if (context.readEntry === undefined || logCacheBytes === undefined) return [delivery];
+  for (const { batch } of entries) context.cachedBytes += bytesOf(batch);
+  if (context.cachedBytes <= logCacheBytes) return [delivery];
+  context.cachedBytes = 0;
+  // Others may have committed what this node is still writing.
+  return [delivery, awaitDurable(context.deliveredIndex)];
 }
 
 /** Clients wait for what the leader's replica applies; for a follower it is more urgent to answer the leader. */

@@ -29,7 +29,7 @@ export const actions = {
       const message: SendSnapshot = { type: 'sendSnapshot', to: nodeOf(event.from), applied: previous.index };
       return [send(replica, message)];
     }
-    const entries = entriesFrom(log, previous.index + 1, commit, settings.catchUpBytesMax);
+    const entries = entriesFrom(log, previous.index + 1, commit, settings.catchUpBytesMax, context.readEntry);
     return [send<Fetched>(event.from, { type: 'fetched', term, previous, entries, commit })];
   },
 

@@ -157,7 +157,7 @@ function sendEntries(context: ServerContext, member: Member, progress: Progress)
     const previous = progress.nextIndex - 1;
     const previousTerm = termAt(log, previous);
     if (previousTerm === undefined) return [...effects, offerSnapshot(context, member, progress)];
-    const entries = entriesFrom(log, progress.nextIndex, last, settings.catchUpBytesMax);
+    const entries = entriesFrom(log, progress.nextIndex, last, settings.catchUpBytesMax, context.readEntry);
     const message: AppendEntries = {
       type: entries.length > 0 ? 'appendEntries' : 'probe',
       term,

@@ -1,4 +1,4 @@
-import { type Batch, bytesOf } from '../replication/batch.ts';
+import { type Batch, bytesOf, isLoaded, type Kept } from '../replication/batch.ts';
 import type { Configuration } from './configuration.ts';
 
 /** The index and term of an entry. Logs that have an entry in common have all before it in common (Log Matching). */
@@ -18,7 +18,7 @@ export interface Entry {
 export interface Log {
   /** The last compacted entry: lastIncludedIndex and lastIncludedTerm of the snapshot. */
   base: Position;
-  readonly entries: Entry[];
+  readonly entries: Kept<Entry>[];
   bytes: number;
   /** The configuration at the base, then those in entries. The last one is in force, committed or not (section 4.1). */
   readonly configurations: { readonly index: number; readonly configuration: Configuration }[];
@@ -86,7 +86,7 @@ export function truncate(log: Log, index: number): void {
 }
 
 /** Removes the entries up to `index`, which must be in the log, and returns them. */
-export function compact(log: Log, index: number): Entry[] {
+export function compact(log: Log, index: number): Kept<Entry>[] {
   const term = termAt(log, index);
   if (term === undefined) throw new Error(`the log has no entry ${index} to be compacted to`);
   const configuration = configurationAt(log, index);
@@ -121,15 +121,32 @@ export function nextAfterConflict(log: Log, { index, term }: Conflict): number {
   return index;
 }
 
+/** Leaves the batches up to `index` to the journal. */
+export function unload({ entries, base }: Log, index: number): void {
+  for (let place = index - base.index - 1; place >= 0 && isLoaded(entries[place]!); place--) {
+    const entry = entries[place]!;
+    entries[place] = { ...entry, batch: { bytes: bytesOf(entry.batch) } };
+  }
+}
+
+/** Reads an entry that was unloaded. */
+export type ReadEntry = (position: Position) => Entry;
+
 /** Consecutive entries from `first` to at most `last`, of about `bytesMax` bytes, or one that is larger. */
-export function entriesFrom(log: Log, first: number, last: number, bytesMax: number): Entry[] {
+export function entriesFrom(
+  log: Log,
+  first: number,
+  last: number,
+  bytesMax: number,
+  read?: ReadEntry,
+): Entry[] {
   const entries: Entry[] = [];
   let bytes = 0;
   for (let index = first; index <= last; index++) {
     const entry = log.entries[index - log.base.index - 1]!;
     bytes += bytesOf(entry.batch);
     if (entries.length > 0 && bytes > bytesMax) break;
-    entries.push(entry);
+    entries.push(isLoaded(entry) ? entry : read!({ index, term: entry.term }));
   }
   return entries;
 }

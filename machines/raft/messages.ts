@@ -1,4 +1,5 @@
 import type { Address } from '../../actors/address.ts';
+import type { PersistedEvent } from '../../actors/effects.ts';
 import type { PeerDown } from '../../actors/program.ts';
 import type { StatusRequest } from '../replication/client-messages.ts';
 import type { ChangeReport } from '../replication/replica-digests.ts';
@@ -202,6 +203,7 @@ export type ServerMessage =
   | Durable
   | Installed
   | AppendPending
+  | PersistedEvent
   | PeerDown
   | Propose
   | ConfirmRead

@@ -6,7 +6,7 @@ import { ReplicatedState } from '../replication/replicated-state.ts';
 import { defaultsFor } from '../replication/small-journal.ts';
 import { snapshotSender } from '../replication/snapshot-sender.ts';
 import { initialConfiguration } from './configuration.ts';
-import { loadServerRecords, toAnchor } from './records.ts';
+import { loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
 import { server } from './server.ts';
 import type { ServerInput } from './server-context.ts';
@@ -50,6 +50,7 @@ export const program: LoadProgram = async (world, options) => {
           random,
           clock,
           records,
+          readEntry: (position) => readEntry(journal.settled ?? journal, position),
           digests: state.digests,
           applied: state.applied,
           isFirstLeader: isNew && node === nodes[0],

@@ -1,7 +1,7 @@
 import { pack, unpack } from '../../actors/codec.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/errors.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../actors/journal.ts';
-import { bytesOf } from '../replication/batch.ts';
+import { bytesOf, type Kept } from '../replication/batch.ts';
 import {
   type Configuration,
   initialConfiguration,
@@ -69,7 +69,19 @@ export function memberRecord(member: Member | undefined): JournalWrite {
 }
 
 export function entryRecord(index: number, { term, batch, configuration }: Entry): JournalWrite {
-  return { key: ringKey(index), value: pack([index, term, configuration ?? null, ...batch]) };
+  return {
+    key: ringKey(index),
+    value: pack([index, term, configuration ?? null, ...batch]),
+    isTransient: true,
+  };
+}
+
+/** @throws SynodError `SYNOD_CORRUPT_RECORD` unless the journal has this entry. */
+export function readEntry(journal: JournalView, { index, term }: Position): Entry {
+  const record = journal.get(ringKey(index));
+  const read = record && toEntry(unpack(record));
+  if (read?.index !== index || read.entry.term !== term) throw corrupt(`lost the entry ${index}`);
+  return read.entry;
 }
 
 /** Deletes entries that conflict with those of a new leader. */
@@ -86,7 +98,7 @@ export function truncationRecords(first: number, last: number): JournalWrite[] {
 export function baseRecords(
   { index, term }: Position,
   configuration: Configuration,
-  compacted: readonly Entry[] = [],
+  compacted: readonly Kept<Entry>[] = [],
 ): JournalWrite[] {
   const writes: JournalWrite[] = [{ key: BASE, value: pack([index, term, configuration]) }];
   const first = index + 1 - compacted.length;

@@ -5,7 +5,7 @@ import { nothingPending, type Pending } from '../replication/batch.ts';
 import type { LeaderStatus } from '../replication/client-messages.ts';
 import type { ReplicaDigests } from '../replication/replica-digests.ts';
 import { isQuorum, type Member, membersOf, nodeOfMember } from './configuration.ts';
-import { configurationAt, configurationOf, type Log } from './log.ts';
+import { configurationAt, configurationOf, type Log, type ReadEntry } from './log.ts';
 import type { ServerMessage, WaitingRead } from './messages.ts';
 import type { Progress } from './progress.ts';
 import { type ServerRecords, voteRecord } from './records.ts';
@@ -19,6 +19,8 @@ export interface ServerInput {
   readonly random: Random;
   readonly clock: Pick<Clock, 'now'>;
   readonly records: ServerRecords;
+  /** Without it the whole log stays in memory. */
+  readonly readEntry?: ReadEntry;
   /** What the replica on the same node changes. */
   readonly digests?: ReplicaDigests;
   /** Entries up to this are durably applied by the replica on the same node. */
@@ -41,6 +43,7 @@ export interface ServerContext {
   readonly isFirstLeader: boolean;
   readonly isNew: boolean;
   readonly repairs: ServerRecords['repairs'];
+  readonly readEntry: ReadEntry | undefined;
   readonly digests: ReplicaDigests | undefined;
   /** This server, as configurations name it. */
   member: Member;
@@ -59,6 +62,8 @@ export interface ServerContext {
   commitIndex: number;
   /** Entries up to this were sent to the replica, whose `applied` is the paper's lastApplied. */
   deliveredIndex: number;
+  /** The bytes of delivered entries that are still in memory. */
+  cachedBytes: number;
   /** The replica has received all that was committed when this server started, as far as the first leader told it. */
   caughtUp: boolean;
   /** The node that leads this term, if known. */
@@ -134,6 +139,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     isFirstLeader,
     isNew,
     repairs,
+    readEntry: input.readEntry,
     digests: input.digests,
     member: member ?? node,
     hasLostJournal,
@@ -143,6 +149,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     log,
     commitIndex: Math.max(applied, log.base.index),
     deliveredIndex: applied,
+    cachedBytes: 0,
     caughtUp: false,
     leader: undefined,
     leaderHeardMs: isNew ? Number.NEGATIVE_INFINITY : clock.now(),

@@ -290,6 +290,7 @@ export const server = setup({
     timeoutNow: { guard: 'mayStartElection', target: '.candidate.vote', actions: 'markTransfer' },
     handOver: { actions: 'redeliverCommitted' },
     needSnapshot: { actions: 'answerNeedSnapshot' },
+    persisted: { actions: 'unloadDelivered' },
     durable: { actions: 'compactLog' },
     installed: [
       { guard: 'isSnapshotOfNewerTerm', target: '.follower.suspecting', actions: 'continueFromSnapshot' },

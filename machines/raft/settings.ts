@@ -46,6 +46,7 @@ export const RAFT_DEFAULTS: RaftSettings = {
   leaseMs: 60,
   writeBehindMs: 4000,
   writeBehindBytes: 32 * 1024 * 1024,
+  logCacheBytes: 512 * 1024,
   catchUpBytesMax: 1024 * 1024,
   snapshotIdleMs: 2000,
   queriesMax: 65_536,

@@ -5,8 +5,23 @@ export type Batch = readonly Uint8Array[];
 
 export const NO_OP: Batch = [];
 
+/** In the place of a batch that only the journal has. */
+export interface Unloaded {
+  readonly bytes: number;
+}
+
+/** An entry or a pvalue, as a log keeps it: once its batch is applied and on disk, it is rarely needed again. */
+export type Kept<Item> = Omit<Item, 'batch'> & { readonly batch: Batch | Unloaded };
+
+export function isLoaded<Item extends { readonly batch: Batch | Unloaded }>(
+  item: Item,
+): item is Item & { readonly batch: Batch } {
+  return Array.isArray(item.batch);
+}
+
 /** The size of a batch in bytes, with an overhead for each chunk. */
-export function bytesOf(batch: Batch): number {
+export function bytesOf(batch: Batch | Unloaded): number {
+  if ('bytes' in batch) return batch.bytes;
   let bytes = 64;
   for (const chunk of batch) bytes += chunk.byteLength + 16;
   return bytes;

@@ -10,6 +10,8 @@ export interface ReplicaSettings {
   readonly writeBehindMs: number;
   /** ...or as soon as this many bytes wait. */
   readonly writeBehindBytes: number;
+  /** So many bytes of the log stay in memory after they are applied; then they are read from the journal if needed. */
+  readonly logCacheBytes?: number | undefined;
   /** Bytes of the log, or of a snapshot, in one message to a node that is behind. */
   readonly catchUpBytesMax: number;
   /** A snapshot that makes no progress for this long is aborted, on both sides. */
@@ -33,6 +35,7 @@ export const LOG_RULES: Rules<ReplicaSettings & PendingSettings> = {
   slotBytesMax: number(1),
   writeBehindMs: milliseconds(0, Number.POSITIVE_INFINITY),
   writeBehindBytes: number(0),
+  logCacheBytes: number(0),
   catchUpBytesMax: number(1),
   snapshotIdleMs: milliseconds(1),
   queriesMax: countMax(1),

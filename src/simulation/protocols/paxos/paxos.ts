@@ -1,3 +1,4 @@
+import { KEPT_SLOTS_MAX } from '../../../../machines/paxos/acceptor-cache.ts';
 import type { AcceptorContext } from '../../../../machines/paxos/acceptor-context.ts';
 import { compareBallots } from '../../../../machines/paxos/ballot.ts';
 import type { LeaderContext } from '../../../../machines/paxos/leader-context.ts';
@@ -30,6 +31,7 @@ export const paxosLog: LogProtocol<'paxos'> = {
     windowSlots: 4,
     slotBytesMax: 200,
     decisionBytesMax: 600,
+    logCacheBytes: 200,
     catchUpBytesMax: 400,
     writeBehindMs: 20,
     snapshotIdleMs: 300,
@@ -97,12 +99,15 @@ class PaxosRoles implements LogRoles {
 
   retained(): Record<string, number> {
     return nonZero([
-      ...Array.from(this.#acceptors, ([node, { accepted, acceptedBytes }]) => {
+      ...Array.from(this.#acceptors, ([node, { accepted, acceptedBytes, floor, keptFrom, cached }]) => {
         // What a former leader had proposed, and later leaders have not learned of, stays until its slot is used.
         const applied = this.replicas.get(node)?.state.applied ?? 0;
+        const forOthers = countUpTo(accepted.keys(), floor - 1) - countUpTo(accepted.keys(), keptFrom - 1);
         const sizes = {
-          accepted: countUpTo(accepted.keys(), applied),
-          acceptedBytes: accepted.size === 0 ? acceptedBytes : 0,
+          accepted: countUpTo(accepted.keys(), applied) - forOthers,
+          acceptedBytes: accepted.size === forOthers ? acceptedBytes : 0,
+          'kept over the bound': floor - keptFrom - KEPT_SLOTS_MAX,
+          cached: cached.size - accepted.size,
         };
         return [node, sizes] as const;
       }),

@@ -44,6 +44,7 @@ export const raftLog: LogProtocol<'raft'> = {
     inFlightBytesMax: 1200,
     logKeptBytes: 600,
     logBytesMax: 8000,
+    logCacheBytes: 200,
     catchUpBytesMax: 400,
     writeBehindMs: 20,
     snapshotIdleMs: 300,
