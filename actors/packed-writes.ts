@@ -93,6 +93,13 @@ export class WriteCursor {
     return this.key.view.getUint8(this.key.start - WRITE_HEADER_BYTES) === TRANSIENT_PUT;
   }
 
+  /** Goes to the beginning of the run in another buffer. */
+  pointAt(run: Span): this {
+    this.key.pointAt(run, 0, 0);
+    this.record.pointAt(run, 0, 0);
+    return this;
+  }
+
   moveTo(start: number): this {
     const { key, record } = this;
     key.start = start + WRITE_HEADER_BYTES;

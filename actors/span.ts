@@ -68,6 +68,37 @@ export class Span {
     return true;
   }
 
+  /** Negative, zero or positive, by the order of their bytes. */
+  compare(other: Span): number {
+    const { view } = this;
+    const there = other.view;
+    const end = (this.start + Math.min(this.length, other.length)) | 0;
+    let here = this.start | 0;
+    let at = other.start | 0;
+    for (; here <= end - 4; here = (here + 4) | 0, at = (at + 4) | 0) {
+      const mine = view.getUint32(here);
+      const theirs = there.getUint32(at);
+      if (mine !== theirs) return mine < theirs ? -1 : 1;
+    }
+    for (; here < end; here++, at++) {
+      const order = view.getUint8(here) - there.getUint8(at);
+      if (order !== 0) return order;
+    }
+    return this.length - other.length;
+  }
+
+  /** Makes room for so many bytes after its end, if need be in a new buffer. */
+  reserve(bytes: number): this {
+    if (this.end + bytes <= this.bytes.length) return this;
+    const larger = new Span(Buffer.allocUnsafeSlow(Math.max(this.end + bytes, 2 * this.bytes.length)));
+    this.copyTo(larger, this.start);
+    return this.pointAt(larger, this.start, this.end);
+  }
+
+  append(other: Span): void {
+    this.end = other.copyTo(this.reserve(other.length), this.end);
+  }
+
   /** Reads from the three cache lines that a small record at a position takes, for a later read to find them there. */
   prefetch(position: number): number {
     const { view } = this;

@@ -65,3 +65,8 @@ export function freshSeed(): number {
 export function freshId(): string {
   return crypto.randomUUID();
 }
+
+/** Lets what else waits on this thread go first. */
+export function nextTurn(): Promise<void> {
+  return new Promise((resolve) => realClock.soon(resolve));
+}

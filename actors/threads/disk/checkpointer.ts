@@ -2,7 +2,7 @@ import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { DiskFullError } from '../../errors.ts';
 import { WriteCursor } from '../../packed-writes.ts';
-import { freshSeed, realClock } from '../real-time.ts';
+import { freshSeed, nextTurn } from '../real-time.ts';
 import { diskErrorOf } from './disk-errors.ts';
 import type { Environment } from './environment.ts';
 import type { LogMark } from './log-mark.ts';
@@ -42,7 +42,14 @@ export class Checkpointer {
       sequence = former.mark.sequence;
     }
     if (!environment.hasRoom(LOG_BYTES_MIN)) return undefined;
-    const mark = { isOpen: true, sequence, salt: freshSeed(), bytes: LOG_BYTES_MIN, logged: sequence };
+    const mark = {
+      isOpen: true,
+      sequence,
+      salt: freshSeed(),
+      bytes: LOG_BYTES_MIN,
+      logged: sequence,
+      version: 4,
+    };
     let log: WriteAheadLog | undefined;
     try {
       // The file first: where there must be one, its absence is damage.
@@ -151,8 +158,4 @@ function runsWithout(positions: ReadonlySet<number>, { position, runs }: LogEntr
   }
   if (from < run.length) parts.push(run.subarray(from));
   return parts;
-}
-
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => realClock.soon(resolve));
 }

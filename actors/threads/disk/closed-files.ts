@@ -1,6 +1,7 @@
 import { type BigIntStats, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { realClock } from '../real-time.ts';
+import { tableFilesIn, tablePath } from './tables/manifest.ts';
 
 /*
  * To look through the files of a large store takes seconds. Who closes them notes how the system knows them: its clock of
@@ -17,7 +18,7 @@ export async function noteClosed(folder: string): Promise<void> {
   try {
     for (let tick = 0; tick < TICKS_MAX && !isAsClosed(folder); tick++) {
       if (tick > 0) await new Promise<void>((resolve) => realClock.after(TICK_MS, resolve));
-      writeFileSync(noteOf(folder), stampOf(statOf(dataOf(folder))));
+      writeFileSync(noteOf(folder), stampOf(filesOf(folder)));
     }
   } catch {
     // A full disk, for example.
@@ -32,25 +33,28 @@ export function forgetClosed(folder: string): void {
 /** Whether nothing has changed the environment since it was closed. */
 export function isAsClosed(folder: string): boolean {
   try {
-    const data = statOf(dataOf(folder));
+    const files = filesOf(folder);
+    const notedNs = statOf(noteOf(folder)).mtimeNs;
     // A change within the tick of the note would not show.
-    const isCertain = data.ctimeNs < statOf(noteOf(folder)).mtimeNs;
-    return isCertain && readFileSync(noteOf(folder), 'latin1') === stampOf(data);
+    const isCertain = files.every(({ ctimeNs }) => ctimeNs < notedNs);
+    return isCertain && readFileSync(noteOf(folder), 'latin1') === stampOf(files);
   } catch {
     return false;
   }
 }
 
-function stampOf({ ino, size, mtimeNs, ctimeNs }: BigIntStats): string {
-  return [ino, size, mtimeNs, ctimeNs].join(' ');
+function stampOf(files: readonly BigIntStats[]): string {
+  return files.flatMap(({ ino, size, mtimeNs, ctimeNs }) => [ino, size, mtimeNs, ctimeNs]).join(' ');
 }
 
 function statOf(path: string): BigIntStats {
   return statSync(path, { bigint: true });
 }
 
-function dataOf(folder: string): string {
-  return join(folder, 'data.mdb');
+function filesOf(folder: string): BigIntStats[] {
+  return [join(folder, 'data.mdb'), ...tableFilesIn(folder).map((number) => tablePath(folder, number))].map(
+    statOf,
+  );
 }
 
 function noteOf(folder: string): string {

@@ -7,7 +7,7 @@ import type { Incarnations } from './incarnation.ts';
 
 /**
  * The layout that this version writes. It reads those before: version 1 knew neither members nor who ran; logs of
- * version 2 have one segment, and those of version 3 two.
+ * version 2 have one segment, and those of version 3 two; stores had no tables.
  */
 const FORMAT_VERSION = 4;
 

@@ -3,7 +3,7 @@ import { CorruptJournalError, CorruptRecordError, FilesMissingError, SetAsideErr
 import type { DamagePolicy } from '../../host.ts';
 import { type Memory, majorityRemembers } from '../../memory.ts';
 import { ensureRoomForThreads } from '../process-limits.ts';
-import { realClock } from '../real-time.ts';
+import { nextTurn } from '../real-time.ts';
 import { OldCopyError } from '../thread-errors.ts';
 import { type ClusterIdentity, type DataFolder, openDataFolder } from './data-folder.ts';
 import { Disk, type OpenedFolder } from './disk.ts';
@@ -225,7 +225,7 @@ export class DiskStorage implements NodeStorage {
       if (next === undefined || closed.some(({ isSound }) => !isSound)) return;
       this.#closed.set(name, next);
       // Those that close together are noted together.
-      await new Promise<void>((resolve) => realClock.soon(resolve));
+      await nextTurn();
       try {
         this.#folder.noteClosed(this.#closed);
         this.#closed.clear();

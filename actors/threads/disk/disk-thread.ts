@@ -98,9 +98,16 @@ async function succeed(
   checking: (part: number) => void,
 ): Promise<Tenancy> {
   await endOf(former);
-  const hasFiles = isAsClosed(folder) || (await verifyEnvironment(folder, checking));
+  const isUnchanged = isAsClosed(folder);
+  const hasFiles = isUnchanged || (await verifyEnvironment(folder, checking));
   if (!mayCreate && !hasFiles) throw new CorruptJournalError(folder, new Error('its files are gone'));
-  const writer = await TransactionWriter.open(folder, owner, settings, incarnations);
+  const writer = await TransactionWriter.open(
+    folder,
+    owner,
+    settings,
+    incarnations,
+    isUnchanged ? undefined : checking,
+  );
   const { isEmpty } = writer;
   // Nobody holds the files of a node that does not run: they may be looked at, copied or put back.
   return { isEmpty, ended: serve(writer, folder, port) };

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { RootDatabase } from 'lmdb';
 import { boundsBelowBytes } from '../../key-bytes.ts';
 import { payloadOf, putsAnything, recordOf, WriteCursor } from '../../packed-writes.ts';
-import { BorrowedArrays, keepReads, Span } from '../../span.ts';
+import { BorrowedArrays, Span } from '../../span.ts';
 import { ensureAddressSpace, freeAddressBytes, hasAmpleAddresses } from '../process-limits.ts';
 import { OldCopyError, WrongFolderError } from '../thread-errors.ts';
 import { diskErrorOf } from './disk-errors.ts';
@@ -20,13 +20,11 @@ import {
 import { ENVIRONMENT, open } from './lmdb.ts';
 import { LOG_KEY, type LogMark, logMarkRecord, readLogMark } from './log-mark.ts';
 import { bytesOf } from './packed-transaction.ts';
-import { writeOrderOf } from './write-order.ts';
+import { MANIFEST_KEY, type Manifest, manifestOf, manifestRecord } from './tables/manifest.ts';
+import { PREFETCHED_WRITES, prefetchWrites, writeOrderOf } from './write-order.ts';
 
 /** Keys that a clear holds in memory at a time. */
 const CLEAR_KEYS_MAX = 512;
-
-/** Writes that are fetched together. */
-const AHEAD = 32;
 
 /** Where an environment remembers whose it is: before all keys of records, which no reader of these comes to see. */
 const OWNER_KEY = Buffer.of(0);
@@ -132,7 +130,25 @@ export class Environment {
       if (isLast && incarnation !== undefined)
         this.#db.putSync(INCARNATION_KEY, incarnationRecord(closedIncarnation(incarnation)));
     });
-    this.#fileBytes = fstatSync(this.#file).size;
+  }
+
+  get manifest(): Manifest {
+    return manifestOf(this.#folder, this.#db.get(MANIFEST_KEY));
+  }
+
+  /** Lists these tables from now on, and clears prefixes with the same commit. */
+  commitManifest(manifest: Manifest, cleared: readonly Uint8Array[] = []): void {
+    this.#ensureRoomToMap(0);
+    this.#transact(() => {
+      for (const prefix of cleared) this.#clear(prefix);
+      if (manifest.length === 0) this.#db.removeSync(MANIFEST_KEY);
+      else this.#db.putSync(MANIFEST_KEY, manifestRecord(manifest));
+    });
+  }
+
+  /** Whether LMDB has a record, whatever the tables say. */
+  has(key: Span): boolean {
+    return this.#db.getBinaryFast(this.#keys.of(key)) !== undefined;
   }
 
   async close(): Promise<void> {
@@ -152,7 +168,6 @@ export class Environment {
   hasRoom(bytes: number): boolean {
     if (this.#fileBytes + bytes <= this.#journalBytesMax) return true;
     // The file never shrinks: what was deleted in it is room, too. Half-full pages take twice their content.
-    this.#db.resetReadTxn();
     return liveBytesOf(this.#db.getStats()) + 2 * bytes <= this.#journalBytesMax;
   }
 
@@ -171,6 +186,8 @@ export class Environment {
 
   #transact(write: () => void): void {
     withinGate(this.#exitGate, () => this.#db.transactionSync(write));
+    this.#db.resetReadTxn();
+    this.#fileBytes = fstatSync(this.#file).size;
   }
 
   #put(run: Uint8Array): void {
@@ -178,7 +195,7 @@ export class Environment {
     const all = new Span(run);
     const starts = writeOrderOf(run);
     for (let place = 0; place < starts.length; place++) {
-      if (place % AHEAD === 0) prefetch(all, starts, place);
+      if (place % PREFETCHED_WRITES === 0) prefetchWrites(all, starts, place);
       const { operation } = write.moveTo(starts[place]!);
       // Within a synchronous transaction LMDB has copied them when it returns.
       const key = this.#keys.of(write.key);
@@ -196,14 +213,6 @@ export class Environment {
       if (keys.length < CLEAR_KEYS_MAX) return;
     }
   }
-}
-
-/** In the order of their keys, writes are all over their run: the waits for main memory overlap if they are fetched together. */
-function prefetch(run: Span, starts: Uint32Array, first: number): void {
-  let bits = 0;
-  for (let place = first; place < Math.min(first + AHEAD, starts.length); place++)
-    bits ^= run.prefetch(starts[place]!);
-  keepReads(bits);
 }
 
 /** Bytes of the pages that hold something, in the tree of records and in that of free pages. */

@@ -8,9 +8,12 @@ import {
   rmSync,
   statSync,
   writeFileSync,
+  writeSync,
+  writevSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { diskErrorOf } from './disk-errors.ts';
+import { bytesOf } from './packed-transaction.ts';
 
 /** How systems say that a folder cannot be opened by this user, or cannot be flushed at all. */
 const CANNOT_FLUSH = ['EACCES', 'EPERM', 'EINVAL', 'ENOTSUP'];
@@ -137,4 +140,13 @@ function makeFile(path: string, bytes: number): void {
   } finally {
     closeSync(file);
   }
+}
+
+/** Where the disk takes a part only, the attempt to write the rest says why. */
+export function writeAll(file: number, runs: readonly Uint8Array[], position: number): void {
+  let written = writevSync(file, runs, position);
+  if (written === bytesOf(runs)) return;
+  const bytes = Buffer.concat(runs);
+  while (written < bytes.byteLength)
+    written += writeSync(file, bytes, written, bytes.byteLength - written, position + written);
 }

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
-import type { Transaction } from 'lmdb';
 import { CorruptRecordError } from '../../errors.ts';
 import type { Journal, JournalKey, JournalView, JournalWrite } from '../../journal.ts';
 import { keyBytes } from '../../key-bytes.ts';
@@ -63,7 +62,6 @@ export class LmdbJournal implements Journal {
   };
   readonly #folder: string;
   readonly #disk: MessagePort;
-  readonly #db: Reader;
   readonly #view: LmdbView;
   readonly #settings: JournalSettings;
   readonly #log: Log | undefined;
@@ -88,13 +86,15 @@ export class LmdbJournal implements Journal {
     this.#folder = folder;
     this.#disk = disk;
     this.#settings = settings;
+    let db: Reader;
     try {
-      this.#db = open<Buffer, Uint8Array>(folder, { ...ENVIRONMENT, readOnly: true });
+      db = open<Buffer, Uint8Array>(folder, { ...ENVIRONMENT, readOnly: true });
     } catch (cause) {
       throw diskErrorOf(join(folder, 'data.mdb'), cause);
     }
-    this.#view = this.#viewIn(undefined);
-    this.#log = openLog(folder, this.#db);
+    this.#view = new LmdbView(folder, db, () => disk.postMessage({ isDamaged: true } satisfies DiskPost));
+    this.#view.refresh();
+    this.#log = openLog(folder, db);
     disk.on('message', (news: DiskNews) => {
       if ('landed' in news) this.#hear(news);
       else this.#fail(unpackError(news));
@@ -123,19 +123,11 @@ export class LmdbJournal implements Journal {
 
   snapshot(): JournalView & Disposable {
     this.#settle();
-    this.#db.resetReadTxn();
-    const transaction = this.#db.useReadTransaction();
-    return this.#viewIn(transaction);
+    return this.#view.snapshot();
   }
 
   get flushes(): number {
     return this.#flushes;
-  }
-
-  #viewIn(transaction: Transaction | undefined): LmdbView {
-    return new LmdbView(this.#folder, this.#db, transaction, () =>
-      this.#disk.postMessage({ isDamaged: true } satisfies DiskPost),
-    );
   }
 
   /** Whether this thread writes the next entry of the log. */
@@ -196,8 +188,12 @@ export class LmdbJournal implements Journal {
 
   #hear({ landed, log, upkeep }: Exclude<DiskNews, PackedError>): void {
     const nowMs = realClock.now();
-    // Else reads would go on showing the state that this turn of the event loop has first seen.
-    this.#db.resetReadTxn();
+    try {
+      // Entries of the log change nothing in LMDB.
+      if (landed === 0 || this.#posted[0]?.sequence === undefined) this.#view.refresh();
+    } catch (error) {
+      this.#fail(error as Error);
+    }
     if (log !== undefined) {
       this.#log?.segments.release(log);
       this.#hasRoomForLog = log.hasRoom;
@@ -239,7 +235,7 @@ export class LmdbJournal implements Journal {
       this.#fail(this.#reason());
       throw this.#failure;
     }
-    this.#db.resetReadTxn();
+    this.#view.refresh();
     segments.release({ sequence: settle.logged });
   }
 

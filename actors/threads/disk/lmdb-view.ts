@@ -3,53 +3,78 @@ import type { RootDatabase, Transaction } from 'lmdb';
 import { CorruptRecordError } from '../../errors.ts';
 import type { JournalKey, JournalView } from '../../journal.ts';
 import { boundsBelow, KEY_BYTES_MAX, keyBytes, keyOf } from '../../key-bytes.ts';
-import { payloadOf } from '../../packed-writes.ts';
+import { CHECKSUM_BYTES, payloadOf, type WriteCursor } from '../../packed-writes.ts';
+import { Span } from '../../span.ts';
 import { diskErrorOf } from './disk-errors.ts';
+import { MANIFEST_KEY, manifestOf } from './tables/manifest.ts';
+import { TableSet } from './tables/table-set.ts';
 
 /** An environment that this thread cannot write. */
 export type Reader = RootDatabase<Buffer, Uint8Array>;
 
-/** Reads records, as they stand now or in one read transaction. */
+type Entries = IterableIterator<readonly [key: Uint8Array, payload: Uint8Array]>;
+
+/** Reads the records of an environment and its tables: as they stand now, or in one read transaction. */
 export class LmdbView implements JournalView, Disposable {
   readonly #folder: string;
   readonly #db: Reader;
-  readonly #transaction: Transaction | undefined;
   readonly #damaged: () => void;
+  #transaction: Transaction | undefined;
+  #tables: TableSet;
   #disposed = false;
 
-  /** `damaged` is called before a read fails. */
-  constructor(folder: string, db: Reader, transaction: Transaction | undefined, damaged: () => void) {
+  /** `damaged` is called before a read fails. It shows no tables before {@link refresh}. */
+  constructor(folder: string, db: Reader, damaged: () => void) {
     this.#damaged = damaged;
     this.#folder = folder;
     this.#db = db;
-    this.#transaction = transaction;
+    this.#tables = new TableSet(folder, []);
+  }
+
+  /** Shows all that is committed, and lets go of tables that were replaced. Not for a snapshot. */
+  refresh(): void {
+    using known = this.#tables;
+    this.#open(known, false);
+  }
+
+  snapshot(): LmdbView {
+    const view = new LmdbView(this.#folder, this.#db, this.#damaged);
+    view.#open(this.#tables, true);
+    return view;
   }
 
   get(key: JournalKey): Uint8Array | undefined {
     const bytes = keyBytes(key);
     if (bytes.byteLength > KEY_BYTES_MAX) return undefined;
-    const record = this.#guarded(() => this.#db.get(bytes, this.#options()));
-    return record === undefined ? undefined : this.#payloadOf(bytes, record);
+    try {
+      const write = this.#tables.isEmpty ? undefined : this.#tables.find(new Span(bytes));
+      if (write !== undefined) return payloadIn(write);
+      const record = this.#db.get(bytes, this.#options());
+      return record === undefined ? undefined : this.#payloadOf(bytes, record);
+    } catch (cause) {
+      throw this.#errorOf(cause);
+    }
   }
 
   *range(prefix: JournalKey, from?: JournalKey): IterableIterator<readonly [JournalKey, Uint8Array]> {
-    const { start, end } = boundsBelow(prefix, from);
+    const { start: first, end } = boundsBelow(prefix, from);
     if (end.byteLength > KEY_BYTES_MAX) return;
-    const bounds = { start: start.subarray(0, KEY_BYTES_MAX), end };
-    const entries = this.#guarded(() =>
-      this.#db.getRange({ ...bounds, ...this.#options() })[Symbol.iterator](),
-    );
     try {
-      for (;;) {
-        const next = this.#guarded(() => entries.next());
-        if (next.done === true) return;
-        const { key, value } = next.value;
-        // LMDB takes no longer key to start from, so the first may stand before it.
-        if (start.byteLength > KEY_BYTES_MAX && start.compare(key) > 0) continue;
-        yield [keyOf(key), this.#payloadOf(key, value)];
+      for (let start: Buffer | undefined = first; start !== undefined; ) {
+        const tables = this.#tables;
+        const hasTables = !tables.isEmpty;
+        const entries: Entries = hasTables ? this.#withTables(start, end) : this.#inLmdb(start, end);
+        start = undefined;
+        for (const [key, payload] of entries) {
+          yield [keyOf(key), payload];
+          if (!hasTables || !tables.isEmpty) continue;
+          // They were closed meanwhile.
+          start = Buffer.concat([key, Buffer.of(0)]);
+          break;
+        }
       }
-    } finally {
-      entries.return?.();
+    } catch (cause) {
+      throw this.#errorOf(cause);
     }
   }
 
@@ -57,6 +82,63 @@ export class LmdbView implements JournalView, Disposable {
     if (this.#disposed) return;
     this.#disposed = true;
     this.#transaction?.done();
+    this.#tables[Symbol.dispose]();
+  }
+
+  /** A table may be replaced between the reading of the manifest and its opening. Then there is a new manifest. */
+  #open(known: TableSet, isSnapshot: boolean): void {
+    for (let failed: Buffer | undefined; ; ) {
+      let record: Buffer | undefined;
+      try {
+        this.#transaction?.done();
+        // Else reads would go on showing the state that this turn of the event loop has first seen.
+        this.#db.resetReadTxn();
+        this.#transaction = isSnapshot ? this.#db.useReadTransaction() : undefined;
+        record = this.#db.get(MANIFEST_KEY, this.#options());
+        this.#tables = new TableSet(this.#folder, manifestOf(this.#folder, record), known);
+        return;
+      } catch (cause) {
+        if (record === undefined || failed?.equals(record)) {
+          this[Symbol.dispose]();
+          throw this.#errorOf(cause);
+        }
+        failed = Buffer.from(record);
+      }
+    }
+  }
+
+  *#inLmdb(start: Buffer, end: Buffer): Entries {
+    for (const { key, value } of this.#db.getRange({
+      start: start.subarray(0, KEY_BYTES_MAX),
+      end,
+      ...this.#options(),
+    })) {
+      // LMDB takes no longer key to start from, so the first may stand before it.
+      if (start.byteLength <= KEY_BYTES_MAX || start.compare(key) <= 0)
+        yield [key, this.#payloadOf(key, value)];
+    }
+  }
+
+  *#withTables(start: Buffer, end: Buffer): Entries {
+    const writes = this.#tables.writes(new Span(start));
+    const bound = new Span(end);
+    const stored = this.#inLmdb(start, end);
+    try {
+      let older = stored.next();
+      while (writes.next() && writes.write.key.compare(bound) < 0) {
+        const key = copyOf(writes.write.key, 0);
+        for (; older.done !== true; older = stored.next()) {
+          const order = key.compare(older.value[0]);
+          if (order < 0) break;
+          if (order > 0) yield older.value;
+        }
+        const payload = payloadIn(writes.write);
+        if (payload !== undefined) yield [key, payload];
+      }
+      for (; older.done !== true; older = stored.next()) yield older.value;
+    } finally {
+      stored.return?.();
+    }
   }
 
   #options(): { transaction?: Transaction } {
@@ -66,17 +148,21 @@ export class LmdbView implements JournalView, Disposable {
 
   #payloadOf(key: Uint8Array, record: Uint8Array): Uint8Array {
     const payload = payloadOf(key, record);
-    if (payload !== undefined) return payload;
-    this.#damaged();
-    throw new CorruptRecordError(this.#folder, JSON.stringify(keyOf(key)));
+    if (payload === undefined) throw new CorruptRecordError(this.#folder, JSON.stringify(keyOf(key)));
+    return payload;
   }
 
-  #guarded<T>(read: () => T): T {
-    try {
-      return read();
-    } catch (cause) {
-      this.#damaged();
-      throw diskErrorOf(join(this.#folder, 'data.mdb'), cause);
-    }
+  #errorOf(cause: unknown): Error {
+    this.#damaged();
+    return diskErrorOf(join(this.#folder, 'data.mdb'), cause);
   }
+}
+
+/** Of a write in a table, whose block was checked; undefined for a delete. */
+function payloadIn({ record }: WriteCursor): Buffer | undefined {
+  return record.length === 0 ? undefined : copyOf(record, CHECKSUM_BYTES);
+}
+
+function copyOf({ bytes, start, end }: Span, droppedBytes: number): Buffer {
+  return Buffer.from(bytes.subarray(start, end - droppedBytes));
 }

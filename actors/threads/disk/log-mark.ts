@@ -19,21 +19,30 @@ export interface LogMark {
   readonly bytes: number;
   /** The log must have the entries up to this one: records that they replace were left out of the environment. */
   readonly logged: number;
+  /** The version of data folders whose checksums its entries have. */
+  readonly version: number;
 }
 
-export function logMarkRecord({ isOpen, sequence, salt, bytes, logged }: LogMark): Buffer {
-  return recordOf(LOG_KEY, pack([isOpen, sequence, salt, bytes, logged]));
+export function logMarkRecord({ isOpen, sequence, salt, bytes, logged, version }: LogMark): Buffer {
+  return recordOf(LOG_KEY, pack([isOpen, sequence, salt, bytes, logged, version]));
 }
 
-type Fields = [isOpen: boolean, sequence: number, salt: number, bytes?: number, logged?: number];
+type Fields = [
+  isOpen: boolean,
+  sequence: number,
+  salt: number,
+  bytes?: number,
+  logged?: number,
+  version?: number,
+];
 
 /** The mark that the last commit has left which had one. */
 export function readLogMark(records: { get(key: Buffer): Uint8Array | undefined }): LogMark | undefined {
   const record = records.get(LOG_KEY);
   const payload = record && payloadOf(LOG_KEY, record);
   if (payload === undefined) return undefined;
-  const [isOpen, sequence, salt, bytes = VERSION_2_BYTES, logged = sequence] = unpack(
+  const [isOpen, sequence, salt, bytes = VERSION_2_BYTES, logged = sequence, version = 2] = unpack(
     Buffer.from(payload),
   ) as Fields;
-  return { isOpen, sequence, salt, bytes, logged };
+  return { isOpen, sequence, salt, bytes, logged, version };
 }

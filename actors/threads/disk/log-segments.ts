@@ -192,7 +192,10 @@ export class LogSegments {
     let count = 0;
     let read = 0;
     for (const extent of this.#extents) {
-      if (extent === this.#open || read === READ_EXTENTS_MAX || isWorthKeeping([extent])) break;
+      if (extent === this.#open || read === READ_EXTENTS_MAX) break;
+      // While the next one is worth it, deletions are just passing through this one.
+      if (extent.liveBytes > 0 && this.#extents.slice(count, count + 2).some((one) => isWorthKeeping([one])))
+        break;
       count += 1;
       if (!isDead(extent)) read += 1;
     }

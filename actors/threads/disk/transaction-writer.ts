@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { DiskFullError } from '../../errors.ts';
 import type { Cancel } from '../../world.ts';
-import { realClock } from '../real-time.ts';
+import { nextTurn, realClock } from '../real-time.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { diskErrorOf } from './disk-errors.ts';
 import type { DiskWrite, LogState } from './disk-messages.ts';
@@ -10,6 +10,9 @@ import { type FlushTimes, noteFlush } from './flush-times.ts';
 import type { Incarnations } from './incarnation.ts';
 import type { Upkeep } from './log-segments.ts';
 import { bytesOf, type PackedTransaction } from './packed-transaction.ts';
+import { releaseBytes } from './release-bytes.ts';
+import { TableSet } from './tables/table-set.ts';
+import { TableStack } from './tables/table-stack.ts';
 
 /** Who waits for company waits no longer when none has come for this long. */
 const QUIET_MS = 50;
@@ -18,7 +21,7 @@ const COLLECTED_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Told of transactions, in the order in which they were written. */
 export interface TransactionListener {
-  /** So many more transactions are on disk. */
+  /** So many more transactions are on disk; 0: readers are to let go of tables that were replaced. */
   durable(transactions: number): void;
   /** Nobody is told of the transactions from here on. What was being written may be there in the next life. */
   failed(error: Error): void;
@@ -43,6 +46,7 @@ export interface WriterSettings extends EnvironmentSettings {
  *                   (more join)
  *
  * Where nobody waits for company there is a log, in which the node gives transactions their places (see LmdbJournal).
+ * Where they wait it is a store, which may have tables (see TableStack).
  *
  * This thread waits for the disk: one flush after another is done sooner in the mean than several at a time, which a disk
  * serves in turns; who needs a majority of them has it with the second of three. And nothing is ever written after one
@@ -53,6 +57,7 @@ export class TransactionWriter {
   readonly #environment: Environment;
   readonly #settings: WriterSettings;
   readonly #checkpointer: Checkpointer | undefined;
+  readonly #tables: TableStack | undefined;
   #listener: TransactionListener | undefined;
   #waiting: DiskWrite[] = [];
   #waitingBytes = 0;
@@ -72,11 +77,17 @@ export class TransactionWriter {
     this.#environment = environment;
     this.#checkpointer = checkpointer;
     this.#settings = settings;
+    if (settings.collectMs === 0) return;
+    this.#tables = new TableStack(folder, environment, realClock, {
+      changed: () => this.#listener?.durable(0),
+      failed: (cause) => this.#fail(cause),
+    });
   }
 
   /**
    * Opens a folder, with all that its last life has made durable. Verify it before.
    * @param incarnations those of the node that writes.
+   * @param checking if given, the tables are verified, and it is told how much of that is done.
    * @throws CorruptJournalError when it cannot be read; WrongFolderError when it is another owner's; OldCopyError when it is
    * not the last incarnation's; DiskFullError.
    */
@@ -85,9 +96,11 @@ export class TransactionWriter {
     owner: string,
     settings: WriterSettings,
     incarnations: Incarnations = {},
+    checking?: (part: number) => void,
   ): Promise<TransactionWriter> {
     const environment = new Environment(folder, settings);
     try {
+      if (checking !== undefined) await verifyTables(folder, environment, checking);
       environment.claim(owner, incarnations);
       const checkpointer =
         settings.collectMs === 0 ? await Checkpointer.open(folder, environment) : undefined;
@@ -142,6 +155,7 @@ export class TransactionWriter {
   async close(): Promise<boolean> {
     while (this.#waiting.length > 0) this.#flush();
     try {
+      this.#tables?.close();
       // What could not be brought to LMDB is for the next life to find.
       if (this.#failure !== undefined) this.#checkpointer?.log.close();
       else if (this.#checkpointer !== undefined) await this.#checkpointer.close(true);
@@ -208,13 +222,14 @@ export class TransactionWriter {
       if (count === 0)
         throw new DiskFullError(this.#folder, new Error(`journalBytesMax is ${journalBytesMax} bytes`));
       if (isForLog) this.#checkpointer!.log.append(writes.filter(isEntry));
-      else this.#environment.commit(writes.flatMap(runsOf));
+      else (this.#tables ?? this.#environment).commit(writes.flatMap(runsOf));
     } catch (cause) {
       this.#fail(cause, bytes);
       return;
     }
     if (flushTimes !== undefined) noteFlush(flushTimes, realClock.now() - sinceMs);
     this.#listener?.durable(count);
+    for (const run of writes.flatMap(runsOf)) releaseBytes(run);
     if (this.#waiting.length > 0) this.#collect();
   }
 
@@ -223,6 +238,19 @@ export class TransactionWriter {
     this.#failure = diskErrorOf(join(this.#folder, 'data.mdb'), cause, bytes);
     this.#waiting = [];
     this.#listener?.failed(this.#failure);
+    this.#tables?.close();
+  }
+}
+
+async function verifyTables(
+  folder: string,
+  { manifest }: Environment,
+  tell: (part: number) => void,
+): Promise<void> {
+  using tables = new TableSet(folder, manifest);
+  for (const part of tables.verify()) {
+    tell(part);
+    await nextTurn();
   }
 }
 

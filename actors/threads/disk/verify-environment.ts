@@ -4,7 +4,7 @@ import { crc32 } from 'node:zlib';
 import { CorruptJournalError, CorruptRecordError } from '../../errors.ts';
 import { keyOf } from '../../key-bytes.ts';
 import { CHECKSUM_BYTES, payloadOf } from '../../packed-writes.ts';
-import { realClock } from '../real-time.ts';
+import { nextTurn } from '../real-time.ts';
 import { diskErrorOf } from './disk-errors.ts';
 
 /*
@@ -80,7 +80,7 @@ export async function verifyEnvironment(
       done += slice;
       slice = 0;
       tell(Math.min(1, done / bytes));
-      await new Promise<void>((resolve) => realClock.soon(resolve));
+      await nextTurn();
     }
     return true;
   } catch (cause) {

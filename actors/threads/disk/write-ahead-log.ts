@@ -1,9 +1,9 @@
-import { closeSync, fdatasyncSync, openSync, readSync, rmSync, writeSync, writevSync } from 'node:fs';
+import { closeSync, fdatasyncSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { crc32 } from 'node:zlib';
 import { CorruptJournalError } from '../../errors.ts';
 import { diskErrorOf } from './disk-errors.ts';
-import { flushNames, isThere } from './files.ts';
+import { entryChecksumOf, formerChecksumOf, isSoundRun } from './entry-checksum.ts';
+import { flushNames, isThere, writeAll } from './files.ts';
 import type { LogMark } from './log-mark.ts';
 import { bytesOf } from './packed-transaction.ts';
 
@@ -46,23 +46,24 @@ export function segmentsFor(entryBytes: number): number {
 export class WriteAheadLog {
   readonly #folder: string;
   readonly #file: number;
-  readonly #salt: number;
+  readonly #checksumOf: (header: Buffer, runs: readonly Uint8Array[]) => number;
   #bytes: number;
   /** What segments are read into. */
   #segment: Buffer | undefined;
 
-  private constructor(folder: string, flags: string, salt: number, bytes: number) {
+  private constructor(folder: string, flags: string, { salt, version }: LogMark, bytes: number) {
     this.#folder = folder;
     this.#file = explaining(folder, () => openSync(pathOf(folder), flags));
-    this.#salt = salt;
+    const checksumOf = version < 4 ? formerChecksumOf : entryChecksumOf;
+    this.#checksumOf = (header, runs) => checksumOf(header.subarray(0, HEADER_BYTES - 4), runs, salt);
     this.#bytes = bytes;
   }
 
   /** Makes an empty one, in the place of any that is there. */
-  static create(folder: string, { salt, bytes }: LogMark): WriteAheadLog {
-    const log = new WriteAheadLog(folder, 'w+', salt, 0);
+  static create(folder: string, mark: LogMark): WriteAheadLog {
+    const log = new WriteAheadLog(folder, 'w+', mark, 0);
     try {
-      log.growTo(bytes);
+      log.growTo(mark.bytes);
       explaining(folder, () => flushNames(folder));
       return log;
     } catch (error) {
@@ -73,9 +74,9 @@ export class WriteAheadLog {
   }
 
   /** Opens one that there must be. @throws CorruptJournalError when it is gone. */
-  static reopen(folder: string, { salt, bytes }: LogMark): WriteAheadLog {
+  static reopen(folder: string, mark: LogMark): WriteAheadLog {
     if (!explaining(folder, () => isThere(pathOf(folder)))) throw damagedLog(folder, 'is gone');
-    return new WriteAheadLog(folder, 'r+', salt, bytes);
+    return new WriteAheadLog(folder, 'r+', mark, mark.bytes);
   }
 
   /** Segments are written before they are used: an entry that made the file grow would cost a flush more. */
@@ -97,7 +98,7 @@ export class WriteAheadLog {
         const header = Buffer.allocUnsafe(HEADER_BYTES);
         header.writeUIntLE(sequence, 0, SEQUENCE_BYTES);
         header.writeUInt32LE(bytesOf(runs) + (entry === entries[0] ? 0 : SHARES_FLUSH), SEQUENCE_BYTES);
-        header.writeUInt32LE(checksumOf(header, runs, this.#salt), HEADER_BYTES - 4);
+        header.writeUInt32LE(this.#checksumOf(header, runs), HEADER_BYTES - 4);
         writeAll(this.#file, [header, ...runs], position);
       }
       fdatasyncSync(this.#file);
@@ -195,7 +196,9 @@ export class WriteAheadLog {
     if (end > extent.length) return undefined;
     const run = extent.subarray(start, end);
     const header = extent.subarray(offset, start);
-    return header.readUInt32LE(HEADER_BYTES - 4) === checksumOf(header, [run], this.#salt) ? run : undefined;
+    return isSoundRun(run) && header.readUInt32LE(HEADER_BYTES - 4) === this.#checksumOf(header, [run])
+      ? run
+      : undefined;
   }
 }
 
@@ -212,15 +215,6 @@ function sizeAt(extent: Buffer, offset: number): number {
   return extent.readUInt32LE(offset + SEQUENCE_BYTES) & (SHARES_FLUSH - 1);
 }
 
-function checksumOf(header: Buffer, runs: readonly Uint8Array[], salt: number): number {
-  let checksum = crc32(header.subarray(0, HEADER_BYTES - 4), salt);
-  for (const run of runs) {
-    // Of no bytes at all zlib gives zero, whatever came before.
-    if (run.byteLength > 0) checksum = crc32(run, checksum);
-  }
-  return checksum;
-}
-
 /** Does something with the log of a folder. @throws what that throws, as {@link diskErrorOf} says it. */
 function explaining<Result>(folder: string, work: () => Result): Result {
   try {
@@ -228,15 +222,6 @@ function explaining<Result>(folder: string, work: () => Result): Result {
   } catch (cause) {
     throw diskErrorOf(pathOf(folder), cause);
   }
-}
-
-/** Where the disk takes a part only, the attempt to write the rest says why. */
-function writeAll(file: number, runs: readonly Uint8Array[], position: number): void {
-  let written = writevSync(file, runs, position);
-  if (written === bytesOf(runs)) return;
-  const bytes = Buffer.concat(runs);
-  while (written < bytes.byteLength)
-    written += writeSync(file, bytes, written, bytes.byteLength - written, position + written);
 }
 
 function pathOf(folder: string): string {

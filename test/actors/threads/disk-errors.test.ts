@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { openDataFolder } from '../../../actors/threads/disk/data-folder.ts';
 import { Disk } from '../../../actors/threads/disk/disk.ts';
+import { packTransaction } from '../../../actors/threads/disk/packed-transaction.ts';
 import { TransactionWriter } from '../../../actors/threads/disk/transaction-writer.ts';
 import { verifyEnvironment } from '../../../actors/threads/disk/verify-environment.ts';
 import { withFs } from './changed-fs.ts';
@@ -97,7 +98,7 @@ describe('an error of the disk', () => {
   it('that comes when the node has gone is told by its folder', async () => {
     const disk = new Disk(1, 3_600_000);
     const { port, closed } = await disk.open(folder(), 'test');
-    port.postMessage(TRANSACTION);
+    port.postMessage(packTransaction([{ key: ['k'], value: new Uint8Array(100) }]));
     port.close();
     const { isSound, error } = await closed;
     expect(isSound).to.equal(false);

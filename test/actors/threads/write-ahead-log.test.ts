@@ -1,9 +1,9 @@
 import { copyFileSync, cpSync, existsSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MessageChannel } from 'node:worker_threads';
-import { crc32 } from 'node:zlib';
 import { expect } from 'chai';
 import type { JournalWrite } from '../../../actors/journal.ts';
+import { entryChecksumOf } from '../../../actors/threads/disk/entry-checksum.ts';
 import { LmdbJournal } from '../../../actors/threads/disk/lmdb-journal.ts';
 import { packTransaction } from '../../../actors/threads/disk/packed-transaction.ts';
 import { TransactionWriter } from '../../../actors/threads/disk/transaction-writer.ts';
@@ -94,6 +94,16 @@ describe('the log that runs ahead of a journal', () => {
     expect(await found()).to.deep.equal(upTo(19));
   });
 
+  it('does so as well where the tear has left a whole record of the round before', async () => {
+    await dieAfter(20);
+    const recordOf = (number: number) =>
+      packTransaction([{ key: ['k', number], value: Buffer.alloc(100, `value ${number} `) }])[0]!;
+    const log = readFileSync(join(dead(), LOG));
+    log.set(recordOf(99), log.indexOf(recordOf(20)));
+    writeFileSync(join(dead(), LOG), log);
+    expect(await found()).to.deep.equal(upTo(19));
+  });
+
   it('is refused when an entry is damaged that others follow', async () => {
     await dieAfter(20);
     spoil('value 12 ');
@@ -117,7 +127,7 @@ describe('the log that runs ahead of a journal', () => {
     const header = Buffer.alloc(14);
     header.writeUIntLE(41, 0, 6);
     header.writeUInt32LE(packed.byteLength, 6);
-    header.writeUInt32LE(crc32(packed, crc32(header.subarray(0, 10))), 10);
+    header.writeUInt32LE(entryChecksumOf(header.subarray(0, 10), [packed], 0), 10);
     const entry = Buffer.concat([header, packed]);
     // At every place that an entry could begin at.
     const value = Buffer.alloc(16 * 400);

@@ -1,0 +1,290 @@
+import fs, { copyFileSync, cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import type { JournalKey, JournalView, JournalWrite } from '../../../actors/journal.ts';
+import { keyBytes } from '../../../actors/key-bytes.ts';
+import { MemoryJournal } from '../../../actors/memory-journal.ts';
+import { Span } from '../../../actors/span.ts';
+import { Disk } from '../../../actors/threads/disk/disk.ts';
+import { Environment } from '../../../actors/threads/disk/environment.ts';
+import { ENVIRONMENT, open } from '../../../actors/threads/disk/lmdb.ts';
+import { LmdbView, type Reader } from '../../../actors/threads/disk/lmdb-view.ts';
+import { packTransaction } from '../../../actors/threads/disk/packed-transaction.ts';
+import { appendFilter, filterHashOf, mayHave } from '../../../actors/threads/disk/tables/bloom-filter.ts';
+import { tableBytesOf, tableFilesIn, tablePath } from '../../../actors/threads/disk/tables/manifest.ts';
+import { CALM_MS, HEAVY_WRITES, TableStack } from '../../../actors/threads/disk/tables/table-stack.ts';
+import { type Clock, type Random, seededRandom } from '../../../actors/world.ts';
+import { withFs } from './changed-fs.ts';
+import { useTemporaryFolder } from './temporary-folder.ts';
+
+/** A store whose merges and drains go a step when they are told to, and a journal in memory that gets the same writes. */
+class Store implements AsyncDisposable {
+  readonly model = new MemoryJournal({ flush: (run) => run() });
+  readonly environment: Environment;
+  readonly db: Reader;
+  readonly view: LmdbView;
+  nowMs = 0;
+  readonly #stack: TableStack;
+  #timer: { readonly dueMs: number; readonly run: () => void } | undefined;
+
+  constructor(folder: string, journalBytesMax = 2 ** 32) {
+    this.environment = new Environment(folder, {
+      journalBytesMax,
+      exitGate: new Int32Array(new SharedArrayBuffer(4)),
+    });
+    const clock: Clock = {
+      now: () => this.nowMs,
+      soon: () => expect.fail(),
+      after: (ms, run) => {
+        this.#timer = { dueMs: this.nowMs + ms, run };
+        return () => {
+          this.#timer = undefined;
+        };
+      },
+    };
+    this.#stack = new TableStack(folder, this.environment, clock, {
+      changed: () => {},
+      failed: (cause) => expect.fail(String(cause)),
+    });
+    this.db = open(folder, { ...ENVIRONMENT, readOnly: true });
+    this.view = new LmdbView(folder, this.db, () => {});
+    this.view.refresh();
+  }
+
+  get tables(): number {
+    return this.environment.manifest.length;
+  }
+
+  commit(...transactions: JournalWrite[][]): void {
+    this.#stack.commit(transactions.flatMap(packTransaction));
+    this.model.commit(transactions.flat(), () => {});
+    this.view.refresh();
+  }
+
+  work(steps = Number.POSITIVE_INFINITY): void {
+    for (let step = 0; step < steps && this.#timer !== undefined && this.#timer.dueMs <= this.nowMs; step++)
+      this.#timer.run();
+  }
+
+  drain(): void {
+    this.nowMs += CALM_MS;
+    this.work();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stack.close();
+    this.view[Symbol.dispose]();
+    await this.db.close();
+    await this.environment.close();
+  }
+}
+
+const put = (key: JournalKey, value: string): JournalWrite => ({ key, value: Buffer.from(value) });
+const heavy = (value: string, table = 'k') =>
+  Array.from({ length: HEAVY_WRITES }, (_, place) => put([table, place], value));
+const text = (value: Uint8Array | undefined) => value && Buffer.from(value).toString();
+const linesOf = (entries: ReturnType<JournalView['range']>) =>
+  Array.from(entries, ([key, value]) => `${key} ${text(value)}`);
+
+function expectSame(view: JournalView, model: JournalView, prefix: JournalKey = [], from?: JournalKey): void {
+  const [found, wanted] = [linesOf(view.range(prefix, from)), linesOf(model.range(prefix, from))];
+  expect(found.find((line, place) => line !== wanted[place])).to.equal(undefined);
+  expect(found.length).to.equal(wanted.length);
+}
+
+function someKey(random: Random): JournalKey {
+  const number = random.integer(0, random.next() < 0.3 ? 8 : 2500);
+  const table = random.integer(0, 2);
+  return number === 0 ? [table] : [table, number % 2 === 0 ? number : `${'\0ÿ'.repeat(number % 7)}${number}`];
+}
+
+function someWrites(random: Random, length: number): JournalWrite[] {
+  return Array.from({ length }, () => {
+    const key = someKey(random);
+    if (random.next() < 0.04 / length) return { clear: key.slice(0, 1) };
+    if (random.next() < 0.2) return { key, value: undefined };
+    return put(key, `${random.next()}`.repeat(random.next() < 0.002 ? 8000 : random.integer(0, 3)));
+  });
+}
+
+describe('the tables of a store', () => {
+  const folder = useTemporaryFolder();
+
+  for (let seed = 1; seed <= (process.env.SYNOD_LONG ? 40 : 2); seed++) {
+    it(`show what was written, at every step of merges and drains, and after a crash there: seed ${seed}`, async function () {
+      this.timeout(120_000);
+      const random = seededRandom(seed);
+      const live = join(folder(), 'live');
+      await using store = new Store(live);
+      for (let round = 1; round <= 40; round++) {
+        store.commit(someWrites(random, 5), someWrites(random, random.next() < 0.2 ? HEAVY_WRITES : 200));
+        if (random.next() < 0.1) store.nowMs += CALM_MS;
+        store.work(random.integer(0, 2));
+        if (random.next() < 0.5) store.view.refresh();
+        for (let read = 0; read < 50; read++) {
+          const key = someKey(random);
+          expect(text(store.view.get(key))).to.equal(text(store.model.get(key)));
+        }
+        const from = someKey(random);
+        expectSame(store.view, store.model, from.slice(0, 1), from);
+        if (round % 10 !== 0) continue;
+        const dead = join(folder(), `dead-${round}`);
+        cpSync(live, dead, { recursive: true });
+        await using next = new Store(dead);
+        expectSame(next.view, store.model);
+        expect(tableFilesIn(dead)).to.have.length(next.tables);
+      }
+      store.drain();
+      store.view.refresh();
+      expect(tableFilesIn(live)).to.deep.equal([]);
+      expectSame(store.view, store.model);
+    });
+  }
+
+  it('are there from a heavy transaction on, until the load has passed', async () => {
+    await using store = new Store(folder());
+    store.commit(heavy('a').slice(1));
+    expect(store.tables).to.equal(0);
+    store.commit(heavy('b'));
+    store.commit([put(['k', 1], 'c')]);
+    expect(store.tables).to.equal(2);
+    store.nowMs += CALM_MS;
+    store.commit([put(['k', 1], 'd')]);
+    expect(store.tables).to.equal(0);
+    expectSame(store.view, store.model);
+  });
+
+  it('stay few, even if there is never a moment for merges', async () => {
+    await using store = new Store(folder());
+    store.commit(heavy('a'));
+    for (let round = 0; round < 60; round++) store.commit([put(['k', round], 'b')]);
+    expect(store.tables).to.be.at.most(20);
+  });
+
+  it('keep the deletes of what LMDB has, and no others', async () => {
+    await using store = new Store(folder());
+    store.commit([put(['k', 7], 'old')]);
+    store.commit(heavy('a'));
+    store.commit(heavy('').map((_, place) => ({ key: ['k', place], value: undefined })));
+    for (let round = 0; round < 6; round++) store.commit([put(['other'], 'b')]);
+    store.work();
+    store.view.refresh();
+    expect(tableBytesOf(store.environment.manifest)).to.be.within(1, 200);
+    expectSame(store.view, store.model);
+  });
+
+  it('do not bring back what was cleared during a drain', async () => {
+    await using store = new Store(folder());
+    store.commit(heavy('a'.repeat(200)));
+    store.nowMs += CALM_MS;
+    store.work(2);
+    store.commit([{ clear: ['k'] }]);
+    store.drain();
+    store.view.refresh();
+    expect(linesOf(store.view.range([]))).to.deep.equal([]);
+  });
+
+  it('stay for a snapshot, and a range goes on without them', async () => {
+    await using store = new Store(folder());
+    store.commit(heavy('a'));
+    using snapshot = store.view.snapshot();
+    using model = store.model.snapshot();
+    const begun = store.view.range(['k']);
+    begun.next();
+    store.commit(heavy('b'));
+    store.drain();
+    store.view.refresh();
+    expectSame(snapshot, model);
+    expect(linesOf(begun)).to.deep.equal(linesOf(store.model.range(['k'], ['k', 1])));
+  });
+
+  it('are found by a reader that opens them while they are replaced', async () => {
+    await using store = new Store(folder());
+    store.commit(heavy('a'));
+    using late = new LmdbView(folder(), store.db, () => expect.fail());
+    const { openSync } = fs;
+    const overtaken: typeof openSync = (...parameters) => {
+      if (store.nowMs === 0) store.drain();
+      return openSync(...parameters);
+    };
+    await withFs({ openSync: overtaken }, async () => late.refresh());
+    expect(store.tables).to.equal(0);
+    expectSame(late, store.model);
+  });
+
+  it('give way to LMDB near the bound of the store', async () => {
+    await using store = new Store(folder(), 1.5 * 1024 * 1024);
+    store.commit(heavy('a'));
+    expect(store.tables).to.equal(1);
+    store.commit(heavy('b', 'l'));
+    expect(store.tables).to.equal(0);
+    expectSame(store.view, store.model);
+  });
+
+  it('put off a merge that the disk has no room for', async () => {
+    await using store = new Store(folder());
+    store.commit(heavy('a'));
+    for (let round = 0; round < 7; round++) store.commit([put(['k', round], 'b')]);
+    const full = () => {
+      throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+    };
+    await withFs({ writevSync: full }, async () => store.work());
+    expect(tableFilesIn(folder())).to.have.length(8);
+    store.drain();
+    expect(store.tables).to.equal(0);
+  });
+
+  it('are refused when one is damaged, gone or another, also after the store was closed', async () => {
+    const flip = (place: number) => (path: string) => {
+      const bytes = readFileSync(path);
+      bytes[place < 0 ? bytes.length + place : place]! ^= 1;
+      writeFileSync(path, bytes);
+    };
+    const damages = [
+      flip(100),
+      flip(-3),
+      flip(-5000),
+      rmSync,
+      (path: string) => truncateSync(path, 5000),
+      (path: string) => copyFileSync(path.replace('1.table', '2.table'), path),
+    ];
+    const disk = new Disk(2 ** 30, 5);
+    try {
+      for (const [place, damage] of damages.entries()) {
+        const path = join(folder(), `${place}`);
+        for (const value of ['a', 'b']) {
+          const { port, closed } = await disk.open(path, 'test');
+          port.postMessage(packTransaction(heavy(value)));
+          port.close();
+          await closed;
+        }
+        damage(tablePath(path, 1));
+        const refused = await disk.open(path, 'test').then(
+          ({ port }) => port.close(),
+          (error: unknown) => error,
+        );
+        expect(refused)
+          .to.include({ code: 'SYNOD_CORRUPT_JOURNAL' })
+          .and.property('message')
+          .to.include('1.table');
+      }
+    } finally {
+      await disk.close();
+    }
+  });
+
+  it('have filters that pass all of their keys, and few others', () => {
+    const hashes = Int32Array.from({ length: 20_000 }, (_, place) =>
+      filterHashOf(new Span(keyBytes(['data', `key ${place}`]))),
+    );
+    const filter = new Span();
+    appendFilter(
+      filter,
+      hashes.filter((_, place) => place % 2 === 0),
+    );
+    const passing = (rest: number) =>
+      hashes.filter((hash, place) => place % 2 === rest && mayHave(filter.view, hash)).length;
+    expect(passing(0)).to.equal(10_000);
+    expect(passing(1)).to.be.below(150);
+  });
+});
