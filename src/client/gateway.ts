@@ -24,6 +24,13 @@ type ClientHost = Pick<Host, 'nodes' | 'clients' | 'clock' | 'random' | 'send' |
 
 /** Calls that wait until the current event has been processed, at most. */
 const FLUSH_CALLS = 512;
+/**
+ * A few operations among hundreds of queries leave at most this often. Each time, all nodes wait for their disks, and so do the
+ * queries.
+ */
+const GATHER_MS = 3;
+const GATHERED_QUERIES_MIN = 128;
+const QUERIES_PER_OPERATION_MIN = 4;
 /** How often deadlines and retries are checked. */
 const TICK_MS = 25;
 /** A target that has completed no request for this long may be cut off. */
@@ -46,7 +53,11 @@ export class Gateway {
   readonly #up = new Set<string>();
   /** Users with operations to send, in the order of their calls, each with the position reached. */
   #order: { readonly user: GatewayUser; position: number }[] = [];
+  /** Calls since the last flush. */
   #waiting = 0;
+  /** Since operations last left: when that was, all calls, and the operations among them. */
+  #sent = { atMs: Number.NEGATIVE_INFINITY, calls: 0, operations: 0 };
+  #cancelGathering: Cancel | undefined;
   #flushRequested = false;
   #isFlushing = false;
   #cancelTick: Cancel | undefined;
@@ -129,6 +140,7 @@ export class Gateway {
     const last = this.#order.at(-1);
     if (last?.user === user) last.position = position;
     else this.#order.push({ user, position });
+    this.#sent.operations += 1;
     this.noteWaiting();
   }
 
@@ -155,15 +167,32 @@ export class Gateway {
     this.#requestTick();
   }
 
-  #flush(): void {
+  #flush(mayGather = true): void {
     const order = this.#order;
-    this.#order = [];
+    this.#sent.calls += this.#waiting;
     this.#waiting = 0;
     this.#isFlushing = true;
-    for (const { user, position } of order) user.flush?.(position);
-    for (const user of this.#parts()) user.flush?.();
+    const gathering = mayGather && this.#gathers() ? new Set(order.map(({ user }) => user)) : undefined;
+    if (gathering === undefined && order.length > 0) {
+      this.#order = [];
+      this.#sent = { atMs: this.clock.now(), calls: 0, operations: 0 };
+      this.#cancelGathering?.();
+      this.#cancelGathering = undefined;
+      for (const { user, position } of order) user.flush?.(position);
+    }
+    for (const user of this.#parts()) if (gathering?.has(user) !== true) user.flush?.();
     this.#isFlushing = false;
     this.#post();
+  }
+
+  /** Whether the operations that wait go on waiting; then a timer sends them, at the latest. */
+  #gathers(): boolean {
+    const { atMs, calls, operations } = this.#sent;
+    const queriesMin = Math.max(GATHERED_QUERIES_MIN, QUERIES_PER_OPERATION_MIN * operations);
+    if (operations === 0 || calls - operations < queriesMin) return false;
+    const leftMs = atMs + GATHER_MS - this.clock.now();
+    if (leftMs > 0) this.#cancelGathering ??= this.#host.clock.after(leftMs, () => this.#flush(false));
+    return leftMs > 0;
   }
 
   /** Puts a message for a role of a node, by default the one that serves clients, into the next frame. */
@@ -195,6 +224,7 @@ export class Gateway {
 
   close(): void {
     this.#cancelTick?.();
+    this.#cancelGathering?.();
     this.#users.clear();
   }
 
