@@ -62,6 +62,7 @@ export class PackedReader {
   value(): unknown {
     const tag = this.#view.getUint8(this.position);
     if (tag < FIXMAP) return this.#unsigned(0);
+    if (tag === TRUE || tag === FALSE) return this.#unsigned(0) === TRUE;
     if (isTextTag(tag)) return this.#text(this.textLength());
     const items = this.listLength();
     return items === OTHER ? this.#otherValue(tag) : this.#list(items);
@@ -105,13 +106,17 @@ export class PackedReader {
   /** Steps over a list of texts, binaries, nulls and numbers of 0 to 127. False for any other value; the position is lost then. */
   skipTuple(): boolean {
     let left = this.listLength();
+    const view = this.#view;
+    let { position } = this;
     for (; left > 0; left--) {
-      const tag = this.#view.getUint8(this.position);
-      if (tag < FIXMAP || tag === NIL) this.position += 1;
-      else if (isTextTag(tag)) this.skip(this.textLength());
-      else if (isBinaryTag(tag)) this.skip(this.binaryLength());
-      else return false;
+      const tag = view.getUint8(position++);
+      if (tag >= FIXSTR && tag < NIL) position += tag - FIXSTR;
+      else if (tag === STR_8 || tag === BIN_8) position += 1 + view.getUint8(position);
+      else if (tag === STR_8 + 1 || tag === BIN_8 + 1) position += 2 + view.getUint16(position);
+      else if (tag === STR_32 || tag === BIN_8 + 2) position += 4 + view.getUint32(position);
+      else if (tag >= FIXMAP && tag !== NIL) return false;
     }
+    this.skip(position - this.position);
     return left === 0;
   }
 
@@ -133,9 +138,6 @@ export class PackedReader {
       case NIL:
         this.position += 1;
         return null;
-      case FALSE:
-      case TRUE:
-        return this.#unsigned(0) === TRUE;
       case UINT_8:
       case UINT_16:
       case UINT_32:

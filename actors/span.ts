@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 
 /** Up to this size a loop copies faster than a call into Node.js. */
-const LOOPED_BYTES_MAX = 256;
+const LOOPED_BYTES_MAX = 512;
 const NO_BYTES = Buffer.alloc(0);
 
 /**
@@ -44,16 +44,18 @@ export class Span {
     const to = target.view;
     let from = start;
     let at = position;
-    // `| 0` spares the checks for overflow: together with four words a round, it halves the time.
+    // Eight bytes at a time, but for those of a NaN, which need not keep its bits. `| 0` spares the checks for overflow.
     for (; from <= end - 16; from = (from + 16) | 0, at = (at + 16) | 0) {
-      to.setInt32(at, view.getInt32(from, true), true);
-      to.setInt32((at + 4) | 0, view.getInt32((from + 4) | 0, true), true);
-      to.setInt32((at + 8) | 0, view.getInt32((from + 8) | 0, true), true);
-      to.setInt32((at + 12) | 0, view.getInt32((from + 12) | 0, true), true);
+      const first = view.getFloat64(from, true);
+      const second = view.getFloat64((from + 8) | 0, true);
+      if (Number.isNaN(first) || Number.isNaN(second)) break;
+      to.setFloat64(at, first, true);
+      to.setFloat64((at + 8) | 0, second, true);
     }
     for (; from <= end - 4; from += 4, at += 4) to.setInt32(at, view.getInt32(from, true), true);
-    for (; from < end; from++, at++) to.setUint8(at, view.getUint8(from));
-    return at;
+    if (length < 4) for (; from < end; from++, at++) to.setUint8(at, view.getUint8(from));
+    else if (from < end) to.setInt32(position + length - 4, view.getInt32(end - 4, true), true);
+    return position + length;
   }
 
   /** Whether the same bytes stand at a position in the buffer of `other`. */

@@ -119,19 +119,13 @@ export class Applications {
     return bytes === undefined ? result : tooLargeResult(bytes);
   }
 
-  /** A function that does the same for the operation at a place of the chunk. */
-  applierOf(chunk: ScannedChunk): (place: number) => unknown {
-    const { application, reader, starts } = chunk;
-    const running = this.#running.get(application);
-    const put = running?.direct?.putterOf(chunk);
-    return (place) => {
-      if (put?.(place) === true) {
-        running!.version += 1;
-        return true;
-      }
-      reader.position = starts[place]!;
-      return this.apply(application, reader.value());
-    };
+  /** As {@link DirectAccess.putFrom}, where the application has such puts. Each has the result true. */
+  putFrom(chunk: ScannedChunk, first: number): number {
+    const running = this.#running.get(chunk.application);
+    if (running?.direct === undefined) return first;
+    const end = running.direct.putFrom(chunk, first);
+    running.version += end - first;
+    return end;
   }
 
   /** Not to be kept, as {@link reader}. */

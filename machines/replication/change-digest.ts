@@ -34,8 +34,12 @@ export class ChangeDigest {
 
   /** The same as {@link noteWrite} and the result true, of ASCII texts and packed values that are given as bytes. */
   noteDirectPut(key: Span, value: Span): void {
-    this.#noteBytes(key.bytes, key.start, key.length);
-    this.#noteBytes(value.bytes, value.start, value.length);
+    if (this.#bytesLeft > 0 || this.#offset < Math.max(key.length, value.length)) {
+      this.#noteBytes(key.bytes, key.start, key.length);
+      this.#noteBytes(value.bytes, value.start, value.length);
+    } else {
+      this.#hash = Math.imul(Math.imul(this.#hash ^ key.length, PRIME) ^ value.length, PRIME);
+    }
     this.#noteNumber(1);
   }
 

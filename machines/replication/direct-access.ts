@@ -46,7 +46,7 @@ export class DirectAccess {
   readonly #digest: ChangeDigest;
   readonly #key = new Span();
   readonly #value = new Span();
-  /** The keys that were read ahead. One that ends at 0 is of an operation that is left to the application. */
+  /** The keys that were read ahead. */
   readonly #keyStarts = new Int32Array(AHEAD);
   readonly #keyEnds = new Int32Array(AHEAD);
   readonly #hashes = new Int32Array(AHEAD);
@@ -69,26 +69,23 @@ export class DirectAccess {
     this.#digest = digest;
   }
 
-  /** A function that applies the operation at a place, in rising order, if it is a put; false if nothing was done. */
-  putterOf({ reader, starts }: ScannedChunk): (place: number) => boolean {
-    let first = -AHEAD;
-    return (place) => {
-      if (place >= first + AHEAD) {
-        first = place;
-        const count = Math.min(AHEAD, starts.length - first);
-        for (let ahead = 0; ahead < count; ahead++) {
-          reader.position = starts[first + ahead]!;
-          this.#readKey(reader, 3, this.#forms.put, ahead);
-        }
-        this.#records.prefetch(this.#hashes, count);
+  /** Applies operations from a place on as long as they are puts. Returns the place of the first that it has not applied. */
+  putFrom({ reader, starts }: ScannedChunk, first: number): number {
+    // Few at first: the operations that follow one of another form are read again.
+    for (let place = first, wanted = 1; ; wanted = Math.min(AHEAD, 8 * wanted)) {
+      let count = 0;
+      for (; count < wanted && place + count < starts.length; count++) {
+        reader.position = starts[place + count]!;
+        if (!this.#readKey(reader, 3, this.#forms.put, count)) break;
       }
-      return this.#put(reader, place - first);
-    };
+      this.#records.prefetch(this.#hashes, count);
+      for (let ahead = 0; ahead < count; ahead++, place++) if (!this.#put(reader, ahead)) return place;
+      if (count < wanted) return place;
+    }
   }
 
   #put(reader: PackedReader, ahead: number): boolean {
     const key = this.#keyAt(reader, ahead);
-    if (key.end === 0) return false;
     reader.position = key.end;
     const header = reader.position;
     const textBytes = reader.textLength();
@@ -131,7 +128,6 @@ export class DirectAccess {
 
   /** Reads a list of so many items up to the end of its key; false if it is of another form. */
   #readKey(reader: PackedReader, items: number, type: number, ahead: number): boolean {
-    this.#keyEnds[ahead] = 0;
     if (reader.listLength() !== items || !reader.takes(type)) return false;
     const bytes = reader.textLength();
     if (bytes < 1 || bytes > this.#forms.keyBytesMax) return false;

@@ -106,7 +106,7 @@ export class RecordMemory {
       if (!this.#select(index.addressIn(bucket))) return false;
       if (this.keyBytes === key.length && key.isAt(this.#slab, this.#position + HEADER_BYTES)) break;
     }
-    if (this.#state() !== USED) this.#setState(USED);
+    this.#setState(USED);
     return true;
   }
 

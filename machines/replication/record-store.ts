@@ -124,11 +124,12 @@ export class RecordStore {
 
   resizeBytes(key: Span, payloadBytes: number, hash = hashOf(key)): Span {
     const memory = this.#memory;
-    memory.makeRoom(key.length + payloadBytes);
     let addedBytes = this.#framingBytes + key.length + payloadBytes;
     this.#changedBytes += addedBytes;
+    memory.makeRoom(key.length + payloadBytes);
     if (memory.find(key, hash)) {
       const { change } = memory;
+      if (change >= this.#firstDirty && payloadBytes === memory.payloadBytes) return memory.payload;
       if (change >= this.#firstDirty) addedBytes = payloadBytes - memory.payloadBytes;
       else if (this.#taking !== undefined && change >= this.#taking.next) this.#pack(this.#taking.run);
       memory.resize(payloadBytes);

@@ -34,7 +34,7 @@ export interface ListedResults {
 export function listResults(results: readonly unknown[]): ListedResults {
   const messages: [place: number, message: string][] = [];
   results.forEach((result, place) => {
-    if (result instanceof FailedOperation) messages.push([place, result.message]);
+    if (result !== true && result instanceof FailedOperation) messages.push([place, result.message]);
   });
   if (messages.length === 0) return { results };
   return {
@@ -61,8 +61,8 @@ export function splitResults({ results, messages }: ListedResults): (Part<unknow
   readonly listed: ListedResults;
 })[] {
   return partsBySize(results, estimateBytes).map((part) => {
-    const { from, items } = part;
-    if (messages === undefined) return { ...part, listed: { results: items } };
+    const { from, items, bytes } = part;
+    if (messages === undefined) return { from, items, bytes, listed: { results: items } };
     const own = messages.filter(([place]) => place >= from && place < from + items.length);
     const listed = { results: items, messages: own.map(([place, text]) => [place - from, text] as const) };
     return { ...part, listed };

@@ -277,8 +277,16 @@ export class ReplicatedState {
 
   #applyChunk(bytes: Uint8Array): Outcome {
     const scanned = scanChunk(bytes);
-    if (scanned !== undefined)
-      return this.#applyOperations(scanned, scanned.starts.length, this.#applications.applierOf(scanned));
+    if (scanned !== undefined) {
+      const { application, reader, starts } = scanned;
+      const apply = (place: number) => {
+        reader.position = starts[place]!;
+        return this.#applications.apply(application, reader.value());
+      };
+      return this.#applyOperations(scanned, starts.length, apply, (place) =>
+        this.#applications.putFrom(scanned, place),
+      );
+    }
     let chunk: Chunk;
     try {
       chunk = decodeChunk(bytes);
@@ -304,6 +312,7 @@ export class ReplicatedState {
     { session: number, first, acknowledged }: ChunkNumbers,
     count: number,
     apply: (place: number) => unknown,
+    putFrom = (place: number) => place,
   ): Outcome {
     const session = this.#sessions.use(number);
     if (session === undefined) return { kind: 'expired', session: number };
@@ -313,6 +322,13 @@ export class ReplicatedState {
     const results = new Array<unknown>(count);
     for (let place = 0; place < count; place++) {
       const isRepeated = first + place < expected;
+      const end = isRepeated ? place : putFrom(place);
+      if (end > place) {
+        this.#sessions.keepMany(session, true, end - place);
+        this.#resultBytes += (end - place) * estimateBytes(true);
+        while (place < end) results[place++] = true;
+        if (end === count) break;
+      }
       const result = isRepeated ? resultOf(session, first + place) : apply(place);
       if (!isRepeated) this.#sessions.keep(session, result);
       this.#resultBytes += estimateBytes(result);

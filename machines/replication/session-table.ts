@@ -160,6 +160,26 @@ export class SessionTable {
     if (this.#resultBytes > this.#resultBytesMax) this.#boundResults(session);
   }
 
+  /** The same for so many operations, at least one, that have the same result. */
+  keepMany(session: Session, result: unknown, count: number): void {
+    const { results } = session;
+    const bytes = count * estimateBytes(result);
+    const hasRoom =
+      results.length + count <= SESSION_RESULTS_MAX &&
+      session.resultBytes + bytes <= SESSION_RESULT_BYTES_MAX &&
+      this.#resultBytes + bytes <= this.#resultBytesMax;
+    if (!hasRoom) {
+      for (let kept = 0; kept < count; kept++) this.keep(session, result);
+      return;
+    }
+    for (let kept = 0; kept < count; kept++) results.push(result);
+    session.last += count;
+    session.resultBytes += bytes;
+    this.#withResults.set(session.number, session);
+    this.#resultBytes += bytes;
+    this.#dirtyBytes += bytes;
+  }
+
   /** The records of sessions that have changed since the last call; undefined for one that has ended. */
   takeDirty(): [session: number, record: Uint8Array | undefined][] {
     const taken = Array.from(this.#dirty, (number): [number, Uint8Array | undefined] => {
@@ -179,11 +199,10 @@ export class SessionTable {
   #discard(session: Session, count: number): void {
     if (count <= 0) return;
     session.discarded += count;
-    for (const result of session.results.splice(0, count)) {
-      const bytes = estimateBytes(result);
-      session.resultBytes -= bytes;
-      this.#resultBytes -= bytes;
-    }
+    const discarded = session.results.splice(0, count);
+    const bytes = session.results.length === 0 ? session.resultBytes : sizeOf(discarded);
+    session.resultBytes -= bytes;
+    this.#resultBytes -= bytes;
     if (session.results.length === 0) this.#withResults.delete(session.number);
   }
 

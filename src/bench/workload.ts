@@ -65,8 +65,9 @@ export function makeWorkload(keyCount = KEY_COUNT): Workload {
   const heads = numbers(Math.ceil(keyCount / tailCount), KEY_DIGITS - TAIL_DIGITS).map(
     (head) => `key-${head}`,
   );
+  // In one piece, as texts are that come from a socket or a file: `padEnd` makes a tree of pieces.
   const values = Array.from({ length: VALUE_COUNT }, (_, index) =>
-    `value-${index}-`.padEnd(VALUE_BYTES, 'synod'),
+    Buffer.from(`value-${index}-`.padEnd(VALUE_BYTES, 'synod')).toString(),
   );
   return {
     keyCount,

@@ -14,6 +14,7 @@ import { appendFilter, filterHashOf, mayHave } from '../../../actors/threads/dis
 import { tableBytesOf, tableFilesIn, tablePath } from '../../../actors/threads/disk/tables/manifest.ts';
 import { CALM_MS, HEAVY_WRITES, TableStack } from '../../../actors/threads/disk/tables/table-stack.ts';
 import { type Clock, type Random, seededRandom } from '../../../actors/world.ts';
+import { isLong } from '../../long.ts';
 import { withFs } from './changed-fs.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
 
@@ -110,7 +111,7 @@ function someWrites(random: Random, length: number): JournalWrite[] {
 describe('the tables of a store', () => {
   const folder = useTemporaryFolder();
 
-  for (let seed = 1; seed <= (process.env.SYNOD_LONG ? 40 : 2); seed++) {
+  for (let seed = 1; seed <= (isLong ? 40 : 2); seed++) {
     it(`show what was written, at every step of merges and drains, and after a crash there: seed ${seed}`, async function () {
       this.timeout(120_000);
       const random = seededRandom(seed);

@@ -7,6 +7,7 @@ import { Disk } from '../../../actors/threads/disk/disk.ts';
 import { LmdbJournal } from '../../../actors/threads/disk/lmdb-journal.ts';
 import { TransactionWriter } from '../../../actors/threads/disk/transaction-writer.ts';
 import { seededRandom } from '../../../actors/world.ts';
+import { isLong } from '../../long.ts';
 import { throughLog } from './log-entries.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
 
@@ -61,7 +62,7 @@ describe('transient records', () => {
       expect(await living(folder(), true, contentOf)).to.have.length(20);
     });
 
-    for (let seed = 1; seed <= (process.env.SYNOD_LONG ? 30 : 1); seed++) {
+    for (let seed = 1; seed <= (isLong ? 30 : 1); seed++) {
       it(`are read as they were written, also by the next life, where ${by} flushes: seed ${seed}`, async () => {
         const random = seededRandom(seed);
         const model = new MemoryJournal({ flush: (run) => run() });
