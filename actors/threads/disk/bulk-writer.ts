@@ -23,6 +23,8 @@ export class BulkWriter {
   constructor(disk: MessagePort) {
     this.#disk = disk;
     disk.on('message', (news: DiskNews) => {
+      if ('replaced' in news)
+        disk.postMessage({ released: news.replaced, areOpen: false } satisfies DiskPost);
       if ('landed' in news)
         for (const { durable } of this.#underWay.splice(0, news.landed)) durable.resolve();
       else this.#fail(unpackError(news));

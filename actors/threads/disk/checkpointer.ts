@@ -1,9 +1,8 @@
-import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { DiskFullError } from '../../errors.ts';
 import { WriteCursor } from '../../packed-writes.ts';
 import { freshSeed, nextTurn } from '../real-time.ts';
-import { diskErrorOf } from './disk-errors.ts';
+import { diskErrorOf, freeBytesOf } from './disk-errors.ts';
 import type { Environment } from './environment.ts';
 import type { LogMark } from './log-mark.ts';
 import { type Checkpoint, LogSegments } from './log-segments.ts';
@@ -78,14 +77,12 @@ export class Checkpointer {
   grow(moreBytes: number): boolean {
     const bytes = this.#mark.bytes + moreBytes;
     if (bytes > LOG_BYTES_MAX || !this.#environment.hasRoom(4 * bytes)) return false;
+    if (freeBytesOf(this.#folder) < ROOM_PER_LOG * bytes) return false;
     try {
-      const { bavail, bsize } = statfsSync(this.#folder);
-      if (bavail * bsize < ROOM_PER_LOG * bytes) return false;
       this.log.growTo(bytes);
     } catch (error) {
       // After any other failure of a write, what else was written to this file is in doubt.
-      if (error instanceof DiskFullError || (error as NodeJS.ErrnoException).syscall === 'statfs')
-        return false;
+      if (error instanceof DiskFullError) return false;
       throw error;
     }
     this.#commit([], { bytes });
@@ -133,7 +130,7 @@ export class Checkpointer {
     } finally {
       this.log.close();
     }
-    this.log.remove();
+    await this.log.remove();
   }
 
   #commit(runs: readonly Uint8Array[], changes: Partial<LogMark>, isLast = false): void {

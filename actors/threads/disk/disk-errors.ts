@@ -46,7 +46,8 @@ export function diskErrorOf(path: string, cause: unknown, bytes = 0): Error {
   return new DiskFailedError(path, cause);
 }
 
-function freeBytesOf(path: string): number {
+/** Of the disk of a path; Infinity where the system does not tell. */
+export function freeBytesOf(path: string): number {
   try {
     const { bavail, bsize } = statfsSync(path);
     return bavail * bsize;

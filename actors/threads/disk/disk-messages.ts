@@ -47,6 +47,8 @@ export type DiskPost =
   | { readonly upkeep: Upkeep }
   /** The node waits for this: the flag, one shared integer, is set to {@link SETTLED} or {@link UNSETTLED}, and notified. */
   | { readonly settle: Checkpoint; readonly flag: Int32Array }
+  /** It knows that these tables were replaced. `areOpen`: a snapshot may go on reading them. */
+  | { readonly released: readonly number[]; readonly areOpen: boolean }
   /** It has read something damaged. */
   | { readonly isDamaged: true };
 
@@ -62,7 +64,12 @@ export interface LogState {
   readonly hasRoom: boolean;
 }
 
-/** What a node hears: so many more transactions are on disk, or its upkeep has ended; or why nothing more will be written. */
+/** What a node hears: so many more transactions are on disk, its upkeep has ended, tables were replaced; or why nothing more will be written. */
 export type DiskNews =
-  | { readonly landed: number; readonly log: LogState | undefined; readonly upkeep?: 'done' | 'refused' }
+  | {
+      readonly landed: number;
+      readonly log?: LogState | undefined;
+      readonly upkeep?: 'done' | 'refused';
+      readonly replaced?: readonly number[];
+    }
   | PackedError;

@@ -121,6 +121,7 @@ async function serve(writer: TransactionWriter, folder: string, port: MessagePor
   const tell = (news: DiskNews) => port.postMessage(news);
   writer.attach({
     durable: (landed) => tell({ landed, log: writer.logState }),
+    replaced: (replaced) => tell({ landed: 0, replaced }),
     failed: (error) => {
       if (hasGone) unheard = error;
       else tell(packError(error));
@@ -134,6 +135,8 @@ async function serve(writer: TransactionWriter, folder: string, port: MessagePor
     } else if ('upkeep' in post) {
       const upkeep = writer.keepUp(post.upkeep) ? 'done' : 'refused';
       tell({ landed: 0, log: writer.logState, upkeep });
+    } else if ('released' in post) {
+      writer.removeTables(post.released, post.areOpen);
     } else if ('isDamaged' in post) {
       isDamaged = true;
     } else {

@@ -7,6 +7,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  truncateSync,
   writeFileSync,
   writeSync,
   writevSync,
@@ -149,4 +150,21 @@ export function writeAll(file: number, runs: readonly Uint8Array[], position: nu
   const bytes = Buffer.concat(runs);
   while (written < bytes.byteLength)
     written += writeSync(file, bytes, written, bytes.byteLength - written, position + written);
+}
+
+const FREED_BYTES_MAX = 4 * 1024 * 1024;
+
+/**
+ * Removes a file that nobody has open, and yields between its parts. A disk that is told of freed blocks (`discard`) may do nothing
+ * else meanwhile: 50 ms for 100 MB.
+ */
+export function* removeInParts(path: string): Generator<void> {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  // Another name of it may be a backup.
+  const bytes = stats?.nlink === 1 ? stats.size : 0;
+  for (let left = bytes - FREED_BYTES_MAX; left > 0; left -= FREED_BYTES_MAX) {
+    truncateSync(path, left);
+    yield;
+  }
+  rmSync(path, { force: true });
 }

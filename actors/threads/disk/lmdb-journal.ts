@@ -186,7 +186,7 @@ export class LmdbJournal implements Journal {
     this.#disk.postMessage({ upkeep } satisfies DiskPost);
   }
 
-  #hear({ landed, log, upkeep }: Exclude<DiskNews, PackedError>): void {
+  #hear({ landed, log, upkeep, replaced }: Exclude<DiskNews, PackedError>): void {
     const nowMs = realClock.now();
     try {
       // Entries of the log change nothing in LMDB.
@@ -194,6 +194,8 @@ export class LmdbJournal implements Journal {
     } catch (error) {
       this.#fail(error as Error);
     }
+    if (replaced !== undefined)
+      this.#disk.postMessage({ released: replaced, areOpen: this.#view.hasSnapshots } satisfies DiskPost);
     if (log !== undefined) {
       this.#log?.segments.release(log);
       this.#hasRoomForLog = log.hasRoom;
@@ -211,11 +213,11 @@ export class LmdbJournal implements Journal {
 
   /** A transient record that is durable, and in the log. */
   #transientRecord(key: JournalKey): Uint8Array | undefined {
-    const bytes = keyBytes(key);
-    const place = this.#log?.segments.placeOf(bytes);
+    const place = this.#log?.segments.placeOf(key);
     if (place === undefined || this.#posted.some(({ sequence }) => sequence === place.sequence))
       return undefined;
     if (this.#failure !== undefined) throw this.#failure;
+    const bytes = keyBytes(key);
     const write = this.#log!.file.read(place.position, place.bytes);
     const payload = payloadOf(bytes, write.subarray(WRITE_HEADER_BYTES + bytes.length));
     if (payload === undefined) throw new CorruptRecordError(this.#folder, JSON.stringify(key));

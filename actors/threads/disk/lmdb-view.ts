@@ -21,6 +21,7 @@ export class LmdbView implements JournalView, Disposable {
   readonly #damaged: () => void;
   #transaction: Transaction | undefined;
   #tables: TableSet;
+  #snapshots: LmdbView[] = [];
   #disposed = false;
 
   /** `damaged` is called before a read fails. It shows no tables before {@link refresh}. */
@@ -29,6 +30,10 @@ export class LmdbView implements JournalView, Disposable {
     this.#folder = folder;
     this.#db = db;
     this.#tables = new TableSet(folder, []);
+  }
+
+  get hasSnapshots(): boolean {
+    return this.#snapshots.some((snapshot) => !snapshot.#disposed);
   }
 
   /** Shows all that is committed, and lets go of tables that were replaced. Not for a snapshot. */
@@ -40,6 +45,7 @@ export class LmdbView implements JournalView, Disposable {
   snapshot(): LmdbView {
     const view = new LmdbView(this.#folder, this.#db, this.#damaged);
     view.#open(this.#tables, true);
+    this.#snapshots = [...this.#snapshots.filter((other) => !other.#disposed), view];
     return view;
   }
 
@@ -85,25 +91,16 @@ export class LmdbView implements JournalView, Disposable {
     this.#tables[Symbol.dispose]();
   }
 
-  /** A table may be replaced between the reading of the manifest and its opening. Then there is a new manifest. */
   #open(known: TableSet, isSnapshot: boolean): void {
-    for (let failed: Buffer | undefined; ; ) {
-      let record: Buffer | undefined;
-      try {
-        this.#transaction?.done();
-        // Else reads would go on showing the state that this turn of the event loop has first seen.
-        this.#db.resetReadTxn();
-        this.#transaction = isSnapshot ? this.#db.useReadTransaction() : undefined;
-        record = this.#db.get(MANIFEST_KEY, this.#options());
-        this.#tables = new TableSet(this.#folder, manifestOf(this.#folder, record), known);
-        return;
-      } catch (cause) {
-        if (record === undefined || failed?.equals(record)) {
-          this[Symbol.dispose]();
-          throw this.#errorOf(cause);
-        }
-        failed = Buffer.from(record);
-      }
+    try {
+      // Else reads would go on showing the state that this turn of the event loop has first seen.
+      this.#db.resetReadTxn();
+      if (isSnapshot) this.#transaction = this.#db.useReadTransaction();
+      const manifest = manifestOf(this.#folder, this.#db.get(MANIFEST_KEY, this.#options()));
+      this.#tables = new TableSet(this.#folder, manifest, known);
+    } catch (cause) {
+      this[Symbol.dispose]();
+      throw this.#errorOf(cause);
     }
   }
 

@@ -1,3 +1,5 @@
+import type { JournalKey } from '../../journal.ts';
+import { keyBytes } from '../../key-bytes.ts';
 import { WriteCursor } from '../../packed-writes.ts';
 import type { LogMark } from './log-mark.ts';
 import { bytesOf } from './packed-transaction.ts';
@@ -100,8 +102,8 @@ export class LogSegments {
   }
 
   /** Undefined unless the last write of the key is a transient record, and LMDB may lack it. */
-  placeOf(key: Buffer): Place | undefined {
-    return this.#transient.get(key.toString('latin1'));
+  placeOf(key: JournalKey): Place | undefined {
+    return this.#transient.size === 0 ? undefined : this.#transient.get(keyBytes(key).toString('latin1'));
   }
 
   /**

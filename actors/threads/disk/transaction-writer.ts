@@ -21,8 +21,10 @@ const COLLECTED_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Told of transactions, in the order in which they were written. */
 export interface TransactionListener {
-  /** So many more transactions are on disk; 0: readers are to let go of tables that were replaced. */
+  /** So many more transactions are on disk. */
   durable(transactions: number): void;
+  /** As of {@link TableStack}. */
+  replaced?(tables: readonly number[]): void;
   /** Nobody is told of the transactions from here on. What was being written may be there in the next life. */
   failed(error: Error): void;
 }
@@ -79,7 +81,7 @@ export class TransactionWriter {
     this.#settings = settings;
     if (settings.collectMs === 0) return;
     this.#tables = new TableStack(folder, environment, realClock, {
-      changed: () => this.#listener?.durable(0),
+      replaced: (tables) => this.#listener?.replaced?.(tables),
       failed: (cause) => this.#fail(cause),
     });
   }
@@ -148,6 +150,15 @@ export class TransactionWriter {
     } catch (cause) {
       this.#fail(cause);
       return false;
+    }
+  }
+
+  /** As {@link TableStack.remove}. */
+  removeTables(tables: readonly number[], areOpen: boolean): void {
+    try {
+      this.#tables?.remove(tables, areOpen);
+    } catch (cause) {
+      this.#fail(cause);
     }
   }
 
@@ -238,7 +249,7 @@ export class TransactionWriter {
     this.#failure = diskErrorOf(join(this.#folder, 'data.mdb'), cause, bytes);
     this.#waiting = [];
     this.#listener?.failed(this.#failure);
-    this.#tables?.close();
+    this.#tables?.halt();
   }
 }
 

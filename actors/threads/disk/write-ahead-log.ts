@@ -1,9 +1,10 @@
 import { closeSync, fdatasyncSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { CorruptJournalError } from '../../errors.ts';
+import { nextTurn } from '../real-time.ts';
 import { diskErrorOf } from './disk-errors.ts';
 import { entryChecksumOf, formerChecksumOf, isSoundRun } from './entry-checksum.ts';
-import { flushNames, isThere, writeAll } from './files.ts';
+import { flushNames, isThere, removeInParts, writeAll } from './files.ts';
 import type { LogMark } from './log-mark.ts';
 import { bytesOf } from './packed-transaction.ts';
 
@@ -68,7 +69,7 @@ export class WriteAheadLog {
       return log;
     } catch (error) {
       log.close();
-      log.remove();
+      rmSync(pathOf(folder), { force: true });
       throw error;
     }
   }
@@ -160,8 +161,8 @@ export class WriteAheadLog {
   }
 
   /** After {@link close}. */
-  remove(): void {
-    rmSync(pathOf(this.#folder), { force: true });
+  async remove(): Promise<void> {
+    for (const _ of removeInParts(pathOf(this.#folder))) await nextTurn();
   }
 
   /** Whether a flush begins in this segment with an entry after that one. */

@@ -1,4 +1,7 @@
+import { join } from 'node:path';
 import { expect } from 'chai';
+import { tableFilesIn } from '../../../actors/threads/disk/tables/manifest.ts';
+import { isLong, itWhere } from '../../long.ts';
 import { Child } from './child.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
 
@@ -8,6 +11,36 @@ describe('kill -9 of the whole process under load', () => {
   it('loses nothing that was acknowledged, round after round', () => loseNothing(false));
 
   it('nor where nodes wait for their disks themselves', () => loseNothing(true));
+
+  for (const protocol of ['paxos', 'raft']) {
+    itWhere(protocol === 'paxos')(
+      `nor on any node of ${protocol} whose log has grown, and whose store has tables`,
+      async () => {
+        let acknowledged = 0;
+        for (const rounds of isLong ? [5, 30, 9, 0] : [5, 0]) {
+          const child = new Child('put-until-killed', folder(), protocol);
+          let lines = 0;
+          try {
+            for await (const line of child.lines()) {
+              const [what, round, newest] = line.split(' ');
+              expect(what, line).to.equal(lines === 0 ? 'found' : 'written');
+              if (what === 'written') acknowledged = Number(round);
+              else
+                for (const found of [round, newest])
+                  expect(Number(found)).to.be.within(acknowledged, acknowledged + 1);
+              if (lines++ === rounds) await child.kill();
+            }
+          } finally {
+            await child.kill();
+          }
+          expect(lines).to.be.above(rounds);
+        }
+        expect(
+          ['0', '1', '2'].flatMap((node) => tableFilesIn(join(folder(), node, 'store'))),
+        ).not.to.deep.equal([]);
+      },
+    );
+  }
 
   async function loseNothing(flushesItself: boolean): Promise<void> {
     const acknowledged = new Map<string, number>();

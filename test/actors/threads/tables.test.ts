@@ -1,4 +1,4 @@
-import fs, { copyFileSync, cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/journal.ts';
@@ -8,6 +8,7 @@ import { Span } from '../../../actors/span.ts';
 import { Disk } from '../../../actors/threads/disk/disk.ts';
 import { Environment } from '../../../actors/threads/disk/environment.ts';
 import { ENVIRONMENT, open } from '../../../actors/threads/disk/lmdb.ts';
+import { LmdbJournal } from '../../../actors/threads/disk/lmdb-journal.ts';
 import { LmdbView, type Reader } from '../../../actors/threads/disk/lmdb-view.ts';
 import { packTransaction } from '../../../actors/threads/disk/packed-transaction.ts';
 import { appendFilter, filterHashOf, mayHave } from '../../../actors/threads/disk/tables/bloom-filter.ts';
@@ -44,7 +45,7 @@ class Store implements AsyncDisposable {
       },
     };
     this.#stack = new TableStack(folder, this.environment, clock, {
-      changed: () => {},
+      replaced: (tables) => this.#stack.remove(tables, true),
       failed: (cause) => expect.fail(String(cause)),
     });
     this.db = open(folder, { ...ENVIRONMENT, readOnly: true });
@@ -199,19 +200,31 @@ describe('the tables of a store', () => {
     expect(linesOf(begun)).to.deep.equal(linesOf(store.model.range(['k'], ['k', 1])));
   });
 
-  it('are found by a reader that opens them while they are replaced', async () => {
-    await using store = new Store(folder());
-    store.commit(heavy('a'));
-    using late = new LmdbView(folder(), store.db, () => expect.fail());
-    const { openSync } = fs;
-    const overtaken: typeof openSync = (...parameters) => {
-      if (store.nowMs === 0) store.drain();
-      return openSync(...parameters);
-    };
-    await withFs({ openSync: overtaken }, async () => late.refresh());
-    expect(store.tables).to.equal(0);
-    expectSame(late, store.model);
-  });
+  for (const hasSnapshot of [false, true]) {
+    it(`are removed when their node has heard of a merge${hasSnapshot ? ', while its snapshot reads on' : ''}`, async () => {
+      const disk = new Disk(2 ** 32, 1);
+      const { port } = await disk.open(folder(), 'test');
+      try {
+        const journal = new LmdbJournal(folder(), port, { failed: () => {} });
+        const durably = (writes: JournalWrite[]) =>
+          new Promise<void>((resolve) => journal.commit(writes, resolve));
+        const merged = new Promise((resolve) =>
+          port.on('message', (news: object) => 'replaced' in news && resolve(news)),
+        );
+        const value = (round: number) => `${round}`.repeat(600);
+        await durably(heavy(value(0)));
+        using snapshot = hasSnapshot ? journal.snapshot() : undefined;
+        for (let round = 1; round < 8; round++) await durably(heavy(value(round)));
+        await merged;
+        await durably([]);
+        expect(tableFilesIn(folder())).to.have.length(1);
+        expect(text((snapshot ?? journal).get(['k', HEAVY_WRITES - 1]))).to.equal(value(hasSnapshot ? 0 : 7));
+      } finally {
+        port.close();
+        await disk.close();
+      }
+    });
+  }
 
   it('give way to LMDB near the bound of the store', async () => {
     await using store = new Store(folder(), 1.5 * 1024 * 1024);
@@ -220,6 +233,26 @@ describe('the tables of a store', () => {
     store.commit(heavy('b', 'l'));
     expect(store.tables).to.equal(0);
     expectSame(store.view, store.model);
+  });
+
+  it('are drained under load when they take half of what they may', async () => {
+    await using store = new Store(folder(), 1.5 * 1024 * 1024);
+    store.commit(heavy('a'));
+    store.work();
+    expect(store.tables).to.equal(0);
+  });
+
+  it('are neither begun nor drained on a disk that is nearly full, where the small ones are still merged', async () => {
+    await using store = new Store(folder());
+    const nearlyFull = { statfsSync: (() => ({ bavail: 7, bsize: 1024 * 1024 })) as never };
+    await withFs(nearlyFull, async () => store.commit(heavy('a')));
+    expect(store.tables).to.equal(0);
+    store.commit(heavy('b'.repeat(200)));
+    await withFs(nearlyFull, async () => {
+      for (let round = 0; round < 8; round++) store.commit([put(['k', round], 'c')]);
+      store.drain();
+    });
+    expect(store.tables).to.equal(2);
   });
 
   it('put off a merge that the disk has no room for', async () => {

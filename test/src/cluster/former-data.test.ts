@@ -7,11 +7,14 @@ import { unpack } from 'msgpackr';
 import { createCluster, kv, openKeyValueStore } from 'synod';
 import { ROOT } from '../../files.ts';
 
-/** As each was left by a process of commit e9c92ca that was killed: `key 0` to `key 99` without `key 7`, and bytes. */
+/**
+ * As each was left by a process that was killed: `key 0` to `key 99` without `key 7`, and bytes. Of commit e9c92ca, unless the name
+ * tells a later format: the log of 3 is in its second half; that of 4 has grown, and its stores have tables.
+ */
 const FOLDERS = new URL('test/src/cluster/former-data/', ROOT);
 const BINARY = Uint8Array.of(0, 1, 127, 128, 255);
 
-describe('a data folder of the first release', () => {
+describe('a data folder of an earlier release', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'synod-test-'));
@@ -36,9 +39,10 @@ describe('a data folder of the first release', () => {
     expect(await get('binary')).to.deep.equal(BINARY);
   }
 
-  for (const protocol of ['paxos', 'raft'] as const) {
-    it(`opens whole: ${protocol}`, async () => {
-      unpackFolder(protocol);
+  for (const name of ['paxos', 'raft', 'raft-format-3', 'raft-format-4']) {
+    it(`opens whole: ${name}`, async () => {
+      const protocol = name === 'paxos' ? 'paxos' : 'raft';
+      unpackFolder(name);
       await using cluster = await createCluster({ protocol, nodes: 3, application: kv, dataDir: folder });
       const store = openKeyValueStore(await cluster.client());
       await expectAll((key) => store.get(key));

@@ -11,12 +11,13 @@ const SLACK_BYTES = 256 * 1024 * 1024;
  * The newest tables that are to become one now, by size-tiered compaction; none if that is not due.
  * @param first tables before this one are being merged.
  */
-export function dueForMerge(manifest: Manifest, first: number): Manifest {
+export function dueForMerge(manifest: Manifest, first: number, bytesMax: number): Manifest {
   const sizes = manifest.map((table) => Math.max(SMALL_BYTES, tableBytesOf([table])));
   let newerBytes = sizes.slice(first).reduce((sum, bytes) => sum + bytes, 0);
   for (let place = first; place < sizes.length; place++) {
     const bytes = sizes[place]!;
     newerBytes -= bytes;
+    if (bytes + newerBytes > bytesMax) continue;
     const count = sizes.length - place;
     const isTierFull = count >= FANOUT && newerBytes >= (FANOUT / 2) * bytes;
     if (isTierFull || (place === 0 && newerBytes > Math.max(bytes, SLACK_BYTES)))

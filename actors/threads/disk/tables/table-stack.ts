@@ -3,8 +3,9 @@ import { DiskFullError } from '../../../errors.ts';
 import { WRITE_HEADER_BYTES, WriteCursor } from '../../../packed-writes.ts';
 import { Span } from '../../../span.ts';
 import type { Cancel, Clock } from '../../../world.ts';
-import { diskErrorOf } from '../disk-errors.ts';
+import { diskErrorOf, freeBytesOf } from '../disk-errors.ts';
 import type { Environment } from '../environment.ts';
+import { removeInParts } from '../files.ts';
 import { bytesOf } from '../packed-transaction.ts';
 import { dueForMerge, mergesOwed } from './compaction.ts';
 import { type Manifest, type TableEntry, tableBytesOf, tableFilesIn, tablePath } from './manifest.ts';
@@ -18,6 +19,13 @@ export const HEAVY_WRITES = 8192;
 export const CALM_MS = 30_000;
 /** A store may have tables while there is room for so many times their size: for a merge, or for half-full pages of LMDB. */
 const ROOM_PER_BYTE = 4;
+/** Tables take more room than LMDB: none is begun on a disk with less than this free. */
+const FREE_BYTES_MIN = 1024 ** 3;
+/** A job begins if so many times the size of its tables is free: other nodes may do the same on this disk. */
+const FREE_PER_MERGED = 3;
+const FREE_PER_DRAINED = 8;
+/** Steps that a crowded store does for each part that is added, so that its drain gains on the load. */
+const CROWDED_STEPS = 8;
 /** A step of a drain, which may touch as many pages. */
 const DRAINED_WRITES_MAX = 2048;
 
@@ -31,8 +39,8 @@ interface Job {
 
 /** Told of what happens between commits. */
 export interface StackListener {
-  /** Tables were replaced: their room is free once readers let go of them. */
-  changed(): void;
+  /** Their files stay until {@link TableStack.remove}: a reader may be about to open them. */
+  replaced(tables: readonly number[]): void;
   failed(cause: unknown): void;
 }
 
@@ -53,6 +61,7 @@ export class TableStack {
   readonly #listener: StackListener;
   #manifest: Manifest;
   #nextNumber: number;
+  readonly #replaced = new Set<number>();
   /** In the order of their tables. The last one is the smallest, and goes first. */
   #jobs: Job[] = [];
   #heavyMs: number;
@@ -75,15 +84,17 @@ export class TableStack {
     this.#plan();
   }
 
-  /** Writes runs, all of them or nothing. After an error it must be closed. */
+  /** Writes runs, all of them or nothing. After an error it must be halted. */
   commit(runs: readonly Uint8Array[]): void {
     const bytes = bytesOf(runs);
     const tableBytes = tableBytesOf(this.#manifest);
     if (isHeavy(runs)) this.#heavyMs = this.#clock.now();
-    const isWanted = !this.#isCalm() || tableBytes > PART_BYTES;
+    const isWanted =
+      tableBytes > PART_BYTES || (!this.#isCalm() && freeBytesOf(this.#folder) > FREE_BYTES_MIN);
     if (isWanted && this.#environment.hasRoom(ROOM_PER_BYTE * (tableBytes + bytes))) {
       this.#push(runs);
-      const owed = (mergesOwed(this.#manifest) * bytes) / PART_BYTES;
+      const owed =
+        ((mergesOwed(this.#manifest) + (this.#isCrowded() ? CROWDED_STEPS : 0)) * bytes) / PART_BYTES;
       for (let paid = 0; paid < owed && this.#jobs.length > 0; paid++) this.#step();
     } else {
       this.#giveUp(this.#jobs);
@@ -93,21 +104,42 @@ export class TableStack {
     this.#plan();
   }
 
-  /** The tables stay as they are. */
-  close(): void {
+  /** Removes the files of tables that were replaced. `areOpen`: a snapshot may go on reading them. */
+  remove(tables: readonly number[], areOpen: boolean): void {
+    for (const number of tables) {
+      if (!this.#replaced.delete(number)) continue;
+      const path = tablePath(this.#folder, number);
+      if (areOpen) rmSync(path, { force: true });
+      else finish(removeInParts(path));
+    }
+  }
+
+  /** Nothing more is written. It does not throw. */
+  halt(): void {
     this.#cancel();
+  }
+
+  /** When the reader has gone. The tables stay as they are. */
+  close(): void {
+    this.halt();
     this.#giveUp(this.#jobs);
+    this.remove([...this.#replaced], true);
   }
 
   #isCalm(): boolean {
     return this.#clock.now() - this.#heavyMs >= CALM_MS;
   }
 
+  /** Whether the tables take half of what they may. Then they are drained under any load: at the limit, writes would wait for that. */
+  #isCrowded(): boolean {
+    return !this.#environment.hasRoom(2 * ROOM_PER_BYTE * tableBytesOf(this.#manifest));
+  }
+
   #push(runs: readonly Uint8Array[]): void {
     const { cleared, writes } = sortRuns(runs);
     // They would bring back what is cleared now.
     if (cleared.length > 0) this.#giveUp(this.#jobs);
-    else if (!this.#isCalm()) this.#giveUp(this.#jobs.filter(({ isDrain }) => isDrain));
+    else if (!this.#isCalm() && !this.#isCrowded()) this.#giveUp(this.#jobs.filter(({ isDrain }) => isDrain));
     const table = finish(writeTable(this.#folder, this.#nextNumber++, writes));
     const older = this.#manifest.map((entry) => ({ ...entry, cleared: [...entry.cleared, ...cleared] }));
     this.#manifest = table === undefined ? older : [...older, table];
@@ -117,20 +149,9 @@ export class TableStack {
   /** Begins what is due, and sees to the next step. */
   #plan(): void {
     this.#cancel();
-    const manifest = this.#manifest;
-    if (manifest.length === 0) return;
-    const nowMs = this.#clock.now();
-    if (nowMs - this.#fullMs >= CALM_MS) {
-      const busy = this.#jobs.at(-1)?.tables.at(-1)?.number;
-      const isDrain = busy === undefined && this.#isCalm();
-      const tables = isDrain
-        ? manifest
-        : dueForMerge(manifest, manifest.findIndex(({ number }) => number === busy) + 1);
-      if (tables.length > 0)
-        this.#jobs.push({ isDrain, tables, steps: isDrain ? this.#drain(tables) : this.#merge(tables) });
-    }
-    const waitMs = this.#jobs.length > 0 ? 0 : Math.max(this.#heavyMs, this.#fullMs) + CALM_MS - nowMs;
-    this.#cancel = this.#clock.after(waitMs, () => {
+    if (this.#manifest.length === 0) return;
+    if (this.#clock.now() - this.#fullMs >= CALM_MS) this.#beginJob();
+    this.#cancel = this.#clock.after(this.#jobs.length > 0 ? 0 : CALM_MS / 4, () => {
       try {
         if (this.#jobs.length > 0) this.#step();
         this.#plan();
@@ -138,6 +159,20 @@ export class TableStack {
         this.#listener.failed(cause);
       }
     });
+  }
+
+  #beginJob(): void {
+    const manifest = this.#manifest;
+    const freeBytes = freeBytesOf(this.#folder);
+    const busy = this.#jobs.at(-1)?.tables.at(-1)?.number;
+    const mayDrain = busy === undefined && freeBytes > FREE_PER_DRAINED * tableBytesOf(manifest);
+    if (mayDrain && (this.#isCalm() || this.#isCrowded())) {
+      this.#jobs.push({ isDrain: true, tables: manifest, steps: this.#drain(manifest) });
+      return;
+    }
+    const first = manifest.findIndex(({ number }) => number === busy) + 1;
+    const tables = dueForMerge(manifest, first, freeBytes / FREE_PER_MERGED);
+    if (tables.length > 0) this.#jobs.push({ isDrain: false, tables, steps: this.#merge(tables) });
   }
 
   #step(): void {
@@ -166,8 +201,9 @@ export class TableStack {
     const first = this.#manifest.findIndex(({ number }) => number === tables[0]!.number);
     this.#manifest = this.#manifest.toSpliced(first, tables.length, ...(table === undefined ? [] : [table]));
     this.#environment.commitManifest(this.#manifest);
-    for (const { number } of tables) rmSync(tablePath(this.#folder, number), { force: true });
-    this.#listener.changed();
+    const numbers = tables.map(({ number }) => number);
+    for (const number of numbers) this.#replaced.add(number);
+    this.#listener.replaced(numbers);
   }
 
   *#merge(tables: Manifest): Job['steps'] {
