@@ -1,8 +1,11 @@
 import { OPERATION_BYTES_MAX, packedBytesOver } from '../../machines/replication/limits.ts';
-import { estimateBytes, plainCopy } from '../../machines/replication/plain-data.ts';
+import { estimateBytes, isText, plainCopy } from '../../machines/replication/plain-data.ts';
 import { isRefusal } from '../../machines/replication/refusal.ts';
 import { BadOperationError, OperationTooLargeError } from '../applications/errors.ts';
 import { RefusedError } from '../errors.ts';
+
+const EMPTY_LIST_BYTES = estimateBytes([]);
+const SMALL_BYTES_MAX = 1024 * 1024;
 
 export type InputKind = 'an operation' | 'a query';
 
@@ -16,6 +19,8 @@ export interface PlainInput {
 
 /** Checks what a caller hands in for an application. @throws BadOperationError, OperationTooLargeError. */
 export function plainInput(application: string, kind: InputKind, value: unknown): PlainInput {
+  const tuple = Array.isArray(value) ? smallTuple(value) : undefined;
+  if (tuple !== undefined) return tuple;
   let copy: unknown;
   try {
     copy = plainCopy(value);
@@ -26,6 +31,20 @@ export function plainInput(application: string, kind: InputKind, value: unknown)
   const tooManyBytes = packedBytesOver(OPERATION_BYTES_MAX, copy, bytes);
   if (tooManyBytes === undefined) return { copy, bytes };
   throw new OperationTooLargeError(application, kind, tooManyBytes, OPERATION_BYTES_MAX);
+}
+
+/** The same in one pass, for a short list of texts and numbers; undefined for anything else. */
+function smallTuple(items: readonly unknown[]): PlainInput | undefined {
+  const copy = new Array<unknown>(items.length);
+  let bytes = EMPTY_LIST_BYTES;
+  for (let place = 0; place < items.length; place++) {
+    const item = items[place];
+    if (typeof item === 'number') copy[place] = item + 0;
+    else if (isText(item)) copy[place] = item;
+    else return undefined;
+    bytes += estimateBytes(item);
+  }
+  return bytes <= SMALL_BYTES_MAX ? { copy, bytes } : undefined;
 }
 
 /** The error where the application has refused its input; undefined where it has given a result, or an answer. */

@@ -3,7 +3,7 @@ import type { Outcome, Reply, Request } from '../../machines/replication/client-
 import { encodeChunk, encodeOperations } from '../../machines/replication/command.ts';
 import { sizeMark } from '../../machines/replication/limits.ts';
 import { isRefusal } from '../../machines/replication/refusal.ts';
-import { RESULT_FORGOTTEN } from '../../machines/replication/session-table.ts';
+import { RESULT_FORGOTTEN, SESSION_RESULTS_MAX } from '../../machines/replication/session-table.ts';
 import {
   ClosedError,
   OverloadedError,
@@ -26,6 +26,9 @@ const CHUNK_BYTES_MAX = 1024 * 1024;
 const UNDER_WAY_BYTES_MAX = 16 * 1024 * 1024;
 /** How much longer the answer may take for each mebibyte that is under way. */
 const EXTRA_MS_PER_MIB = 100;
+
+/** An operation is sent again at once when this part of `inFlightMax` has been answered after it. */
+const OVERTAKING_PART = 1 / 16;
 
 /** Consecutive operations. A chunk has whole groups. */
 interface PendingGroup {
@@ -278,6 +281,9 @@ export class Session implements GatewayUser {
       if (group.answered < group.calls.inputs.length) break;
       this.#groups.shift();
     }
+    // A reply was lost, and later ones come so fast that `inFlightMax` could be reached before the next retry.
+    if (first - 1 - this.#acknowledged > Math.min(this.#inFlightMax, SESSION_RESULTS_MAX) * OVERTAKING_PART)
+      this.#fillGap(this.#acknowledged + 1);
     if (this.#acknowledged === before) return;
     this.#backoff.reset(nowMs);
     if (this.#groups.size === 0) this.#noteIdle();

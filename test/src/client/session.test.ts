@@ -27,6 +27,7 @@ async function openSession() {
       await host.pass(ms);
       return host.arrived
         .splice(0)
+        .filter(({ message }) => message.type === 'request')
         .map(({ message }) => decodeChunk((message as Request).chunk) as OperationsChunk);
     },
   };
@@ -86,5 +87,34 @@ describe('operations of one moment', () => {
     await sentWithin(1);
     reply({ kind: 'results', first: 1, results: [true, true, true] });
     expect(await results).to.deep.equal([undefined, true, undefined]);
+  });
+});
+
+describe('operations under heavy load', () => {
+  it('are sent again at once when thousands of later ones are answered', async () => {
+    const { execute, reply, sentWithin } = await openSession();
+    for (let number = 1; number <= 5000; number++) execute('a', number);
+    await sentWithin(1);
+    reply({ kind: 'results', first: 600, results: [1] });
+    expect(await sentWithin(1)).to.deep.equal([]);
+    reply({ kind: 'results', first: 5000, results: [1] });
+    expect((await sentWithin(1))[0]).to.include({ first: 1 });
+  });
+
+  it('gather for 3 ms among hundreds of queries, and not among few', async () => {
+    const { client, execute, sentWithin } = await openSession();
+    const sentAmong = async (queries: number) => {
+      execute('a', 1);
+      for (let number = 0; number < queries; number++)
+        void client.query({ name: 'a', query: () => 0 }, number);
+      return (await sentWithin(0.5)).length;
+    };
+    expect([
+      await sentAmong(200),
+      await sentAmong(20),
+      await sentAmong(200),
+      await sentAmong(200),
+    ]).to.deep.equal([1, 1, 0, 0]);
+    expect((await sentWithin(1.5)).map(({ operations }) => operations.length)).to.deep.equal([2]);
   });
 });
