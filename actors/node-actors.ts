@@ -12,7 +12,7 @@ interface Actor {
   readonly address: Address;
   readonly role: string;
   readonly parent: Address | undefined;
-  readonly input: unknown;
+  input: unknown;
   readonly timerIds: Set<string>;
   readonly children: Set<Actor>;
   snapshot: AnyMachineSnapshot | undefined;
@@ -135,9 +135,9 @@ export class NodeActors {
     }
     this.#reports.stepped(actor, event, before);
     if (actor.snapshot.status === 'done') {
+      const output: unknown = actor.snapshot.output;
       this.#remove(actor);
-      if (actor.parent !== undefined)
-        this.#listener.done(actor.address, actor.parent, actor.snapshot.output as unknown);
+      if (actor.parent !== undefined) this.#listener.done(actor.address, actor.parent, output);
     }
     for (let child = this.#spawned.shift(); child !== undefined; child = this.#spawned.shift()) {
       // Stopped in the step that spawned it, or since.
@@ -187,5 +187,8 @@ export class NodeActors {
     this.#reports.removed(actor);
     if (actor.parent !== undefined) this.#actors.get(actor.parent)?.children.delete(actor);
     for (const child of actor.children) this.#remove(child);
+    // Tables that the map has outgrown still refer to it: the collector would carry all its data to old memory.
+    actor.snapshot = undefined;
+    actor.input = undefined;
   }
 }

@@ -103,13 +103,9 @@ export class Span {
 
   /** Reads from the three cache lines that a small record at a position takes, for a later read to find them there. */
   prefetch(position: number): number {
-    const { view } = this;
-    const last = this.end - 1;
-    return (
-      view.getUint8(position) ^
-      view.getUint8(Math.min(position + 64, last)) ^
-      view.getUint8(Math.min(position + 128, last))
-    );
+    const { bytes } = this;
+    if (position + 128 >= this.end) return 0;
+    return bytes[position]! ^ bytes[(position + 64) | 0]! ^ bytes[(position + 128) | 0]!;
   }
 
   isAscii(): boolean {

@@ -37,6 +37,8 @@ export interface ThreadHostOptions extends HostOptions {
   readonly journalBytesMax?: number;
   /** Megabytes of heap for each node; one that needs more dies. By default what Node.js gives a thread. */
   readonly memoryMbMax?: number;
+  /** Garbage is collected early. That saves memory, and costs little where few objects outlive their turn. */
+  readonly hasSmallHeaps?: boolean;
   /**
    * A node whose thread has waited and computed for so long while it loaded its modules does not start: 6,000 by default. The
    * time that it stands in line for a processor does not count.
@@ -74,6 +76,7 @@ export const THREAD_HOST_RULES = required(
     journalBytesMax: number(1),
     memoryMbMax: number(1),
     loadingMsMax: number(1),
+    hasSmallHeaps: flag,
     flushesItself: flag,
     spareThreadAfterMs: milliseconds(0),
     clients: text,

@@ -98,6 +98,7 @@ export class ThreadHost implements Host {
     this.random = seededRandom(options.seed ?? freshSeed());
     this.#threads = new NodeThreads({
       memoryMbMax: options.memoryMbMax,
+      hasSmallHeaps: options.hasSmallHeaps,
       module: options.program.module,
       spareAfterMs: options.spareThreadAfterMs,
       loadingMsMax: options.loadingMsMax ?? LOADING_MS_MAX,

@@ -3,7 +3,7 @@ import type { Memory } from '../../actors/memory.ts';
 import { withDefaults } from '../../actors/options.ts';
 import type { LoadProgram, ProgramReference } from '../../actors/program.ts';
 import type { Random } from '../../actors/world.ts';
-import { defaultsFor } from '../replication/small-journal.ts';
+import { defaultsFor, SMALL_PACE } from '../replication/small-journal.ts';
 import { BadServerIdError } from './errors.ts';
 import { INCARNATION_MAX, isServerId, type Origin, originOf } from './origin.ts';
 import {
@@ -32,7 +32,7 @@ export const program: LoadProgram = (
   options,
 ) => {
   const settings = withDefaults(
-    defaultsFor(EVENTUAL_DEFAULTS, journalBytesMax),
+    defaultsFor(EVENTUAL_DEFAULTS, SMALL_PACE, journalBytesMax),
     options as Partial<EventualSettings>,
   );
   const server = idOf(node);

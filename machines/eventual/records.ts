@@ -86,11 +86,11 @@ export function recoveryRecord({ isLearning, isPartial }: Recovery): JournalWrit
 }
 
 export function logRecord(first: number, run: Uint8Array): JournalWrite {
-  return { key: [LOG, first], value: run };
+  return { key: [LOG, first], value: run, isTransient: true };
 }
 
 export function redoRecord(number: number, parts: readonly Redo[]): JournalWrite {
-  return { key: [REDO, number], value: pack(parts) };
+  return { key: [REDO, number], value: pack(parts), isTransient: true };
 }
 
 export function stateRecord({ held, seen, origin, unsure, written }: StoredState): JournalWrite {

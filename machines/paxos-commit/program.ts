@@ -7,7 +7,7 @@ import { loadAcceptorRecords } from '../paxos/acceptor-records.ts';
 import { compareBallots, LOWEST_BALLOT } from '../paxos/ballot.ts';
 import { commander } from '../paxos/commander.ts';
 import { scout } from '../paxos/scout.ts';
-import { defaultsFor } from '../replication/small-journal.ts';
+import { defaultsFor, SMALL_PACE } from '../replication/small-journal.ts';
 import { validator } from '../two-phase-commit/coordinator/validator.ts';
 import { GroupJournal } from '../two-phase-commit/journal.ts';
 import { LockTable } from '../two-phase-commit/locks.ts';
@@ -56,7 +56,7 @@ export const program: LoadProgram = (
 ) => {
   const { nodes, settings: changed } = options as PaxosCommitOptions;
   const settings = withDefaults<PaxosCommitSettings>(
-    defaultsFor(PAXOS_COMMIT_DEFAULTS, journalBytesMax),
+    defaultsFor(PAXOS_COMMIT_DEFAULTS, SMALL_PACE, journalBytesMax),
     changed,
   );
   const [first, ...followers] = nodes;

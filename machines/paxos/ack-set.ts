@@ -29,7 +29,10 @@ export function addAck(
   { from, life = 0, lives }: Incarnations & { readonly from: Address },
 ): AckSet {
   const node = nodeOf(from);
-  const known = mergeIncarnations(acks.lives, { ...lives, [node]: Math.max(life, lives?.[node] ?? 0) });
+  const known =
+    life === 0 && lives === undefined
+      ? acks.lives
+      : mergeIncarnations(acks.lives, { ...lives, [node]: Math.max(life, lives?.[node] ?? 0) });
   const answered = new Map(acks.answered).set(node, Math.max(life, acks.answered.get(node) ?? 0));
   for (const [other, incarnation] of answered)
     if (incarnation < (known.get(other) ?? 0)) answered.delete(other);

@@ -98,7 +98,7 @@ function tellReplicas({ context }: { context: CommanderContext }): readonly Effe
   const elsewhere: Decision = { type: 'decision', ballot, slot };
   return context.nodes.map((node) =>
     node === context.node
-      ? send<Decision>(addressOf(node, 'replica'), { ...elsewhere, batch })
+      ? send<Decision>(addressOf(node, 'replica'), { type: 'decision', ballot, slot, batch })
       : sendLazily<Decision>(addressOf(node, 'replica'), elsewhere),
   );
 }

@@ -3,15 +3,18 @@ import type { ReadBatch } from './acceptor-records.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from './ballot.ts';
 import type { Unloading } from './messages.ts';
 
+/** A larger map seldom outgrows its table. */
+const RENEWED_SLOTS_MAX = 1024;
+
 /** The slots that a replica has learned of, around the one that it applies next. */
 export interface DecisionLog {
   /** Decided batches: those that wait for an earlier slot, and the last ones that were applied. */
-  readonly decided: Map<Slot, Batch>;
+  decided: Map<Slot, Batch>;
   decidedBytes: number;
   /** Applied slots whose batch is left to the journal, each with the ballot in which it was accepted there. */
   readonly unloaded: Map<Slot, Ballot>;
   /** Pvalues that the acceptor on this node has accepted, from the next slot on: most will be decided. */
-  readonly accepted: Map<Slot, Pvalue>;
+  accepted: Map<Slot, Pvalue>;
   /** Slots decided in this ballot, whose batch is not known yet. */
   readonly announced: Map<Slot, Ballot>;
   /** The highest slot that is known to be decided. */
@@ -77,10 +80,18 @@ export function unload(log: DecisionLog, { pvalues, keptFrom }: Unloading): void
     log.decidedBytes -= bytesOf(batch);
     log.unloaded.set(slot, ballot);
   }
+  // A table that a map has outgrown refers to its entries, and to the next table. Once one is in old memory, every batch after it
+  // would be carried there, too.
+  log.accepted = new Map(log.accepted);
+  if (log.decided.size <= RENEWED_SLOTS_MAX) log.decided = new Map(log.decided);
+  let lost = 0;
   for (const slot of log.unloaded.keys()) {
     if (slot >= keptFrom) break;
     log.unloaded.delete(slot);
+    lost = slot;
   }
+  // A replica that lacks that one needs a snapshot anyway.
+  if (lost > 0) skipTo(log, lost);
 }
 
 /** Deletes the oldest applied batches beyond `bytesMax`. */

@@ -3,7 +3,7 @@ import type { LoadProgram, ProgramReference } from '../../actors/program.ts';
 import { type ApplicationReference, loadApplications } from '../replication/load-applications.ts';
 import { programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
-import { defaultsFor } from '../replication/small-journal.ts';
+import { defaultsFor, SMALL_LOG_BYTES } from '../replication/small-journal.ts';
 import { snapshotSender } from '../replication/snapshot-sender.ts';
 import { acceptor } from './acceptor.ts';
 import type { AcceptorInput } from './acceptor-context.ts';
@@ -36,7 +36,10 @@ export function paxosProgram(options: PaxosOptions): ProgramReference {
 export const program: LoadProgram = async (world, options) => {
   const { node, memory, journal, store, random } = world;
   const { nodes, applications: references, settings: changed } = options as PaxosOptions;
-  const settings = withDefaults<PaxosSettings>(defaultsFor(PAXOS_DEFAULTS, world.journalBytesMax), changed);
+  const settings = withDefaults<PaxosSettings>(
+    defaultsFor(PAXOS_DEFAULTS, { acceptedBytesMax: SMALL_LOG_BYTES }, world.journalBytesMax),
+    changed,
+  );
   const records = loadAcceptorRecords(journal);
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);

@@ -18,7 +18,6 @@ import {
   type ReplicaInput,
 } from './replica-context.ts';
 import * as learning from './replica-decisions.ts';
-import type { PaxosSettings } from './settings.ts';
 
 /**
  * The replica (PMMC, figure 1): applies the decided commands in the order of their slots, and answers clients. Unlike in
@@ -54,7 +53,7 @@ export const replica = setup({
   context: ({ input }) => ({
     ...newReplicaContext({
       ...input,
-      unwrittenMax: unwrittenMax(input.settings),
+      unwrittenMax: unwrittenMax(input),
       self: addressOf(input.node, 'replica'),
       leaderRole: 'leader',
     }),
@@ -148,9 +147,14 @@ export const replica = setup({
 });
 
 /** A replica that is behind gets decisions or a snapshot: a deleted decision must be in the store. */
-function unwrittenMax({ acceptedBytesMax, decisionBytesMax }: PaxosSettings): LogSize {
+function unwrittenMax({ settings, readBatch }: ReplicaInput): LogSize {
+  const { acceptedBytesMax, decisionBytesMax, logCacheBytes = decisionBytesMax } = settings;
+  const isUnloading = readBatch !== undefined && logCacheBytes < decisionBytesMax / 2;
   return {
     slots: ACCEPTED_SLOTS_MAX * UNWRITTEN_SHARE,
-    bytes: Math.min(acceptedBytesMax * UNWRITTEN_SHARE, decisionBytesMax / 2),
+    bytes: Math.min(
+      acceptedBytesMax * UNWRITTEN_SHARE,
+      isUnloading ? Number.POSITIVE_INFINITY : decisionBytesMax / 2,
+    ),
   };
 }

@@ -3,7 +3,7 @@ import type { LoadProgram, ProgramReference } from '../../actors/program.ts';
 import { type ApplicationReference, loadApplications } from '../replication/load-applications.ts';
 import { programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
-import { defaultsFor } from '../replication/small-journal.ts';
+import { defaultsFor, SMALL_LOG_BYTES } from '../replication/small-journal.ts';
 import { snapshotSender } from '../replication/snapshot-sender.ts';
 import { initialConfiguration } from './configuration.ts';
 import { loadServerRecords, readEntry, toAnchor } from './records.ts';
@@ -29,7 +29,10 @@ export function raftProgram(options: RaftOptions): ProgramReference {
 export const program: LoadProgram = async (world, options) => {
   const { node, journal, store, random, clock, memory } = world;
   const { nodes, applications: references, settings: changed } = options as RaftOptions;
-  const settings = withDefaults<RaftSettings>(defaultsFor(RAFT_DEFAULTS, world.journalBytesMax), changed);
+  const settings = withDefaults<RaftSettings>(
+    defaultsFor(RAFT_DEFAULTS, { logBytesMax: SMALL_LOG_BYTES }, world.journalBytesMax),
+    changed,
+  );
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications);
   const programs = programsOf(applications, node, 'server', state, world);

@@ -1,9 +1,9 @@
 import { firstEntries, SHOWN } from '../../actors/inspection.ts';
-import type { JournalView, JournalWrite } from '../../actors/journal.ts';
+import type { JournalView } from '../../actors/journal.ts';
 import type { ApplicationState, ReadableState } from './application.ts';
 import { OperationState } from './operation-state.ts';
 import { type Packable, payloadBytes, readPayload, writePayload } from './record-payload.ts';
-import { checkedWrite, type PackedPart, RecordStore } from './record-store.ts';
+import { checkedWrite, RecordStore } from './record-store.ts';
 import { dataPrefix } from './state-records.ts';
 
 /** The data of one application, written behind. */
@@ -22,7 +22,7 @@ export class ApplicationStore implements ApplicationState {
     return firstEntries(this.scan(''));
   }
 
-  /** The approximate size of {@link takeDirty}. */
+  /** The approximate size of the changes that no transaction has yet. */
   get dirtyBytes(): number {
     return this.records.dirtyBytes;
   }
@@ -56,24 +56,5 @@ export class ApplicationStore implements ApplicationState {
   /** The current entries. The iterator is invalid after the next write. */
   scan(prefix: string, from = prefix): IterableIterator<readonly [key: string, value: unknown]> {
     return this.records.scan(prefix, from, readPayload);
-  }
-
-  /** As those of {@link RecordStore}. */
-  beginTaking(transaction: number): void {
-    this.records.beginTaking(transaction);
-  }
-
-  packTaken(bytesMax: number): PackedPart {
-    return this.records.packTaken(bytesMax);
-  }
-
-  /** Appends the unwritten records to a transaction. */
-  takeDirty(writes: JournalWrite[], transaction: number): void {
-    this.records.takeDirty(writes, transaction);
-  }
-
-  /** The transactions up to this one are on disk. */
-  persisted(transaction: number): void {
-    this.records.persisted(transaction);
   }
 }

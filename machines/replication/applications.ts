@@ -136,13 +136,13 @@ export class Applications {
   /** Begins a transaction with the unwritten records of all applications. */
   beginTaking(transaction: number): void {
     this.#taking = Array.from(this.#running.values(), ({ store }) => store);
-    for (const store of this.#taking) store.beginTaking(transaction);
+    for (const store of this.#taking) store.records.beginTaking(transaction);
   }
 
   /** Packs up to about so many bytes of them, and appends what is whole; gives whether that is all. */
   packTaken(writes: JournalWrite[], bytesMax: number): boolean {
     for (let bytes = 0; this.#taking.length > 0; ) {
-      const part = this.#taking[0]!.packTaken(bytesMax - bytes);
+      const part = this.#taking[0]!.records.packTaken(bytesMax - bytes);
       if (part.write !== undefined) writes.push(part.write);
       if (!part.isDone) return false;
       this.#taking.shift();
@@ -153,7 +153,7 @@ export class Applications {
 
   /** The transactions up to this one are on disk. */
   persisted(transaction: number): void {
-    for (const { store } of this.#running.values()) store.persisted(transaction);
+    for (const { store } of this.#running.values()) store.records.persisted(transaction);
   }
 
   #known(application: string): Running {

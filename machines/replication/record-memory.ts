@@ -65,6 +65,8 @@ export class RecordMemory {
   #open = 0;
   #spare: Span | undefined;
   #bytes = 0;
+  /** Of the records that are prefetched. */
+  #addresses = new Int32Array(0);
 
   #address = NOWHERE;
   #slab = new Span();
@@ -118,9 +120,18 @@ export class RecordMemory {
     const index = this.#index;
     let bits = 0;
     for (let place = 0; place < count; place++) bits ^= index.peek(hashes[place]!);
+    if (this.#addresses.length < count) this.#addresses = new Int32Array(2 * count);
+    const addresses = this.#addresses;
+    const slabs = this.#slabs;
+    let found = 0;
     for (let place = 0; place < count; place++) {
-      const address = index.addressIn(index.first(hashes[place]!));
-      bits ^= this.#slabs[address >>> POSITION_BITS]?.prefetch((address & POSITION_MASK) * ALIGNMENT) ?? 0;
+      addresses[found] = index.addressIn(index.first(hashes[place]!));
+      if (addresses[found] !== NOWHERE) found++;
+    }
+    // Without a branch that could be mispredicted.
+    for (let place = 0; place < found; place++) {
+      const address = addresses[place]!;
+      bits ^= slabs[address >>> POSITION_BITS]!.prefetch((address & POSITION_MASK) * ALIGNMENT);
     }
     keepReads(bits);
   }

@@ -94,7 +94,7 @@ export class GroupJournal {
   appendLazily({ group, kind, count, participants, refused, transactions }: JournalRecord): void {
     this.#note(group, placeOf(kind));
     const value = pack([kind, count, participants, refused, transactions]);
-    this.#lazy.push({ key: keyOf(group, placeOf(kind)), value });
+    this.#lazy.push({ key: keyOf(group, placeOf(kind)), value, isTransient: true });
   }
 
   remove(group: TransactionId): JournalWrite[] {

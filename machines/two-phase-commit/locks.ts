@@ -1,4 +1,5 @@
 import { PRIVATE_STATE } from '../../actors/private-state.ts';
+import { PackedPut } from './packed-put.ts';
 import type { Transaction } from './transaction.ts';
 
 /** The owner of locks, and its keys: `shared` to read, `exclusive` to write. No key occurs twice. */
@@ -134,7 +135,12 @@ export function keysOfAll(transactions: readonly Transaction[]): {
 } {
   const shared = new Set<string>();
   const exclusive = new Set<string>();
-  for (const { reads, conditions, writes } of transactions) {
+  for (const transaction of transactions) {
+    if (transaction instanceof PackedPut) {
+      exclusive.add(transaction.key);
+      continue;
+    }
+    const { reads, conditions, writes } = transaction;
     for (const write of writes) exclusive.add(write[0]);
     for (const read of reads) shared.add(read[0]);
     for (const condition of conditions) shared.add(condition[0]);

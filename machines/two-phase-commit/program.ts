@@ -1,6 +1,6 @@
 import { withDefaults } from '../../actors/options.ts';
 import type { LoadProgram, Program, ProgramReference } from '../../actors/program.ts';
-import { defaultsFor } from '../replication/small-journal.ts';
+import { defaultsFor, SMALL_PACE } from '../replication/small-journal.ts';
 import { type CoordinatorInput, coordinator } from './coordinator/coordinator.ts';
 import { groupCoordinator } from './coordinator/group-coordinator.ts';
 import { loadParticipants, nextIncarnation } from './coordinator/records.ts';
@@ -40,7 +40,7 @@ export const program: LoadProgram = (
 ) => {
   const { nodes, settings: changed } = options as TwoPhaseCommitOptions;
   const settings = withDefaults<TwoPhaseCommitSettings>(
-    defaultsFor(TWO_PHASE_COMMIT_DEFAULTS, journalBytesMax),
+    defaultsFor(TWO_PHASE_COMMIT_DEFAULTS, SMALL_PACE, journalBytesMax),
     changed,
   );
   const [first, ...founders] = nodes;

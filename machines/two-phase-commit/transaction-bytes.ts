@@ -1,7 +1,15 @@
 import { Buffer } from 'node:buffer';
-import { asBuffer } from '../../actors/span.ts';
+import { isPlainKeyText } from '../../actors/key-bytes.ts';
+import { asBuffer, Span } from '../../actors/span.ts';
 import { BadTransactionError } from './errors.ts';
-import { checkTransaction, TRANSACTION_BYTES_MAX, type Transaction, type Value } from './transaction.ts';
+import { PackedPut } from './packed-put.ts';
+import {
+  checkTransaction,
+  KEY_BYTES_MAX,
+  TRANSACTION_BYTES_MAX,
+  type Transaction,
+  type Value,
+} from './transaction.ts';
 
 /*
  * Transactions as bytes: a subset of MessagePack, so that `unpack` reads them too. Written by hand, because `pack` is slow
@@ -26,6 +34,9 @@ const NUMBER_BYTES = 8;
 
 type Item = Value | number | null;
 type Pair = readonly [string, Item];
+
+/** How a put begins, up to the size of its key. */
+const PUT = new Span(Buffer.of(LIST_OF_3, LIST, 0, 0, 0, 0, LIST, 0, 0, 0, 0, LIST, 0, 0, 0, 2, TEXT));
 
 const NO_PAIRS: readonly never[] = [];
 
@@ -90,6 +101,16 @@ export function unpackGroup(bytes: Uint8Array): Transaction[] {
   return transactions;
 }
 
+/** The same, with a {@link PackedPut} for each transaction of that form. */
+export function scanGroup(bytes: Uint8Array): Transaction[] {
+  const reader = new Reader(bytes);
+  const source = new Span(bytes);
+  const transactions: Transaction[] = [];
+  for (let left = reader.header(LIST); left > 0; left--)
+    transactions.push(reader.put(source) ?? reader.transaction());
+  return transactions;
+}
+
 function listBytes(list: readonly Pair[]): number {
   let bytes = HEADER_BYTES;
   for (const pair of list) bytes += itemBytes(pair[0]) + itemBytes(pair[1]);
@@ -110,7 +131,8 @@ function itemBytes(item: Item): number {
 
 function writeHeader(kind: number, length: number, target: Buffer, start: number): number {
   target[start] = kind;
-  return target.writeUInt32BE(length, start + 1);
+  for (let byte = 1; byte <= 4; byte++) target[start + byte] = length >>> (32 - 8 * byte);
+  return start + HEADER_BYTES;
 }
 
 function writeItem(item: Item, target: Buffer, start: number): number {
@@ -152,6 +174,20 @@ class Reader {
       conditions: this.#pairs(isValueOrNone),
       writes: this.#pairs(isValueOrNone),
     };
+  }
+
+  /** Undefined for any other transaction, of which nothing is read. `source` is of the same bytes, and is moved. */
+  put(source: Span): PackedPut | undefined {
+    const { length } = this.#bytes;
+    const keyStart = this.#position + PUT.length + 4;
+    if (keyStart > length || !PUT.isAt(source, this.#position)) return undefined;
+    const key = source.pointAt(source, keyStart, keyStart + source.view.getUint32(keyStart - 4));
+    const textStart = key.end + HEADER_BYTES;
+    if (textStart > length || this.#bytes[key.end] !== TEXT) return undefined;
+    const textEnd = textStart + source.view.getUint32(key.end + 1);
+    if (textEnd > length || key.length > KEY_BYTES_MAX || !isPlainKeyText(key)) return undefined;
+    this.#position = textEnd;
+    return new PackedPut(key, textStart, textEnd);
   }
 
   /** The length that stands in a header of that kind. */

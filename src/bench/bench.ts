@@ -19,7 +19,7 @@ import {
   type RateRow,
   warmUp,
 } from './rates.ts';
-import { makeWorkload, type Workload } from './workload.ts';
+import { KEY_COUNT, makeWorkload, type Workload } from './workload.ts';
 
 const LOAD_IN_FLIGHT = 1024;
 
@@ -132,7 +132,8 @@ async function* rowsOfRunning(
       yield await failoverRow(system, workload, options, tell);
       continue;
     }
-    if (operation !== 'write' && !isFilled) {
+    // Writes fill a store of the usual size while they warm up.
+    if ((operation !== 'write' || workload.keyCount > KEY_COUNT) && !isFilled) {
       for (const { name, system } of contestants)
         await fill(system, workload, (key) => tell(`filling the store of ${name.protocol}: key ${key}`, 0));
       isFilled = true;

@@ -63,8 +63,11 @@ async function createReplicatedLog<Name extends ProtocolName>(
     applications: [application].flat().map(({ name, module }) => ({ name, module })),
     ...(settings === undefined ? {} : { settings }),
   });
+  // Replicas keep their records outside of the heap, and their logs on disk.
+  const hasSmallHeaps =
+    others.journal !== 'memory' && [application].flat().every((one) => !('program' in one));
   return start(
-    { protocol, nodes: names, program, damaged: 'setAside', events: others, threads: others },
+    { protocol, nodes: names, program, hasSmallHeaps, damaged: 'setAside', events: others, threads: others },
     (host, group, afterwards) => new Cluster(protocol, host, group, afterwards),
     (cluster) => cluster.start(),
   );

@@ -57,7 +57,10 @@ export const THREAD_RULES: Rules<ThreadOptions> = {
 
 /** The group of nodes to start. */
 export interface GroupOptions
-  extends Pick<ThreadHostOptions, 'nodes' | 'program' | 'flushesItself' | 'spareThreadAfterMs'> {
+  extends Pick<
+    ThreadHostOptions,
+    'nodes' | 'program' | 'flushesItself' | 'spareThreadAfterMs' | 'hasSmallHeaps'
+  > {
   /** Named in the data folder, so that no other protocol opens it. */
   readonly protocol: string;
   /** What happens to a node whose files are damaged or gone. */

@@ -17,6 +17,15 @@ describe('a span', () => {
     }
   });
 
+  it('is copied exactly where its bytes would be a NaN, or -0', () => {
+    for (const number of ['010000000000f07f', 'ffffffffffffffff', '0000000000000080', '0100000000000000']) {
+      const bytes = Buffer.alloc(67, number, 'hex').fill(1, 0, 24);
+      const target = new Span(Buffer.alloc(bytes.length));
+      new Span(bytes).copyTo(target, 0);
+      expect(target.bytes).to.deep.equal(bytes);
+    }
+  });
+
   it('shows every odd byte at every place', () => {
     const plain = new Span(Buffer.alloc(23, 2));
     for (let place = 0; place < plain.length; place++) {

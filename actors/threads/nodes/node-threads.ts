@@ -9,18 +9,20 @@ import { limitLoading } from './loading-limit.ts';
 import type { NodeThreadTask } from './node-messages.ts';
 
 /**
- * What a node's log holds lives for seconds. V8 counts it with the heap, and looks through all of a small heap twice a second for
- * it: under load that took a sixth of the processor. With less than so many megabytes there is nothing to look for.
+ * `youngMbMax` is below V8's default: the buffers of frames are freed only when the young objects are collected. Old ones are not
+ * collected while they take less than `collectedMbMin`: under load V8 would look through a small heap twice a second, with a sixth
+ * of the processor.
  */
-const COLLECTED_MB_MIN = 96;
-
-/** Half of V8's default: the buffers of frames are freed only when the young objects are collected. */
-const YOUNG_MB_MAX = 24;
+const HEAPS = {
+  usual: { youngMbMax: 24, collectedMbMin: 96 },
+  small: { youngMbMax: 6, collectedMbMin: 28 },
+} as const;
 
 /** What threads of nodes are to be. */
 export interface NodeThreadsOptions {
   /** Megabytes of heap for each; by default what Node.js gives a thread. */
   readonly memoryMbMax: number | undefined;
+  readonly hasSmallHeaps?: boolean | undefined;
   /** The URL of the module that a thread which waits has loaded. */
   readonly module: string;
   /** A thread waits once no node has started for so long; undefined: none does. */
@@ -78,12 +80,17 @@ export class NodeThread {
   #isTaken = false;
 
   /** It starts with its first task. */
-  constructor({ memoryMbMax, loadingMsMax }: Pick<NodeThreadsOptions, 'memoryMbMax' | 'loadingMsMax'>) {
+  constructor({
+    memoryMbMax,
+    loadingMsMax,
+    hasSmallHeaps,
+  }: Pick<NodeThreadsOptions, 'hasSmallHeaps' | 'memoryMbMax' | 'loadingMsMax'>) {
     this.#loadingMsMax = loadingMsMax;
+    const { youngMbMax, collectedMbMin } = HEAPS[hasSmallHeaps ? 'small' : 'usual'];
     // V8 reads it when a thread starts, whoever starts it in this process, and keeps to half of `memoryMbMax`.
-    setFlagsFromString(`--initial-old-space-size=${COLLECTED_MB_MIN}`);
+    setFlagsFromString(`--initial-old-space-size=${collectedMbMin}`);
     this.#thread = new LastingThread(threadFile('node-thread', import.meta.url), {
-      maxYoungGenerationSizeMb: YOUNG_MB_MAX,
+      maxYoungGenerationSizeMb: youngMbMax,
       ...(memoryMbMax !== undefined && { maxOldGenerationSizeMb: memoryMbMax }),
     });
   }

@@ -14,7 +14,7 @@ import type {
   VoteNo,
 } from '../messages.ts';
 import { ABORTED, type Decision, isAcknowledged, presumed } from '../presumption.ts';
-import { unpackGroup } from '../transaction-bytes.ts';
+import { scanGroup, unpackGroup } from '../transaction-bytes.ts';
 import { formatId, type TransactionId } from '../transaction-id.ts';
 import type { Arguments, ParticipantContext } from './participant-context.ts';
 import type { GroupParticipantInput, VotedGroup } from './participant-state.ts';
@@ -126,7 +126,7 @@ export function spawnGroupParticipant(
   vote: Refusals | undefined,
 ): Effect {
   const { state } = context;
-  const contents = unpackGroup(transactions);
+  const contents = scanGroup(transactions);
   const key = String(id);
   context.lastTicket += 1;
   const group: VotedGroup = {

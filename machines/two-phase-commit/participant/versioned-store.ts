@@ -2,10 +2,14 @@ import { pack } from '../../../actors/codec.ts';
 import { firstEntries, SHOWN } from '../../../actors/inspection.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/journal.ts';
 import { PRIVATE_STATE } from '../../../actors/private-state.ts';
+import { Span } from '../../../actors/span.ts';
 import { ApplicationStore } from '../../replication/application-store.ts';
+import { hashOf } from '../../replication/record-index.ts';
+import { TEXT_HEADER_BYTES, writeTextHeader } from '../../replication/record-payload.ts';
 import { dataPrefix } from '../../replication/state-records.ts';
 import { WritePace } from '../../replication/write-pace.ts';
 import type { AbortReason } from '../client-messages.ts';
+import { PackedPut } from '../packed-put.ts';
 import type { Decision } from '../presumption.ts';
 import type { Transaction, Value } from '../transaction.ts';
 import { NO_VERSION, type TransactionId } from '../transaction-id.ts';
@@ -90,9 +94,23 @@ export class VersionedStore {
   applyGroup(id: TransactionId, contents: readonly Transaction[], { commits, refused }: Decision): void {
     if (!commits) return;
     const refusals = new Set(refused);
-    contents.forEach(({ writes }, place) => {
+    const { records } = this.#data;
+    const [key, text] = [new Span(), new Span()];
+    const hashes = new Int32Array(contents.length);
+    contents.forEach((put, place) => {
+      if (put instanceof PackedPut) hashes[place] = hashOf(put.keyIn(key));
+    });
+    records.prefetch(hashes, hashes.length);
+    contents.forEach((transaction, place) => {
       if (refusals.has(place)) return;
-      for (const write of writes) this.put(write[0], id + place, write[1]);
+      if (transaction instanceof PackedPut) {
+        const version = versionBytesOf(id + place);
+        const bytes = version.length + transaction.textIn(text).length;
+        const record = records.resizeBytes(transaction.keyIn(key), TEXT_HEADER_BYTES + bytes, hashes[place]);
+        text.copyTo(record, version.copyTo(record, writeTextHeader(record, bytes)));
+      } else {
+        for (const write of transaction.writes) this.put(write[0], id + place, write[1]);
+      }
     });
   }
 
@@ -145,7 +163,7 @@ export class VersionedStore {
   persisted(): void {
     const transaction = this.#flushing.shift();
     if (transaction === undefined) throw new Error('a transaction is on disk that was never written');
-    this.#data.persisted(transaction);
+    this.#data.records.persisted(transaction);
   }
 
   #mark(): JournalWrite[] {
@@ -153,6 +171,22 @@ export class VersionedStore {
     this.#isMarked = true;
     return [{ key: MARK, value: pack(true) }];
   }
+}
+
+const versionBytes = new Span(Buffer.alloc(`${Number.MAX_SAFE_INTEGER} `.length, ' '));
+const ZERO = 0x30;
+
+/** The digits of a version, and a space; valid until the next call. */
+function versionBytesOf(version: TransactionId): Span {
+  let start = versionBytes.end - 1;
+  let rest = version;
+  do {
+    const tens = Math.floor(rest / 10);
+    versionBytes.view.setUint8(--start, ZERO + (rest - 10 * tens));
+    rest = tens;
+  } while (rest > 0);
+  versionBytes.start = start;
+  return versionBytes;
 }
 
 function entryOf(stored: StoredEntry): Entry {

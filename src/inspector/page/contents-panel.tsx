@@ -95,7 +95,8 @@ function raftEntries({ base, entries }: RaftLog): ReadonlyMap<string, string> {
 
 /** Chunks of commands as clients pack them: `[1, session, first, acknowledged, operations, application]`. */
 function commandsOf(batch: unknown): string {
-  if (!Array.isArray(batch) || batch.length === 0) return 'no-op';
+  if (!Array.isArray(batch)) return 'on disk';
+  if (batch.length === 0) return 'no-op';
   const words = batch.map((chunk) => {
     if (!Array.isArray(chunk)) return textOf(chunk);
     if (chunk[0] === 0) return 'opens a session';

@@ -2,7 +2,11 @@ import { expect } from 'chai';
 import type { Effect } from '../../../actors/effects.ts';
 import { MemoryJournal } from '../../../actors/memory-journal.ts';
 import { acceptor } from '../../../machines/paxos/acceptor.ts';
-import { ACCEPTED_SLOTS_MAX, loadAcceptorRecords } from '../../../machines/paxos/acceptor-records.ts';
+import {
+  ACCEPTED_SLOTS_MAX,
+  batchReader,
+  loadAcceptorRecords,
+} from '../../../machines/paxos/acceptor-records.ts';
 import type { Ballot, Slot } from '../../../machines/paxos/ballot.ts';
 import type { AcceptorBounds, PaxosSettings } from '../../../machines/paxos/settings.ts';
 import { bytesOf } from '../../../machines/replication/batch.ts';
@@ -16,7 +20,12 @@ const HIGH = ballot(1, 'b');
 
 /** An acceptor over a journal: `restart` gives the next life of it, with what the former has persisted. */
 function acceptorOn(journal = new MemoryJournal(), changed: Partial<PaxosSettings & AcceptorBounds> = {}) {
-  const input = { node: 'a', settings: settings(changed), records: loadAcceptorRecords(journal) };
+  const input = {
+    node: 'a',
+    settings: settings(changed),
+    records: loadAcceptorRecords(journal),
+    readBatch: batchReader(journal),
+  };
   const role = new RoleDriver(acceptor, 'a/acceptor', input);
   const receive = (...[message, from]: Parameters<RoleDriver['receive']>) => {
     const effects = role.receive(message, from);
@@ -284,6 +293,41 @@ describe('the acceptor', () => {
       const effects = readCheck(LOW, 4);
       expect(sent(effects)).to.deep.equal([['b/leader', { type: 'readAck', ballot: HIGH, round: 4 }]]);
       expect(early(effects)).to.deep.equal([]);
+    });
+  });
+});
+
+describe('pvalues that the replica has applied', () => {
+  function applied(slots: number) {
+    const driver = acceptorOn(undefined, { logCacheBytes: 0, acceptedBytesMax: 16 * bytesOf(batch(1)) });
+    for (let slot = 1; slot <= 5; slot++) driver.p2a(LOW, slot);
+    expect(driver.receive({ type: 'applied', slot: slots } as never, 'a/replica')).to.deep.equal([
+      { effect: 'awaitDurable', token: 0 },
+    ]);
+    return {
+      ...driver,
+      flushed: () => sent(driver.receive({ type: 'persisted' }, 'a/acceptor'), 'unloading')[0]![1],
+    };
+  }
+
+  it('are left to the journal once it has them, and still told in phase 1', () => {
+    const { flushed, p1a, p2a } = applied(2);
+    p2a(HIGH, 2);
+    expect(flushed()).to.deep.include({ pvalues: [pvalue(LOW, 1, 1)] });
+    const accepted = [1, 2, 3, 4, 5].map((slot) => pvalue(slot === 2 ? HIGH : LOW, slot, slot));
+    expect(sent(p1a(HIGH), 'p1b')[0]![1]).to.deep.include({ accepted });
+  });
+
+  it('stay there below the floor, up to an eighth of the limit, of which no leader hears', () => {
+    const { flushed, collect, journal, p1a } = applied(4);
+    flushed();
+    collect(5);
+    expect(loadAcceptorRecords(journal).accepted.map(({ slot }) => slot)).to.deep.equal([3, 4, 5]);
+    expect(sent(p1a(HIGH), 'p1b')[0]![1]).to.deep.equal({
+      type: 'p1b',
+      ballot: HIGH,
+      floor: 5,
+      accepted: [pvalue(LOW, 5, 5)],
     });
   });
 });

@@ -1,13 +1,14 @@
 import { expect } from 'chai';
 import type { Effect } from '../../../actors/effects.ts';
 import { MemoryJournal } from '../../../actors/memory-journal.ts';
+import { acceptedRecord } from '../../../machines/paxos/acceptor-records.ts';
 import { bytesOf } from '../../../machines/replication/batch.ts';
 import { ReplicatedState } from '../../../machines/replication/replicated-state.ts';
 import type { SnapshotChunk, SnapshotCursor } from '../../../machines/replication/snapshot.ts';
 import { counter } from '../replication/counter.ts';
 import { receivers, sent, spawned } from '../role-driver.ts';
 import { chunkOf, currentReplica, replicaOn } from './replica-driver.ts';
-import { settings } from './values.ts';
+import { ballot, settings } from './values.ts';
 
 const { lagMs, retryMs, snapshotIdleMs, progressMs, writeBehindMs } = settings();
 const quietMs = writeBehindMs / 40;
@@ -356,5 +357,33 @@ describe('the replica, catching up', () => {
     for (let slot = 2; slot <= 100; slot++) decide(slot);
     decide(1);
     expect(state.applied).to.equal(100);
+  });
+});
+
+describe('a decision that the acceptor has left to the journal', () => {
+  const decided = { ballot: ballot(2, 'b'), slot: 1, batch: [chunkOf(1)] };
+  const other = { ...decided, ballot: ballot(1, 'c'), batch: [chunkOf(2)] };
+
+  function answerWith(unloaded: typeof decided, onDisk: typeof decided): readonly Effect[] {
+    const { receive, journal, catchUp } = currentReplica();
+    receive({ type: 'decision', ...decided }, 'b/commander/x');
+    receive({ type: 'unloading', pvalues: [unloaded], keptFrom: 1 }, 'a/acceptor');
+    journal.commit([acceptedRecord(onDisk)], () => {});
+    return catchUp('c', 1);
+  }
+
+  it('is read from there; one that it has not accepted stays in memory', () => {
+    for (const pvalue of [decided, other])
+      expect(sent(answerWith(pvalue, pvalue), 'decisions')[0]![1]).to.deep.include({
+        batches: [decided.batch],
+      });
+  });
+
+  it('has the store written for a snapshot, when its record is of another ballot', () => {
+    const effects = answerWith(decided, other);
+    expect([receivers(effects, 'decisions'), receivers(effects, 'writeStore')]).to.deep.equal([
+      [],
+      ['a/replica'],
+    ]);
   });
 });

@@ -1,6 +1,7 @@
 import type { Address, Message } from '../../../actors/address.ts';
 import type { Effect } from '../../../actors/effects.ts';
 import { MemoryJournal } from '../../../actors/memory-journal.ts';
+import { batchReader } from '../../../machines/paxos/acceptor-records.ts';
 import type { Slot } from '../../../machines/paxos/ballot.ts';
 import { replica } from '../../../machines/paxos/replica.ts';
 import type { PaxosSettings } from '../../../machines/paxos/settings.ts';
@@ -20,7 +21,13 @@ export function chunkOf(slot: Slot): Uint8Array {
 /** The replica of node a, beside a journal whose write-behind ends when the test says so. */
 export function replicaOn(journal = new MemoryJournal(), changed: Partial<PaxosSettings> = {}) {
   const state = new ReplicatedState(journal, [counter]);
-  const input = { node: 'a', nodes: NODES, settings: settings(changed), state };
+  const input = {
+    node: 'a',
+    nodes: NODES,
+    settings: settings(changed),
+    state,
+    readBatch: batchReader(journal),
+  };
   const role = new RoleDriver(replica, 'a/replica', input);
   const behind: Extract<Effect, { effect: 'persistBehind' }>[] = [];
   const noted = (effects: readonly Effect[]) => {

@@ -205,3 +205,22 @@ describe('a server goes on from a snapshot (thesis, chapter 5)', () => {
     ]);
   });
 });
+
+describe('entries that were handed over', () => {
+  const entryKey = ['entry', 2];
+  const handed = (driver: ServerDriver) =>
+    (sent(handOver(driver, 0), 'committed')[0]![1] as Committed).entries.map(({ batch }) => batch[0]![0]);
+
+  it('are left to the journal when they are many, and on disk', () => {
+    const driver = following(2, { settings: { logCacheBytes: 2 * ENTRY_BYTES } });
+    driver.append(3, at(2, 3), [entry(3, 3), entry(3, 4)]);
+    expect(driver.commit(3, 3, at(4, 3))).to.deep.include({ effect: 'awaitDurable', token: 3 });
+    const value = driver.journal.get(entryKey);
+    driver.journal.commit([{ key: entryKey, value: undefined }], () => {});
+    expect(handed(driver)).to.deep.equal([1, 2, 3]);
+    driver.receive({ type: 'persisted', token: 3 }, '0/server');
+    expect(() => handed(driver)).to.throw(/lost the entry 2/);
+    driver.journal.commit([{ key: entryKey, value }], () => {});
+    expect(handed(driver)).to.deep.equal([1, 2, 3]);
+  });
+});

@@ -22,6 +22,7 @@ import {
   baseRecords,
   entryRecord,
   loadServerRecords,
+  readEntry,
   type ServerRecords,
   voteRecord,
 } from '../../../machines/raft/records.ts';
@@ -78,6 +79,7 @@ export class ServerDriver {
       random: { next: () => chance, integer: (from: number) => from },
       clock: { now: () => this.#nowMs },
       records,
+      readEntry: (position) => readEntry(this.journal, position),
       applied,
       isFirstLeader: options.isFirstLeader ?? false,
       isNew: options.isNew ?? false,

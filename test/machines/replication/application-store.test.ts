@@ -30,12 +30,12 @@ class Harness {
   take(): void {
     while (this.#isTaking) this.pack();
     this.#isTaking = true;
-    this.store.beginTaking(++this.#lastTransaction);
+    this.store.records.beginTaking(++this.#lastTransaction);
   }
 
   pack(): void {
     if (!this.#isTaking) return;
-    const { isDone, write } = this.store.packTaken(1);
+    const { isDone, write } = this.store.records.packTaken(1);
     this.#isTaking = !isDone;
     if (isDone)
       this.#taken.push({ writes: write === undefined ? [] : [write], transaction: this.#lastTransaction });
@@ -44,7 +44,7 @@ class Harness {
   land(): void {
     const taken = this.#taken.shift();
     if (taken !== undefined)
-      this.#journal.commit(taken.writes, () => this.store.persisted(taken.transaction));
+      this.#journal.commit(taken.writes, () => this.store.records.persisted(taken.transaction));
   }
 
   /** The disk has it before the store is told. */
@@ -205,7 +205,7 @@ describe('the store of an application', () => {
     const filled = new ApplicationStore(journal, 0, 'app');
     for (const name of ['a', 'b', 'c']) filled.put(name, name);
     const writes: JournalWrite[] = [];
-    filled.takeDirty(writes, 1);
+    filled.records.takeDirty(writes, 1);
     journal.commit(writes, () => {});
     const reads: string[] = [];
     const counting = {
@@ -289,7 +289,7 @@ describe('the store of an application', () => {
           store.put('deleted', 1);
           store.delete('deleted');
           const writes: JournalWrite[] = [];
-          store.takeDirty(writes, 1);
+          store.records.takeDirty(writes, 1);
           const separate = entries.map(([name, last]) => ({
             key: ['data', 3, 'app', name],
             value: typeof last === 'string' && last.length <= 512 ? packedText(last) : pack(last),

@@ -55,7 +55,7 @@ function openService() {
     /** Goes on from what is on disk. */
     restart: () => {
       const writes: JournalWrite[] = [];
-      state.takeDirty(writes, ++transaction);
+      state.records.takeDirty(writes, ++transaction);
       journal.commit(writes, () => undefined);
       state = new ApplicationStore(journal, 0, chatService.name);
     },

@@ -1,0 +1,45 @@
+import { PRIVATE_STATE } from '../../actors/private-state.ts';
+import type { Span } from '../../actors/span.ts';
+import type { Transaction, Write } from './transaction.ts';
+
+const NONE: readonly never[] = [];
+
+/** A transaction that writes one text under an ASCII key, and does nothing else, as a `put` does. Nodes need not decode the text. */
+export class PackedPut implements Transaction {
+  readonly reads = NONE;
+  readonly conditions = NONE;
+  readonly key: string;
+  readonly #source: Span;
+  readonly #keyStart: number;
+  readonly #textStart: number;
+  readonly #textEnd: number;
+
+  constructor(key: Span, textStart: number, textEnd: number) {
+    this.key = key.bytes.toString(undefined, key.start, key.end);
+    this.#source = key;
+    this.#keyStart = key.start;
+    this.#textStart = textStart;
+    this.#textEnd = textEnd;
+  }
+
+  get writes(): readonly Write[] {
+    return [[this.key, this.#source.bytes.toString(undefined, this.#textStart, this.#textEnd)]];
+  }
+
+  get [PRIVATE_STATE](): unknown {
+    return this.writes;
+  }
+
+  toJSON(): Transaction {
+    return { reads: NONE, conditions: NONE, writes: this.writes };
+  }
+
+  /** Points a span at the bytes of its key. */
+  keyIn(span: Span): Span {
+    return span.pointAt(this.#source, this.#keyStart, this.#keyStart + this.key.length);
+  }
+
+  textIn(span: Span): Span {
+    return span.pointAt(this.#source, this.#textStart, this.#textEnd);
+  }
+}
