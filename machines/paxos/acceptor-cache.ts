@@ -7,7 +7,7 @@ import type { Pvalue, Slot } from './ballot.ts';
 import type { Unloading } from './messages.ts';
 
 /** The part of an acceptor's limits that it keeps below the floor, for replicas that are behind. */
-const KEPT_SHARE = 1 / 8;
+const KEPT_SHARE = 3 / 8;
 export const KEPT_SLOTS_MAX = ACCEPTED_SLOTS_MAX * KEPT_SHARE;
 
 /**
@@ -42,11 +42,11 @@ export const actions = {
   },
 };
 
-/** The first slot to keep: below the floor, the latest ones that the replica does not have in memory. */
-export function firstKept({ accepted, floor, keptFrom, settings }: AcceptorContext): Slot {
+/** The first slot to keep: below the floor, the latest ones that some replica lacks, and this one does not have in memory. */
+export function firstKept({ accepted, floor, keptFrom, neededFrom, settings }: AcceptorContext): Slot {
   let first = floor;
   let room = settings.acceptedBytesMax * KEPT_SHARE;
-  for (let slot = floor - 1; slot >= Math.max(keptFrom, floor - KEPT_SLOTS_MAX); slot--) {
+  for (let slot = floor - 1; slot >= Math.max(keptFrom, neededFrom, floor - KEPT_SLOTS_MAX); slot--) {
     const pvalue = accepted.get(slot);
     if (pvalue === undefined) continue;
     room -= bytesOf(pvalue.batch);

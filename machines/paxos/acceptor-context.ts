@@ -45,6 +45,8 @@ export interface AcceptorContext {
   floor: Slot;
   /** Slots from here to the floor are decided, and kept for new leaders of Paxos Commit, or for replicas that are behind. */
   keptFrom: Slot;
+  /** No replica lacks the slots below. */
+  neededFrom: Slot;
   /** All ids below are reserved; undefined: leaders may have given ids by their ballots. */
   idsBelow: number | undefined;
   /** The incarnation of this acceptor, and of others: how often each has lost its journal. */

@@ -41,6 +41,7 @@ export const acceptor = setup({
     answerP2a,
     answerReadCheck,
     collect,
+    dropUnneeded,
   },
   delays: { retryMs: ({ context }: Pick<Arguments, 'context'>) => context.settings.retryMs },
 }).createMachine({
@@ -60,6 +61,7 @@ export const acceptor = setup({
       .reduce((bytes, { batch }) => bytes + bytesOf(batch), 0),
     floor: input.records.floor,
     keptFrom: input.records.keptFrom,
+    neededFrom: 1,
     idsBelow: input.records.idsBelow,
     life: input.records.life,
     lives: input.records.lives,
@@ -132,6 +134,7 @@ export const acceptor = setup({
     readCheck: { actions: 'answerReadCheck' },
     collect: { actions: 'collect' },
     applied: { actions: 'chooseUnloaded' },
+    needed: { actions: 'dropUnneeded' },
     persisted: { actions: 'unload' },
     askLife: { actions: 'answerAskLife' },
     readmit: { actions: 'readmit' },
@@ -227,6 +230,13 @@ function collect({ context, event }: Arguments): Effect | undefined {
     context,
     slotsRecalled === undefined ? cache.firstKept(context) : event.floor - slotsRecalled,
   );
+}
+
+function dropUnneeded({ context, event }: Arguments): Effect | undefined {
+  assertEvent(event, 'needed');
+  context.neededFrom = event.fromSlot;
+  const first = cache.firstKept(context);
+  return first > context.keptFrom ? dropBelow(context, first) : undefined;
 }
 
 /** Drops the slots below `slot`, all of which are decided. */

@@ -121,7 +121,11 @@ export type Unloading = {
   readonly keptFrom: Slot;
 };
 
+/** From a replica to the acceptor on its node: every replica has durably applied the slots below this one. */
+export type Needed = { readonly type: 'needed'; readonly fromSlot: Slot };
+
 export type AcceptorMessage =
+  | Needed
   | PersistedEvent
   | P1a
   | P2a

@@ -6,7 +6,7 @@ import { warnOfDifferences } from '../replication/replica-digests.ts';
 import type { WriteStore } from '../replication/replica-messages.ts';
 import { offerSnapshot } from '../replication/replica-snapshots.ts';
 import { decisionsFrom } from './decisions.ts';
-import type { Applied, AskProgress, CatchUp, Collect, Decisions, Progress } from './messages.ts';
+import type { Applied, AskProgress, CatchUp, Collect, Decisions, Needed, Progress } from './messages.ts';
 import {
   type Arguments,
   type OnlyContext,
@@ -57,10 +57,11 @@ export const actions = {
     );
     durable.sort((a, b) => b - a);
     const floor = durable[majorityOf(context.nodes.length) - 1]! + 1;
-    if (floor <= context.floor) return [];
+    const needed = tellNeeded(context, durable.at(-1)! + 1);
+    if (floor <= context.floor) return needed;
     context.floor = floor;
     const message: Collect = { type: 'collect', floor };
-    return ['acceptor', 'leader'].map((role) => send(addressOf(context.node, role), message));
+    return [...needed, ...['acceptor', 'leader'].map((role) => send(addressOf(context.node, role), message))];
   },
 
   /** Asks a replica that is ahead: the one that has just answered, else each in turn, for one may be down. */
@@ -95,6 +96,13 @@ export const actions = {
     return isUntaken ? [send<WriteStore>(context.self, { type: 'writeStore' })] : [];
   },
 };
+
+/** For the decisions that only the acceptor has. */
+function tellNeeded(context: PaxosReplicaContext, fromSlot: number): Effect[] {
+  if (fromSlot === context.neededFrom || context.log.unloaded.size === 0) return [];
+  context.neededFrom = fromSlot;
+  return [send<Needed>(addressOf(context.node, 'acceptor'), { type: 'needed', fromSlot })];
+}
 
 function progressOf({ state }: PaxosReplicaContext): Progress {
   const changes = state.digests.report;

@@ -31,6 +31,8 @@ export interface PaxosReplicaContext extends ReplicaContext {
   readonly heardSinceReport: Set<string>;
   /** Slots below are durably applied by a majority. */
   floor: Slot;
+  /** The same, by all. */
+  neededFrom: Slot;
   askedLast: string | undefined;
 }
 

@@ -11,6 +11,7 @@ import { ACCEPTED_SLOTS_MAX } from './acceptor-records.ts';
 import { emptyDecisionLog } from './decisions.ts';
 import * as catchingUp from './replica-catch-up.ts';
 import {
+  type Arguments,
   isBehind,
   type OnlyContext,
   type PaxosReplicaContext,
@@ -30,6 +31,9 @@ export const replica = setup({
     hasCaughtUp: ({ context }: OnlyContext) =>
       context.heardSinceStart.size + 1 >= majorityOf(context.nodes.length) && !isBehind(context),
     isBehind: ({ context }: OnlyContext) => isBehind(context),
+    // To ask on after a repeated answer would double all that follow.
+    hasNews: ({ context, event }: Arguments) =>
+      event.type === 'decisions' && event.firstSlot + event.batches.length > context.state.applied + 1,
     ...snapshots.guards,
     ...writing.guards,
   },
@@ -65,6 +69,7 @@ export const replica = setup({
     heardSinceStart: new Set<string>(),
     heardSinceReport: new Set<string>(),
     floor: 1,
+    neededFrom: 1,
     askedLast: undefined,
   }),
   states: {
@@ -80,7 +85,7 @@ export const replica = setup({
           on: {
             query: { actions: 'holdQuery' },
             decision: { actions: ['learn', 'applyDecided'] },
-            decisions: { actions: ['learnMany', 'applyDecided', 'askDecisions'] },
+            decisions: { guard: 'hasNews', actions: ['learnMany', 'applyDecided', 'askDecisions'] },
             snapshotOffer: { guard: 'isAhead', target: 'installing', actions: 'beginInstall' },
           },
         },
@@ -100,7 +105,7 @@ export const replica = setup({
           on: {
             query: { actions: 'answerOrConfirm' },
             decision: { actions: ['learn', 'applyDecided'] },
-            decisions: { actions: ['learnMany', 'applyDecided', 'askDecisions'] },
+            decisions: { guard: 'hasNews', actions: ['learnMany', 'applyDecided', 'askDecisions'] },
             snapshotOffer: { guard: 'isAhead', target: 'installing', actions: 'beginInstall' },
           },
         },

@@ -33,6 +33,9 @@ const TABLES = [SESSION, DATA];
 /** The approximate overhead of a record in a piece: its key and lengths. */
 const ENTRY_OVERHEAD_BYTES = 32;
 
+/** About 10 ms of work, in which a leader sends no heartbeat. */
+const PIECE_RECORDS_MAX = 2048;
+
 /**
  * The durable state at the time of opening, to be read in pieces. It must be disposed, because it keeps pages of the disk
  * from being reused.
@@ -41,6 +44,8 @@ export class SnapshotSource implements Disposable {
   /** The applied index; 0 if nothing was durable. */
   readonly index: number;
   readonly #header: StateHeader;
+  /** A request is repeated when the sender is busy: to read the piece again would keep it so. */
+  #last: { readonly request: string; readonly piece: SnapshotChunk } | undefined;
   readonly #view: JournalView & Disposable;
 
   constructor(journal: Journal) {
@@ -52,13 +57,19 @@ export class SnapshotSource implements Disposable {
 
   /** The piece at `cursor` (the first without one), of about `bytesMax` bytes, or of one record that is larger. */
   read(cursor: SnapshotCursor | null, bytesMax: number): SnapshotChunk {
+    const request = JSON.stringify([cursor, bytesMax]);
+    if (this.#last?.request !== request) this.#last = { request, piece: this.#pieceAt(cursor, bytesMax) };
+    return this.#last.piece;
+  }
+
+  #pieceAt(cursor: SnapshotCursor | null, bytesMax: number): SnapshotChunk {
     const sequence = cursor?.sequence ?? 0;
     const entries: SnapshotEntry[] = [];
     let next: SnapshotCursor | null = null;
     let bytes = 0;
     for (const [key, record] of this.#records(cursor?.from ?? HEADER_KEY)) {
       bytes += ENTRY_OVERHEAD_BYTES + record.byteLength;
-      if (bytes > bytesMax && entries.length > 0) {
+      if ((bytes > bytesMax && entries.length > 0) || entries.length === PIECE_RECORDS_MAX) {
         next = { sequence: sequence + 1, from: key };
         break;
       }
@@ -75,6 +86,7 @@ export class SnapshotSource implements Disposable {
   }
 
   [Symbol.dispose](): void {
+    this.#last = undefined;
     this.#view[Symbol.dispose]();
   }
 

@@ -299,7 +299,7 @@ describe('the acceptor', () => {
 
 describe('pvalues that the replica has applied', () => {
   function applied(slots: number) {
-    const driver = acceptorOn(undefined, { logCacheBytes: 0, acceptedBytesMax: 16 * bytesOf(batch(1)) });
+    const driver = acceptorOn(undefined, { logCacheBytes: 0, acceptedBytesMax: 6 * bytesOf(batch(1)) });
     for (let slot = 1; slot <= 5; slot++) driver.p2a(LOW, slot);
     expect(driver.receive({ type: 'applied', slot: slots } as never, 'a/replica')).to.deep.equal([
       { effect: 'awaitDurable', token: 0 },
@@ -318,8 +318,8 @@ describe('pvalues that the replica has applied', () => {
     expect(sent(p1a(HIGH), 'p1b')[0]![1]).to.deep.include({ accepted });
   });
 
-  it('stay there below the floor, up to an eighth of the limit, of which no leader hears', () => {
-    const { flushed, collect, journal, p1a } = applied(4);
+  it('stay there below the floor, within a limit and while a replica lacks them; no leader hears of them', () => {
+    const { flushed, collect, journal, p1a, receive } = applied(4);
     flushed();
     collect(5);
     expect(loadAcceptorRecords(journal).accepted.map(({ slot }) => slot)).to.deep.equal([3, 4, 5]);
@@ -329,5 +329,7 @@ describe('pvalues that the replica has applied', () => {
       floor: 5,
       accepted: [pvalue(LOW, 5, 5)],
     });
+    receive({ type: 'needed', fromSlot: 4 } as never, 'a/replica');
+    expect(loadAcceptorRecords(journal).accepted.map(({ slot }) => slot)).to.deep.equal([4, 5]);
   });
 });

@@ -387,3 +387,22 @@ describe('a decision that the acceptor has left to the journal', () => {
     ]);
   });
 });
+
+describe('a request that was repeated because its answer was slow', () => {
+  it('for decisions leads to one more request, not two', () => {
+    const { progress, receive } = currentReplica();
+    progress('b', 5);
+    const asked = () =>
+      receivers(
+        receive({ type: 'decisions', firstSlot: 1, batches: [[chunkOf(1)]] }, 'b/replica'),
+        'catchUp',
+      );
+    expect([asked(), asked()]).to.deep.equal([['b/replica'], []]);
+  });
+
+  it('for a piece of a snapshot is answered without reading it again', () => {
+    using source = new ReplicatedState(diskWith(3), [counter]).openSnapshot();
+    const cursor = source.read(null, 1).next;
+    expect(source.read(cursor, 1)).to.equal(source.read(structuredClone(cursor), 1));
+  });
+});
