@@ -52,6 +52,7 @@ export const replica = setup({
     ...snapshots.actions,
     ...writing.actions,
     requestCommitted,
+    tellRestored,
     applyCommitted,
     noteInstalled,
     noteDurable,
@@ -87,6 +88,7 @@ export const replica = setup({
   states: {
     /** Applies committed entries. */
     log: {
+      entry: 'tellRestored',
       initial: 'catchingUp',
       states: {
         /** After a start: answers no queries until it has applied all that was committed then. */
@@ -142,6 +144,12 @@ export const replica = setup({
 
 function requestCommitted({ context }: OnlyContext): Effect {
   return send<HandOver>(serverOf(context), { type: 'handOver', index: context.state.applied });
+}
+
+/** A crash may have come between a write of the store and the compaction: a full log would never get room again. */
+function tellRestored({ context }: OnlyContext): Effect | undefined {
+  const { durable } = context.state;
+  return durable > 0 ? send<Durable>(serverOf(context), { type: 'durable', index: durable }) : undefined;
 }
 
 function applyCommitted({ context, event }: Arguments): Effect[] {

@@ -50,6 +50,7 @@ const FOUND: readonly (readonly [protocol: SimulatedProtocolName, seed: number, 
     'a node was ended whose recovery was not on disk yet, after another one had lost its files',
   ],
   ['paxos-commit', 9652, 'an acceptor was to have let go of slots that no leader had come to use'],
+  ['raft', 73001276, 'a log stayed full of entries that the store had from before a crash'],
 ];
 
 describe('what experiments have found does not come back:', () => {

@@ -113,7 +113,10 @@ describe('the replica of a Raft node', () => {
       const fresh = replicaOn();
       expect(sent(fresh.role.started)).to.deep.equal([['0/server', { type: 'handOver', index: 0 }]]);
       const { role, state } = replicaOn(storeWith(4));
-      expect(sent(role.started)).to.deep.equal([['0/server', { type: 'handOver', index: 4 }]]);
+      expect(sent(role.started)).to.deep.equal([
+        ['0/server', { type: 'durable', index: 4 }],
+        ['0/server', { type: 'handOver', index: 4 }],
+      ]);
       expect([state.applied, state.durable]).to.deep.equal([4, 4]);
     });
 
