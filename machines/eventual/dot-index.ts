@@ -4,8 +4,11 @@ import type { WriteSet } from './write-set.ts';
 /** Counters that share a page. */
 const PAGE = 1024;
 
+/** A key, or what its owner knows of it. */
+export type DotEntry = string | { readonly key: string };
+
 interface Page {
-  readonly keys: (string | undefined)[];
+  readonly keys: (DotEntry | undefined)[];
   live: number;
 }
 
@@ -26,7 +29,7 @@ export class DotIndex {
     return this.#size;
   }
 
-  set(origin: Origin, counter: number, key: string): void {
+  set(origin: Origin, counter: number, key: DotEntry): void {
     const page = this.#pageOf(origin, Math.floor(counter / PAGE));
     const place = counter % PAGE;
     if (page.keys[place] === undefined) {
@@ -48,6 +51,11 @@ export class DotIndex {
   }
 
   get(origin: Origin, counter: number): string | undefined {
+    const entry = this.entry(origin, counter);
+    return entry === undefined ? undefined : keyOf(entry);
+  }
+
+  entry(origin: Origin, counter: number): DotEntry | undefined {
     return this.#pages.get(origin)?.get(Math.floor(counter / PAGE))?.keys[counter % PAGE];
   }
 
@@ -64,7 +72,7 @@ export class DotIndex {
           if (key === undefined || held.has(origin, counter)) return;
           list.origins.push(origin);
           list.counters.push(counter);
-          list.keys.push(key);
+          list.keys.push(keyOf(key));
         });
       }
     }
@@ -79,9 +87,13 @@ export class DotIndex {
     }
     let page = pages.get(number);
     if (page === undefined) {
-      page = { keys: new Array<string | undefined>(PAGE), live: 0 };
+      page = { keys: new Array<DotEntry | undefined>(PAGE), live: 0 };
       pages.set(number, page);
     }
     return page;
   }
+}
+
+function keyOf(entry: DotEntry): string {
+  return typeof entry === 'string' ? entry : entry.key;
 }

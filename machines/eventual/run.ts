@@ -2,7 +2,7 @@ import { Span } from '../../actors/span.ts';
 import { BadGossipError, UnknownMemberError } from './errors.ts';
 import { checkSizes, skipContents } from './operations.ts';
 import { type Origin, serverOf } from './origin.ts';
-import { VARINT_BYTES_MAX, VarintReader, varintBytes, writeVarint } from './varint.ts';
+import { VARINT_BYTES_MAX, VarintReader, writeVarint } from './varint.ts';
 import { NO_CLOCK, type VectorClock, withEntry } from './vector-clock.ts';
 
 /*
@@ -104,13 +104,12 @@ export class RunWriter {
     this.#count += 1;
   }
 
-  #writeSection(origin: Origin, counter: number, ...changes: readonly (readonly number[])[]): void {
-    this.#reserve((5 + changes.flat().length) * VARINT_BYTES_MAX);
-    for (const number of [SECTION, origin, counter]) this.#write(number);
-    for (const changed of changes) {
-      this.#write(changed.length / 2);
-      for (const number of changed) this.#write(number);
-    }
+  #writeSection(origin: Origin, counter: number, order: readonly number[], past: readonly number[]): void {
+    this.#reserve((5 + order.length + past.length) * VARINT_BYTES_MAX);
+    this.#write(SECTION);
+    this.#write(origin);
+    this.#write(counter);
+    this.#position = writePairs(past, this.#bytes, writePairs(order, this.#bytes, this.#position));
     this.#origin = origin;
     this.#counter = counter;
   }
@@ -220,23 +219,18 @@ function changesBetween(from: VectorClock, to: VectorClock): number[] {
   return changes;
 }
 
-/** The size of {@link packContext}. */
-export function contextBytes({ order, past }: Context): number {
-  let bytes = varintBytes(order.length / 2) + varintBytes(past.length / 2);
-  for (const number of order) bytes += varintBytes(number);
-  for (const number of past) bytes += varintBytes(number);
-  return bytes;
+/** Fills a span with a context as it is stored: the length of a clock, then origin, counter, ...; twice. */
+export function packContext({ order, past }: Context, target: Span): void {
+  target.end = 0;
+  const { bytes } = target.reserve((2 + order.length + past.length) * VARINT_BYTES_MAX);
+  target.end = writePairs(past, bytes, writePairs(order, bytes, 0));
 }
 
-/** A context as it is stored: the length of a clock, then origin, counter, ...; twice. */
-export function packContext(context: Context): Buffer {
-  const bytes = Buffer.allocUnsafe(contextBytes(context));
-  let position = 0;
-  for (const clock of [context.order, context.past]) {
-    position = writeVarint(clock.length / 2, bytes, position);
-    for (const number of clock) position = writeVarint(number, bytes, position);
-  }
-  return bytes;
+/** Writes the number of pairs, and the pairs. Returns the position after them. */
+function writePairs(numbers: readonly number[], target: Buffer, start: number): number {
+  let position = writeVarint(numbers.length / 2, target, start);
+  for (let at = 0; at < numbers.length; at++) position = writeVarint(numbers[at]!, target, position);
+  return position;
 }
 
 /** @throws RangeError for invalid bytes. */

@@ -321,6 +321,7 @@ export class ServerState {
   }
 
   #apply(run: Uint8Array, isHeld: boolean): void {
+    this.versions.prefetch(run);
     const version = new RunReader(run);
     let context: Context | undefined;
     let origin: Origin = -1;

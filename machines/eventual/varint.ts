@@ -35,7 +35,7 @@ export function writeVarint(value: number, target: Buffer, start: number): numbe
 
 /** Reads consecutive numbers. */
 export class VarintReader {
-  readonly bytes: Buffer;
+  bytes: Buffer;
   position: number;
 
   constructor(bytes: Uint8Array, position = 0) {

@@ -3,12 +3,13 @@ import type { JournalKey, JournalView } from '../../actors/journal.ts';
 import { isPlainKeyText } from '../../actors/key-bytes.ts';
 import { PRIVATE_STATE } from '../../actors/private-state.ts';
 import { Span } from '../../actors/span.ts';
+import { hashOf } from '../replication/record-index.ts';
 import { RecordStore } from '../replication/record-store.ts';
 import { DotDigest } from './digest.ts';
 import { DotIndex } from './dot-index.ts';
 import type { Origin } from './origin.ts';
 import { corrupt } from './records.ts';
-import { type Context, packContext, type RunReader, type RunWriter } from './run.ts';
+import { type Context, packContext, RunReader, type RunWriter } from './run.ts';
 import {
   contextOf,
   follows,
@@ -23,6 +24,7 @@ import {
   valueIn,
   writeSiblingHead,
 } from './siblings.ts';
+import { VarintReader } from './varint.ts';
 import { covers, mergeClocks, NO_CLOCK, type VectorClock } from './vector-clock.ts';
 import type { WriteSet } from './write-set.ts';
 
@@ -57,6 +59,10 @@ class OnlyVersion implements Version {
   }
 }
 
+/** Fewer stay in the processor's cache anyway. */
+const PREFETCH_KEYS_MIN = 1024;
+const hashes = new Int32Array(2048);
+
 const NOTHING_FOUND: Found = { bytes: Buffer.alloc(0), siblings: [] };
 const NO_VERSIONS: readonly Version[] = [];
 const NO_BYTES: readonly Buffer[] = [];
@@ -78,7 +84,8 @@ export class VersionStore {
   readonly #tombstones = new Set<string>();
   #keys = 0;
   #context: Context | undefined;
-  #packedContext = new Span();
+  readonly #packedContext = new Span();
+  readonly #dotReader = new VarintReader(NOTHING_FOUND.bytes);
 
   /** Reads all records on disk. @throws SynodError `SYNOD_CORRUPT_RECORD`. */
   constructor(store: JournalView, cacheBytesMax?: number) {
@@ -125,20 +132,31 @@ export class VersionStore {
     return this.#index;
   }
 
+  /** Prepares for the versions of a run, as {@link RecordStore.prefetch}. */
+  prefetch(run: Uint8Array): void {
+    if (this.#known.size < PREFETCH_KEYS_MIN) return;
+    let count = 0;
+    for (const version = new RunReader(run); count < hashes.length && version.next(); )
+      hashes[count++] = hashOf(version.keySpan);
+    this.records.prefetch(hashes, count);
+  }
+
   /** Applies a version, unless it is here already, or one that follows it. */
   apply(version: RunReader): void {
-    const { origin, counter, context, key, isTombstone } = version;
-    const found = this.#known.get(key);
+    const { origin, counter, context, keySpan, isTombstone } = version;
+    const hash = isPlainKeyText(keySpan) ? hashOf(keySpan) : undefined;
+    const found = this.#cachedOnly(keySpan, hash) ?? this.#known.get(version.key);
     if (found instanceof OnlyVersion && !isTombstone && isFollowedBy(found, origin, counter, context)) {
-      if (found.origin !== origin || found.counter < counter) this.#replace(found, version);
+      if (found.origin !== origin || found.counter < counter) this.#replace(found, version, hash);
       return;
     }
+    const { key } = version;
     const known = listOf(found);
     for (const other of known) if (other.origin === origin && other.counter >= counter) return;
     const kept = known.filter((other) => !isFollowedBy(other, origin, counter, context));
     const keptBytes = this.#bytesOf(key, kept, origin, counter);
     if (keptBytes === undefined) return;
-    this.#write(key, keptBytes, version);
+    this.#write(key, keptBytes, version, hash);
     this.#note(key, known, [...kept, { origin, counter, isTombstone }]);
   }
 
@@ -213,14 +231,25 @@ export class VersionStore {
     }
   }
 
+  /** Finds it by the dot in its record: to decode a key and look it up in a large map takes several times as long. */
+  #cachedOnly(key: Span, hash: number | undefined): OnlyVersion | undefined {
+    const record = hash === undefined ? undefined : this.records.findCached(key, hash);
+    if (record === undefined) return undefined;
+    const dot = this.#dotReader;
+    dot.bytes = record.bytes;
+    dot.position = record.start;
+    const entry = this.#index.entry(dot.next(), dot.next());
+    return entry instanceof OnlyVersion ? entry : undefined;
+  }
+
   /** The common case, in which nothing is made that the garbage collector would have to keep. */
-  #replace(only: OnlyVersion, version: RunReader): void {
-    this.#write(only.key, NO_BYTES, version);
+  #replace(only: OnlyVersion, version: RunReader, hash: number | undefined): void {
+    this.#write(only.key, NO_BYTES, version, hash);
     this.#index.delete(only.origin, only.counter);
     this.#toggle(only);
     only.origin = version.origin;
     only.counter = version.counter;
-    this.#index.set(only.origin, only.counter, only.key);
+    this.#index.set(only.origin, only.counter, only);
     this.#toggle(only);
   }
 
@@ -229,15 +258,14 @@ export class VersionStore {
     this.#shown.toggle(origin, counter);
   }
 
-  /** Writes the record of a key: packed versions that stay, and a new one. */
-  #write(key: string, kept: readonly Buffer[], version: RunReader): void {
+  /** Writes the record of a key: packed versions that stay, and a new one. Only a plain key has a `hash`. */
+  #write(key: string, kept: readonly Buffer[], version: RunReader, hash: number | undefined): void {
     const { origin, counter, keySpan } = version;
     const packed = this.#packed(version.context);
     let size = siblingBytes(origin, counter, packed.length, version.end - version.contents);
     for (const part of kept) size += part.byteLength;
-    const record = isPlainKeyText(keySpan)
-      ? this.records.resizeBytes(keySpan, size)
-      : this.records.resize(key, size);
+    const record =
+      hash === undefined ? this.records.resize(key, size) : this.records.resizeBytes(keySpan, size, hash);
     let position = record.start;
     for (const part of kept) position += part.copy(record.bytes, position);
     version.contentsSpan.copyTo(record, writeSiblingHead(origin, counter, packed, record, position));
@@ -278,7 +306,7 @@ export class VersionStore {
   #packed(context: Context): Span {
     if (context !== this.#context) {
       this.#context = context;
-      this.#packedContext = new Span(packContext(context));
+      packContext(context, this.#packedContext);
     }
     return this.#packedContext;
   }
@@ -290,15 +318,15 @@ export class VersionStore {
       this.#index.delete(version.origin, version.counter);
       this.#versions.toggle(version.origin, version.counter);
     }
+    const only = now.length === 1 && !now[0]!.isTombstone ? new OnlyVersion(key, now[0]!) : undefined;
     for (const version of now) {
-      if (before.includes(version)) continue;
-      this.#index.set(version.origin, version.counter, key);
-      this.#versions.toggle(version.origin, version.counter);
+      // Also of one that stays: it may have become the only one, or ceased to be.
+      this.#index.set(version.origin, version.counter, only ?? key);
+      if (!before.includes(version)) this.#versions.toggle(version.origin, version.counter);
     }
     this.#show(shownOf(before), -1);
     this.#show(shownOf(now), 1);
-    if (now.length === 1 && !now[0]!.isTombstone) this.#known.set(key, new OnlyVersion(key, now[0]!));
-    else if (now.length > 0) this.#known.set(key, now);
+    if (now.length > 0) this.#known.set(key, only ?? now);
     else this.#known.delete(key);
     if (now.some(({ isTombstone }) => isTombstone)) this.#tombstones.add(key);
     else this.#tombstones.delete(key);

@@ -113,6 +113,12 @@ export class RecordStore {
     return payload.length === 0 ? undefined : payload;
   }
 
+  /** As {@link findBytes}, without a look at the journal: undefined also if the record is not in memory. */
+  findCached(key: Span, hash: number): Span | undefined {
+    const memory = this.#memory;
+    return memory.find(key, hash) && memory.payloadBytes > 0 ? memory.payload : undefined;
+  }
+
   /**
    * Makes a record dirty, and returns room for its new payload, which the caller writes; 0 bytes delete it.
    * @throws RangeError if the key is too long.

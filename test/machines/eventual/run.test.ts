@@ -1,15 +1,9 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
+import { Span } from '../../../actors/span.ts';
 import { UnknownMemberError } from '../../../machines/eventual/errors.ts';
 import { packOperations } from '../../../machines/eventual/operations.ts';
-import {
-  checkRun,
-  contextBytes,
-  packContext,
-  RunReader,
-  RunWriter,
-  readContext,
-} from '../../../machines/eventual/run.ts';
+import { checkRun, packContext, RunReader, RunWriter, readContext } from '../../../machines/eventual/run.ts';
 import { VarintReader, varintBytes, writeVarint } from '../../../machines/eventual/varint.ts';
 import { clock } from './values.ts';
 
@@ -136,12 +130,14 @@ describe('a run of versions', () => {
 });
 
 describe('a context', () => {
-  it('comes back as it was packed', () => {
+  it('comes back as it was packed, whatever was packed before', () => {
+    const packed = new Span();
     fc.assert(
       fc.property(clock, clock, (order, past) => {
-        const packed = packContext({ order, past });
-        expect(packed.byteLength).to.equal(contextBytes({ order, past }));
-        expect(readContext(new VarintReader(packed))).to.deep.equal({ order, past });
+        packContext({ order, past }, packed);
+        const reader = new VarintReader(packed.bytes);
+        expect(readContext(reader)).to.deep.equal({ order, past });
+        expect(reader.position).to.equal(packed.end);
       }),
     );
   });

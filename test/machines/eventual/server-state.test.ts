@@ -99,6 +99,22 @@ describe('what a server remembers', () => {
     );
   });
 
+  it('is the same for keys that are found by their bytes as for those that are decoded', () => {
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
+        const decoded = play(steps.map((one) => ('key' in one ? { ...one, key: `é${one.key}` } : one)));
+        play(steps).forEach((plain, place) => {
+          const other = decoded[place]!;
+          expect(versionsOf(plain).map((version) => `é${version}`)).to.deep.equal(versionsOf(other));
+          expect(plain.state.versions.digests).to.deep.equal(other.state.versions.digests);
+          for (const name of KEYS)
+            expect(plain.state.versions.read(name)).to.deep.equal(other.state.versions.read(`é${name}`));
+        });
+      }),
+      { numRuns: 300 },
+    );
+  });
+
   it('shows of the versions that no other follows the one of the highest server', () => {
     const servers = [0, 1, 2].map((origin) => new TestServer(origin));
     for (const { origin } of servers) servers[origin]!.put('k', origin);
