@@ -63,7 +63,9 @@ export class RecordMemory {
   readonly #order: number[] = [];
   /** The number of the slab that takes new records. */
   #open = 0;
-  #spare: Span | undefined;
+  /** Under load the cache shrinks after each transaction, and grows again: new slabs would set off full collections. */
+  readonly #spares: Span[] = [];
+  #sparesMax = 1;
   #bytes = 0;
   /** Of the records that are prefetched. */
   #addresses = new Int32Array(0);
@@ -168,6 +170,14 @@ export class RecordMemory {
       left -= this.#evictOldest();
   }
 
+  /** The changes before this one, of so many bytes, are on disk. */
+  noteWritten(change: number, bytes: number): void {
+    this.changes.first = change;
+    this.unwrittenBytes -= bytes;
+    this.#sparesMax = 1 + (this.unwrittenBytes > 0 ? Math.floor(bytes / SLAB_BYTES_MAX) : 0);
+    this.#spares.splice(this.#sparesMax);
+  }
+
   // Methods: a private accessor is a call into the runtime of V8.
   #size(): number {
     return this.#slab.view.getInt32(this.#position + SIZE, true);
@@ -240,8 +250,7 @@ export class RecordMemory {
     const open = this.#slabs[this.#open];
     if (open !== undefined && open.end + size <= open.bytes.length) return this.#open;
     const bytes = Math.min(Math.max(SLAB_BYTES_MIN, this.#bytes, size), SLAB_BYTES_MAX);
-    this.#open = this.#addSlab(this.#spare ?? new Span(Buffer.allocUnsafeSlow(bytes)));
-    this.#spare = undefined;
+    this.#open = this.#addSlab(this.#spares.pop() ?? new Span(Buffer.allocUnsafeSlow(bytes)));
     return this.#open;
   }
 
@@ -256,7 +265,8 @@ export class RecordMemory {
   #freeOldestSlab(): void {
     const number = this.#order.shift()!;
     const slab = this.#slabs[number]!;
-    if (slab.bytes.length === SLAB_BYTES_MAX) this.#spare = slab;
+    if (slab.bytes.length === SLAB_BYTES_MAX && this.#spares.length < this.#sparesMax)
+      this.#spares.push(slab);
     if (number === this.#open) this.#open = 0;
     this.#slabs[number] = undefined;
     this.#freeNumbers.push(number);

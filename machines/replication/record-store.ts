@@ -201,8 +201,7 @@ export class RecordStore {
   persisted(transaction: number): void {
     while (this.#flushing[0] !== undefined && this.#flushing[0].transaction <= transaction) {
       const { end, bytes } = this.#flushing.shift()!;
-      this.#memory.changes.first = end;
-      this.#memory.unwrittenBytes -= bytes;
+      this.#memory.noteWritten(end, bytes);
     }
     this.#memory.makeRoom(FREED_BYTES_MAX);
   }
