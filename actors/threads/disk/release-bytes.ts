@@ -1,7 +1,7 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
 
 /** For less, the garbage collector is the cheaper way. */
-const RELEASED_BYTES_MIN = 256 * 1024;
+const RELEASED_BYTES_MIN = 16 * 1024;
 
 let closedPort: MessagePort | undefined;
 
