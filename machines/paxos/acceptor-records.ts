@@ -157,12 +157,12 @@ function toPvalue(value: unknown): Pvalue {
   return { slot: toCount(slot), ballot: toBallot([round, leader]), batch };
 }
 
-function toBallot(value: unknown): Ballot {
+export function toBallot(value: unknown): Ballot {
   if (!Array.isArray(value) || typeof value[1] !== 'string') throw corrupt('an invalid ballot');
   return { round: toCount(value[0]), leader: value[1] };
 }
 
-function toCount(value: unknown): number {
+export function toCount(value: unknown): number {
   if (!Number.isSafeInteger(value) || (value as number) < 0) throw corrupt('an invalid number');
   return value as number;
 }

@@ -1,7 +1,8 @@
 import { type Batch, bytesOf } from '../replication/batch.ts';
 import type { ReadBatch } from './acceptor-records.ts';
-import { type Ballot, compareBallots, type Pvalue, type Slot } from './ballot.ts';
-import type { Unloading } from './messages.ts';
+import { type Ballot, compareBallots, highestBallot, type Pvalue, type Slot } from './ballot.ts';
+import { type DecidedRange, type Recalled, rangeAfter } from './decided-range.ts';
+import type { Decisions, Unloading } from './messages.ts';
 
 /** A larger map seldom outgrows its table. */
 const RENEWED_SLOTS_MAX = 1024;
@@ -19,6 +20,7 @@ export interface DecisionLog {
   readonly announced: Map<Slot, Ballot>;
   /** The highest slot that is known to be decided. */
   highest: Slot;
+  readonly range: DecidedRange;
 }
 
 export function emptyDecisionLog(highest: Slot): DecisionLog {
@@ -29,7 +31,20 @@ export function emptyDecisionLog(highest: Slot): DecisionLog {
     accepted: new Map(),
     announced: new Map(),
     highest,
+    range: rangeAfter(highest),
   };
+}
+
+/** The log of a replica that starts. */
+export function recalledDecisionLog(
+  applied: Slot,
+  { range, decided }: Recalled,
+  bytesMax: number,
+): DecisionLog {
+  const log = { ...emptyDecisionLog(applied), range: { ...range } };
+  for (const { slot, batch } of decided) addDecided(log, slot, batch);
+  prune(log, applied, bytesMax);
+  return log;
 }
 
 /** The acceptor on this node has accepted a pvalue. */
@@ -59,7 +74,22 @@ export function noteDecided(
     log.announced.set(slot, ballot);
     return;
   }
+  log.range.ballot = highestBallot(log.range.ballot, ballot);
   addDecided(log, slot, known);
+}
+
+/** Another replica has sent what it has applied. */
+export function noteDecisions(
+  log: DecisionLog,
+  { firstSlot, batches, ballot }: Decisions,
+  applied: Slot,
+): void {
+  const { range } = log;
+  for (let slot = Math.max(firstSlot, applied + 1); slot < firstSlot + batches.length; slot++) {
+    if (ballot === undefined) range.fromSlot = Math.max(range.fromSlot, slot + 1);
+    else range.ballot = highestBallot(range.ballot, ballot);
+    addDecided(log, slot, batches[slot - firstSlot]!);
+  }
 }
 
 export function addDecided(log: DecisionLog, slot: Slot, batch: Batch): void {
@@ -108,6 +138,7 @@ export function prune(log: DecisionLog, applied: Slot, bytesMax: number): void {
 /** Deletes the slots that an installed snapshot covers. */
 export function skipTo(log: DecisionLog, applied: Slot): void {
   log.highest = Math.max(log.highest, applied);
+  log.range.fromSlot = Math.max(log.range.fromSlot, applied + 1);
   for (const [slot, batch] of log.decided) {
     if (slot > applied) continue;
     log.decided.delete(slot);

@@ -37,7 +37,8 @@ export const leader = setup({
       Math.max(1, context.random.next() * context.settings.electionSpreadMs * context.backOff),
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
     firstLeaderMs: ({ context }: OnlyContext) => context.settings.electionTimeoutMs * 10,
-    scoutingMs: ({ context }: OnlyContext) => context.settings.retryMs * 5,
+    // Longer with each attempt: acceptors may have a hundred megabytes to tell.
+    scoutingMs: ({ context }: OnlyContext) => context.settings.retryMs * 5 * context.backOff,
   },
 }).createMachine({
   id: 'leader',

@@ -112,6 +112,8 @@ export type Decisions = {
   readonly type: 'decisions';
   readonly firstSlot: Slot;
   readonly batches: readonly Batch[];
+  /** They were decided in this ballot, or in lower ones. Left out where that is not known. */
+  readonly ballot?: Ballot;
 };
 
 /** From an acceptor to the replica on its node: the journal has these pvalues, and none below `keptFrom`. */

@@ -10,6 +10,7 @@ import type { AcceptorInput } from './acceptor-context.ts';
 import { batchReader, loadAcceptorRecords } from './acceptor-records.ts';
 import { compareBallots, LOWEST_BALLOT } from './ballot.ts';
 import { commander } from './commander.ts';
+import { recall } from './decided-range.ts';
 import { leader } from './leader.ts';
 import type { LeaderInput } from './leader-context.ts';
 import { replica } from './replica.ts';
@@ -65,6 +66,7 @@ export const program: LoadProgram = async (world, options) => {
           settings,
           state,
           readBatch,
+          recalled: recall(store, state.applied, records.accepted),
           programs: Object.keys(programs.roles),
         } satisfies ReplicaInput,
       },

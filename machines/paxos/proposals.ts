@@ -3,6 +3,9 @@ import { ACCEPTED_SLOTS_MAX } from './acceptor-records.ts';
 import type { Pvalue, Slot } from './ballot.ts';
 import type { PaxosSettings } from './settings.ts';
 
+/** Of pvalues of earlier ballots, about this much is proposed at a time. */
+export const BACKLOG_WINDOW_BYTES = 512 * 1024;
+
 /** The commands that an active leader has to propose, and the slots that it has proposed. */
 export interface Proposals {
   /** The next slot to open. */
@@ -77,6 +80,8 @@ export function collectSlots(proposals: Proposals, floor: Slot): void {
 /** The leader fills half of an acceptor, so that one that learns the floor late still has room. */
 function hasRoom(proposals: Proposals, settings: PaxosSettings): boolean {
   const next = proposals.adopted[0]?.slot ?? proposals.nextSlot;
+  // What is decided together is applied in one turn: over a whole window of a backlog the others would miss the leader.
+  if (proposals.adopted.length > 0 && proposals.openBytes >= BACKLOG_WINDOW_BYTES) return false;
   return (
     proposals.open.size < settings.windowSlots &&
     proposals.openBytes < settings.windowBytesMax &&

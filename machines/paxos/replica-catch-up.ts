@@ -88,7 +88,10 @@ export const actions = {
       context.readBatch,
     );
     if (batches.length > 0) {
-      return [send<Decisions>(event.from, { type: 'decisions', firstSlot: event.fromSlot, batches })];
+      const known = event.fromSlot >= log.range.fromSlot && { ballot: log.range.ballot };
+      return [
+        send<Decisions>(event.from, { type: 'decisions', firstSlot: event.fromSlot, batches, ...known }),
+      ];
     }
     if (event.fromSlot <= state.durable) return offerSnapshot(context, event.from, event.fromSlot - 1);
     // The decision is deleted, and no snapshot has it yet. The other replica asks again.

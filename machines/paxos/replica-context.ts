@@ -3,6 +3,7 @@ import type { ReplicaContext, ReplicaEvent } from '../replication/replica-contex
 import type { ReplicatedState } from '../replication/replicated-state.ts';
 import type { ReadBatch } from './acceptor-records.ts';
 import type { Slot } from './ballot.ts';
+import type { Recalled } from './decided-range.ts';
 import type { DecisionLog } from './decisions.ts';
 import type { PaxosReplicaMessage, Progress } from './messages.ts';
 import type { PaxosSettings } from './settings.ts';
@@ -14,6 +15,7 @@ export interface ReplicaInput {
   readonly state: ReplicatedState;
   /** That of the acceptor on this node. */
   readonly readBatch?: ReadBatch;
+  readonly recalled?: Recalled;
   /** Roles that are told who leads. */
   readonly programs?: readonly string[];
 }

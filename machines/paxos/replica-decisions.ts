@@ -1,8 +1,17 @@
 import { assertEvent } from 'xstate';
 import type { Effect } from '../../actors/effects.ts';
 import { answerWaiting, applyNext, report } from '../replication/replica-clients.ts';
+import * as writing from '../replication/write-behind.ts';
 import type { Pvalue } from './ballot.ts';
-import { addDecided, noteDecided, noteAccepted as notePvalue, prune, skipTo, unload } from './decisions.ts';
+import { rangeRecord } from './decided-range.ts';
+import {
+  noteDecided,
+  noteDecisions,
+  noteAccepted as notePvalue,
+  prune,
+  skipTo,
+  unload,
+} from './decisions.ts';
 import type { Accepted } from './messages.ts';
 import type { Arguments, OnlyContext } from './replica-context.ts';
 
@@ -20,13 +29,13 @@ export const actions = {
 
   learnMany({ context, event }: Arguments): void {
     assertEvent(event, 'decisions');
-    event.batches.forEach((batch, index) => {
-      const slot = event.firstSlot + index;
-      if (slot > context.state.applied) addDecided(context.log, slot, batch);
-    });
+    noteDecisions(context.log, event, context.state.applied);
   },
 
   applyDecided,
+
+  writePart: (args: OnlyContext) => withRange(args, writing.actions.writePart(args)),
+  writeDirty: (args: OnlyContext) => withRange(args, writing.actions.writeDirty(args)),
 
   unloadDecided({ context, event }: Arguments): void {
     assertEvent(event, 'unloading');
@@ -54,6 +63,12 @@ function applyDecided({ context }: OnlyContext): Effect[] {
   prune(log, state.applied, context.settings.decisionBytesMax);
   effects.push(...answerWaiting(context));
   return effects;
+}
+
+/** Each transaction of the store tells in which ballots its slots were decided. */
+function withRange({ context: { log, state } }: OnlyContext, effect: Effect | undefined): Effect | undefined {
+  if (effect?.effect !== 'persistBehind') return effect;
+  return { ...effect, writes: [rangeRecord(log.range, state.applied), ...effect.writes] };
 }
 
 function pvalueOf({ ballot, slot, batch }: Accepted): Pvalue {

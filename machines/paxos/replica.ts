@@ -8,7 +8,7 @@ import { installing } from '../replication/replica-snapshots.ts';
 import * as writing from '../replication/write-behind.ts';
 import { writeBehind } from '../replication/write-behind.ts';
 import { ACCEPTED_SLOTS_MAX } from './acceptor-records.ts';
-import { emptyDecisionLog } from './decisions.ts';
+import { emptyDecisionLog, recalledDecisionLog } from './decisions.ts';
 import * as catchingUp from './replica-catch-up.ts';
 import {
   type Arguments,
@@ -39,10 +39,10 @@ export const replica = setup({
   },
   actions: {
     ...clients.actions,
+    ...writing.actions,
     ...learning.actions,
     ...catchingUp.actions,
     ...snapshots.actions,
-    ...writing.actions,
   },
   delays: {
     lagMs: ({ context }: OnlyContext) => context.settings.lagMs,
@@ -54,7 +54,7 @@ export const replica = setup({
 }).createMachine({
   id: 'replica',
   type: 'parallel',
-  context: ({ input }) => ({
+  context: ({ input: { recalled, ...input } }) => ({
     ...newReplicaContext({
       ...input,
       unwrittenMax: unwrittenMax(input),
@@ -63,7 +63,10 @@ export const replica = setup({
     }),
     settings: input.settings,
     nodes: input.nodes,
-    log: emptyDecisionLog(input.state.applied),
+    log:
+      recalled === undefined
+        ? emptyDecisionLog(input.state.applied)
+        : recalledDecisionLog(input.state.applied, recalled, input.settings.decisionBytesMax),
     readBatch: input.readBatch,
     peers: new Map(),
     heardSinceStart: new Set<string>(),

@@ -585,6 +585,14 @@ describe('the leader (PMMC, figure 7)', () => {
       expect(role.state).to.deep.equal({ preempted: 'suspecting' });
     });
 
+    it('and gives the next scout more time, for acceptors may have much to tell', () => {
+      const { role, agree } = leading({ isFirstLeader: true });
+      role.pass(retryMs * 5);
+      role.pass(role.timersMs[0]!);
+      agree('b');
+      expect([role.state, role.timersMs]).to.deep.equal(['scouting', [retryMs * 10]]);
+    });
+
     it('not after it has led', () => {
       const { role, preempted, adopted, agree } = leading({ isFirstLeader: true });
       preempted(ballot(1, 'b'));

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { ACCEPTED_SLOTS_MAX } from '../../../machines/paxos/acceptor-records.ts';
 import type { Pvalue, Slot } from '../../../machines/paxos/ballot.ts';
 import {
+  BACKLOG_WINDOW_BYTES,
   closeSlot,
   collectSlots,
   openSlot,
@@ -136,5 +137,19 @@ describe('the proposals of a leader', () => {
       const proposals = adopted(1, pvalue(OLD, 1, 1), pvalue(OLD, 2, 2), pvalue(OLD, 3, 3));
       expect(openAll(proposals, { windowSlots: 2 })).to.deep.equal([1, 2]);
     });
+  });
+});
+
+describe('a backlog of earlier ballots', () => {
+  it('is proposed a little at a time', () => {
+    const batch = [new Uint8Array(BACKLOG_WINDOW_BYTES / 2)];
+    const proposals = proposalsAfter(
+      new Map([1, 2, 3, 4].map((slot) => [slot, { ballot: ballot(1, 'b'), slot, batch }])),
+      1,
+    );
+    const next = () => openSlot(proposals, settings())?.slot;
+    expect([next(), next(), next()]).to.deep.equal([1, 2, undefined]);
+    closeSlot(proposals, 1);
+    expect([next(), next()]).to.deep.equal([3, undefined]);
   });
 });

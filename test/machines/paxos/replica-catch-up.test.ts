@@ -138,7 +138,10 @@ describe('the replica, catching up', () => {
       const { decide, catchUp } = currentReplica();
       for (const slot of [1, 2, 3]) decide(slot);
       expect(sent(catchUp('c', 2))).to.deep.equal([
-        ['c/replica', { type: 'decisions', firstSlot: 2, batches: [[chunkOf(2)], [chunkOf(3)]] }],
+        [
+          'c/replica',
+          { type: 'decisions', firstSlot: 2, batches: [[chunkOf(2)], [chunkOf(3)]], ballot: ballot(1, 'b') },
+        ],
       ]);
       expect(catchUp('c', 4), 'and nothing where there is no more').to.deep.equal([]);
     });

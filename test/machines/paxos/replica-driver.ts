@@ -1,8 +1,9 @@
 import type { Address, Message } from '../../../actors/address.ts';
 import type { Effect } from '../../../actors/effects.ts';
 import { MemoryJournal } from '../../../actors/memory-journal.ts';
-import { batchReader } from '../../../machines/paxos/acceptor-records.ts';
+import { batchReader, loadAcceptorRecords } from '../../../machines/paxos/acceptor-records.ts';
 import type { Slot } from '../../../machines/paxos/ballot.ts';
+import { recall } from '../../../machines/paxos/decided-range.ts';
 import { replica } from '../../../machines/paxos/replica.ts';
 import type { PaxosSettings } from '../../../machines/paxos/settings.ts';
 import { ReplicatedState } from '../../../machines/replication/replicated-state.ts';
@@ -27,6 +28,7 @@ export function replicaOn(journal = new MemoryJournal(), changed: Partial<PaxosS
     settings: settings(changed),
     state,
     readBatch: batchReader(journal),
+    recalled: recall(journal, state.applied, loadAcceptorRecords(journal).accepted),
   };
   const role = new RoleDriver(replica, 'a/replica', input);
   const behind: Extract<Effect, { effect: 'persistBehind' }>[] = [];

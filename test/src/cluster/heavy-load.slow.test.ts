@@ -111,3 +111,24 @@ describe('Multi-Paxos with more in its log than a frame takes', () => {
     expect(errors).to.deep.equal([]);
   });
 });
+
+describe('Multi-Paxos whose stores have ended at different slots', () => {
+  it('starts again without a snapshot', async () => {
+    await using folder = await temporaryFolder();
+    const options = { protocol: 'paxos', nodes: 3, application: kv, dataDir: folder.path } as const;
+    {
+      // One ballot; and no reports of progress, by which acceptors would drop slots.
+      const settings = { writeBehindMs: 0, electionTimeoutMs: 60_000, progressMs: 600_000 };
+      await using cluster = await createCluster({ ...options, settings });
+      await cluster.crash(2);
+      const store = openKeyValueStore(await cluster.client(wait));
+      for (const key of KEYS.slice(0, 20)) await store.put(key, key);
+    }
+    await using cluster = await createCluster(options);
+    await cluster.settled();
+    const store = openKeyValueStore(await cluster.client(wait));
+    expect(await store.get(KEYS[19]!, { consistency: 'stale', node: 2 })).to.equal(KEYS[19]);
+    const actors = await cluster.actors({ roles: ['replica'], path: ['log', 'range', 'fromSlot'] });
+    expect(actors[2]?.[0]?.context, 'the first slot that it has learned as a decision').to.equal(1);
+  });
+});
