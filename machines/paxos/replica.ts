@@ -40,6 +40,7 @@ export const replica = setup({
   actions: {
     ...clients.actions,
     ...writing.actions,
+    // After those, two of which it replaces.
     ...learning.actions,
     ...catchingUp.actions,
     ...snapshots.actions,
