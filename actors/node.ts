@@ -187,6 +187,8 @@ export class Node {
     const charts: Record<string, Chart> = {};
     for (const [name, machine] of Object.entries(hosted?.machines ?? {}))
       charts[name] = { ...chartOf(machine), isHosted: true };
+    for (const [name, chart] of Object.entries(hosted?.charts ?? {}))
+      charts[name] = { ...chart, isHosted: true };
     if (hosted === undefined || hosted.isWithRoles)
       for (const [role, machine] of Object.entries(roles)) charts[role] ??= chartOf(machine);
     return charts;

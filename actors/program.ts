@@ -1,11 +1,13 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Address, Message } from './address.ts';
+import type { Chart } from './chart.ts';
 import { importModule } from './import-module.ts';
 import type { Journal } from './journal.ts';
 import type { Memory } from './memory.ts';
 import type { StateChange } from './trace.ts';
 import type { ActorState } from './views.ts';
-import type { Clock, Random } from './world.ts';
+import type { NodeWorker, StartWorker } from './worker.ts';
+import type { Alarm, Clock, Random } from './world.ts';
 
 /** What a node's program is given to build its actors from. */
 export interface ProgramContext {
@@ -29,13 +31,22 @@ export interface ProgramContext {
   readonly timeMs?: () => number;
   /** Every host gives it. Delivers a message to a role of the node, in a turn of its own: for what a program waits for outside of its turns. */
   readonly inject?: (role: string, message: Message) => void;
+  /** Provided by every host: timers that follow {@link timeMs}. */
+  readonly alarm?: Alarm;
+  /** Provided by every host, for use while the program loads. */
+  readonly startWorker?: StartWorker;
+  /** For a program that runs on the leader: the number of this run, and the workers that the node has started for it. */
+  readonly run?: number;
+  readonly workers?: readonly NodeWorker[];
   /** Gives whom to tell of the states of {@link Program.hosted} actors; undefined while nobody listens. */
   readonly tracer?: () => ((change: StateChange) => void) | undefined;
 }
 
 /** Machines that a program runs by itself, and their actors, each at the address `node/machine/key`. */
 export interface HostedActors {
-  readonly machines: Readonly<Record<string, AnyStateMachine>>;
+  readonly machines?: Readonly<Record<string, AnyStateMachine>>;
+  /** The charts of machines that only workers have loaded. */
+  readonly charts?: Readonly<Record<string, Chart>>;
   actors(): Iterable<ActorState>;
   /** Whether the roles of the program are shown, too. */
   readonly isWithRoles?: boolean;
@@ -72,6 +83,8 @@ export interface Program {
   readonly hosted?: HostedActors;
   /** Ends what goes on outside of turns, for a node that ends before its thread does. */
   readonly stop?: () => void;
+  /** Lets the program finish its work when the host closes. The node runs until `begin` calls `done`, or for `graceMs`. */
+  readonly drain?: { readonly graceMs: number; begin(done: () => void): void };
 }
 
 /** A program module exports this as `program`. `options` went through a structured clone. */

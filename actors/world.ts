@@ -54,6 +54,12 @@ export interface Clock {
   after(ms: number, run: () => void, ref?: boolean): Cancel;
 }
 
+/**
+ * Calls `run` once, when the wall clock reaches `timeMs` (milliseconds since 1970), even if the machine is suspended or its clock
+ * is set meanwhile. Never calls it synchronously, and never for `Infinity`.
+ */
+export type Alarm = (timeMs: number, run: () => void) => Cancel;
+
 /** Resolves `ms` from now. `ref` as in {@link Clock.after}. */
 export function pause(clock: Clock, ms: number, ref = true): Promise<void> {
   return new Promise((resolve) => clock.after(ms, resolve, ref));
