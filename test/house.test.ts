@@ -9,7 +9,8 @@ const FLOORS = ['actors', 'machines', 'src'];
 
 /** What takes time or chance from the machine, and so would make a run of a seed differ from the next. */
 const IMPURE = [
-  /\bDate\b/,
+  // Dates as data are fine; these forms read the clock.
+  /\bDate\.now\b|\bDate\(\s*\)|\bnew Date\b(?!\()/,
   /\bMath\.random\b/,
   /\bperformance\b/,
   // XState calls a clock's own so.

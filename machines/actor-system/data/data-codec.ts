@@ -1,0 +1,65 @@
+import type { Codec, Codecs } from './codecs.ts';
+import type { DataLoss } from './data-loss.ts';
+import { unpackReleased } from './released-format.ts';
+import { FORMAT_BYTE } from './tags.ts';
+import { packTokens, unpackTokens } from './token-bytes.ts';
+import { ValueReader } from './value-reader.ts';
+import { ValueWriter } from './value-writer.ts';
+
+export { CODECS_RULE, type Codec, type Codecs } from './codecs.ts';
+export { type DataLoss, formatPath } from './data-loss.ts';
+
+export interface DataCodecOptions {
+  /** Whether data of an unknown codec is unpacked as its encoded value. By default `unpack` throws. */
+  readonly isLenient?: boolean;
+}
+
+const withReferences = new WeakSet<object>();
+
+/** Packs and unpacks the data of users' machines: events, inputs, contexts, outputs and errors. */
+export class DataCodec {
+  readonly #codecs: ReadonlyMap<string, Codec>;
+  readonly #isLenient: boolean;
+
+  constructor(codecs: Codecs = {}, options: DataCodecOptions = {}) {
+    this.#codecs = new Map(Object.entries(codecs));
+    this.#isLenient = options.isLenient ?? false;
+  }
+
+  /**
+   * Packs a value into bytes that span an ArrayBuffer of their own.
+   *
+   * @param onLoss Called for each part that will not come back as it is. An error that it throws aborts the call and is
+   *   rethrown unchanged.
+   * @throws Error with the path in its message if a getter, a proxy, a `toJSON` method or a codec throws (see `cause`), or
+   *   if the value is nested more than 100,000 levels deep.
+   */
+  pack(value: unknown, onLoss?: (loss: DataLoss) => void): Uint8Array<ArrayBuffer> {
+    return packTokens(new ValueWriter(this.#codecs, onLoss).write(value));
+  }
+
+  /**
+   * Unpacks the current format or the released one. The result shares no memory with `bytes`.
+   *
+   * @throws Error if the bytes are damaged, or if a codec that they need is missing or throws.
+   */
+  unpack(bytes: Uint8Array): unknown {
+    if (bytes[0] !== FORMAT_BYTE) {
+      const released = unpackReleased(bytes);
+      return noted(released.value, released.hasReferences);
+    }
+    const reader = new ValueReader(unpackTokens(bytes), this.#codecs, this.#isLenient);
+    const value = reader.read();
+    return noted(value, reader.hasReferences);
+  }
+}
+
+/** Whether a top-level result of {@link DataCodec.unpack} contains RemoteActors. */
+export function hasReferences(data: object): boolean {
+  return withReferences.has(data);
+}
+
+function noted(value: unknown, containsActors: boolean): unknown {
+  if (containsActors && typeof value === 'object' && value !== null) withReferences.add(value);
+  return value;
+}

@@ -1,0 +1,66 @@
+import { Buffer } from 'node:buffer';
+import { addExtension, Unpackr } from 'msgpackr/pack';
+import { SynodError } from '../../../actors/errors.ts';
+import { RemoteActor } from '../remote-actor.ts';
+
+/* Reads the format without a format byte, which existing journals still contain. Nothing writes it any more. */
+
+const SYNOD_ERROR_TYPE = 0x53;
+const ACTOR_TYPE = 0x54;
+const ERROR_TYPE = 0x55;
+
+const ERRORS = { TypeError, RangeError, SyntaxError, ReferenceError, EvalError, URIError };
+
+type StoredError = [
+  name: string,
+  message: unknown,
+  stack: unknown,
+  cause: unknown,
+  errors: unknown,
+  simple: object,
+];
+type StoredSynodError = [code: `SYNOD_${string}`, name: string, message: string, stack: string];
+
+const unpackr = new Unpackr({ useRecords: true, moreTypes: true, mapsAsObjects: false, copyBuffers: true });
+let actorsRead = 0;
+
+export function unpackReleased(bytes: Uint8Array): {
+  readonly value: unknown;
+  readonly hasReferences: boolean;
+} {
+  // msgpackr's extensions are global. Registering them here, and only for reading, leaves processes without such data
+  // alone, and prevents an extension of the application from reading these types.
+  addExtension({ type: SYNOD_ERROR_TYPE, read: readSynodError });
+  addExtension({ type: ACTOR_TYPE, read: readActor });
+  addExtension({ type: ERROR_TYPE, read: readError });
+  const before = actorsRead;
+  // Binaries get the class of the source. The journal on disk returns Buffers, so Buffers are what actors saw.
+  const value: unknown = unpackr.unpack(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+  return { value, hasReferences: actorsRead !== before };
+}
+
+function readActor([machine, id, ...path]: string[]): RemoteActor | undefined {
+  if (machine === undefined || id === undefined) return undefined;
+  actorsRead += 1;
+  return new RemoteActor(machine, id, path);
+}
+
+function readSynodError([code, name, message, stack]: StoredSynodError): SynodError {
+  return Object.assign(new SynodError(code, message), { name, stack });
+}
+
+function readError([name, message, stack, cause, errors, simple]: StoredError): Error {
+  const options = cause === undefined ? {} : { cause };
+  const Class =
+    typeof name === 'string' && Object.hasOwn(ERRORS, name) ? ERRORS[name as keyof typeof ERRORS] : Error;
+  const isAggregate = errors instanceof Object && Symbol.iterator in errors;
+  const error = isAggregate
+    ? new AggregateError(errors as Iterable<unknown>, '', options)
+    : new Class('', options);
+  error.message = message as string;
+  if (error.name !== name)
+    Object.defineProperty(error, 'name', { value: name, configurable: true, writable: true });
+  // Validation errors have an object of errors by field, which AggregateError rejects.
+  if (!isAggregate && errors !== undefined) Object.assign(error, { errors });
+  return Object.assign(error, simple, { stack });
+}

@@ -1,0 +1,337 @@
+import { types } from 'node:util';
+import { addressOfActor, isActor } from '../references.ts';
+import { RemoteActor } from '../remote-actor.ts';
+import { type Binary, binaryClassOf, bytesOf } from './binaries.ts';
+import { describeInstance, isPrototypeOfBuiltIn } from './classes.ts';
+import type { Codec } from './codecs.ts';
+import { type DataLoss, formatPath } from './data-loss.ts';
+import { partsOfError } from './error-parts.ts';
+import { ObjectNumbers } from './object-numbers.ts';
+import * as tags from './tags.ts';
+import { TokenList } from './token-list.ts';
+import { isChildInError, pathOf, type WalkFrame, wasChildIgnored } from './walk-frame.ts';
+
+/** Stops getters, `toJSON` methods and codecs that generate objects without end. The reader has no limit of its own. */
+export const DEPTH_MAX = 100_000;
+/** Below this depth each kind of loss is reported once, because a path for each would take quadratic time. */
+const FULL_REPORT_DEPTH_MAX = 1000;
+/** Bounds a chain of `toJSON` methods that return further instances. */
+const TO_JSON_CALLS_MAX = 32;
+const MESSAGE_STEPS_MAX = 40;
+
+type BuiltIn = Parameters<typeof isPrototypeOfBuiltIn>[1];
+
+/** Turns one value into tokens. It reads each property once, so a getter cannot make the tokens inconsistent. */
+export class ValueWriter {
+  readonly #codecs: ReadonlyMap<string, Codec>;
+  readonly #onLoss: ((loss: DataLoss) => void) | undefined;
+  readonly #list = new TokenList();
+  readonly #numbers = new ObjectNumbers();
+  #frame: WalkFrame | undefined;
+  /** The instances whose encoded data is being written. The reader cannot refer to these before it has decoded them. */
+  #encoding: Set<object> | undefined;
+  /** Remembered so that a cycle through `toJSON` methods ends. */
+  #jsonResults: Map<object, unknown> | undefined;
+  #deepLosses: Set<string> | undefined;
+  #isReporting = false;
+
+  constructor(codecs: ReadonlyMap<string, Codec>, onLoss: ((loss: DataLoss) => void) | undefined) {
+    this.#codecs = codecs;
+    this.#onLoss = onLoss;
+  }
+
+  write(value: unknown): tags.Token[] {
+    try {
+      this.#writeValue(value);
+      while (this.#frame !== undefined) this.#continue(this.#frame);
+      return this.#list.tokens;
+    } catch (cause) {
+      if (this.#isReporting) throw cause;
+      const path = pathOf(this.#frame);
+      const start = formatPath(path.slice(0, MESSAGE_STEPS_MAX)) || 'the value';
+      const where = path.length > MESSAGE_STEPS_MAX ? `${start}...` : start;
+      throw new Error(`${where} cannot be saved: ${messageOf(cause)}`, { cause });
+    }
+  }
+
+  /** Writes the children of a container, until one of them is a container itself or none is left. */
+  #continue(frame: WalkFrame): void {
+    const { keys, length } = frame;
+    const source = frame.source as Readonly<Record<string | number, unknown>>;
+    while (++frame.index < length) {
+      this.#writeValue(keys === undefined ? source[frame.index] : source[keys[frame.index]!]);
+      if (this.#frame !== frame) return;
+    }
+    if (frame.kind === 'encoded') this.#encoding!.delete(source[1] as object);
+    this.#frame = frame.parent;
+  }
+
+  #enter(kind: WalkFrame['kind'], source: object, keys: readonly string[] | undefined, length: number): void {
+    if (length === 0) return;
+    const parent = this.#frame;
+    const depth = parent === undefined ? 1 : parent.depth + 1;
+    if (depth > DEPTH_MAX) throw new RangeError(`it is nested more than ${DEPTH_MAX} levels deep`);
+    this.#frame = { parent, depth, kind, source, keys, length, isInError: isChildInError(parent), index: -1 };
+  }
+
+  #writeValue(value: unknown): void {
+    if (typeof value === 'string') this.#list.addString(value);
+    else if (typeof value === 'number') this.#list.addNumber(value);
+    else if (typeof value === 'object' && value !== null) this.#writeObject(value, 0);
+    else if (typeof value === 'bigint') this.#list.addBigInt(value);
+    else if (typeof value === 'function') this.#drop('a function');
+    else if (typeof value === 'symbol') this.#drop('a symbol', wasChildIgnored(this.#frame));
+    else this.#list.tokens.push(value as boolean | null | undefined);
+  }
+
+  #writeObject(value: object, toJsonCalls: number): void {
+    const number = this.#numbers.find(value);
+    if (number >= 0) {
+      if (this.#encoding?.has(value) === true) this.#drop('a circular reference to a value that has a codec');
+      else this.#list.tokens.push(tags.REFERENCE, number);
+      return;
+    }
+    const prototype: object | null = Object.getPrototypeOf(value);
+    if (Array.isArray(value)) {
+      if (isPrototypeOfBuiltIn(prototype, Array)) this.#writeArray(value);
+      else this.#writeInstance(value, prototype, toJsonCalls);
+    } else if (prototype === null) this.#writeFields(tags.NULL_PROTOTYPE_OBJECT, value);
+    else if (isPrototypeOfBuiltIn(prototype, Object)) this.#writeFields(tags.OBJECT, value);
+    else this.#writeInstance(value, prototype, toJsonCalls);
+  }
+
+  /** Every object starts here, so that the writer and the reader assign the same numbers. */
+  #start(tag: number, value: object): void {
+    this.#numbers.add(value);
+    this.#list.tokens.push(tag);
+  }
+
+  #writeFields(tag: number, value: object): void {
+    const keys = Object.keys(value);
+    this.#reportSymbolKeys(value);
+    this.#start(tag, value);
+    this.#list.addShape(keys);
+    this.#enter('object', value, keys, keys.length);
+  }
+
+  #writeArray(array: readonly unknown[]): void {
+    this.#reportSymbolKeys(array);
+    // Unlike Object.keys, this finds holes and named properties without creating a string for each index.
+    const values = Object.values(array);
+    const { length } = array;
+    if (values.length === length && !hasHoles(array)) {
+      this.#start(tags.ARRAY, array);
+      this.#list.tokens.push(length);
+      this.#enter('list', values, undefined, length);
+      return;
+    }
+    const keys = Object.keys(array);
+    this.#start(tags.KEYED_ARRAY, array);
+    this.#list.tokens.push(length);
+    this.#list.addShape(keys);
+    this.#enter('keyedArray', array, keys, keys.length);
+  }
+
+  #writeInstance(value: object, prototype: object | null, toJsonCalls: number): void {
+    for (const [name, codec] of this.#codecs) {
+      if (!codec.test(value)) continue;
+      this.#writeEncoded(value, name, codec.encode(value));
+      return;
+    }
+    if (value instanceof RemoteActor) this.#writeActor(value, value);
+    else if (value instanceof Error || types.isNativeError(value)) this.#writeError(value, prototype);
+    else if (isActor(value)) this.#writeActor(value, addressOfActor(value));
+    else {
+      const builtIn = builtInClassOf(value);
+      if (builtIn !== undefined && isPrototypeOfBuiltIn(prototype, builtIn))
+        this.#writeBuiltIn(value, builtIn);
+      else this.#writeUnknown(value, describeInstance(prototype), builtIn, toJsonCalls);
+    }
+  }
+
+  #writeEncoded(value: object, name: string, encoded: unknown): void {
+    this.#start(tags.ENCODED, value);
+    this.#list.addString(name);
+    this.#encoding ??= new Set();
+    this.#encoding.add(value);
+    // Only the first element is a child. The second tells #continue which instance is complete.
+    this.#enter('encoded', [encoded, value], undefined, 1);
+  }
+
+  #writeActor(value: object, address: RemoteActor | undefined): void {
+    if (address === undefined) {
+      this.#drop('an actor that is not part of the actor system');
+      return;
+    }
+    const parts = [address.machine, address.id, ...address.path];
+    this.#start(tags.ACTOR, value);
+    this.#list.tokens.push(parts.length);
+    for (const part of parts) this.#list.addString(String(part));
+  }
+
+  #writeError(error: Error, prototype: object | null): void {
+    const { className, isSubclass, hiddenKeys } = partsOfError(error);
+    if (isSubclass) this.#report(describeInstance(prototype), `an instance of ${className}`);
+    this.#reportSymbolKeys(error);
+    if (className === 'DOMException') {
+      this.#start(tags.DOM_EXCEPTION, error);
+      this.#list.addString(String(error.name));
+      this.#list.addString(String(error.message));
+    } else {
+      this.#start(tags.ERROR, error);
+      this.#list.addString(className);
+    }
+    const keys = [...hiddenKeys, ...Object.keys(error)];
+    this.#list.tokens.push(hiddenKeys.length);
+    this.#list.addShape(keys);
+    this.#enter('error', error, keys, keys.length);
+  }
+
+  /** Writes an instance of a class without a codec as the released format did. */
+  #writeUnknown(value: object, what: string, builtIn: BuiltIn | undefined, toJsonCalls: number): void {
+    if (isChildInError(this.#frame)) this.#drop(what);
+    else if (Array.isArray(value)) {
+      this.#report(what, 'an array');
+      this.#writeArray(value);
+    } else if (
+      toJsonCalls < TO_JSON_CALLS_MAX &&
+      hasCustomToJson(value, builtIn) &&
+      this.#toJson(value) !== value
+    ) {
+      this.#report(what, 'the result of its toJSON()');
+      const json = this.#toJson(value);
+      if (typeof json === 'object' && json !== null) this.#writeObject(json, toJsonCalls + 1);
+      else this.#writeValue(json);
+    } else if (builtIn !== undefined && builtIn !== Map) {
+      this.#report(what, `an instance of ${builtIn.name}`);
+      this.#writeBuiltIn(value, builtIn);
+    } else {
+      this.#report(what, 'a plain object');
+      this.#writeFields(tags.OBJECT, value);
+    }
+  }
+
+  #toJson(value: { toJSON(): unknown }): unknown {
+    this.#jsonResults ??= new Map();
+    if (!this.#jsonResults.has(value)) this.#jsonResults.set(value, value.toJSON());
+    return this.#jsonResults.get(value);
+  }
+
+  #writeBuiltIn(value: object, builtIn: BuiltIn): void {
+    const list = this.#list;
+    this.#reportAddedProperties(value, builtIn);
+    if (builtIn === Date) {
+      this.#start(tags.DATE, value);
+      list.addNumber(Date.prototype.getTime.call(value));
+    } else if (builtIn === Map) {
+      const children: unknown[] = [];
+      Map.prototype.forEach.call(value, (child, key) => children.push(key, child));
+      this.#start(tags.MAP, value);
+      list.tokens.push(children.length);
+      this.#enter('map', children, undefined, children.length);
+    } else if (builtIn === Set) {
+      const children: unknown[] = [...Set.prototype.values.call(value)];
+      this.#start(tags.SET, value);
+      list.tokens.push(children.length);
+      this.#enter('list', children, undefined, children.length);
+    } else if (builtIn === RegExp) {
+      // The copy is made from internal slots, so its source and flags are valid whatever a subclass overrides.
+      const { source, flags } = new RegExp(value as RegExp);
+      this.#start(tags.REGEXP, value);
+      list.addString(source);
+      list.addString(flags);
+      list.addNumber(Number((value as RegExp).lastIndex));
+    } else if (builtIn === URL) {
+      this.#start(tags.URL_OBJECT, value);
+      list.addString(URL.prototype.toString.call(value));
+    } else if (types.isBoxedPrimitive(value)) {
+      this.#start(tags.BOXED, value);
+      this.#writeValue((builtIn.prototype as object).valueOf.call(value));
+    } else {
+      this.#start(tags.BINARY, value);
+      list.tokens.push(builtIn.name, bytesOf(value as Binary));
+    }
+  }
+
+  #reportAddedProperties(value: object, builtIn: BuiltIn): void {
+    // Listing the keys of a typed array creates a string per byte, and early Node.js 20 keeps a URL's state under symbols.
+    if (this.#onLoss === undefined || types.isTypedArray(value) || builtIn === URL) return;
+    const characters = builtIn === String ? (value as { readonly length: number }).length : 0;
+    for (const key of Object.keys(value).slice(characters))
+      this.#report(`a property added to an instance of ${builtIn.name}`, 'undefined', true, key);
+    this.#reportSymbolKeys(value);
+  }
+
+  #reportSymbolKeys(value: object): void {
+    if (this.#onLoss === undefined) return;
+    for (const key of Object.getOwnPropertySymbols(value))
+      if (Object.prototype.propertyIsEnumerable.call(value, key))
+        this.#report(`a property with the key ${String(key)}`, 'undefined');
+  }
+
+  #drop(what: string, wasAccepted = true): void {
+    this.#report(what, 'undefined', wasAccepted);
+    this.#list.tokens.push(undefined);
+  }
+
+  #report(what: string, becomes: string, wasAccepted = true, key?: string): void {
+    if (this.#onLoss === undefined) return;
+    if (this.#frame !== undefined && this.#frame.depth > FULL_REPORT_DEPTH_MAX) {
+      const kind = `${wasAccepted} ${what}`;
+      this.#deepLosses ??= new Set();
+      if (this.#deepLosses.has(kind)) return;
+      this.#deepLosses.add(kind);
+    }
+    const path = pathOf(this.#frame);
+    // The flag stays set if the callback throws, which lets its error through unchanged.
+    this.#isReporting = true;
+    this.#onLoss({ path: key === undefined ? path : [...path, key], what, becomes, wasAccepted });
+    this.#isReporting = false;
+  }
+}
+
+/** Returns the supported built-in class whose internal state an object has. */
+function builtInClassOf(value: object): BuiltIn | undefined {
+  if (types.isDate(value)) return Date;
+  if (types.isMap(value)) return Map;
+  if (types.isSet(value)) return Set;
+  if (types.isRegExp(value)) return RegExp;
+  if (value instanceof URL) return isRealUrl(value) ? URL : undefined;
+  if (!types.isBoxedPrimitive(value)) return binaryClassOf(value);
+  if (types.isStringObject(value)) return String;
+  if (types.isNumberObject(value)) return Number;
+  if (types.isBooleanObject(value)) return Boolean;
+  return types.isSymbolObject(value) ? undefined : BigInt;
+}
+
+/** Some cloning libraries copy the prototype of a URL without its private state. */
+function isRealUrl(value: URL): boolean {
+  try {
+    return URL.canParse(URL.prototype.toString.call(value));
+  } catch {
+    return false;
+  }
+}
+
+function hasCustomToJson(value: object, builtIn: BuiltIn | undefined): value is { toJSON(): unknown } {
+  const method: unknown = Reflect.get(value, 'toJSON');
+  if (typeof method !== 'function') return false;
+  // The released format saved a subclass of URL as its string, but not a subclass of Date or Buffer.
+  return (
+    builtIn === undefined || builtIn === URL || method !== Reflect.get(builtIn.prototype as object, 'toJSON')
+  );
+}
+
+function hasHoles(array: readonly unknown[]): boolean {
+  for (let index = 0; index < array.length; index++) if (!(index in array)) return true;
+  return false;
+}
+
+/** User code can throw anything, including values that cannot be converted to a string. */
+function messageOf(thrown: unknown): string {
+  try {
+    return String(thrown instanceof Error ? thrown.message : thrown);
+  } catch {
+    return 'reading it threw';
+  }
+}

@@ -1,0 +1,59 @@
+import type { Path } from './data-loss.ts';
+
+/** A container whose children are being written. Frames replace the call stack, which would limit the depth. */
+export interface WalkFrame {
+  readonly parent: WalkFrame | undefined;
+  readonly depth: number;
+  readonly kind: 'object' | 'list' | 'keyedArray' | 'map' | 'error' | 'encoded';
+  /** The object that has `keys`, or else the list of children. */
+  readonly source: object;
+  readonly keys: readonly string[] | undefined;
+  readonly length: number;
+  /** Whether the container is inside a property of an error. */
+  readonly isInError: boolean;
+  /** The child that is being written; -1 before the first. */
+  index: number;
+}
+
+/** Returns the path of the child that is being written. */
+export function pathOf(innermost: WalkFrame | undefined): Path {
+  const steps: Path[] = [];
+  for (let frame = innermost; frame !== undefined; frame = frame.parent) steps.push(stepsOf(frame));
+  return steps.reverse().flat();
+}
+
+function stepsOf({ kind, source, keys, index }: WalkFrame): Path {
+  if (kind === 'encoded' || index < 0) return [];
+  if (kind === 'map') {
+    const entry = index >> 1;
+    if (index % 2 === 0) return [entry, 'key'];
+    const key = (source as readonly unknown[])[index - 1];
+    return typeof key === 'string' || typeof key === 'number' ? [key] : [entry, 'value'];
+  }
+  if (keys === undefined) return [index];
+  const key = keys[index]!;
+  return [kind === 'keyedArray' && isIndex(key) ? Number(key) : key];
+}
+
+/**
+ * Whether the current child is inside a property of an error, where instances often lead to sockets and requests. `cause`
+ * and `errors` do not count: the released format saved the instances in them, and machines may depend on that.
+ */
+export function isChildInError(frame: WalkFrame | undefined): boolean {
+  if (frame === undefined || frame.kind === 'encoded') return false;
+  if (frame.kind !== 'error' || frame.isInError) return frame.isInError;
+  const key = frame.keys![frame.index];
+  return key !== 'cause' && key !== 'errors';
+}
+
+/** Whether the released format never visited the current child, and so accepted even a symbol there. */
+export function wasChildIgnored(innermost: WalkFrame | undefined): boolean {
+  if (innermost?.isInError === true) return true;
+  for (let frame = innermost; frame !== undefined; frame = frame.parent)
+    if (frame.kind === 'keyedArray' && !isIndex(frame.keys![frame.index]!)) return true;
+  return false;
+}
+
+function isIndex(key: string): boolean {
+  return String(Number(key) >>> 0) === key;
+}
