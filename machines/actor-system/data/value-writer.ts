@@ -12,8 +12,8 @@ import { TokenList } from './token-list.ts';
 import { isChildInError, pathOf, type WalkFrame, wasChildIgnored } from './walk-frame.ts';
 
 /** Stops getters, `toJSON` methods and codecs that generate objects without end. The reader has no limit of its own. */
-export const DEPTH_MAX = 100_000;
-/** Below this depth each kind of loss is reported once, because a path for each would take quadratic time. */
+const DEPTH_MAX = 100_000;
+/** Deeper than this, each kind of loss is reported once, because a path for each would take quadratic time. */
 const FULL_REPORT_DEPTH_MAX = 1000;
 /** Bounds a chain of `toJSON` methods that return further instances. */
 const TO_JSON_CALLS_MAX = 32;
