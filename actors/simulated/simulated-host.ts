@@ -182,6 +182,14 @@ export class SimulatedHost implements Host {
     return torn;
   }
 
+  /**
+   * Ends a worker of a node as if its thread had exited while idle, and replaces it. `index` is taken modulo the number of the
+   * node's workers. Does nothing if the node has none.
+   */
+  crashWorker(node: string, index: number): void {
+    this.#places.of(node).life?.crashWorker(index);
+  }
+
   /** Lets a node be slow, or fast again, from now on. */
   changePace(node: string, changes: Partial<Pace>): void {
     const place = this.#places.of(node);
@@ -437,7 +445,8 @@ export class SimulatedHost implements Host {
       }),
     );
     try {
-      for (const { name, node, journal, store, random, clock } of starting) {
+      for (const life of starting) {
+        const { name, node, journal, store, random, clock, alarm } = life;
         // As on threads, where the options reach the node by a structured clone.
         const options = structuredClone(reference.options);
         const { memory } = this.#places.of(name);
@@ -453,6 +462,8 @@ export class SimulatedHost implements Host {
           clock,
           timeMs,
           inject,
+          alarm,
+          startWorker: life.startWorker.bind(life),
           tracer: () => this.#places.find(name)?.life?.traceState,
         };
         node.load(await loadProgram({ ...reference, options }, context));
@@ -479,6 +490,7 @@ export class SimulatedHost implements Host {
       life,
       seed: this.#options.seed,
       clock: this.#clock,
+      loop: this.#loop,
       clockRate: this.#options.clockRates?.[name] ?? 1,
       disk: place.disk,
       storeDisk: place.storeDisk,

@@ -2,10 +2,14 @@ import type { InspectionEvent } from '../inspection.ts';
 import { type MemoryDisk, MemoryJournal } from '../memory-journal.ts';
 import { Node } from '../node.ts';
 import type { DiskName, EndReason, LifeEvent, StateChange, TraceEvent } from '../trace.ts';
-import type { Clock, Random, TurnStep, World } from '../world.ts';
+import type { NodeWorker, WorkerReference } from '../worker.ts';
+import type { Alarm, Clock, Random, TurnStep, World } from '../world.ts';
 import { Interruption } from './errors.ts';
+import type { EventLoop } from './event-loop.ts';
 import { derivedRandom, drawMicroseconds } from './seed.ts';
 import type { DiskSettings, Pace } from './settings.ts';
+import { simulatedAlarms } from './simulated-alarms.ts';
+import { SimulatedWorker } from './simulated-worker.ts';
 import type { VirtualClock } from './virtual-clock.ts';
 
 interface SimulatedNodeOptions {
@@ -14,6 +18,7 @@ interface SimulatedNodeOptions {
   readonly life: number;
   readonly seed: number;
   readonly clock: VirtualClock;
+  readonly loop: EventLoop;
   /** How fast its own clock runs, against that one. */
   readonly clockRate: number;
   /** What the former life has left. */
@@ -40,12 +45,17 @@ export class SimulatedNode implements World {
   readonly name: string;
   readonly node: Node;
   readonly clock: Clock;
+  readonly alarm: Alarm;
   readonly random: Random;
   readonly journal: MemoryJournal;
   readonly store: MemoryJournal;
   readonly #options: SimulatedNodeOptions;
   readonly #diskRandom: Random;
   readonly #paceRandom: Random;
+  readonly #workerRandom: Random;
+  readonly #workers: SimulatedWorker[] = [];
+  /** Workers load one after the other, so that real time does not decide their order. */
+  #workersLoaded: Promise<unknown> = Promise.resolve();
   #interruption: { readonly step: TurnStep; left: number } | undefined;
   /** Until then it does nothing, in microseconds. */
   #pausedUntil = 0;
@@ -59,6 +69,8 @@ export class SimulatedNode implements World {
     this.random = derivedRandom(seed, 'node', name, life);
     this.#diskRandom = derivedRandom(seed, 'disk', name, life);
     this.#paceRandom = derivedRandom(seed, 'pace', name, life);
+    this.#workerRandom = derivedRandom(seed, 'workers', name, life);
+    this.alarm = simulatedAlarms(clock, (run) => this.#whileAlive(run, { event: 'timer', node: name }));
     this.clock = {
       now: () => clock.now() * clockRate,
       soon: (run) =>
@@ -108,6 +120,34 @@ export class SimulatedNode implements World {
       onTurn?.(this.name);
     };
     this.#options.clock.after(ms, this.#whileAlive(run, { event: 'turn', node: this.name }));
+  }
+
+  /** Implements `StartWorker`. */
+  async startWorker(reference: WorkerReference): Promise<NodeWorker> {
+    const { clock, loop, pace } = this.#options;
+    const worker = new SimulatedWorker(reference, {
+      clock: this.clock,
+      timeMs: () => clock.now(),
+      alarm: this.alarm,
+      hop: (run) => {
+        const { turnMsMax } = pace();
+        clock.after(turnMsMax === 0 ? 0 : this.#workerRandom.next() * turnMsMax, this.#whileAlive(run));
+      },
+      whileAlive: (run) => this.#whileAlive(run),
+      settle: () => loop.reachClients(),
+      load: (work) => loop.load(work),
+      failed: (error) => this.failed(error),
+    });
+    const loaded = this.#workersLoaded.then(() => worker.start());
+    this.#workersLoaded = loaded.catch(() => {});
+    await loaded;
+    this.#workers.push(worker);
+    return worker;
+  }
+
+  /** Ends the worker at `index` modulo the number of workers, if there are any. */
+  crashWorker(index: number): void {
+    this.#workers.at(index % this.#workers.length)?.crash();
   }
 
   /** Throws into a turn that is to be interrupted there. */
@@ -193,7 +233,7 @@ export class SimulatedNode implements World {
     );
   }
 
-  #whileAlive(run: () => void, event: TraceEvent): () => void {
+  #whileAlive(run: () => void, event?: TraceEvent): () => void {
     const happen = () => {
       if (this.#ended) return;
       const { clock, tracer } = this.#options;
@@ -201,7 +241,7 @@ export class SimulatedNode implements World {
         clock.at(this.#pausedUntil, happen);
         return;
       }
-      tracer()?.(event);
+      if (event !== undefined) tracer()?.(event);
       run();
     };
     return happen;

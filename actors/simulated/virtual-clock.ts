@@ -1,6 +1,6 @@
+import { EventQueue } from '../event-queue.ts';
 import type { Cancel, Clock } from '../world.ts';
 import { SimulationStuckError } from './errors.ts';
-import { EventQueue } from './event-queue.ts';
 
 /** So many events at one instant are a circle that never lets time pass. */
 const EVENTS_AT_ONE_INSTANT_MAX = 1_000_000;

@@ -66,7 +66,10 @@ export class ThreadHost implements Host {
   readonly #rest = new Rest(
     () => this.#lives.values(),
     // Nodes notice what a bad link has lost by their keep-alives.
-    () => this.#isWatched || this.#links.broken.some(({ direction }) => direction.lossProbability > 0),
+    () =>
+      this.#disposed ||
+      this.#isWatched ||
+      this.#links.broken.some(({ direction }) => direction.lossProbability > 0),
   );
   readonly #links = new LinkTable();
   /** What nodes send to clients, by node. */
@@ -285,6 +288,12 @@ export class ThreadHost implements Host {
     this.#disposed = true;
     this.hold();
     try {
+      const draining = [...this.#lives.values()].filter(({ needsDrain }) => needsDrain);
+      if (draining.length > 0) {
+        this.#rest.end();
+        // No node ends before all have drained: the others may need it for a quorum.
+        await Promise.all(draining.map((life) => life.drain()));
+      }
       for (const arrivals of this.#arrivals.values()) arrivals.close();
       await Promise.all([...this.#lives.values()].map((life) => life.end()));
       await this.#changing;
@@ -400,7 +409,13 @@ export class ThreadHost implements Host {
   #launch(name: string, { memory, disks, released }: PreparedNode): NodeLife {
     const { nodes } = this;
     const links = [...nodes, CLIENTS].map((peer) => this.#links.link(name, peer));
-    const { program, flushesItself, journalBytesMax } = this.#options;
+    const {
+      program,
+      flushesItself,
+      journalBytesMax,
+      memoryMbMax,
+      loadingMsMax = LOADING_MS_MAX,
+    } = this.#options;
     const seed = this.random.integer(0, 2 ** 31 - 1);
     const inspecting = this.#listener !== undefined;
     const life = new NodeLife(
@@ -414,6 +429,7 @@ export class ThreadHost implements Host {
         seed,
         time: this.#rest.time.memory,
         memory,
+        workerLimits: { memoryMbMax, loadingMsMax },
         clients: this.clients,
         network: this.#networkOf(disks),
         disks,

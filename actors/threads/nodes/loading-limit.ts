@@ -8,11 +8,23 @@ const LOOK_MS = 250;
 /** How many threads load at this moment: what the process gets of the processors is shared among them. */
 let loading = 0;
 
+export interface LoadingOptions {
+  /** Returns true while the thread waits for workers, which have limits of their own. Its idle time does not count then. */
+  readonly isWaiting?: () => boolean;
+  /** How many threads may be loading threads as this one is. Each of them counts only its own. */
+  readonly parents?: number;
+}
+
 /**
  * Tells of a thread that loads modules and comes to no end: once it has waited and computed for `limitMs` in all. The time
  * that it stands in line for a processor does not count, so that a busy machine is only slow.
  */
-export function limitLoading(thread: Worker, limitMs: number, overdue: () => void): Cancel {
+export function limitLoading(
+  thread: Worker,
+  limitMs: number,
+  overdue: () => void,
+  { isWaiting, parents = 1 }: LoadingOptions = {},
+): Cancel {
   let usedMs = 0;
   let last = usageOf(thread);
   let cancelLook: Cancel = () => {};
@@ -27,8 +39,11 @@ export function limitLoading(thread: Worker, limitMs: number, overdue: () => voi
   const look = () => {
     const now = usageOf(thread);
     // Active is also who only waits for a processor. What a thread has computed is not told: it is its share at most.
-    const computedMs = Math.min(now.active - last.active, (now.processMs - last.processMs) / loading);
-    usedMs += now.idle - last.idle + computedMs;
+    const computedMs = Math.min(
+      now.active - last.active,
+      (now.processMs - last.processMs) / (loading * parents),
+    );
+    usedMs += (isWaiting?.() ? 0 : now.idle - last.idle) + computedMs;
     last = now;
     if (usedMs < limitMs) {
       cancelLook = realClock.after(LOOK_MS, look);

@@ -1,11 +1,13 @@
 import type { Cancel, Clock } from '../../world.ts';
 import { realClock } from '../real-time.ts';
+import { WallAlarms } from '../wall-alarms.ts';
 import type { PausableTime } from './pausable-time.ts';
 
 /** The clock of a node, whose time may stand still. What ends then, for a program has begun it, has time go on first. */
 export class NodeClock implements Clock {
   readonly #time: PausableTime;
   readonly #wake: () => void;
+  readonly #alarms = new WallAlarms();
   #waiting: (() => void)[] = [];
 
   /** `wake` asks the host for time to go on. */
@@ -23,9 +25,19 @@ export class NodeClock implements Clock {
   }
 
   after(ms: number, run: () => void): Cancel {
+    return this.#whileTimeRuns((due) => realClock.after(ms, due), run);
+  }
+
+  /** Implements `Alarm`. Only an alarm that is due ends a rest. */
+  alarm(timeMs: number, run: () => void): Cancel {
+    return this.#whileTimeRuns((due) => this.#alarms.set(timeMs, due), run);
+  }
+
+  #whileTimeRuns(schedule: (due: () => void) => Cancel, run: () => void): Cancel {
     let isCancelled = false;
-    const cancelTimer = realClock.after(ms, () => {
-      if (!this.#time.isPaused) {
+    const cancelTimer = schedule(() => {
+      // Time resumes before the host's message arrives. Callbacks that wait for that message must not be overtaken.
+      if (!this.#time.isPaused && this.#waiting.length === 0) {
         run();
         return;
       }

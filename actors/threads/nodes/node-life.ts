@@ -7,8 +7,10 @@ import type { NodeAnswers, NodeQuestion } from '../../views.ts';
 import type { Cancel } from '../../world.ts';
 import { createLink, Link } from '../links/link.ts';
 import type { PeerLink } from '../links/link-table.ts';
+import { realClock } from '../real-time.ts';
 import { packError, unpackError } from '../thread-errors.ts';
 import { deferred } from '../worker-threads.ts';
+import { isPausedInDebugger } from '../workers/debugger-probe.ts';
 import type { HostMessage, NodeMessage, NodeThreadTask } from './node-messages.ts';
 import type { NodeThread } from './node-threads.ts';
 
@@ -51,6 +53,7 @@ export class NodeLife {
   readonly #loaded = deferred();
   readonly #running = deferred();
   readonly #closed = deferred();
+  readonly #drained = deferred();
   readonly #linked = new Map<number, () => void>();
   readonly #asked = new Map<number, (answer: unknown) => void>();
   #requests = 0;
@@ -58,6 +61,9 @@ export class NodeLife {
   #wasTold = false;
   #isOver = false;
   #hasLoaded = false;
+  #startingWorkers = 0;
+  #graceMs: number | undefined;
+  #draining: Promise<void> | undefined;
   #stopLimit: Cancel = () => {};
   /** Ending a thread while the binding opens LMDB would take the process with it. */
   #mayAbort = false;
@@ -137,6 +143,25 @@ export class NodeLife {
     return (await Promise.race([known, this.ended])) as NodeAnswers[About] | undefined;
   }
 
+  /** Whether the node runs a program that has to be drained before the host closes. */
+  get needsDrain(): boolean {
+    return this.isRunning && this.#graceMs !== undefined;
+  }
+
+  /** Resolves when the program has drained, its grace period has passed, or the node has ended. The node keeps running. */
+  drain(): Promise<void> {
+    this.#draining ??= this.#drain();
+    return this.#draining;
+  }
+
+  async #drain(): Promise<void> {
+    this.post({ type: 'drain' });
+    // Timed here, because the node's thread may be blocked.
+    const cancel = realClock.after(this.#graceMs ?? 0, () => this.#drained.resolve());
+    await Promise.race([this.#drained.promise, this.ended]);
+    cancel();
+  }
+
   /** Ends the thread at whatever instruction it is, once its files are open; resolves when it has ended. */
   end(): Promise<void> {
     if (this.#reason === undefined) {
@@ -178,10 +203,11 @@ export class NodeLife {
   }
 
   #limitLoading(): void {
-    this.#stopLimit = this.#thread.limitLoading((cause) => {
+    const overdue = (cause: Error): void => {
       this.#reason ??= { error: new StartFailedError(this.name, cause) };
       this.#abort.abort();
-    });
+    };
+    this.#stopLimit = this.#thread.limitLoading(overdue, { isWaiting: () => this.#startingWorkers > 0 });
   }
 
   #take(message: NodeMessage): void {
@@ -191,7 +217,21 @@ export class NodeLife {
         if (this.#endsWhenOpen) this.#abort.abort();
         else this.#limitLoading();
         return;
+      case 'startingWorkers':
+        this.#startingWorkers = message.count;
+        return;
+      case 'probeDebugger': {
+        const { threadId } = message;
+        void isPausedInDebugger(threadId).then((isPaused) =>
+          this.post({ type: 'probed', threadId, isPaused }),
+        );
+        return;
+      }
+      case 'drained':
+        this.#drained.resolve();
+        return;
       case 'loaded':
+        this.#graceMs = message.graceMs;
         this.#hasLoaded = true;
         this.#stopLimit();
         this.#loaded.resolve();

@@ -9,6 +9,7 @@ import type { LinkEnd } from '../links/link.ts';
 import type { PeerLink } from '../links/link-table.ts';
 import type { NetworkSettings } from '../network/node-network.ts';
 import type { PackedError } from '../thread-errors.ts';
+import type { WorkerLimits } from '../workers/worker-messages.ts';
 
 /** Where a node's journal and its store are, and the ports to the disk threads that have opened them. */
 export interface NodeDisks {
@@ -35,6 +36,7 @@ export interface NodeThreadTask {
   readonly flushesItself: boolean | undefined;
   readonly journalBytesMax: number | undefined;
   readonly memory: Memory;
+  readonly workerLimits: WorkerLimits;
   /** The name of this process's clients. */
   readonly clients: string;
   /** How nodes and clients of other processes are reached; undefined: there are none. */
@@ -63,6 +65,10 @@ export type HostMessage =
   | { readonly type: 'killAfter'; readonly count: number; readonly types: readonly string[] }
   | { readonly type: 'inspect'; readonly inspecting: boolean }
   | { readonly type: 'trace'; readonly tracing: Tracing }
+  /** The response to `probeDebugger`. */
+  | { readonly type: 'probed'; readonly threadId: number; readonly isPaused: boolean }
+  /** The host is closing: begin the program's drain. */
+  | { readonly type: 'drain' }
   /** Time stands still for all nodes; it goes on. */
   | { readonly type: 'pause' }
   | { readonly type: 'resume' };
@@ -71,7 +77,13 @@ export type HostMessage =
 export type NodeMessage =
   /** Its files are open, or it has none: from now on its thread may end at any instruction. */
   | { readonly type: 'opened' }
-  | { readonly type: 'loaded' }
+  /** The number of workers that the node is waiting for. */
+  | { readonly type: 'startingWorkers'; readonly count: number }
+  /** `graceMs` is undefined if the program does not drain. */
+  | { readonly type: 'loaded'; readonly graceMs: number | undefined }
+  /** Asks whether a debugger has paused the thread of a worker that seems to hang. */
+  | { readonly type: 'probeDebugger'; readonly threadId: number }
+  | { readonly type: 'drained' }
   | { readonly type: 'running' }
   /** It has nothing to do, or has again. */
   | { readonly type: 'idle'; readonly isIdle: boolean }

@@ -5,7 +5,7 @@ import { LastingThread } from '../lasting-thread.ts';
 import { ensureRoomForThreads } from '../process-limits.ts';
 import { realClock } from '../real-time.ts';
 import { threadFile } from '../worker-threads.ts';
-import { limitLoading } from './loading-limit.ts';
+import { type LoadingOptions, limitLoading } from './loading-limit.ts';
 import type { NodeThreadTask } from './node-messages.ts';
 
 /**
@@ -101,12 +101,15 @@ export class NodeThread {
   }
 
   /** Tells when the thread has loaded modules for too long, until what this gives is called. */
-  limitLoading(overdue: (error: Error) => void): Cancel {
+  limitLoading(overdue: (error: Error) => void, options?: LoadingOptions): Cancel {
     const limitMs = this.#loadingMsMax;
     const { worker } = this.#thread;
     if (worker === undefined || !Number.isFinite(limitMs)) return () => {};
-    return limitLoading(worker, limitMs, () =>
-      overdue(new Error(`it was not ready after ${limitMs} ms (loadingMsMax)`)),
+    return limitLoading(
+      worker,
+      limitMs,
+      () => overdue(new Error(`it was not ready after ${limitMs} ms (loadingMsMax)`)),
+      options,
     );
   }
 

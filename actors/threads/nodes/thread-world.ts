@@ -9,12 +9,14 @@ import type { DiskName, StateChange } from '../../trace.ts';
 import type { World } from '../../world.ts';
 import { type Random, seededRandom } from '../../world.ts';
 import { LmdbJournal } from '../disk/lmdb-journal.ts';
+import { flushOutput } from '../flush-output.ts';
 import { Inbound } from '../links/inbound.ts';
 import { Link, type LinkEnd } from '../links/link.ts';
 import type { PeerLink } from '../links/link-table.ts';
 import { NodeNetwork } from '../network/node-network.ts';
 import { realClock, timeMs } from '../real-time.ts';
 import { packError } from '../thread-errors.ts';
+import { NodeWorkers } from '../workers/node-workers.ts';
 import { NodeClock } from './node-clock.ts';
 import type { HostMessage, NodeMessage, NodeThreadTask, Tracing } from './node-messages.ts';
 import { PausableTime } from './pausable-time.ts';
@@ -29,6 +31,8 @@ export class ThreadWorld implements World {
 
   readonly #task: NodeThreadTask;
   readonly #node: Node;
+  readonly #workers: NodeWorkers;
+  #program: Program | undefined;
   readonly #host: Link<NodeMessage, HostMessage>;
   readonly #peers = new Map<string, Link<never, never>>();
   /** To peers and clients of other processes. */
@@ -56,6 +60,11 @@ export class ThreadWorld implements World {
     this.#ownTrace = new ThreadTrace(task.name, task.tracedFromMs, (record) => this.#batch.add(record));
     this.#setTracing(task.tracing);
     this.#node = new Node(task.name, this);
+    this.#workers = new NodeWorkers(
+      task,
+      (message) => this.tell(message),
+      (error) => this.#fail(error),
+    );
     for (const link of task.links) this.#setLink(link);
     this.#host = new Link(task.host, {
       frame: (frame) => {
@@ -92,10 +101,7 @@ export class ThreadWorld implements World {
       this.#journal = this.#traced('journal', new MemoryJournal({ flush }));
       this.#store = this.#traced('store', new MemoryJournal({ flush }));
     } else {
-      const failed = (error: Error) => {
-        this.#node.halt();
-        this.failed(error);
-      };
+      const failed = (error: Error) => this.#fail(error);
       const { journalFolder, journalDisk, storeFolder, storeDisk, flushTimes } = disks;
       const journal = new LmdbJournal(journalFolder, journalDisk, { flushesItself, flushTimes, failed });
       this.#journal = this.#traced('journal', journal);
@@ -107,10 +113,13 @@ export class ThreadWorld implements World {
     const inject = this.#node.inject.bind(this.#node);
     const tracer = () => this.traceState;
     const context = { node: name, nodes, memory, journal, store, random, clock, timeMs, inject, tracer };
-    const loaded = await loadProgram(program, { ...context, journalBytesMax });
+    const alarm = clock.alarm.bind(clock);
+    const startWorker = this.#workers.start.bind(this.#workers);
+    const loaded = await loadProgram(program, { ...context, journalBytesMax, alarm, startWorker });
+    this.#program = loaded;
     this.#node.load(loaded);
     await this.#openNetwork(loaded);
-    this.tell({ type: 'loaded' });
+    this.tell({ type: 'loaded', graceMs: loaded.drain?.graceMs });
   }
 
   async #openNetwork({ removedNodes }: Program): Promise<void> {
@@ -255,6 +264,12 @@ export class ThreadWorld implements World {
       case 'trace':
         this.#setTracing(message.tracing);
         return;
+      case 'probed':
+        this.#workers.noteProbed(message.threadId, message.isPaused);
+        return;
+      case 'drain':
+        this.#drain().catch((error: unknown) => this.#fail(error));
+        return;
       case 'pause':
         this.#node.pause();
         return;
@@ -265,6 +280,19 @@ export class ThreadWorld implements World {
       default:
         message satisfies never;
     }
+  }
+
+  #fail(error: unknown): void {
+    this.#node.halt();
+    this.failed(error);
+  }
+
+  async #drain(): Promise<void> {
+    await new Promise<void>((done) => this.#program?.drain?.begin(done));
+    // The output of workers passes through this thread, and what is buffered in either is lost when the node ends.
+    await this.#workers.flush();
+    await flushOutput();
+    this.tell({ type: 'drained' });
   }
 
   #go(): void {

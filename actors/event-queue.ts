@@ -8,7 +8,7 @@ export interface ScheduledEvent {
 
 /** What happens next: by time, and at the same time by the order of `add`, never by chance. A binary heap. */
 export class EventQueue {
-  readonly #heap: ScheduledEvent[] = [];
+  #heap: ScheduledEvent[] = [];
   #sequence = 0;
 
   add(time: number, run: () => void): ScheduledEvent {
@@ -29,6 +29,17 @@ export class EventQueue {
     const event = this.peek();
     if (event !== undefined) this.#removeFirst();
     return event;
+  }
+
+  /** The number of events, including cancelled ones that have not been removed yet. */
+  get size(): number {
+    return this.#heap.length;
+  }
+
+  /** Removes all cancelled events. */
+  compact(): void {
+    // A sorted array is a valid heap.
+    this.#heap = this.#heap.filter(({ run }) => run !== undefined).sort((a, b) => (isBefore(a, b) ? -1 : 1));
   }
 
   clear(): void {

@@ -1,0 +1,102 @@
+import { createHook, executionAsyncResource } from 'node:async_hooks';
+import type { OwnerMarker } from './owner-marker.ts';
+
+/** The owner of an asynchronous resource; `-1 - owner` for a microtask, so that one property carries both facts. */
+const TAG = Symbol('synod.owner');
+
+interface Tagged {
+  [TAG]?: number;
+}
+
+/** Attributes the code that runs on this thread to owners, and keeps an {@link OwnerMarker} up to date. */
+export class OwnerTracker {
+  readonly #marker: OwnerMarker;
+  /** The owner and step of each enclosing callback or `runAs` call, in pairs. Empty between callbacks. */
+  readonly #enclosing: number[] = [];
+  #owner = 0;
+  #step = 0;
+  #isInMicrotask = false;
+  /** The last exception that left `runAs`. The stack has unwound by the time that it is reported as uncaught. */
+  #thrown: { readonly error: unknown; readonly owner: number } | undefined;
+
+  /** Starts tracking. Resources that exist already have no owner. */
+  constructor(marker: OwnerMarker) {
+    this.#marker = marker;
+    createHook({
+      init: (_id, type, _trigger, resource: Tagged) => {
+        const isMicrotask = type === 'PROMISE' || type === 'TickObject' || type === 'Microtask';
+        resource[TAG] = isMicrotask ? -1 - this.#owner : this.#owner;
+      },
+      before: () => this.#before(),
+      after: () => this.#after(),
+    }).enable();
+  }
+
+  runAs<Result>(owner: number, step: number, run: () => Result): Result {
+    const thrownBefore = this.#thrown;
+    this.#marker.advance();
+    this.#enter(owner, step);
+    try {
+      return run();
+    } catch (error) {
+      const isFromNestedCall = this.#thrown !== thrownBefore && this.#thrown?.error === error;
+      if (!isFromNestedCall) this.#thrown = { error, owner };
+      throw error;
+    } finally {
+      this.#leave();
+      this.#marker.mark(this.#owner, this.#step);
+    }
+  }
+
+  /** Returns the owner of an exception that is being reported as uncaught. */
+  ownerOfException(error: unknown): number {
+    return this.#throwerOf(error) ?? this.#marker.owner;
+  }
+
+  /** Returns the owner of a rejected promise. */
+  ownerOfRejection(error: unknown, promise: Promise<unknown>): number {
+    return this.#throwerOf(error) ?? ownerIn((promise as Tagged)[TAG] ?? 0);
+  }
+
+  #throwerOf(error: unknown): number | undefined {
+    return this.#thrown !== undefined && this.#thrown.error === error ? this.#thrown.owner : undefined;
+  }
+
+  #before(): void {
+    const tag = (executionAsyncResource() as Tagged)[TAG] ?? 0;
+    // A nested callback is a synchronous call (`runInAsyncScope`), which an endless loop can make, too.
+    if (this.#enclosing.length === 0) {
+      this.#isInMicrotask = tag < 0;
+      if (tag >= 0) {
+        this.#marker.advance();
+        this.#thrown = undefined;
+      }
+    }
+    this.#enter(ownerIn(tag), 0);
+  }
+
+  #after(): void {
+    // The callback that enabled the hooks ends without having begun.
+    if (this.#enclosing.length === 0) return;
+    this.#leave();
+    // The marker keeps the owner of a microtask: `while (true) await 0` spends much of its time between microtasks, and Node.js
+    // reports an exception from `queueMicrotask` only after this hook.
+    if (this.#enclosing.length > 0 || !this.#isInMicrotask) this.#marker.mark(this.#owner, this.#step);
+  }
+
+  #enter(owner: number, step: number): void {
+    this.#enclosing.push(this.#owner, this.#step);
+    this.#owner = owner;
+    this.#step = step;
+    this.#marker.mark(owner, step);
+  }
+
+  #leave(): void {
+    this.#step = this.#enclosing.pop() ?? 0;
+    this.#owner = this.#enclosing.pop() ?? 0;
+  }
+}
+
+function ownerIn(tag: number): number {
+  return tag < 0 ? -1 - tag : tag;
+}

@@ -1,0 +1,61 @@
+// The entry point of a worker's thread. Every worker loads these imports, so they must stay light.
+import { loadWorker } from '../../load-worker.ts';
+import type { WorkerProgram } from '../../worker.ts';
+import { flushOutput } from '../flush-output.ts';
+import { markNodeThread } from '../nodes/nested-host.ts';
+import { nextTurn, realClock, timeMs } from '../real-time.ts';
+import { packError } from '../thread-errors.ts';
+import { WallAlarms } from '../wall-alarms.ts';
+import { OwnerMarker } from './owner-marker.ts';
+import { OwnerTracker } from './owner-tracker.ts';
+import { PendingWork } from './pending-work.ts';
+import type { FromWorker, ToWorker, WorkerTask } from './worker-messages.ts';
+
+/** Starts a worker, which ends with its thread. */
+export default function workerThread(task: WorkerTask): void {
+  markNodeThread();
+  const tell = (message: FromWorker): void => task.port.postMessage(message);
+  start(task, tell).catch((error: unknown) => tell({ type: 'failed', error: packError(error) }));
+}
+
+async function start(
+  { reference, port, marker }: WorkerTask,
+  tell: (message: FromWorker) => void,
+): Promise<void> {
+  const owners = new OwnerTracker(new OwnerMarker(marker));
+  const alarms = new WallAlarms();
+  const work = new PendingWork();
+  const program = await loadWorker(reference, {
+    clock: realClock,
+    timeMs,
+    alarm: (dueMs, run) => alarms.set(dueMs, run),
+    post: (frame) => port.postMessage(frame, [frame.buffer]),
+    runAs: (owner, step, run) => owners.runAs(owner, step, run),
+    whenIdle: (done) => work.whenIdle(done),
+  });
+  reportUncaught(program, owners);
+  // The request that read the last module is still active in this turn, and must not be part of the baseline.
+  await nextTurn();
+  // Frames have waited in the port until now.
+  port.on('message', (message: ToWorker) => {
+    if (message instanceof Uint8Array) program.receive(message);
+    else void flushOutput().then(() => tell({ type: 'flushed' }));
+  });
+  work.setBaseline();
+  tell({ type: 'loaded', charts: program.charts });
+}
+
+/** Passes uncaught errors to the program, unless user code listens for them itself. */
+function reportUncaught(program: WorkerProgram, owners: OwnerTracker): void {
+  // Prepended, because a listener that was added with `once` is no longer counted after it has run.
+  process.prependListener('uncaughtException', (error, origin) => {
+    // With --unhandled-rejections=strict a rejection raises both events.
+    if (origin === 'unhandledRejection' && process.listenerCount('unhandledRejection') > 0) return;
+    if (process.listenerCount('uncaughtException') === 1)
+      program.uncaught(error, owners.ownerOfException(error));
+  });
+  process.prependListener('unhandledRejection', (error, promise) => {
+    if (process.listenerCount('unhandledRejection') === 1)
+      program.uncaught(error, owners.ownerOfRejection(error, promise));
+  });
+}
