@@ -17,10 +17,15 @@ export class WallAlarms {
   readonly #queue = new EventQueue();
   /** The shared timer belongs to no caller, whichever caller causes it to be set. */
   readonly #scope = new AsyncResource('SynodAlarms');
+  readonly #timeMs: () => number;
   #pending = 0;
   #cancelTimer: Cancel | undefined;
   /** When the timer fires, by the monotonic clock. */
   #wakeAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(wallClock: () => number = timeMs) {
+    this.#timeMs = wallClock;
+  }
 
   /** Implements `Alarm`. Calls `run` in a macrotask of its own, in the asynchronous context of the caller. */
   set(dueMs: number, run: () => void): Cancel {
@@ -45,7 +50,7 @@ export class WallAlarms {
   }
 
   #arm(dueMs: number): void {
-    const delayMs = Math.min(Math.max(0, dueMs - timeMs()), CHECK_MS);
+    const delayMs = Math.min(Math.max(0, dueMs - this.#timeMs()), CHECK_MS);
     const wakeAtMs = realClock.now() + delayMs;
     if (wakeAtMs >= this.#wakeAtMs) return;
     this.#cancelTimer?.();
@@ -63,7 +68,7 @@ export class WallAlarms {
 
   #check(): void {
     this.#disarm();
-    const nowMs = timeMs();
+    const nowMs = this.#timeMs();
     for (let next = this.#queue.peek(); next !== undefined; next = this.#queue.peek()) {
       if (next.time > nowMs) {
         this.#arm(next.time);
