@@ -18,6 +18,8 @@ export class OwnerTracker {
   #isInMicrotask = false;
   /** The last exception that left `runAs`. The stack has unwound by the time that it is reported as uncaught. */
   #thrown: { readonly error: unknown; readonly owner: number } | undefined;
+  /** The uncaught exception that was reported since the last callback began. */
+  #reported: { readonly error: unknown } | undefined;
 
   /** Starts tracking. Resources that exist already have no owner. */
   constructor(marker: OwnerMarker) {
@@ -48,6 +50,13 @@ export class OwnerTracker {
     }
   }
 
+  /** Records an uncaught exception, and returns false for a repeat. Node.js 24.16 reports each one twice on a worker thread. */
+  isNewException(error: unknown): boolean {
+    if (this.#reported !== undefined && Object.is(this.#reported.error, error)) return false;
+    this.#reported = { error };
+    return true;
+  }
+
   /** Returns the owner of an exception that is being reported as uncaught. */
   ownerOfException(error: unknown): number {
     return this.#throwerOf(error) ?? this.#marker.owner;
@@ -64,6 +73,7 @@ export class OwnerTracker {
 
   #before(): void {
     const tag = (executionAsyncResource() as Tagged)[TAG] ?? 0;
+    this.#reported = undefined;
     // A nested callback is a synchronous call (`runInAsyncScope`), which an endless loop can make, too.
     if (this.#enclosing.length === 0) {
       this.#isInMicrotask = tag < 0;

@@ -49,6 +49,7 @@ async function start(
 function reportUncaught(program: WorkerProgram, owners: OwnerTracker): void {
   // Prepended, because a listener that was added with `once` is no longer counted after it has run.
   process.prependListener('uncaughtException', (error, origin) => {
+    if (!owners.isNewException(error)) return;
     // With --unhandled-rejections=strict a rejection raises both events.
     if (origin === 'unhandledRejection' && process.listenerCount('unhandledRejection') > 0) return;
     if (process.listenerCount('uncaughtException') === 1)
