@@ -94,7 +94,7 @@ describe('a worker on a thread', () => {
 
   it('is replaced when it runs out of memory', async () => {
     await using bench = await new ScriptedHost({}, { memoryMbMax: 48 }).start();
-    bench.onWorker(owned('const all = []; for (;;) all.push(new Array(1000).fill(0.5))'));
+    bench.onWorker(owned('const all = []; for (;;) all.push(Array.from({ length: 1000 }, Math.random))'));
     expect(await bench.next(2)).to.deep.equal([{ reason: 'outOfMemory', owner: OWNER, step: 7 }, 'replaced']);
   });
 
