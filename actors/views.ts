@@ -1,4 +1,3 @@
-import type { AnyMachineSnapshot } from 'xstate';
 import { type Address, roleOf } from './address.ts';
 import type { Chart } from './chart.ts';
 import { type Closeness, inspectable, SHOWN } from './inspection.ts';
@@ -58,7 +57,7 @@ export const ACTOR_SELECTION = optionsOf(ACTOR_SELECTION_RULES);
 /** An actor with its snapshot, not copied. */
 export interface ActorState {
   readonly address: Address;
-  readonly snapshot: AnyMachineSnapshot | undefined;
+  readonly snapshot: { readonly value: unknown; readonly context: unknown } | undefined;
 }
 
 /** The selected ones of these actors, in their order. */
@@ -67,10 +66,14 @@ export function viewsOf(
   { address: only, roles, actorsMax = ACTORS_MAX, path = [], ...closeness }: ActorSelection = {},
 ): ActorView[] {
   const views: ActorView[] = [];
-  for (const { address, snapshot } of actors) {
-    if (snapshot === undefined || (only !== undefined && only !== address)) continue;
+  for (const actor of actors) {
+    const { address } = actor;
+    if (only !== undefined && only !== address) continue;
     if (roles !== undefined && !roles.includes(roleOf(address))) continue;
     if (views.length >= actorsMax) break;
+    // Last, because reading the snapshot of a hosted actor unpacks it.
+    const { snapshot } = actor;
+    if (snapshot === undefined) continue;
     const context =
       closeness.depth === 0 ? undefined : inspectable(partOf(snapshot.context, path), closeness);
     views.push({ address, value: snapshot.value, context });

@@ -11,11 +11,13 @@
  */
 export { SynodError } from '../actors/errors.ts';
 export type { InspectionEvent } from '../actors/inspection.ts';
+export type { Codec, Codecs } from '../machines/actor-system/data/data-codec.ts';
 export {
   type FromMachineOptions,
   fromMachine,
   type MachineApplication,
 } from '../machines/actor-system/from-machine.ts';
+export type { DeadLetterReason } from '../machines/actor-system/messages.ts';
 export type {
   Application,
   ApplicationState,
@@ -37,7 +39,7 @@ export type {
   ReplicatedActorSystemStatus,
 } from './actor-system/replicated-actor-system.ts';
 export type { ReplicateMemberOptions, ReplicateOptions } from './actor-system/start-replicated.ts';
-export type { SnapshotOptions, StartOptions, WaitOptions } from './actor-system/types.ts';
+export type { SnapshotObserver, SnapshotOptions, StartOptions, WaitOptions } from './actor-system/types.ts';
 export { chatService } from './applications/chat-service/application.ts';
 export { ChatStatus } from './applications/chat-service/chat-status.ts';
 export {

@@ -1,9 +1,9 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { gateOf } from './gated-machine.ts';
-import type { ActorKey } from './messages.ts';
+import type { EndOperation } from './operations.ts';
 import { RemoteActor } from './remote-actor.ts';
 
-/** Asks an actor to tell another one of its end. */
+/** The type of the event by which an actor asks to be notified of the end of another one. */
 const WATCH = 'synod.watch';
 
 interface WatchEvent extends EventObject {
@@ -12,8 +12,8 @@ interface WatchEvent extends EventObject {
 }
 
 /**
- * Has an actor hear of the end of another one, as if that was its child: by `xstate.done.actor.MACHINE/ID` with its `output`, or by
- * `xstate.error.actor.MACHINE/ID` with its `error`. As with a child, an error that no transition takes ends the one that hears of it too.
+ * Notifies an actor when another one ends, as if that were its child: by `xstate.done.actor.MACHINE/ID` with its `output`, or by
+ * `xstate.error.actor.MACHINE/ID` with its `error`. As with a child, an error without a transition fails the watcher too.
  * @throws TypeError for an actor that is not part of an actor system.
  */
 export function watch(self: AnyActorRef, other: RemoteActor): void {
@@ -21,16 +21,14 @@ export function watch(self: AnyActorRef, other: RemoteActor): void {
   other.send(event);
 }
 
-export function isWatch(event: unknown): event is WatchEvent {
-  return (event as EventObject).type === WATCH;
+export function isWatch(event: EventObject): event is WatchEvent {
+  return event.type === WATCH && 'by' in event && Array.isArray((event.by as RemoteActor | undefined)?.path);
 }
 
-/** What those who watch an actor hear at its end. `actor` distinguishes it from what XState tells of children. */
-export function endOf(
-  [machine, id]: ActorKey,
-  end: { readonly output: unknown } | { readonly error: unknown },
-): EventObject {
+/** The event that a watcher receives. `actor` distinguishes it from the outcome of a child. */
+export function endEventOf([kind, , , , , [machine, id]]: EndOperation, outputOrError: unknown): EventObject {
   const actorId = `${machine}/${id}`;
-  const type = `xstate.${'error' in end ? 'error' : 'done'}.actor.${actorId}`;
-  return Object.assign({ type }, { actorId, actor: new RemoteActor(machine, id), ...end });
+  const end = kind === 'error' ? { error: outputOrError } : { output: outputOrError };
+  const details = { actorId, actor: new RemoteActor(machine, id), ...end };
+  return Object.assign({ type: `xstate.${kind}.actor.${actorId}` }, details);
 }

@@ -8,25 +8,34 @@ import {
   type Rule,
   required,
   text,
+  whole,
 } from '../../actors/options.ts';
 import { APPLICATION_NAME } from '../replication/applications.ts';
+import { CODECS_RULE, type Codecs } from './data/data-codec.ts';
+import type { Migrate, UserCode } from './machines-module.ts';
 import { type ActorsApplication, replicatedActors } from './replicated.ts';
-import type { Migrate } from './resident.ts';
-import { ACTOR_RULES, type ActorSettings, actorSettings } from './settings.ts';
+import { ACTOR_RULES, type ActorSettings } from './settings.ts';
 
 export interface FromMachineOptions extends ActorSettings {
   /** `import.meta.url` of the module that exports the application; the nodes load it from there. */
   readonly module: string;
   /** Unique in the cluster; the machine's id by default. Data on disk depends on it: never change it. */
   readonly name?: string;
-  /** Makes snapshots of former versions of the machine those of today. */
+  /** Converts snapshots of earlier versions of the machine. */
   readonly migrate?: Migrate;
+  /** Preserve instances of the application's own classes. */
+  readonly codecs?: Codecs;
+  /** The number of threads on each node that run the actors while it leads; 1 by default. */
+  readonly threads?: number;
 }
 
 /** A machine whose actors survive the loss of nodes. */
 export interface MachineApplication<Machine extends AnyStateMachine = AnyStateMachine>
   extends ActorsApplication {
   readonly machine: Machine;
+  /** For the executors and clients of the application. */
+  readonly code: UserCode;
+  readonly strictData: boolean;
 }
 
 const MACHINE = required(having('a machine of XState v5', 'getStateNodeById', 'provide'));
@@ -36,12 +45,19 @@ const NAME: Rule = {
   accepts: (value) => typeof value === 'string' && APPLICATION_NAME.test(value),
 };
 const OPTIONS = required(
-  optionsOf<FromMachineOptions>({ ...ACTOR_RULES, module: required(text), name: NAME, migrate: callback }),
+  optionsOf<FromMachineOptions>({
+    ...ACTOR_RULES,
+    module: required(text),
+    name: NAME,
+    migrate: callback,
+    codecs: CODECS_RULE,
+    threads: whole(1),
+  }),
 );
 
 /**
- * Makes an application of a machine, for clusters that replicate a log: its actors run on the node that leads, and every node
- * has their snapshots. `openActors` gives the client for it.
+ * Wraps a machine as an application for clusters that replicate a log. Its actors run beside the leader, and every node has their
+ * snapshots. `openActors` returns the client for it.
  */
 export function fromMachine<Machine extends AnyStateMachine>(
   machine: Machine,
@@ -49,8 +65,19 @@ export function fromMachine<Machine extends AnyStateMachine>(
 ): MachineApplication<Machine> {
   checkOption(MACHINE, machine, 'machine');
   checkOptions(OPTIONS, options);
-  const { module, name = machine.id, migrate } = options;
+  const { module, name = machine.id, migrate, codecs, strictData = false } = options;
   checkOption(required(NAME), name, 'name');
-  const exported = { [name]: machine, migrations: migrate === undefined ? {} : { [name]: migrate } };
-  return { ...replicatedActors({ name, module, exported, settings: actorSettings(options) }), machine };
+  const machines = new Map([[name, machine]]);
+  const code = {
+    machines,
+    migrations: new Map(migrate && [[name, migrate]]),
+    codecs,
+    exported: { [name]: machine },
+  };
+  return {
+    ...replicatedActors({ name, module, source: { name, module }, settings: options }),
+    machine,
+    code,
+    strictData,
+  };
 }

@@ -10,22 +10,21 @@ import {
 import type { RemoteActor } from './remote-actor.ts';
 import { keepUnnamed, watchChildren } from './watched-children.ts';
 
-/** What XState gives to a machine at each step. */
-export type MachineScope = Pick<AnyActorScope, 'self' | 'stopChild'>;
-
-/** Decides about each event that reaches a machine. */
+/** Intercepts every event that reaches the machines of one actor. */
 export interface EventGate {
-  /** Whether the machine of this scope is to take the event now. If not, the gate keeps it, and delivers it again. */
-  admits(scope: MachineScope, event: EventObject): boolean;
-  /** The address of the actor whose machines have this gate, or of one of its children. */
+  /** Whether the machine may process the event now. If not, the gate keeps the event and delivers it later. */
+  admits(receiver: AnyActorRef, event: EventObject): boolean;
+  /** Called for every descendant whenever the children of a machine change, and so for a new child before it starts. */
+  noteChild(child: AnyActorRef): void;
+  /** The address of the actor, or of one of its descendants. */
   addressOf(actor: AnyActorRef): RemoteActor;
-  /** The same for a child of the actor whenever it runs again, and another one for each other child. */
+  /** See {@link idempotencyKey}. */
   childKey(child: AnyActorRef): string;
 }
 
 /**
- * A text that stays the same when a promise, or another child, runs again after a restart, and that no other child has: give it to
- * services that take an idempotency key.
+ * Returns a string that stays the same when a promise or another child runs again after a restart, and that differs between any
+ * two invocations. Pass it to services that accept an idempotency key.
  * @throws TypeError for an actor that is not part of an actor system.
  */
 export function idempotencyKey(self: AnyActorRef): string {
@@ -78,7 +77,7 @@ export function gateMachine(machine: AnyStateMachine): AnyStateMachine {
   machine.transition = (snapshot, event, scope) => {
     const gate = gates.get(scope.system);
     if (gate === undefined) return transition(snapshot, event, scope);
-    if (!gate.admits(scope, event)) return snapshot;
+    if (!gate.admits(scope.self, event)) return snapshot;
     watchChildren(scope);
     const next = transition(snapshot, event, scope);
     if (next.children !== snapshot.children) gateChildren(scope.self, next);
@@ -110,8 +109,11 @@ function noteBeginning(scope: AnyActorScope): void {
 /** Puts a gate before all machines below one. */
 export function gateChildren(parent: AnyActorRef, snapshot: AnyMachineSnapshot = parent.getSnapshot()): void {
   keepUnnamed(parent, snapshot);
+  const gate = gates.get(parent.system);
   for (const child of Object.values<AnyActorRef | undefined>(snapshot.children ?? {})) {
-    if (child === undefined || !('logic' in child) || !isMachine(child.logic)) continue;
+    if (child === undefined) continue;
+    gate?.noteChild(child);
+    if (!('logic' in child) || !isMachine(child.logic)) continue;
     gateMachine(child.logic);
     gateChildren(child);
   }

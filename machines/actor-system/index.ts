@@ -1,6 +1,7 @@
 /** For modules whose machines run in an actor system: `import { referenceOf } from 'synod/actor'`. */
+export type { Codec, Codecs } from './data/data-codec.ts';
 export { watch } from './ends.ts';
 export { fromMachine } from './from-machine.ts';
 export { idempotencyKey, referenceOf } from './gated-machine.ts';
+export type { Migrate } from './machines-module.ts';
 export type { RemoteActor } from './remote-actor.ts';
-export type { Migrate } from './resident.ts';

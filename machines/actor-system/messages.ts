@@ -1,122 +1,189 @@
-import { addressOf, type Message } from '../../actors/address.ts';
+import { addressOf } from '../../actors/address.ts';
 import { CLIENTS } from '../../actors/host.ts';
+import type { ActorKey, EndOperation, EventOperation, InputOperation, Operation } from './operations.ts';
 
-/** Whoever runs the system: the only client, which hears of each actor that fails. */
+// Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.
+
+/** The role that clients talk to. */
+export const SHARD = 'shard';
+
+/** A message to this address goes to every client. */
 export const SYSTEM_NAME = 'system';
 export const SYSTEM = addressOf(CLIENTS, SYSTEM_NAME);
 
-/** An actor by the name of its machine and its own id. */
-export type ActorKey = readonly [machine: string, id: string];
+export type OpenSession = { readonly type: 'openSession'; readonly nonce: string };
+export type SessionOpened = {
+  readonly type: 'sessionOpened';
+  readonly nonce: string;
+  readonly session: number;
+};
+/** `notices` is as in {@link Poll}. */
+export type CloseSession = {
+  readonly type: 'closeSession';
+  readonly session: number | undefined;
+  readonly notices: number | undefined;
+};
 
-/**
- * Something that a client wants done once, in its turn; with an input, or an event. `path` leads to the child that the event is for, if it
- * is for one.
- */
-export type Operation =
-  | readonly [kind: 'start', machine: string, id: string, input: unknown]
-  | readonly [kind: 'send', machine: string, id: string, event: unknown, path?: readonly string[]]
-  | readonly [kind: 'stop', machine: string, id: string];
-
-/** A client's operations, numbered from `first` on. A shard carries out each number once, and leaves out none. */
-export interface Operations extends Message {
-  readonly type: 'operations';
-  readonly client: string;
+/** Consecutive operations of one sender. The shard applies each number once, and only after the previous one. */
+export interface Numbered {
   readonly first: number;
-  readonly count: number;
-  /** All before this number are acknowledged. */
-  readonly oldest: number;
-  /** Packed as one list. */
-  readonly list: Uint8Array;
+  readonly operations: readonly Operation[];
+  /** The sender has the results up to this number. */
+  readonly acknowledged: number;
 }
 
-/** All up to this number is on disk, where the system has one. */
-export interface Acknowledged extends Message {
-  readonly type: 'acknowledged';
-  readonly upTo: number;
-  /** Those that could not be done, and why. */
-  readonly refused: readonly (readonly [number: number, refusal: Refusal])[];
+export interface Submit extends Numbered {
+  readonly type: 'submit';
+  readonly session: number;
+  /** The stream that new subscriptions belong to. */
+  readonly stream: number;
+  /** Operations whose replies the client has received since its last message. */
+  readonly received: readonly number[];
+  /** Operations whose replies are overdue. */
+  readonly awaiting: readonly number[];
 }
 
 /**
- * `full`: it has taken too few of those before. `noActor`: there is none of that id. `ended`: it has reached its end, and takes no events any more. `failed`: its
- * machine has thrown, or cannot go on from what is on disk; `error` is why, packed.
+ * Why an operation had no effect. `tooLong`: the actor's name does not fit into a key of the journal. `forgotten`: the outcome
+ * is no longer stored, and the operation may have had its effect.
  */
-export type Refusal = readonly [
-  reason: 'noActor' | 'ended' | 'failed' | 'full',
-  error: Uint8Array | undefined,
-];
+export type Rejection = 'noActor' | 'ended' | 'failed' | 'full' | 'tooLong' | 'forgotten';
 
-/** Asks for the state of an actor; `watch`: and to be told of each change from now on. */
-export interface Look extends Message {
-  readonly type: 'look';
-  readonly id: number;
-  readonly actor: ActorKey;
-  readonly watch: boolean;
+/** The result of accepting an operation. null: it is stored. `pending`: a {@link Reply} follows. */
+export type Result = null | 'pending' | Rejection;
+
+/** The outcome of an operation whose result was `pending`. An actor that failed to initialize has no snapshot. */
+export type Reply =
+  | null
+  | readonly [kind: 'snapshot', snapshot: Uint8Array | undefined, error: Uint8Array | undefined]
+  | readonly [kind: Rejection, error?: Uint8Array | undefined];
+
+export type Submitted = {
+  readonly type: 'submitted';
+  readonly session: number;
+  readonly first: number;
+  readonly results: readonly Result[];
+};
+export type Replies = {
+  readonly type: 'replies';
+  readonly session: number;
+  readonly replies: readonly (readonly [operation: number, reply: Reply])[];
+};
+/** Nothing was applied, because the operations from `expected` on are missing. */
+export type SessionGap = { readonly type: 'sessionGap'; readonly session: number; readonly expected: number };
+/** The shard does not know the session. The message that began with `first` was not applied. */
+export type SessionExpired = {
+  readonly type: 'sessionExpired';
+  readonly session: number;
+  readonly first: number;
+};
+
+/** Operations from the actors of another shard. `run` is 0 for a durable shard, and rises with each start of any other. */
+export interface Forward extends Numbered {
+  readonly type: 'forward';
+  readonly run: number;
+}
+export type Forwarded = { readonly type: 'forwarded'; readonly run: number; readonly upTo: number };
+
+/** Identifies a state of an actor: which start of its id this is, and how many steps it has taken since. */
+export type Revision = readonly [incarnation: string, steps: number];
+
+/** What a step passes to subscribers, in order. */
+export type Notification = readonly [kind: 'snapshot' | 'emitted', data: Uint8Array];
+
+export type Change =
+  /** The first change of a subscription, unless the actor is absent or has failed. */
+  | readonly [kind: 'current', revision: Revision, snapshot: Uint8Array]
+  | readonly [kind: 'step', revision: Revision, notifications: readonly Notification[]]
+  | readonly [kind: 'failed', error: Uint8Array]
+  | readonly [kind: 'absent' | 'stopped'];
+
+export type Update = readonly [subscriptions: readonly number[], change: Change];
+
+/** A part of a stream: the numbered updates for all subscriptions of one client. */
+export type Updates = {
+  readonly type: 'updates';
+  readonly stream: number;
+  readonly first: number;
+  readonly updates: readonly Update[];
+};
+/** The shard has dropped a stream with its subscriptions. The client must subscribe again on a new one. */
+export type StreamLost = { readonly type: 'streamLost'; readonly stream: number };
+
+/**
+ * Why an event was not processed. `noActor`: the actor or child does not exist. `ended`, `failed`, `stopped`: the actor had
+ * reached a final state, had failed or was stopped. `threw`: the event made the machine throw. `full`: the mailbox was full.
+ * `rejected`: the event could not be sent.
+ */
+export type DeadLetterReason = 'noActor' | 'ended' | 'failed' | 'stopped' | 'threw' | 'full' | 'rejected';
+
+/** Something that the application must learn of, though no caller waits for it. */
+export type Notice =
+  | readonly [
+      kind: 'deadLetter',
+      operation: EventOperation | EndOperation | InputOperation,
+      reason: DeadLetterReason,
+    ]
+  | readonly [kind: 'failed', actor: ActorKey, error: Uint8Array, restarts: boolean];
+
+/** Notices from number `first` on. `last` is the number of the latest notice of the shard. */
+export interface NoticePage {
+  readonly first: number;
+  readonly notices: readonly Notice[];
+  readonly last: number;
+}
+export interface NewNotices extends NoticePage {
+  readonly type: 'newNotices';
 }
 
-export interface Seen extends Message {
-  readonly type: 'seen';
-  readonly id: number;
-  /** Undefined where there is no such actor. */
-  readonly snapshot: Uint8Array | undefined;
-  /** Why it cannot go on, if that is so. */
-  readonly error: Uint8Array | undefined;
+/** Acknowledges updates and notices, and asks for those that were lost. */
+export type Poll = {
+  readonly type: 'poll';
+  readonly session: number | undefined;
+  readonly stream: number;
+  /** The number of the last update that the client has received. */
+  readonly received: number;
+  readonly isMissingUpdates: boolean;
+  /** The number of the last notice that it has reported; undefined at first. */
+  readonly notices: number | undefined;
+};
+export interface Polled extends NoticePage {
+  readonly type: 'polled';
+  /** `notices` of the poll. */
+  readonly after: number | undefined;
+  readonly stream: number;
+  /** The number of the last update that the shard has sent. */
+  readonly sent: number;
 }
 
-export interface Unwatch extends Message {
-  readonly type: 'unwatch';
-  readonly actor: ActorKey;
-}
-
-/** What has happened to actors that are watched: another snapshot, or an event that they emitted. */
-export interface Changed extends Message {
-  readonly type: 'changed';
-  readonly actor: ActorKey;
-  readonly snapshot: Uint8Array | undefined;
-  readonly emitted: readonly Uint8Array[];
-}
-
-/** An actor failed: it begins again from its last snapshot, or has ended. */
-export interface Failed extends Message {
-  readonly type: 'failed';
-  readonly actor: ActorKey;
-  readonly error: Uint8Array;
-  readonly restarts: boolean;
-}
-
-/** An event has found nobody. */
-export interface DeadLetter extends Message {
-  readonly type: 'deadLetter';
-  readonly actor: ActorKey;
-  readonly event: Uint8Array;
-}
-
-export interface List extends Message {
-  readonly type: 'list';
-  readonly id: number;
-  readonly after: ActorKey | undefined;
-}
-
-export interface Listed extends Message {
+export type List = { readonly type: 'list'; readonly id: number; readonly after: ActorKey | undefined };
+export type Listed = {
   readonly type: 'listed';
   readonly id: number;
   readonly actors: readonly ActorKey[];
   readonly isLast: boolean;
-}
+};
 
-export interface Count extends Message {
-  readonly type: 'count';
-  readonly id: number;
-}
-
-export interface Counted extends Message {
+export type Count = { readonly type: 'count'; readonly id: number };
+export type Counted = {
   readonly type: 'counted';
   readonly id: number;
-  /** Actors in memory; others are on disk alone. */
+  /** The number of actors in memory. */
   readonly inMemory: number;
-  /** Events for actors that there were not, or that had ended. */
+  /** The number of dead letters since the shard started. */
   readonly deadLetters: number;
-}
+};
 
-export type ShardRequest = Operations | Look | Unwatch | List | Count;
-export type ShardReply = Acknowledged | Seen | Changed | Failed | DeadLetter | Listed | Counted;
+export type ToShard = OpenSession | CloseSession | Submit | Poll | List | Count | Forward | Forwarded;
+export type FromShard =
+  | SessionOpened
+  | Submitted
+  | Replies
+  | SessionGap
+  | SessionExpired
+  | Updates
+  | StreamLost
+  | NewNotices
+  | Polled
+  | Listed
+  | Counted;

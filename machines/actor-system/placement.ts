@@ -1,9 +1,10 @@
-import type { ActorKey } from './messages.ts';
+import type { ActorKey } from './operations.ts';
 
-/** The thread that an actor lives on, for good: a data folder keeps its threads. */
-export function nodeOfActor([machine, id]: ActorKey, nodes: readonly string[]): string {
+/** Picks the shard or executor of an actor. Data folders depend on the result: never change it. */
+export function placeActor<Place>([machine, id]: ActorKey, places: readonly Place[]): Place {
+  if (places.length === 1) return places[0]!;
   // FNV-1a.
   let hash = 0x811c9dc5;
   for (const character of `${machine}/${id}`) hash = Math.imul(hash ^ character.codePointAt(0)!, 0x01000193);
-  return nodes[(hash >>> 0) % nodes.length]!;
+  return places[(hash >>> 0) % places.length]!;
 }

@@ -1,74 +1,17 @@
-import { type AnyStateMachine, setup } from 'xstate';
-import type { Received } from '../../actors/address.ts';
-import type { Effect, PersistedEvent } from '../../actors/effects.ts';
-import { importModule } from '../../actors/import-module.ts';
+import { extname } from 'node:path';
 import type { LoadProgram, Program, ProgramContext, ProgramReference } from '../../actors/program.ts';
-import { LogicPlaces } from './logic-places.ts';
-import { type Acknowledged, type ShardRequest, SYSTEM } from './messages.ts';
-import { inTurnOf } from './remote-actor.ts';
-import type { Migrate } from './resident.ts';
-import { Shard, type Supervision } from './shard.ts';
+import type { WorkerReference } from '../../actors/worker.ts';
+import type { ExecutorOptions, MachinesSource } from './executor/worker.ts';
+import { SHARD, SYSTEM } from './messages.ts';
+import { type ActorSettings, actorSettings } from './settings.ts';
+import { type ShardContext, shardMachine } from './shard/shard-machine.ts';
+import type { ShardSettings } from './shard/shard-parts.ts';
 
-/** What the program of an actor system is told, as plain data. */
-export interface ActorSystemProgramOptions {
+/** The options of the program that each thread of an actor system runs, as plain data. */
+export interface ActorSystemProgramOptions extends ActorSettings {
   /** The URL of the module that exports the machines. */
   readonly machines: string;
   readonly isDurable: boolean;
-  readonly supervision: Supervision;
-  readonly idleMs: number;
-  readonly inMemoryMax: number;
-  readonly mailboxMax: number;
-}
-
-/** The role that clients talk to. */
-export const SHARD = 'shard';
-
-/** Something has happened outside of all turns. */
-interface OutsideEvent {
-  readonly type: 'outside';
-}
-
-interface Arguments {
-  readonly context: { readonly shard: Shard };
-  readonly event: Received<ShardRequest | Acknowledged> | PersistedEvent | OutsideEvent;
-}
-
-const shardMachine = setup({
-  types: {} as { context: Arguments['context']; events: Arguments['event']; input: Arguments['context'] },
-  actions: {
-    resume: ({ context: { shard } }: Pick<Arguments, 'context'>): Effect[] =>
-      inTurnOf(shard, () => shard.resume()),
-    handle: ({ context: { shard }, event }: Arguments): Effect[] =>
-      inTurnOf(shard, () => handle(shard, event)),
-  },
-}).createMachine({
-  context: ({ input }) => input,
-  entry: 'resume',
-  on: { '*': { actions: 'handle' } },
-});
-
-function handle(shard: Shard, event: Arguments['event']): Effect[] {
-  switch (event.type) {
-    case 'operations':
-      return shard.operate(event);
-    case 'acknowledged':
-      return shard.acknowledge(event);
-    case 'persisted':
-      return shard.takeDurable(event.token);
-    case 'outside':
-      return shard.takeOutside();
-    case 'look':
-      return shard.look(event);
-    case 'count':
-      return shard.count(event);
-    case 'list':
-      return shard.list(event);
-    case 'unwatch':
-      shard.unwatch(event);
-      return [];
-    default:
-      return [];
-  }
 }
 
 export function actorSystemProgram(options: ActorSystemProgramOptions): ProgramReference {
@@ -76,62 +19,47 @@ export function actorSystemProgram(options: ActorSystemProgramOptions): ProgramR
 }
 
 export const program: LoadProgram = async (context, options) => {
-  const { machines, ...settings } = options as ActorSystemProgramOptions;
-  return actorProgram(context, await importModule(machines), settings);
+  const { machines, isDurable, ...given } = options as ActorSystemProgramOptions;
+  const settings = { ...actorSettings(given), isDurable };
+  if (context.startWorker === undefined) throw new TypeError('the host cannot start workers');
+  const workers = [await context.startWorker(executorOf(machines, settings))];
+  return shardProgram({ ...context, workers }, settings);
 };
 
-/** Runs the machines that a module exports. @throws TypeError when the host is of a former version. */
-export function actorProgram(
-  { node, nodes, journal, clock, timeMs, inject, tracer }: ProgramContext,
-  module: Readonly<Record<string, unknown>>,
-  settings: Omit<ActorSystemProgramOptions, 'machines'>,
-): Program {
-  if (timeMs === undefined || inject === undefined) throw new TypeError('its host is of a former version');
-  const machines = machinesOf(module);
-  let isAwake = false;
-  const shard = new Shard({
-    ...settings,
-    node,
-    nodes,
-    role: SHARD,
-    machines,
-    ...(tracer && { tracer }),
-    logic: new LogicPlaces(module),
-    migrations: migrationsOf(module),
-    journal,
-    clock,
-    timeMs,
-    wake: () => {
-      if (isAwake) return;
-      isAwake = true;
-      // More may happen in this moment.
-      clock.soon(() => {
-        isAwake = false;
-        inject(SHARD, { type: 'outside' });
-      });
-    },
-    logged: (actor, values) => console.log(`${actor.join('/')}:`, ...values),
-  });
+/** Names the worker that runs the machines of a source. */
+export function executorOf(
+  source: MachinesSource,
+  { isDurable, strictData, hungMs }: ShardSettings,
+): WorkerReference {
+  const module = new URL(`./executor/worker${extname(import.meta.url)}`, import.meta.url).href;
+  return { module, options: { source, isDurable, strictData } satisfies ExecutorOptions, hungMs };
+}
+
+/** The program of a shard whose executors are the workers of the context. */
+export function shardProgram(context: ProgramContext, settings: ShardSettings): Program {
+  const { timeMs, alarm, inject, workers, run = 0 } = context;
+  if (timeMs === undefined || alarm === undefined || inject === undefined || workers === undefined)
+    throw new TypeError('the host is too old to run actors');
+  const wake = () => inject(SHARD, { type: 'wake' });
+  const input: ShardContext = {
+    options: { ...context, timeMs, alarm, workers, run, settings, wake },
+    shard: undefined,
+    early: [],
+    isEndOfTurnScheduled: false,
+    drained: undefined,
+  };
   return {
     roles: { [SHARD]: shardMachine },
-    start: [{ role: SHARD, input: { shard } }],
+    start: [{ role: SHARD, input }],
     everyone: SYSTEM,
-    hosted: { machines, actors: () => shard.actors() },
-    stop: () => shard.stop(),
+    hosted: { charts: workers[0]!.charts, actors: () => input.shard?.actors() ?? [] },
+    stop: () => input.shard?.stop(),
+    drain: {
+      graceMs: settings.closeGraceMs,
+      begin(done) {
+        input.drained = done;
+        wake();
+      },
+    },
   };
-}
-
-/** The machines that a module exports, by the names of the exports. */
-export function machinesOf(module: Readonly<Record<string, unknown>>): Record<string, AnyStateMachine> {
-  return Object.fromEntries(
-    Object.entries(module).filter(
-      (entry): entry is [string, AnyStateMachine] =>
-        typeof entry[1] === 'object' && entry[1] !== null && 'getStateNodeById' in entry[1],
-    ),
-  );
-}
-
-/** What a module exports as `migrations`: for each machine, by its name, what makes its former snapshots those of today. */
-function migrationsOf({ migrations = {} }: Readonly<Record<string, unknown>>): Record<string, Migrate> {
-  return migrations as Record<string, Migrate>;
 }

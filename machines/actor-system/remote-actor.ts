@@ -1,15 +1,15 @@
 import type { EventObject } from 'xstate';
-import type { ActorKey } from './messages.ts';
+import type { ActorKey, ChildPath } from './operations.ts';
 
-/** Takes what machines send to actors of the system, or to children of these. */
+/** Delivers events to the actors of a system, or to their children. */
 export interface Outgoing {
-  sent(to: ActorKey, event: EventObject, path: readonly string[]): void;
+  sent(to: ActorKey, event: EventObject, path: ChildPath): void;
 }
 
-/** The shard whose turn it is: references that arrive with data belong to it. */
 let current: Outgoing | undefined;
 
-export function inTurnOf<Result>(outgoing: Outgoing, run: () => Result): Result {
+/** Calls `run`. References that it unpacks send their events through `outgoing`. */
+export function withOutgoing<Result>(outgoing: Outgoing, run: () => Result): Result {
   const before = current;
   current = outgoing;
   try {
@@ -20,8 +20,8 @@ export function inTurnOf<Result>(outgoing: Outgoing, run: () => Result): Result 
 }
 
 /**
- * Another actor of the system, as machines have it: it comes with events, may be kept in a context, and takes events by
- * `sendTo(({ context }) => context.other, event)` or by `send`.
+ * A reference to another actor of the system, as machines see it. It can be part of events and contexts, and accepts events from
+ * `sendTo(({ context }) => context.other, event)` or `send`.
  */
 export class RemoteActor {
   readonly machine: string;
@@ -41,7 +41,7 @@ export class RemoteActor {
     this.#outgoing?.sent([this.machine, this.id], event, this.path);
   }
 
-  /** What XState calls. */
+  /** Called by XState. */
   _send(event: EventObject): void {
     this.send(event);
   }

@@ -1,58 +1,63 @@
-import { importModule } from '../../actors/import-module.ts';
 import type { Application } from '../replication/application.ts';
 import type { ApplicationReference, LoadApplication } from '../replication/load-applications.ts';
 import { replicatedProgram } from '../replication/primary/replicated-program.ts';
-import { packData } from './data.ts';
-import type { ActorKey, Seen } from './messages.ts';
-import { type ActorSystemProgramOptions, actorProgram, machinesOf } from './program.ts';
-import { ActorRecords } from './records.ts';
+import type { MachinesSource } from './executor/worker.ts';
+import type { Reply } from './messages.ts';
+import type { ActorKey } from './operations.ts';
+import { executorOf, shardProgram } from './program.ts';
+import { type ActorSettings, actorSettings } from './settings.ts';
+import { ActorRecords, fitsJournal } from './shard/records.ts';
 
-/** Asks a replica what it has of an actor, which may be older than what the leader has. */
+/** Reads an actor from one replica, which may be behind the leader. */
 export type ActorQuery = readonly [kind: 'look', actor: ActorKey];
-export type ActorAnswer = Pick<Seen, 'snapshot' | 'error'>;
 
-export interface ReplicatedActorsOptions extends Pick<Application, 'name' | 'module'> {
-  /** Machines by their names, and `migrations`, as a module exports them. */
-  readonly exported: Readonly<Record<string, unknown>>;
-  readonly settings: Omit<ActorSystemProgramOptions, 'machines' | 'isDurable'>;
+export type ActorsApplication = Application<never, unknown, ActorQuery, Reply>;
+
+export interface ReplicatedSettings extends ActorSettings {
+  /** The number of executors on each node; 1 by default. */
+  readonly threads?: number | undefined;
 }
 
-export type ActorsApplication = Application<never, unknown, ActorQuery, ActorAnswer>;
+export interface ReplicatedActorsOptions extends Pick<Application, 'name' | 'module'> {
+  readonly source: MachinesSource;
+  readonly settings: ReplicatedSettings;
+}
 
-export type ReplicatedSystemOptions = Omit<ActorSystemProgramOptions, 'isDurable'>;
-
-/** An application whose data are actors: they run on the node that leads, and every replica has their snapshots. */
+/** An application whose data are actors. They run on the executors of the leader, and every replica has their snapshots. */
 export function replicatedActors({
   name,
   module,
-  exported,
-  settings,
+  source,
+  settings: given,
 }: ReplicatedActorsOptions): ActorsApplication {
+  const settings = { ...actorSettings(given), isDurable: true };
   return replicatedProgram({
     name,
     module,
-    machines: machinesOf(exported),
-    program: (context) => actorProgram(context, exported, { ...settings, isDurable: true }),
-    query([, actor]: ActorQuery, journal): ActorAnswer {
-      const record = new ActorRecords(journal).actor(actor);
-      return { snapshot: record && packData(record.snapshot), error: undefined };
+    workers: Array.from({ length: given.threads ?? 1 }, () => executorOf(source, settings)),
+    graceMs: settings.closeGraceMs,
+    program: (context) => shardProgram(context, settings),
+    query([, actor]: ActorQuery, journal): Reply {
+      const { snapshot, error } =
+        (fitsJournal(actor, true) && new ActorRecords(journal).actor(actor)?.record) || {};
+      return snapshot === undefined && error === undefined ? ['noActor'] : ['snapshot', snapshot, error];
     },
   });
 }
 
 export const ACTORS = 'actors';
 
-/** The application of a whole actor system, for nodes to load with its module of machines. */
+export interface ReplicatedSystemOptions extends ReplicatedSettings {
+  /** The URL of the module that exports the machines. Only executors load it. */
+  readonly machines: string;
+}
+
+/** The application of a whole actor system. */
 export function replicatedSystem(options: ReplicatedSystemOptions): ApplicationReference {
   return { name: ACTORS, module: import.meta.url, options };
 }
 
 export const application: LoadApplication = async (options) => {
   const { machines, ...settings } = options as ReplicatedSystemOptions;
-  return replicatedActors({
-    name: ACTORS,
-    module: import.meta.url,
-    exported: await importModule(machines),
-    settings,
-  });
+  return replicatedActors({ name: ACTORS, module: import.meta.url, source: machines, settings });
 };

@@ -1,16 +1,41 @@
-import { countMax, milliseconds, optionsOf, type Rules, whole, withDefaults } from '../../actors/options.ts';
-import type { Supervision } from './shard.ts';
+import {
+  countMax,
+  flag,
+  milliseconds,
+  optionsOf,
+  type Rules,
+  whole,
+  withDefaults,
+} from '../../actors/options.ts';
 
-/** How the actors of a system are kept, wherever they run. */
+/** What happens to an actor whose machine throws. */
+export interface Supervision {
+  /** How many times in a row the actor restarts from its last snapshot before it fails for good. */
+  readonly restartsMax: number;
+  /** The wait before the first restart. It doubles with each further restart in a row. */
+  readonly backOffMs: number;
+}
+
+/** Settings of actors, wherever they run. */
 export interface ActorSettings {
-  /** What becomes of an actor whose machine throws: by default it ends with its error. */
+  /** What happens to an actor whose machine throws. By default it fails with the error. */
   readonly supervision?: Partial<Supervision>;
-  /** An actor that nothing happens to for so long leaves memory, and comes back with its next event; 10,000 by default. On disk alone. */
+  /** Evicts a durable actor from memory after it has been idle for this long. 10,000 by default. */
   readonly idleMs?: number;
-  /** Actors that a thread has in memory at most, unless more are at work; 20,000 by default. On disk alone. */
+  /** Evicts idle durable actors early when a thread has more than this many in memory. 20,000 by default. */
   readonly inMemoryMax?: number;
-  /** Events that one actor may have yet to take; 10,000 by default. Clients are refused further ones. */
+  /** Rejects events from callers while an actor has this many unprocessed ones. 10,000 by default. */
   readonly mailboxMax?: number;
+  /** Fails an actor whose code blocks its thread for this long, and replaces the thread. 30,000 by default. */
+  readonly hungMs?: number;
+  /** How long closing waits for queued events, aborted promises and cleanups. 2,000 by default. */
+  readonly closeGraceMs?: number;
+  /** Makes a value that cannot be stored unchanged an error instead of a warning. False by default. */
+  readonly strictData?: boolean;
+}
+
+export interface ResolvedSettings extends Required<ActorSettings> {
+  readonly supervision: Supervision;
 }
 
 export const ACTOR_RULES: Rules<ActorSettings> = {
@@ -18,19 +43,30 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
   idleMs: milliseconds(0),
   inMemoryMax: countMax(1),
   mailboxMax: countMax(1),
+  hungMs: milliseconds(1),
+  closeGraceMs: milliseconds(0),
+  strictData: flag,
 };
 
 const SUPERVISION: Supervision = { restartsMax: 0, backOffMs: 100 };
-const IDLE_MS = 10_000;
-const IN_MEMORY_MAX = 20_000;
-const MAILBOX_MAX = 10_000;
 
-/** The settings with their defaults. */
+/** Fills in the defaults, and drops all other options. */
 export function actorSettings({
   supervision,
-  idleMs = IDLE_MS,
-  inMemoryMax = IN_MEMORY_MAX,
-  mailboxMax = MAILBOX_MAX,
-}: ActorSettings): Required<ActorSettings> & { readonly supervision: Supervision } {
-  return { supervision: withDefaults(SUPERVISION, supervision), idleMs, inMemoryMax, mailboxMax };
+  idleMs = 10_000,
+  inMemoryMax = 20_000,
+  mailboxMax = 10_000,
+  hungMs = 30_000,
+  closeGraceMs = 2000,
+  strictData = false,
+}: ActorSettings): ResolvedSettings {
+  return {
+    supervision: withDefaults(SUPERVISION, supervision),
+    idleMs,
+    inMemoryMax,
+    mailboxMax,
+    hungMs,
+    closeGraceMs,
+    strictData,
+  };
 }

@@ -45,7 +45,7 @@ export const program: LoadProgram = async (world, options) => {
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications);
-  const programs = programsOf(applications, node, 'leader', state, world);
+  const programs = await programsOf(applications, node, 'leader', state, world);
   const hasLostJournal = memory === 'lost' || records.hasLostJournal;
   const nonce = hasLostJournal ? random.integer(1, NONCE_MAX) : 0;
   const isNew = !hasLostJournal && compareBallots(records.ballot, LOWEST_BALLOT) === 0;
@@ -87,5 +87,6 @@ export const program: LoadProgram = async (world, options) => {
       ...programs.start,
     ],
     ...(programs.hosted && { hosted: programs.hosted }),
+    ...(programs.drain && { drain: programs.drain }),
   };
 };

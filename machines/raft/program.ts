@@ -35,7 +35,7 @@ export const program: LoadProgram = async (world, options) => {
   );
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications);
-  const programs = programsOf(applications, node, 'server', state, world);
+  const programs = await programsOf(applications, node, 'server', state, world);
   const records = loadServerRecords(journal, state, nodes);
   // A node that ran before may have supported a leader that has a lease (section 6.4.1), though its journal is empty.
   const isNew = memory === 'new';
@@ -74,5 +74,6 @@ export const program: LoadProgram = async (world, options) => {
       ...programs.start,
     ],
     ...(programs.hosted && { hosted: programs.hosted }),
+    ...(programs.drain && { drain: programs.drain }),
   };
 };

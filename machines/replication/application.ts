@@ -1,5 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Program, ProgramContext } from '../../actors/program.ts';
+import type { WorkerReference } from '../../actors/worker.ts';
 
 /** An application's data as it reads it: keys in order of their UTF-8 bytes, values plain data that msgpack can carry. */
 export interface ReadableState {
@@ -43,6 +44,10 @@ export interface Application<Operation = unknown, Result = unknown, Query = unkn
   query(query: Query, state: ReadableState): Answer;
   /** For applications whose data is the journal of a program, which runs on the node that leads alone: `fromMachine`. */
   readonly program?: (context: ProgramContext) => Program;
+  /** The workers that every node starts for the program, so that they are ready when the node becomes the leader. */
+  readonly workers?: readonly WorkerReference[];
+  /** How long a host that closes lets the program drain. */
+  readonly graceMs?: number;
   /** The machines that the program runs, for those who look on. */
   readonly machines?: Readonly<Record<string, AnyStateMachine>>;
 }

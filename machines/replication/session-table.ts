@@ -141,6 +141,14 @@ export class SessionTable {
     this.#discard(session, Math.min(acknowledged, session.last) - session.discarded);
   }
 
+  /** Continues after `last`, for a session whose operations up to there were answered without being recorded. */
+  skipTo(session: Session, last: number): void {
+    if (last <= session.last) return;
+    this.#discard(session, session.results.length);
+    session.last = last;
+    session.discarded = last;
+  }
+
   /** Keeps the result of operation `last + 1`, which was just applied; after {@link use}. */
   keep(session: Session, result: unknown): void {
     const bytes = estimateBytes(result);

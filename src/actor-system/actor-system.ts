@@ -1,21 +1,18 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Host } from '../../actors/host.ts';
-import { isolatedCallback } from '../../actors/isolated-callback.ts';
-import { SYSTEM_NAME } from '../../machines/actor-system/messages.ts';
-import { SHARD } from '../../machines/actor-system/program.ts';
+import { SHARD, SYSTEM_NAME } from '../../machines/actor-system/messages.ts';
 import { NodeGroup, type NodeGroupOptions } from '../cluster/node-group.ts';
-import { type ActorFailed, Actors, type DeadLetterFound, type Reference, warnOfFailure } from './actors.ts';
+import type { ActorFailed, ClientSettings, DeadLetterFound } from './actor-client.ts';
+import { Actors, type Reference } from './actors.ts';
 import type { MachineName, MachineOf, StartOptions } from './types.ts';
 
 const STATUS_MS = 1000;
 
-/** How a system behaves, and what it tells whoever runs it. */
+/** The callbacks of an actor system. */
 export interface ActorSystemEvents extends NodeGroupOptions {
-  /** A thread that has not answered for this long is replaced by a new one: it may be in an endless loop. 30,000 by default. */
-  readonly hungMs?: number;
-  /** An actor's machine has thrown. It begins again from its last snapshot, or has ended. */
+  /** Called when an actor's machine has thrown. Without it, that is a process warning. */
   readonly onActorFailed?: ActorFailed;
-  /** An event was for an actor that there is not, or that has ended. All are counted in `status()`; after many at once some are not told. */
+  /** Called with each event that was not processed, and the reason. `status()` counts them in any case. */
   readonly onDeadLetter?: DeadLetterFound;
 }
 
@@ -23,57 +20,52 @@ export interface ActorSystemStatus {
   readonly threads: readonly {
     readonly thread: number;
     readonly up: boolean;
-    /** Actors in memory; the others are on disk alone. Undefined while the thread is down or busy. */
+    /** The number of actors in memory. Undefined while the thread is down or does not respond. */
     readonly inMemory: number | undefined;
-    /** Events so far for actors that there were not, or that had ended. */
+    /** The number of dead letters since the thread started. */
     readonly deadLetters: number | undefined;
   }[];
 }
 
 /**
- * Actors on threads: XState machines that are started by id, and found by it again. Make one by `createActorSystem`; `await using`
- * (or `system[Symbol.asyncDispose]()`) ends the threads, and keeps what is on disk.
+ * XState machines that run as actors on threads, and are started and found by id. Create one with `createActorSystem`. `await using`
+ * (or `system[Symbol.asyncDispose]()`) stops the threads, and keeps what is on disk.
  */
 export class ActorSystem<Module = Record<string, AnyStateMachine>> extends NodeGroup {
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
   readonly #clientId: string;
-  readonly #hungMs: number | undefined;
-  readonly #onActorFailed: ActorFailed;
-  readonly #onDeadLetter: DeadLetterFound | undefined;
+  readonly #settings: ClientSettings;
   #actors: Actors<Module> | undefined;
 
-  /** Use `createActorSystem`, which also starts the threads. `clientId` must be another one for each run. */
+  /** Use `createActorSystem`, which also starts the threads. */
   constructor(
     host: Host,
     machines: Readonly<Record<string, AnyStateMachine>>,
     clientId: string,
-    { onActorFailed, onDeadLetter, hungMs, ...options }: ActorSystemEvents = {},
+    options: NodeGroupOptions & Omit<ClientSettings, 'onWarning'> = {},
     afterwards?: () => Promise<void>,
   ) {
     super(host, SHARD, options, afterwards);
-    this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? warnOfFailure);
-    this.#onDeadLetter = onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter);
-    this.#hungMs = hungMs;
+    this.#settings = options;
     this.#machines = machines;
     this.#clientId = clientId;
   }
 
-  /** Starts the threads, and with them what was under way. */
+  /** Starts the threads, which resume the stored work. @throws the error of the first thread that cannot start. */
   async startThreads(): Promise<void> {
     await this.host.open();
     const { nodes } = this.host;
     this.#actors = new Actors({
+      ...this.#settings,
       gateway: this.gateway,
       name: SYSTEM_NAME,
       clientId: this.#clientId,
       nodes,
       machines: this.#machines,
       calls: this.calls,
-      onActorFailed: this.#onActorFailed,
-      onDeadLetter: this.#onDeadLetter,
     });
-    await this.startNodes(nodes);
-    for (const node of nodes) void this.replaceWhenHung(node, this.#hungMs);
+    const [failure] = (await this.startNodes(nodes)).values();
+    if (failure !== undefined) throw failure;
   }
 
   /** Starts an actor, or finds the one that has this id. Resolves when it is on disk. */
@@ -84,12 +76,12 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>> extends NodeG
     return this.#started.start(machine, options);
   }
 
-  /** A reference to an actor, whether or not there is one. */
+  /** Returns a reference to an actor, whether or not it exists. */
   get<Name extends MachineName<Module>>(machine: Name, id: string): Reference<Module, Name> {
     return this.#started.get(machine, id);
   }
 
-  /** All actors, in no order. */
+  /** Yields all actors, in no particular order. */
   list(): AsyncGenerator<{ readonly machine: string; readonly id: string }> {
     return this.#started.list();
   }

@@ -1,4 +1,5 @@
-import { callback, checkOptions, optionsOf, required } from '../../actors/options.ts';
+import { callback, checkOptions, flag, optionsOf, required } from '../../actors/options.ts';
+import type { ActorSettings } from '../../machines/actor-system/settings.ts';
 import { type ConnectClusterOptions, connectCluster, connectRules } from '../cluster/connect-cluster.ts';
 import type { ActorSystemEvents } from './actor-system.ts';
 import { loadMachines, URL_RULE } from './machines-module.ts';
@@ -8,7 +9,8 @@ import { openSystem } from './start-replicated.ts';
 /** Options of a connection to an actor system none of whose nodes runs here. */
 export interface ConnectActorSystemOptions
   extends Omit<ConnectClusterOptions, 'protocol'>,
-    Pick<ActorSystemEvents, 'onActorFailed' | 'onDeadLetter'> {
+    Pick<ActorSystemEvents, 'onActorFailed' | 'onDeadLetter'>,
+    Pick<ActorSettings, 'strictData'> {
   /** The module that exports the machines: the same as that of the nodes. */
   readonly machines: URL | string;
 }
@@ -25,11 +27,13 @@ export async function connectActorSystem<Module>(
         machines: required(URL_RULE),
         onActorFailed: callback,
         onDeadLetter: callback,
+        strictData: flag,
       }),
     ),
     options,
   );
-  const { machines: module, onActorFailed, onDeadLetter, ...place } = options;
-  const { machines } = await loadMachines(module);
-  return openSystem(await connectCluster(place), machines, { onActorFailed, onDeadLetter });
+  const { machines: module, onActorFailed, onDeadLetter, strictData, ...place } = options;
+  const { machines, codecs } = await loadMachines(module);
+  const settings = { codecs, strictData, onActorFailed, onDeadLetter, onWarning: place.onWarning };
+  return openSystem(await connectCluster(place), machines, settings);
 }

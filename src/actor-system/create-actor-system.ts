@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { availableParallelism } from 'node:os';
-import { callback, checkOptions, countMax, milliseconds, optionsOf, required } from '../../actors/options.ts';
+import { callback, checkOptions, optionsOf, required, whole } from '../../actors/options.ts';
+import { readClusterFile } from '../../actors/threads/disk/cluster-file.ts';
 import { refuseOnNodeThread } from '../../actors/threads/nodes/nested-host.ts';
 import { actorSystemProgram } from '../../machines/actor-system/program.ts';
 import { ACTOR_RULES, type ActorSettings, actorSettings } from '../../machines/actor-system/settings.ts';
 import { GROUP_RULES } from '../cluster/node-group.ts';
 import { startOnThreads, THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
-import { BadOptionError } from '../errors.ts';
 import { ActorSystem, type ActorSystemEvents } from './actor-system.ts';
 import { loadMachines, URL_RULE } from './machines-module.ts';
 import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
@@ -23,12 +23,15 @@ export interface CreateActorSystemOptions
     Omit<ThreadOptions, 'journal' | 'trace' | 'seed'> {
   /** The module that exports the machines, by the names that actors are started by. */
   readonly machines: URL | string;
-  /** Threads that share the actors; one for each processor but one by default. A data folder keeps the number it was founded with. */
+  /**
+   * The number of threads that share the actors. By default that of the data folder, which keeps the number that it was created
+   * with, or else the number of processors less one. With `replicate`: the number on each node, 1 by default.
+   */
   readonly threads?: number;
 }
 
-/** Instead of threads that share the actors, each node has them all, and the one that leads runs them. */
-export interface CreateReplicatedActorSystemOptions extends Omit<CreateActorSystemOptions, 'threads'> {
+/** Every node has all actors, and the threads of the leader run them. */
+export interface CreateReplicatedActorSystemOptions extends CreateActorSystemOptions {
   readonly replicate: ReplicateOptions | ReplicateMemberOptions;
 }
 
@@ -37,22 +40,21 @@ const OPTIONS = required(
     ...GROUP_RULES,
     onActorFailed: callback,
     onDeadLetter: callback,
-    hungMs: milliseconds(1),
     dataDir: THREAD_RULES.dataDir,
     journalBytesMax: THREAD_RULES.journalBytesMax,
     memoryMbMax: THREAD_RULES.memoryMbMax,
     loadingMsMax: THREAD_RULES.loadingMsMax,
     ref: THREAD_RULES.ref,
     machines: required(URL_RULE),
-    threads: countMax(1),
+    threads: whole(1),
     ...ACTOR_RULES,
     replicate: REPLICATE_RULE,
   }),
 );
 
 /**
- * Starts an actor system on threads of this process; one whose data folder has actors goes on with them. With `replicate` it
- * survives the loss of nodes.
+ * Starts an actor system on threads of this process, and resumes the actors in its data folder. With `replicate` it survives the
+ * loss of nodes. Rejects if the data of a thread is damaged or missing.
  */
 export function createActorSystem<Module>(
   options: CreateReplicatedActorSystemOptions,
@@ -63,41 +65,33 @@ export async function createActorSystem<Module>(
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   refuseOnNodeThread();
   checkOptions(OPTIONS, options);
-  const { threads, dataDir, onActorFailed, onDeadLetter, hungMs, replicate, ...others } = options;
-  const { url, machines } = await loadMachines(options.machines);
+  const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, strictData, replicate } = options;
+  const { url, machines, codecs } = await loadMachines(options.machines);
   const isDurable = dataDir !== undefined;
   const settings = { machines: url, ...actorSettings(options) };
-  const events = { onActorFailed, onDeadLetter, hungMs };
-  const hosted = { ...others, ...(isDurable ? { dataDir } : { journal: 'memory' as const }) };
+  const client = { codecs, strictData, onActorFailed, onDeadLetter };
+  const hosted = { ...options, ...(!isDurable && { journal: 'memory' as const }) };
   if (replicate !== undefined) {
-    if (threads !== undefined) throw new BadOptionError('threads', threads, 'none with `replicate`');
-    return startReplicated<Module>({ replicate, machines, settings, events, threads: hosted });
+    const replicated = { replicate, machines, settings: { ...settings, threads }, threads: hosted };
+    return startReplicated<Module>({ ...replicated, client: { ...client, onWarning } });
   }
   return startOnThreads(
     {
       protocol: 'actors',
-      nodes: Array.from({ length: threads ?? Math.max(1, availableParallelism() - 1) }, (_, number) =>
-        String(number),
-      ),
+      nodes: Array.from({ length: threads ?? defaultThreads(dataDir) }, (_, number) => String(number)),
       program: actorSystemProgram({ ...settings, isDurable }),
-      // An actor is on one thread alone: what its disk has lost nobody else has.
+      // An actor is on one thread only, so no other has what a disk has lost.
       damaged: 'refuse',
-      events: others,
+      events: options,
       threads: hosted,
     },
     (host, group, afterwards) =>
-      new ActorSystem<Module>(
-        host,
-        machines,
-        randomUUID(),
-        {
-          ...group,
-          ...(onActorFailed && { onActorFailed }),
-          ...(onDeadLetter && { onDeadLetter }),
-          ...(hungMs && { hungMs }),
-        },
-        afterwards,
-      ),
+      new ActorSystem<Module>(host, machines, randomUUID(), { ...group, ...client }, afterwards),
     (system) => system.startThreads(),
   );
+}
+
+function defaultThreads(dataDir: string | undefined): number {
+  const stored = dataDir === undefined ? undefined : readClusterFile(dataDir);
+  return stored?.nodes.length ?? Math.max(1, availableParallelism() - 1);
 }

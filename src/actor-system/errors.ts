@@ -1,40 +1,46 @@
 import { SynodError } from '../../actors/errors.ts';
+import { describeFailure, stackOf } from '../../machines/actor-system/thrown.ts';
 
-/** There is no actor of that id. */
+/** No actor has this id. */
 export class NoSuchActorError extends SynodError {
   constructor(actor: string) {
     super('SYNOD_NO_SUCH_ACTOR', `there is no ${actor}: start it with \`system.start\``);
   }
 }
 
-/** The actor has reached its end, and takes no events any more. */
+/** The actor has reached a final state, or was stopped. */
 export class ActorEndedError extends SynodError {
-  constructor(actor: string) {
+  constructor(actor: string, wasStopped = false) {
     super(
       'SYNOD_ACTOR_ENDED',
-      `${actor} has ended; \`output()\` gives what came of it, \`stop()\` removes it`,
+      wasStopped
+        ? `${actor} was stopped, and its data is removed; \`system.start\` starts a new one`
+        : `${actor} has ended; \`output()\` returns its output, and \`stop()\` removes it`,
     );
   }
 }
 
-/** The actor has yet to take too many events. This one was not accepted. */
+/** The actor has too many unprocessed events. This one was rejected. */
 export class MailboxFullError extends SynodError {
   constructor(actor: string) {
     super(
       'SYNOD_MAILBOX_FULL',
-      `${actor} has yet to take mailboxMax events: send it fewer at once, or wait; while it begins again after an error it takes none`,
+      `${actor} already has mailboxMax unprocessed events: send fewer at a time, or wait. It processes none while it waits for a restart`,
     );
   }
 }
 
-/** The actor's machine has thrown, and was not started again. */
+/** The actor's machine has thrown. `cause` is what it threw. */
 export class ActorFailedError extends SynodError {
+  /** The stack of the cause. Node.js prints it below the message of a warning. */
+  readonly detail: string | undefined;
+
   constructor(actor: string, cause: unknown) {
     super(
       'SYNOD_ACTOR_FAILED',
-      `${actor} has failed: ${cause instanceof Error ? cause.message : String(cause)}. ` +
-        'Mend the machine, or let `supervision` start it again',
+      `${actor} has failed: ${describeFailure(cause)}. Fix the machine; \`supervision\` determines whether the actor restarts`,
       { cause },
     );
+    this.detail = stackOf(cause);
   }
 }

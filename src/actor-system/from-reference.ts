@@ -1,31 +1,17 @@
 import type { ActorLogic, AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
 import { callback, checkOption, required } from '../../actors/options.ts';
 import type { ActorReference } from './actor-reference.ts';
+import { UNKNOWN_SNAPSHOT } from './snapshots.ts';
 import type { EventFromLogic, SnapshotFrom, Subscription } from './types.ts';
 
 const CHANGED = 'synod.changed';
 const FAILED = 'synod.failed';
-
-/** What is known before the actor has been seen: no state matches, and nothing can be done. */
-const UNSEEN = {
-  status: 'active',
-  output: undefined,
-  error: undefined,
-  value: {},
-  context: {},
-  children: {},
-  tags: new Set(),
-  matches: () => false,
-  hasTag: () => false,
-  can: () => false,
-  getMeta: () => ({}),
-  toJSON: () => ({ status: 'active' }),
-};
+const COMPLETED = 'synod.completed';
 
 /**
- * An actor of a system as logic for XState's own functions. A machine of the host can invoke or spawn it; `createActor` makes an
- * `ActorRef` of it, for `waitFor`, `toPromise`, selectors and hooks. Events for it go to the actor, and its snapshots are the
- * actor's; to stop it ends only the connection.
+ * Wraps a reference as XState actor logic. A machine in this thread can invoke or spawn it, and `createActor` makes an `ActorRef`
+ * of it for `waitFor`, `toPromise`, selectors and hooks. Its events go to the actor, and its snapshots are the actor's. Stopping it
+ * ends only the connection.
  */
 export function fromReference<Machine extends AnyStateMachine>(
   reference: ActorReference<Machine>,
@@ -38,7 +24,7 @@ export function fromReference<Machine extends AnyStateMachine>(
   const subscriptions = new WeakMap<AnyActorRef, Subscription>();
   const end = (self: AnyActorRef) => subscriptions.get(self)?.unsubscribe();
   return {
-    getInitialSnapshot: () => UNSEEN as unknown as SnapshotFrom<Machine>,
+    getInitialSnapshot: () => UNKNOWN_SNAPSHOT as unknown as SnapshotFrom<Machine>,
     start: (_, { self }) => {
       const tell = (event: EventObject) => self.send(event as never);
       subscriptions.set(
@@ -46,6 +32,9 @@ export function fromReference<Machine extends AnyStateMachine>(
         reference.subscribe({
           next: (snapshot) => tell({ type: CHANGED, snapshot } as EventObject),
           error: (error) => tell({ type: FAILED, error } as EventObject),
+          complete: () => {
+            if ((self as AnyActorRef).getSnapshot().status === 'active') tell({ type: COMPLETED });
+          },
         }),
       );
     },
@@ -54,6 +43,8 @@ export function fromReference<Machine extends AnyStateMachine>(
       if (type === CHANGED) return data.snapshot!;
       if (type === FAILED)
         return { ...(snapshot as object), status: 'error', error: data.error } as typeof snapshot;
+      // The actor was stopped or its system closed. As for a watcher, that is an end without output.
+      if (type === COMPLETED) return { ...(snapshot as object), status: 'done' } as typeof snapshot;
       if (type === 'xstate.stop') {
         end(self);
         return { ...(snapshot as object), status: 'stopped' } as typeof snapshot;
@@ -63,6 +54,6 @@ export function fromReference<Machine extends AnyStateMachine>(
     },
     // Where it goes on after a restart of the host, the actor itself tells what it has come to.
     getPersistedSnapshot: () => ({ status: 'active', output: undefined, error: undefined }),
-    restoreSnapshot: () => UNSEEN as unknown as SnapshotFrom<Machine>,
+    restoreSnapshot: () => UNKNOWN_SNAPSHOT as unknown as SnapshotFrom<Machine>,
   };
 }

@@ -5,7 +5,8 @@ import { importModule } from '../../actors/import-module.ts';
 import type { Rule } from '../../actors/options.ts';
 import { realClock } from '../../actors/threads/real-time.ts';
 import type { Cancel } from '../../actors/world.ts';
-import { machinesOf } from '../../machines/actor-system/program.ts';
+import type { Codecs } from '../../machines/actor-system/data/data-codec.ts';
+import { userCodeOf } from '../../machines/actor-system/machines-module.ts';
 import { BadOptionError } from '../errors.ts';
 
 const IMPORT_MS_MAX = 15_000;
@@ -19,15 +20,16 @@ export const URL_RULE: Rule = {
 export interface MachinesModule {
   readonly url: string;
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
+  readonly codecs: Codecs | undefined;
 }
 
 /** @throws ModuleFailedError; BadOptionError for one that exports none. */
 export async function loadMachines(module: URL | string): Promise<MachinesModule> {
   const url = urlOf(module);
-  const machines = machinesOf(await importInTime(url));
-  if (Object.keys(machines).length === 0)
+  const { machines, codecs } = userCodeOf(await importInTime(url));
+  if (machines.size === 0)
     throw new BadOptionError('machines', fileURLToPath(url), 'a module that exports XState machines');
-  return { url, machines };
+  return { url, machines: Object.fromEntries(machines), codecs };
 }
 
 function urlOf(module: URL | string): string {

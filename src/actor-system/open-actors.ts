@@ -1,12 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import type { AnyStateMachine } from 'xstate';
-import { isolatedCallback } from '../../actors/isolated-callback.ts';
+import type { AnyStateMachine, EventObject } from 'xstate';
 import { callback, checkOption, checkOptions, having, optionsOf, required } from '../../actors/options.ts';
 import type { MachineApplication } from '../../machines/actor-system/from-machine.ts';
+import type { DeadLetterReason } from '../../machines/actor-system/messages.ts';
 import type { Client } from '../client/client.ts';
 import { CLIENT } from '../client/client-options.ts';
 import type { ActorReference } from './actor-reference.ts';
-import { type ActorFailed, warnOfFailure } from './actors.ts';
 import { connectActors } from './replicated-actors.ts';
 import type { StartOptions } from './types.ts';
 
@@ -21,16 +20,14 @@ export interface MachineActors<Machine extends AnyStateMachine> {
 }
 
 export interface OpenActorsOptions {
-  /** An actor's machine has thrown. It begins again from its last snapshot, or has ended. */
+  /** Called when an actor's machine has thrown. Without it, that is a process warning. */
   readonly onActorFailed?: (id: string, error: unknown, restarts: boolean) => void;
+  /** Called with each event that was not processed, and the reason. */
+  readonly onDeadLetter?: (id: string, event: EventObject, reason: DeadLetterReason) => void;
 }
 
 const APPLICATION = required(having('an application that `fromMachine` has made', 'apply', 'program'));
-const OPTIONS = optionsOf<OpenActorsOptions>({ onActorFailed: callback });
-
-/** Clients of one process are one run: those of former runs are forgotten. */
-const RUN = randomUUID();
-let opened = 0;
+const OPTIONS = optionsOf<OpenActorsOptions>({ onActorFailed: callback, onDeadLetter: callback });
 
 /** Opens the actors of a machine that a cluster carries by {@link fromMachine}, until the client is closed. */
 export function openActors<Machine extends AnyStateMachine>(
@@ -41,20 +38,18 @@ export function openActors<Machine extends AnyStateMachine>(
   checkOption(CLIENT, client, 'client');
   checkOption(APPLICATION, application, 'application');
   checkOptions(OPTIONS, options);
-  const { name, machine } = application;
-  const { onActorFailed } = options ?? {};
-  const failed: ActorFailed =
-    onActorFailed === undefined
-      ? warnOfFailure
-      : ({ id }, error, restarts) => onActorFailed(id, error, restarts);
+  const { name, machine, code, strictData } = application;
+  const { onActorFailed, onDeadLetter } = options ?? {};
   // The only machine of this application.
   const key = name as never;
-  opened += 1;
   const actors = connectActors<Record<string, Machine>>(client, {
     application: name,
     machines: { [name]: machine },
-    clientId: `${RUN} ${opened}`,
-    onActorFailed: isolatedCallback('onActorFailed', failed),
+    clientId: randomUUID(),
+    codecs: code.codecs,
+    strictData,
+    onActorFailed: onActorFailed && (({ id }, error, restarts) => onActorFailed(id, error, restarts)),
+    onDeadLetter: onDeadLetter && (({ id }, event, reason) => onDeadLetter(id, event, reason)),
   });
   return {
     start: (start) => actors.start(key, start as never),

@@ -1,24 +1,16 @@
 import type { AnyStateMachine } from 'xstate';
-import { isolatedCallback } from '../../actors/isolated-callback.ts';
 import { ACTORS } from '../../machines/actor-system/replicated.ts';
 import { HOSTED } from '../../machines/replication/primary/hosted-node.ts';
 import type { Client } from '../client/client.ts';
-import { Cluster } from '../cluster/cluster.ts';
+import type { Cluster } from '../cluster/cluster.ts';
 import type { ClusterStatus } from '../cluster/cluster-status.ts';
+import type { ClientSettings } from './actor-client.ts';
 import type { ActorSystemEvents, ActorSystemStatus } from './actor-system.ts';
-import { type Actors, type Reference, warnOfFailure } from './actors.ts';
+import type { Actors, Reference } from './actors.ts';
 import { connectActors } from './replicated-actors.ts';
 import type { MachineName, MachineOf, StartOptions } from './types.ts';
 
 const STATUS_MS = 1000;
-
-/** The nodes of a replicated actor system. */
-export class ActorCluster extends Cluster {
-  /** Replaces the thread of a node of this process that has not answered for so long. */
-  watchThreads(hungMs: number | undefined): void {
-    for (const node of this.host.own ?? this.host.nodes) void this.replaceWhenHung(node, hungMs);
-  }
-}
 
 /** The nodes, the one of them that leads and runs the actors, and how many there are. */
 export interface ReplicatedActorSystemStatus
@@ -34,22 +26,24 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> imp
   readonly cluster: Cluster;
   readonly #actors: Actors<Module>;
 
-  /** Use `createActorSystem`. `clientId` must be another one for each run. */
+  /** Use `createActorSystem`. */
   constructor(
     cluster: Cluster,
     client: Client,
     machines: Readonly<Record<string, AnyStateMachine>>,
     clientId: string,
-    onActorFailed: ActorSystemEvents['onActorFailed'] = warnOfFailure,
+    onActorFailed?: ActorSystemEvents['onActorFailed'],
     onDeadLetter?: ActorSystemEvents['onDeadLetter'],
+    settings: ClientSettings = {},
   ) {
     this.cluster = cluster;
     this.#actors = connectActors<Module>(client, {
+      ...settings,
       application: ACTORS,
       machines,
       clientId,
-      onActorFailed: isolatedCallback('onActorFailed', onActorFailed),
-      onDeadLetter: onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter),
+      onActorFailed,
+      onDeadLetter,
     });
   }
 
@@ -61,12 +55,12 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> imp
     return this.#actors.start(machine, options);
   }
 
-  /** A reference to an actor, whether or not there is one. */
+  /** Returns a reference to an actor, whether or not it exists. */
   get<Name extends MachineName<Module>>(machine: Name, id: string): Reference<Module, Name> {
     return this.#actors.get(machine, id);
   }
 
-  /** All actors, in no order. */
+  /** Yields all actors, in no particular order. */
   list(): AsyncGenerator<{ readonly machine: string; readonly id: string }> {
     return this.#actors.list();
   }

@@ -1,44 +1,45 @@
 import type { AnyStateMachine } from 'xstate';
-import { SHARD } from '../../machines/actor-system/program.ts';
+import type { Message } from '../../actors/address.ts';
+import { SHARD, type ToShard } from '../../machines/actor-system/messages.ts';
+import { isReadOnly } from '../../machines/actor-system/operations.ts';
 import type { ActorsApplication } from '../../machines/actor-system/replicated.ts';
 import { Client } from '../client/client.ts';
 import { CallScope } from '../cluster/call-scope.ts';
-import { type ActorFailed, Actors, type DeadLetterFound } from './actors.ts';
+import type { ClientSettings } from './actor-client.ts';
+import { Actors } from './actors.ts';
 
-/** Requests that change nothing. */
-const READS: ReadonlySet<string> = new Set(['look', 'list', 'count']);
-
-export interface ConnectOptions {
+export interface ConnectOptions extends ClientSettings {
   /** The name of the application. */
   readonly application: string;
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
-  /** As for {@link Actors}. */
+  /** Unique among the clients of the application. */
   readonly clientId: string;
-  readonly onActorFailed: ActorFailed;
-  readonly onDeadLetter?: DeadLetterFound | undefined;
 }
 
-/** Gives the actors of an application, which run on the node that leads, for as long as the client is open. */
+/** Connects to the actors of an application, which run beside the leader, for as long as the client is open. */
 export function connectActors<Module>(client: Client, options: ConnectOptions): Actors<Module> {
   const { application } = options;
   const queried = { name: application } as Pick<ActorsApplication, 'name' | 'query'>;
   const calls = new CallScope();
-  const { gateway, name } = Client.connect(
-    client,
-    { application, clientRole: SHARD, isRead: ({ type }) => READS.has(type) },
-    () => {
-      calls.close();
-      actors.close();
-      calls.failAll();
-    },
-  );
+  const { gateway, name } = Client.connect(client, { application, clientRole: SHARD, isRead }, () => {
+    calls.close();
+    actors.close();
+    calls.failAll();
+  });
   const actors = new Actors<Module>({
     ...options,
     gateway,
     name,
     nodes: gateway.nodes,
     calls,
-    lookStale: (actor, wait) => client.query(queried, ['look', actor], { ...wait, consistency: 'stale' }),
+    readStale: (actor, wait) => client.query(queried, ['look', actor], { ...wait, consistency: 'stale' }),
   });
   return actors;
+}
+
+/** Whether a shard may answer a message without a commit, so that its node must first confirm that it still leads. */
+function isRead(sent: Message): boolean {
+  const message = sent as ToShard;
+  if (message.type === 'submit') return message.operations.every(isReadOnly);
+  return message.type === 'poll' || message.type === 'list' || message.type === 'count';
 }

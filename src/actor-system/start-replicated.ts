@@ -10,15 +10,15 @@ import {
 } from '../../machines/actor-system/replicated.ts';
 import { PAXOS_RULE } from '../../machines/paxos/settings.ts';
 import { RAFT_RULE } from '../../machines/raft/settings.ts';
-import type { Cluster } from '../cluster/cluster.ts';
+import { Cluster } from '../cluster/cluster.ts';
 import { NODES_MAX } from '../cluster/cluster-options.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName, type ProtocolSettings } from '../cluster/protocols.ts';
 import { foundersOf, type LogMemberPlace, memberRules, startMember } from '../cluster/start-member.ts';
 import { type GroupOptions, startOnThreads, type ThreadOptions } from '../cluster/start-on-threads.ts';
 import { settingsBetweenHosts } from '../cluster/times-between-hosts.ts';
 import { BadOptionError } from '../errors.ts';
-import type { ActorSystemEvents } from './actor-system.ts';
-import { ActorCluster, ReplicatedActorSystem } from './replicated-actor-system.ts';
+import type { ClientSettings } from './actor-client.ts';
+import { ReplicatedActorSystem } from './replicated-actor-system.ts';
 
 interface ReplicationOptions<Name extends ProtocolName> {
   readonly protocol: Name;
@@ -58,7 +58,7 @@ function isMember(options: ReplicateOptions | ReplicateMemberOptions): options i
   return 'node' in options || 'members' in options;
 }
 
-/** Longer than for other applications: while a machine computes, its node says nothing, and is not to be replaced for that. */
+/** Longer than for other applications, because a needless election aborts all promises and runs them again. */
 const TIMES = { heartbeatMs: 50, electionTimeoutMs: 500, electionSpreadMs: 250 };
 const DEFAULTS: { readonly [Name in ProtocolName]: Partial<ProtocolSettings[Name]> } = {
   paxos: TIMES,
@@ -74,15 +74,11 @@ function settingsInProcess({
   return Object.keys(defaults).some((name) => name in settings) ? settings : { ...defaults, ...settings };
 }
 
-type SystemEvents = {
-  readonly [Name in 'onActorFailed' | 'onDeadLetter' | 'hungMs']: ActorSystemEvents[Name] | undefined;
-};
-
 interface StartOptions {
   readonly replicate: ReplicateOptions | ReplicateMemberOptions;
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
   readonly settings: ReplicatedSystemOptions;
-  readonly events: SystemEvents;
+  readonly client: ClientSettings;
   readonly threads: ThreadOptions & GroupOptions['events'];
 }
 
@@ -91,7 +87,7 @@ export async function startReplicated<Module>({
   replicate,
   machines,
   settings,
-  events,
+  client,
   threads,
 }: StartOptions): Promise<ReplicatedActorSystem<Module>> {
   const { protocol } = replicate;
@@ -106,19 +102,18 @@ export async function startReplicated<Module>({
   const cluster = isMember(replicate)
     ? await startNode(replicate, programOf, threads)
     : await startNodes(replicate, programOf, threads);
-  cluster.watchThreads(events.hungMs);
-  return openSystem(cluster, machines, events);
+  return openSystem(cluster, machines, client);
 }
 
 function startNodes(
   { protocol, nodes }: ReplicateOptions,
   programOf: (nodes: readonly string[]) => ProgramReference,
   threads: StartOptions['threads'],
-): Promise<ActorCluster> {
+): Promise<Cluster> {
   const names = Array.from({ length: nodes }, (_, node) => String(node));
   return startOnThreads(
     { protocol, nodes: names, program: programOf(names), damaged: 'setAside', events: threads, threads },
-    (host, group, afterwards) => new ActorCluster(protocol, host, group, afterwards),
+    (host, group, afterwards) => new Cluster(protocol, host, group, afterwards),
     (started) => started.start(),
   );
 }
@@ -127,7 +122,7 @@ function startNode(
   place: ReplicateMemberOptions,
   programOf: (nodes: readonly string[]) => ProgramReference,
   { dataDir, ref, ...threads }: StartOptions['threads'],
-): Promise<ActorCluster> {
+): Promise<Cluster> {
   if (ref !== undefined)
     throw new BadOptionError('ref', ref, 'none: a node that others count on runs until it is told to end,');
   if (dataDir === undefined)
@@ -136,7 +131,7 @@ function startNode(
   return startMember({ ...threads, ...place, dataDir }, (nodes) => ({
     protocol,
     program: programOf(foundersOf(nodes, place)),
-    make: (host, group, afterwards) => new ActorCluster(protocol, host, group, afterwards),
+    make: (host, group, afterwards) => new Cluster(protocol, host, group, afterwards),
   }));
 }
 
@@ -144,7 +139,7 @@ function startNode(
 export async function openSystem<Module>(
   cluster: Cluster,
   machines: Readonly<Record<string, AnyStateMachine>>,
-  { onActorFailed, onDeadLetter }: Omit<SystemEvents, 'hungMs'>,
+  settings: ClientSettings,
 ): Promise<ReplicatedActorSystem<Module>> {
   try {
     const client = await cluster.client();
@@ -155,8 +150,9 @@ export async function openSystem<Module>(
       client,
       machines,
       randomUUID(),
-      onActorFailed,
-      onDeadLetter,
+      settings.onActorFailed,
+      settings.onDeadLetter,
+      settings,
     );
   } catch (error) {
     await cluster[Symbol.asyncDispose]();

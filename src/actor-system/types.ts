@@ -17,11 +17,12 @@ export type MachineOf<Module, Name extends keyof Module> = Module[Name] extends 
   ? Module[Name]
   : never;
 
-/** How an actor begins. Its `input` is required where the machine has one. */
+/** The options of `start`. Its `input` is required where the machine has one. */
 export type StartOptions<Machine extends AnyStateMachine> = {
-  /** The same id: the same actor. */
+  /** Starting an id that exists returns that actor. */
   readonly id: string;
   readonly timeoutMs?: number;
+  readonly signal?: AbortSignal;
 } & (undefined extends InputFrom<Machine>
   ? { readonly input?: InputFrom<Machine> }
   : { readonly input: InputFrom<Machine> });
@@ -44,6 +45,11 @@ export interface SnapshotOptions extends WaitOptions {
   readonly node?: number;
 }
 
+export interface ListenOptions {
+  /** Called when emitted events may have been missed. */
+  readonly resync?: () => void;
+}
+
 export interface Subscription {
   unsubscribe(): void;
 }
@@ -52,6 +58,8 @@ export interface SnapshotObserver<Machine extends AnyStateMachine> {
   readonly next?: (snapshot: SnapshotFrom<Machine>) => void;
   readonly error?: (error: unknown) => void;
   readonly complete?: () => void;
+  /** Called when snapshots may have been missed. The current one follows. */
+  readonly resync?: () => void;
 }
 
 export type { EmittedFrom, EventFromLogic, OutputFrom, SnapshotFrom };

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { Command, Option } from 'commander';
 import { type Chart, chartOf } from '../../actors/chart.ts';
 import { importModule } from '../../actors/import-module.ts';
-import { machinesOf } from '../../machines/actor-system/program.ts';
+import { machinesOf } from '../../machines/actor-system/machines-module.ts';
 import { chartsOf } from '../inspector/protocol-charts.ts';
 import { loadProtocol, SIMULATED_PROTOCOL_NAMES } from '../simulation/protocols/index.ts';
 import { EXIT_OK, UsageError } from './exit-status.ts';

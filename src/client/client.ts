@@ -219,8 +219,8 @@ export class Client implements AsyncDisposable {
     this.#gateway.leave(this.name);
     this.#closed();
     for (const [link, closed] of this.#links) {
-      link.close();
       closed();
+      link.close();
     }
     this.#session.close();
     this.#queries.close();

@@ -222,7 +222,9 @@ export class Gateway {
     }
   }
 
+  /** Sends the last messages of its users, such as the ends of their sessions. */
   close(): void {
+    this.#post();
     this.#cancelTick?.();
     this.#cancelGathering?.();
     this.#users.clear();

@@ -1,5 +1,5 @@
 import type { Chart } from '../../actors/chart.ts';
-import { isSynodError, NodeDiedError, NoSuchNodeError } from '../../actors/errors.ts';
+import { isSynodError, NoSuchNodeError } from '../../actors/errors.ts';
 import type { Host } from '../../actors/host.ts';
 import type { InspectionEvent } from '../../actors/inspection.ts';
 import { isolatedCallback } from '../../actors/isolated-callback.ts';
@@ -58,11 +58,6 @@ const SAME_ON_ALL: ReadonlySet<string> = new Set([
   'SYNOD_START_FAILED',
   'SYNOD_UNKNOWN_APPLICATION',
 ]);
-
-const HUNG_MS = 30_000;
-const HUNG_PARTS = 10;
-/** How often a thread is asked whether it is there. */
-const WATCH_MS = 5000;
 
 /** How often a condition is checked while waiting for it. */
 const POLL_MS = 4;
@@ -289,31 +284,6 @@ export abstract class NodeGroup implements AsyncDisposable {
   protected crashWhenSent(name: string, count: number, types: readonly string[]): void {
     this.stopRestarting(name);
     this.host.killAfter(name, count, types);
-  }
-
-  /** Replaces a node's thread whenever it has not answered for so long: it may be in an endless loop. */
-  protected async replaceWhenHung(name: string, hungMs = HUNG_MS): Promise<void> {
-    while (!this.isClosed) {
-      await pause(this.host.clock, Math.min(WATCH_MS, hungMs), false);
-      if (this.isClosed || !this.topology.isUp(name) || (await this.#answers(name, hungMs))) continue;
-      if (this.isClosed || !this.topology.isUp(name)) continue;
-      await this.host.kill(name);
-      this.noteFailed(name, new NodeDiedError(name, new Error(`it has not answered for ${hungMs} ms`)));
-    }
-  }
-
-  /**
-   * Whether a node's thread takes a question in time. It is one that leaves nodes at rest. The time is in parts, of which one at
-   * most passes while this thread is held up itself.
-   */
-  async #answers(name: string, timeoutMs: number): Promise<boolean> {
-    let hasAnswered = false;
-    void this.host.tally(name).then(() => {
-      hasAnswered = true;
-    });
-    for (let part = 0; part < HUNG_PARTS && !hasAnswered; part++)
-      await pause(this.host.clock, timeoutMs / HUNG_PARTS, false);
-    return hasAnswered;
   }
 
   /** Waits until a node that has been started for the caller is ready. One that is not stays as it is. */

@@ -157,7 +157,7 @@ export function groupOptionsOf({
     restartsMax: restartsMax ?? RESTARTS_MAX,
     onNodeEnded: isolatedCallback('onNodeEnded', onNodeEnded ?? warnOfEnd),
     ...(onNodeRestarted && { onNodeRestarted: isolatedCallback('onNodeRestarted', onNodeRestarted) }),
-    onWarning: isolatedCallback('onWarning', onWarning ?? warnOfDifference),
+    onWarning: isolatedCallback('onWarning', onWarning ?? emitIfImportant),
   };
 }
 
@@ -166,9 +166,17 @@ function warnOfEnd(_node: number, error: Error | undefined): void {
   if (error !== undefined) process.emitWarning(error);
 }
 
-/** Most warnings are of something that was put right; this one is not. */
-function warnOfDifference(warning: Error): void {
-  if (isSynodError(warning) && warning.code === 'SYNOD_REPLICAS_DIFFER') process.emitWarning(warning);
+/** Most warnings report something that was corrected. These need the attention of the application. */
+const IMPORTANT: ReadonlySet<string> = new Set([
+  'SYNOD_DATA_LOSS',
+  'SYNOD_EXECUTOR_ENDED',
+  'SYNOD_NOTICES_DROPPED',
+  'SYNOD_REPLICAS_DIFFER',
+  'SYNOD_UNCAUGHT',
+]);
+
+function emitIfImportant(warning: Error): void {
+  if (isSynodError(warning) && IMPORTANT.has(warning.code)) process.emitWarning(warning);
 }
 
 async function placeOf(journal: JournalKind, dataDir: string | undefined): Promise<Place> {

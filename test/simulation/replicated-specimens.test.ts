@@ -63,7 +63,10 @@ async function expectSame(
   for (let step = 0; step < STEPS; step++) {
     await until(pause(host.clock, SETTLED_MS));
     const found = await until(ours.getSnapshot().catch((error: Error) => ({ status: 'error', error })));
-    const [is, was] = [{ snapshot: found }, plain].map(stateOf) as { status: string }[];
+    // A failed actor shows its last good snapshot, with the children that it had then.
+    const [is, was] = ([{ snapshot: found }, plain].map(stateOf) as { status: string }[]).map((state) =>
+      state.status === 'error' ? { ...state, children: [] } : state,
+    );
     expect(is, `${name}, seed ${seed}: ${story.join(', ')}`).to.deep.equal(was);
     if (was!.status !== 'active') break;
     // A change of leader takes a moment, which delays would show.

@@ -7,9 +7,10 @@ import type { Incarnations } from './incarnation.ts';
 
 /**
  * The layout that this version writes. It reads those before: version 1 knew neither members nor who ran; logs of
- * version 2 have one segment, and those of version 3 two; stores had no tables.
+ * version 2 have one segment, and those of version 3 two; stores had no tables. Version 5 changed the records of actor
+ * systems, which convert those of version 4 themselves.
  */
-const FORMAT_VERSION = 4;
+const FORMAT_VERSION = 5;
 
 const FILE = 'cluster.json';
 
@@ -55,7 +56,7 @@ export function readClusterFile(path: string): ClusterFile | undefined {
     throw new CorruptFolderError(path, `its ${FILE} is not one of ours`);
   }
   const { formatVersion } = content;
-  if (![1, 2, 3, FORMAT_VERSION].includes(formatVersion as number)) {
+  if (![1, 2, 3, 4, FORMAT_VERSION].includes(formatVersion as number)) {
     throw new WrongFolderError(
       path,
       `its format is ${JSON.stringify(formatVersion)}, this version writes ${FORMAT_VERSION}`,

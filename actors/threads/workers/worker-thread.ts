@@ -33,9 +33,10 @@ async function start(
     runAs: (owner, step, run) => owners.runAs(owner, step, run),
     whenIdle: (done) => work.whenIdle(done),
   });
-  reportUncaught(program, owners);
   // The request that read the last module is still active in this turn, and must not be part of the baseline.
   await nextTurn();
+  // Only now: a rejection that loading the module has left unhandled fails the start.
+  reportUncaught(program, owners);
   // Frames have waited in the port until now.
   port.on('message', (message: ToWorker) => {
     if (message instanceof Uint8Array) program.receive(message);

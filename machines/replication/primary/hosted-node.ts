@@ -7,7 +7,8 @@ import { Node } from '../../../actors/node.ts';
 import type { Program, ProgramContext } from '../../../actors/program.ts';
 import type { StateChange } from '../../../actors/trace.ts';
 import type { ActorState } from '../../../actors/views.ts';
-import type { Clock, World } from '../../../actors/world.ts';
+import type { NodeWorker } from '../../../actors/worker.ts';
+import type { Cancel, Clock, World } from '../../../actors/world.ts';
 import { sizeMark } from '../limits.ts';
 import type { FromProgram } from './messages.ts';
 
@@ -19,8 +20,9 @@ export interface HostedNodeOptions {
   readonly on: string;
   readonly run: number;
   readonly program: (context: ProgramContext) => Program;
-  readonly surroundings: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs'>> &
+  readonly surroundings: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm'>> &
     Pick<ProgramContext, 'tracer'>;
+  readonly workers: readonly NodeWorker[];
   readonly records: JournalView;
   /** Those who know of it. */
   readonly clients: Iterable<Address>;
@@ -47,19 +49,33 @@ export class HostedNode implements World {
   #effects: Effect[] = [];
   #failure: { readonly error: unknown } | undefined;
   #hasEnded = false;
+  readonly #timers = new Set<Cancel>();
+  /** Called when the program has drained, or ends before. */
+  #drained: (() => void) | undefined;
 
   constructor(options: HostedNodeOptions) {
-    const { program, surroundings, records, commit } = options;
-    const { clock, random, timeMs } = surroundings;
-    const whileRunning = (run: () => void) => () => {
-      if (!this.#hasEnded) run();
+    const { run, program, surroundings, workers, records, commit } = options;
+    const { clock, random, timeMs, alarm } = surroundings;
+    const whileRunning = (callback: () => void) => () => {
+      if (!this.#hasEnded) callback();
+    };
+    // A timer may lie months ahead, and would keep the whole program in memory after its end.
+    const untilEnd = (start: (due: () => void) => Cancel, callback: () => void): Cancel => {
+      const cancel = () => {
+        if (this.#timers.delete(cancel)) cancelTimer();
+      };
+      const cancelTimer = start(() => {
+        if (this.#timers.delete(cancel)) callback();
+      });
+      this.#timers.add(cancel);
+      return cancel;
     };
     this.#options = options;
     this.random = random;
     this.clock = {
       now: () => clock.now(),
-      soon: (run) => clock.soon(whileRunning(run)),
-      after: (ms, run) => clock.after(ms, whileRunning(run)),
+      soon: (callback) => clock.soon(whileRunning(callback)),
+      after: (ms, callback) => untilEnd((due) => clock.after(ms, due), callback),
     };
     let flushes = 0;
     this.journal = {
@@ -87,6 +103,9 @@ export class HostedNode implements World {
       random,
       clock: this.clock,
       timeMs,
+      alarm: (atMs, callback) => untilEnd((due) => alarm(atMs, due), callback),
+      run,
+      workers,
       inject: (role, message) => this.#node.inject(role, message),
       tracer: () => this.#tracer,
     });
@@ -119,7 +138,12 @@ export class HostedNode implements World {
   /** The actors of its program, with the addresses that they have on the node that it runs on. */
   *actors(): IterableIterator<ActorState> {
     for (const actor of this.#program.hosted?.actors() ?? [])
-      yield { ...actor, address: this.#shown(actor.address) };
+      yield {
+        address: this.#shown(actor.address),
+        get snapshot() {
+          return actor.snapshot;
+        },
+      };
   }
 
   /** Whom to tell of the states of actors, which are shown where they run. */
@@ -132,6 +156,13 @@ export class HostedNode implements World {
     return `${this.#options.on}${address.slice(HOSTED.length)}` as Address;
   }
 
+  /** Lets the program finish its work, because the host closes. */
+  drain(done: () => void): void {
+    this.#drained = done;
+    if (this.#program.drain === undefined) done();
+    else this.#program.drain.begin(done);
+  }
+
   /** From now on nothing of it happens here. */
   stop(): void {
     const tell = this.#options.surroundings.tracer?.();
@@ -141,6 +172,8 @@ export class HostedNode implements World {
     this.#hasEnded = true;
     this.#node.halt();
     this.#program.stop?.();
+    for (const cancel of this.#timers) cancel();
+    this.#drained?.();
   }
 
   requestTurn(turn: () => void): void {

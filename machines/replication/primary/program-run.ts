@@ -2,6 +2,7 @@ import type { Address, Received } from '../../../actors/address.ts';
 import { addressOf } from '../../../actors/address.ts';
 import { type Effect, send } from '../../../actors/effects.ts';
 import type { Program, ProgramContext } from '../../../actors/program.ts';
+import type { NodeWorker } from '../../../actors/worker.ts';
 import type { ReadableState } from '../application.ts';
 import type { Reply } from '../client-messages.ts';
 import type { ConfirmRead, ReadConfirmed } from '../replica-messages.ts';
@@ -20,9 +21,10 @@ export interface ProgramRunOptions {
   /** The name of the application whose data is the program's journal. */
   readonly application: string;
   readonly program: (context: ProgramContext) => Program;
+  readonly workers: readonly NodeWorker[];
   /** The application's data on this node. */
   readonly state: () => ReadableState;
-  readonly surroundings: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'inject'>> &
+  readonly surroundings: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
     Pick<ProgramContext, 'tracer'>;
   /** For those who look on: is told what runs the program now; undefined: nothing does. */
   readonly runs?: (hosted: HostedNode | undefined) => void;
@@ -48,6 +50,8 @@ export class ProgramRun {
   /** Transactions that are written, and the program is to be told. */
   readonly #written: (() => void)[] = [];
   readonly #reads = new Map<string, { readonly frame: Uint8Array; readonly from: Address }>();
+  /** The ticket of the last frame of each client that has frames among the reads. */
+  readonly #lastReads = new Map<Address, string>();
   #tickets = 0;
 
   constructor(options: ProgramRunOptions) {
@@ -77,13 +81,14 @@ export class ProgramRun {
 
   /** Starts the program, and tells these clients that it runs here, and others once they ask. */
   start(clients: ReadonlySet<Address>): Effect[] {
-    const { node, program, surroundings, state, runs } = this.#options;
+    const { node, program, surroundings, workers, state, runs } = this.#options;
     const run = this.#run!;
     this.#hosted = new HostedNode({
       on: node,
       run,
       program,
       surroundings,
+      workers,
       records: new ReplicatedRecords(state),
       clients,
       commit: (writes, durable) => this.#commit(operationsOf(run, writes), durable),
@@ -95,7 +100,8 @@ export class ProgramRun {
 
   receive({ run, frame, isRead, from }: Received<ToProgram>): Effect[] {
     if (run !== this.#run) return this.#hosted === undefined ? [] : [send(from, this.#here)];
-    if (!isRead) {
+    // The frames of one client keep their order.
+    if (!isRead && !this.#lastReads.has(from)) {
       this.#hosted?.receive(frame, from);
       return this.#takeEffects();
     }
@@ -103,14 +109,19 @@ export class ProgramRun {
     const { node, role, leaderRole } = this.#options;
     const ticket = `${role} ${run} ${++this.#tickets}`;
     this.#reads.set(ticket, { frame, from });
+    this.#lastReads.set(from, ticket);
     return [send<ConfirmRead>(addressOf(node, leaderRole), { type: 'confirmRead', ticket })];
   }
 
-  /** No other node led when the question arrived. */
+  /** No other node led when this frame arrived. That holds for all earlier ones too, whose confirmations may be lost. */
   confirm({ ticket }: ReadConfirmed): Effect[] {
-    const read = this.#reads.get(ticket);
-    this.#reads.delete(ticket);
-    if (read !== undefined) this.#hosted?.receive(read.frame, read.from);
+    if (!this.#reads.has(ticket)) return [];
+    for (const [earlier, { frame, from }] of this.#reads) {
+      this.#reads.delete(earlier);
+      if (this.#lastReads.get(from) === earlier) this.#lastReads.delete(from);
+      this.#hosted?.receive(frame, from);
+      if (earlier === ticket) break;
+    }
     return this.#takeEffects();
   }
 

@@ -8,6 +8,9 @@ import { estimateBytes } from '../plain-data.ts';
 /** About the most bytes of operations in one chunk; a larger one is sent alone. */
 const CHUNK_BYTES_MAX = 1024 * 1024;
 
+/** About the most bytes that are sent and not yet applied. A replica rejects what exceeds its own limits, and all is sent again. */
+const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
+
 interface Proposal {
   readonly operation: NamedOperation;
   readonly bytes: number;
@@ -46,7 +49,9 @@ export class Proposals {
   send(): Effect[] {
     if (this.#session === undefined) return [];
     const effects: Effect[] = [];
-    while (this.#sent < this.#proposals.length) {
+    if (this.#sent === this.#proposals.length) return effects;
+    let inFlightBytes = this.#proposals.slice(0, this.#sent).reduce((sum, { bytes }) => sum + bytes, 0);
+    while (this.#sent < this.#proposals.length && inFlightBytes < IN_FLIGHT_BYTES_MAX) {
       const from = this.#sent;
       let bytes = 0;
       do bytes += this.#proposals[this.#sent++]!.bytes;
@@ -54,6 +59,7 @@ export class Proposals {
         this.#sent < this.#proposals.length &&
         bytes + this.#proposals[this.#sent]!.bytes <= CHUNK_BYTES_MAX
       );
+      inFlightBytes += bytes;
       const operations = this.#proposals.slice(from, this.#sent).map(({ operation }) => operation);
       const first = this.#first + from;
       const acknowledged = this.#first - 1;

@@ -8,7 +8,8 @@ import { primary } from './primary.ts';
 import type { ProgramRunOptions } from './program-run.ts';
 
 /** A program that survives the loss of its node. */
-export interface ReplicatedProgram<Query, Answer> extends Pick<Application, 'name' | 'module' | 'machines'> {
+export interface ReplicatedProgram<Query, Answer>
+  extends Pick<Application, 'name' | 'module' | 'workers' | 'graceMs'> {
   /** Runs on the node that leads alone. Its journal is replicated. */
   readonly program: (context: ProgramContext) => Program;
   /** Answers a query from the program's journal, on any node. */
@@ -17,17 +18,11 @@ export interface ReplicatedProgram<Query, Answer> extends Pick<Application, 'nam
 
 /** The application whose data is the journal of a program. Nodes that load it run the program while they lead. */
 export function replicatedProgram<Query, Answer>({
-  name,
-  module,
-  machines = {},
-  program,
   query,
+  ...application
 }: ReplicatedProgram<Query, Answer>): Application<JournalOperation, number | boolean, Query, Answer> {
   return {
-    name,
-    module,
-    machines,
-    program,
+    ...application,
     apply: applyToJournal,
     query: (question, state) => query(question, new ReplicatedRecords(() => state)),
   };
@@ -38,34 +33,49 @@ export function programRoleOf(application: string): string {
   return `program-${application}`;
 }
 
-/** What a node runs for the applications that have a program, beside their replica. */
-export function programsOf(
+/** Starts the workers of the applications that have a program, and returns what a node runs for them beside its replica. */
+export async function programsOf(
   applications: readonly Application[],
   node: string,
   leaderRole: string,
   state: ReplicatedState,
-  { clock, random, timeMs, inject, tracer }: ProgramContext,
-): Pick<Program, 'start' | 'hosted'> & { readonly roles: Record<string, typeof primary> } {
+  { clock, random, timeMs, alarm, inject, tracer, startWorker }: ProgramContext,
+): Promise<Pick<Program, 'start' | 'hosted' | 'drain'> & { readonly roles: Record<string, typeof primary> }> {
+  const withPrograms = applications.filter(({ program }) => program !== undefined);
+  if (withPrograms.length === 0) return { roles: {}, start: [] };
+  if (timeMs === undefined || alarm === undefined || inject === undefined || startWorker === undefined)
+    throw new TypeError('the host is too old to run programs');
+  const surroundings = { clock, random, timeMs, alarm, inject, ...(tracer && { tracer }) };
   const running = new Map<string, HostedNode>();
-  const inputs = applications.flatMap(({ name, program }): ProgramRunOptions[] => {
-    if (program === undefined) return [];
-    if (timeMs === undefined || inject === undefined) throw new TypeError('its host is of a former version');
-    const surroundings = { clock, random, timeMs, inject, ...(tracer && { tracer }) };
-    const role = programRoleOf(name);
-    const runs = (hosted: HostedNode | undefined) => {
-      if (hosted === undefined) running.delete(role);
-      else running.set(role, hosted);
-    };
-    const reader = () => state.reader(name);
-    return [{ node, role, leaderRole, application: name, program, state: reader, surroundings, runs }];
-  });
-  if (inputs.length === 0) return { roles: {}, start: [] };
+  const inputs = await Promise.all(
+    withPrograms.map(async ({ name, program, workers: references = [] }): Promise<ProgramRunOptions> => {
+      const role = programRoleOf(name);
+      const runs = (hosted: HostedNode | undefined) => {
+        if (hosted === undefined) running.delete(role);
+        else running.set(role, hosted);
+      };
+      const workers = await Promise.all(references.map(startWorker));
+      const data = { application: name, state: () => state.reader(name) };
+      return { node, role, leaderRole, ...data, program: program!, workers, surroundings, runs };
+    }),
+  );
   return {
     hosted: {
       isWithRoles: true,
       machines: Object.assign({}, ...applications.map(({ machines }) => machines)),
+      charts: Object.assign({}, ...inputs.map(({ workers }) => workers[0]?.charts)),
       *actors() {
         for (const hosted of running.values()) yield* hosted.actors();
+      },
+    },
+    drain: {
+      graceMs: Math.max(...withPrograms.map(({ graceMs = 0 }) => graceMs)),
+      begin(done) {
+        const drained = Array.from(
+          running.values(),
+          (hosted) => new Promise<void>((end) => hosted.drain(end)),
+        );
+        void Promise.all(drained).then(done);
       },
     },
     roles: Object.fromEntries(inputs.map(({ role }) => [role, primary])),

@@ -3,9 +3,10 @@ import { diffLines } from 'diff';
 import { type AnyActorRef, type AnyStateMachine, createActor, type EventObject } from 'xstate';
 import { VirtualClock } from '../../../actors/simulated/virtual-clock.ts';
 import { type Clock, type Random, seededRandom } from '../../../actors/world.ts';
-import { packData, unpackData } from '../../../machines/actor-system/data.ts';
-import { type Input, Instance } from '../../../machines/actor-system/instance.ts';
-import { LogicPlaces } from '../../../machines/actor-system/logic-places.ts';
+import { DataCodec } from '../../../machines/actor-system/data/data-codec.ts';
+import { type Beginning, type Input, Instance } from '../../../machines/actor-system/executor/instance.ts';
+import { LogicPlaces } from '../../../machines/actor-system/executor/logic-places.ts';
+import { INIT, PureEvents } from '../../../machines/actor-system/executor/pure-events.ts';
 import { RemoteActor } from '../../../machines/actor-system/remote-actor.ts';
 
 /** A machine with what it may be sent. */
@@ -19,9 +20,12 @@ export interface Specimen {
   readonly waitsMs?: readonly number[];
 }
 
-/** How the machine runs on our side: as XState runs it, with events that wait for a disk, and with restarts besides. */
-export type Mode = 'memory' | 'disk' | 'restarts';
-export const MODES: readonly Mode[] = ['memory', 'disk', 'restarts'];
+/**
+ * How the instance runs. `stored`: each input is on disk before its step. `early`: pure inputs are processed before, and children
+ * start afterwards. `restarts`: as `stored`, and the instance is saved and resumed at random moments.
+ */
+export type Mode = 'stored' | 'early' | 'restarts';
+export const MODES: readonly Mode[] = ['stored', 'early', 'restarts'];
 
 const STEPS = 12;
 export const WAITS_MS = [0, 1, 10, 50, 100, 1000];
@@ -104,23 +108,44 @@ async function runBoth(
 
   const waiting: Input[] = [];
   const places = new LogicPlaces({ machine });
-  const open = (begin: ConstructorParameters<typeof Instance>[1]): Instance =>
+  const codec = new DataCodec();
+  const pure = new PureEvents(machine);
+  let generation = 0;
+  const open = (begin: Beginning, isEarly = false, own = generation): Instance =>
     new Instance(
       {
         key: ['test', 'actor'],
         machine,
         logic: places,
-        clock,
+        incarnation: 'first',
+        outgoing: { sent: () => {} },
+        alarm: (atMs, run) => clock.after(Math.max(0, atMs - clock.now()), run),
         timeMs: () => clock.now(),
-        isGated: mode !== 'memory',
-        arrived: (one) => void waiting.push(one),
-        changed: () => {},
+        arrived: (one) => void (own === generation && waiting.push(one)),
+        observed: () => {},
         emitted: (event) => void emitted.ours.push(JSON.stringify(event)),
         logged: (values) => void noted.ours.push(`log ${JSON.stringify(values)}`),
       },
       begin,
+      isEarly ? 'early' : 'normal',
     );
-  let ours = open({ input });
+  /** Runs a step as an executor does. @throws Error if a step that counts as pure has called an action. */
+  const runStep = (type: string | undefined, run: (isEarly: boolean) => void) => {
+    const isEarly = mode === 'early' && type !== undefined && pure.has(type);
+    const calls = noted.ours.length;
+    run(isEarly);
+    if (isEarly && noted.ours.length > calls)
+      throw new Error(`${type} is not pure: ${noted.ours.slice(calls)}`);
+    if (ours.held !== 'none') ours.startHeld(ours.held === 'others');
+  };
+  const deliver = (one: Input) =>
+    runStep(ours.hasActiveChildren ? undefined : ours.rootEventType(one), (isEarly) =>
+      ours.deliver(one, isEarly ? 'early' : 'normal'),
+    );
+  let ours!: Instance;
+  runStep(INIT, (isEarly) => {
+    ours = open({ input }, isEarly);
+  });
 
   /** All that is under way at this instant happens. */
   const settle = async () => {
@@ -128,7 +153,7 @@ async function runBoth(
       await new Promise((resolve) => setImmediate(resolve));
       while (clock.nextMs !== undefined && clock.nextMs <= clock.now()) await step();
       for (const one of waiting.splice(0)) {
-        ours.deliver(one);
+        deliver(one);
         quiet = 0;
       }
     }
@@ -143,8 +168,9 @@ async function runBoth(
     let restarted = '';
     const mayRestart = ours.snapshot.status !== 'error' && (!takesTime || ours.isIdle);
     if (mode === 'restarts' && random.next() < 0.3 && mayRestart) {
-      const saved = unpackData(packData(ours.save())) as ReturnType<Instance['save']>;
+      const saved = codec.unpack(codec.pack(ours.save())) as ReturnType<Instance['save']>;
       ours.release();
+      generation += 1;
       ours = open({ saved });
       restarted = 'restart, ';
       await settle();
@@ -162,7 +188,7 @@ async function runBoth(
       const event = one(events, random);
       story.push(`${restarted}${JSON.stringify(event)}`);
       plain.send(event);
-      ours.deliver({ path: [], event });
+      deliver({ path: [], event });
     }
   }
   plain.stop();

@@ -42,7 +42,11 @@ describeShare(2, 'a replicated actor system on threads', () => {
       await system.cluster.crash(leader!);
       expect((await counter.ask({ type: 'add' })).context.count).to.equal(2);
       const { context } = await worker.waitFor(({ status }) => status === 'done');
-      expect(context.keys).to.deep.equal(['worker/a/0.(machine).first#1', 'worker/a/0.(machine).second#2']);
+      const [, incarnation] = context.keys[0]!.split('@');
+      expect(context.keys).to.deep.equal([
+        `worker/a/0.(machine).first#1@${incarnation}`,
+        `worker/a/0.(machine).second#2@${incarnation}`,
+      ]);
       expect((await job.waitFor(({ status }) => status === 'done')).context.results).to.deep.equal([1, 2]);
       expect((await system.status()).leader).not.to.equal(leader);
     });

@@ -82,7 +82,11 @@ describeShare(3, 'an actor system on disk goes on', () => {
     await system.crash(0);
     await system.restart(0);
     const { context } = await worker.waitFor(({ status }) => status === 'done');
-    expect(context.keys).to.deep.equal(['worker/a/0.(machine).first#1', 'worker/a/0.(machine).second#2']);
+    const [, incarnation] = context.keys[0]!.split('@');
+    expect(context.keys).to.deep.equal([
+      `worker/a/0.(machine).first#1@${incarnation}`,
+      `worker/a/0.(machine).second#2@${incarnation}`,
+    ]);
   });
 
   for (const type of ['die', 'hang'] as const)

@@ -27,7 +27,11 @@ describe('an actor system with a process for each node', function () {
     expect((await counter.ask({ type: 'add' }, patience)).context.count).to.equal(2);
     const { context } = await worker.waitFor(({ status }) => status === 'done', patience);
     // The keys are those of one run of each promise, whichever node has run it.
-    expect(context.keys).to.deep.equal(['worker/a/0.(machine).first#1', 'worker/a/0.(machine).second#2']);
+    const [, incarnation] = context.keys[0]!.split('@');
+    expect(context.keys).to.deep.equal([
+      `worker/a/0.(machine).first#1@${incarnation}`,
+      `worker/a/0.(machine).second#2@${incarnation}`,
+    ]);
     const { context: done } = await job.waitFor(({ status }) => status === 'done', patience);
     expect(done.results).to.deep.equal([1, 2]);
     await counter.waitFor(({ context }) => context.count === 2);

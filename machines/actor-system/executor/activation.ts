@@ -1,0 +1,297 @@
+import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import type { Alarm } from '../../../actors/world.ts';
+import { UnreadableActorError } from '../errors.ts';
+import type { Load, Origin, Report, State } from '../executor-messages.ts';
+import type { Migrate } from '../machines-module.ts';
+import type { ActorKey, InputOperation, MachineOperation } from '../operations.ts';
+import type { Outgoing } from '../remote-actor.ts';
+import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../stored-snapshot.ts';
+import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../user-data.ts';
+import { isOutcome, isSnapshotOfChild } from './child-events.ts';
+import { type Input, Instance, type InstanceOptions, type StepMode } from './instance.ts';
+import type { LogicPlaces } from './logic-places.ts';
+import { INIT, type PureEvents } from './pure-events.ts';
+import type { SavedInstance } from './saved-machine.ts';
+
+/** A snapshot that is not stored must still fit into a frame for its callers. */
+const IN_MEMORY_BYTES_MAX = 60 * 1024 * 1024;
+const EMITTED: PackOptions = { ...EVENT, isTolerant: true };
+const NO_NOTIFICATIONS: State[3] = [];
+
+/** A machine that the user's module exports. */
+export interface MachineEntry {
+  readonly machine: AnyStateMachine;
+  readonly migrate: Migrate | undefined;
+  readonly pureEvents: PureEvents;
+}
+
+/** What activations need from their executor. */
+export interface ActivationHost extends Outgoing {
+  readonly logic: LogicPlaces;
+  readonly data: UserData;
+  readonly isDurable: boolean;
+  readonly alarm: Alarm;
+  readonly timeMs: () => number;
+  machineNamed(name: string): MachineEntry | undefined;
+  report(report: Report): void;
+}
+
+/** An unpacked operation. */
+export type Delivery = Input | { readonly input: unknown };
+
+type Observation = { readonly snapshot: AnyMachineSnapshot } | { readonly emitted: EventObject };
+
+/** One actor on an executor: turns tasks into steps of its instance, and their results into reports. */
+export class Activation implements InstanceOptions {
+  readonly number: number;
+  readonly key: ActorKey;
+  readonly incarnation: string;
+  readonly #host: ActivationHost;
+  readonly #entry: MachineEntry | undefined;
+  #instance: Instance | undefined;
+  /** Inputs that were reported to the shard, and that it will deliver in the same order. */
+  #arrived: Input[] | undefined;
+  /** Defined during a step if the actor has subscribers. */
+  #observations: Observation[] | undefined;
+  /** The last saved state, if packing it has lost values: a supervised restart keeps these. */
+  #unpacked: StoredSnapshot | undefined;
+  #eventType = INIT;
+  #isOver = false;
+
+  constructor(number: number, { key, incarnation }: Load, host: ActivationHost) {
+    this.number = number;
+    this.key = key;
+    this.incarnation = incarnation;
+    this.#host = host;
+    this.#entry = host.machineNamed(key[0]);
+  }
+
+  /** Whether the actor has ended, failed or been unloaded. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  get hasActiveChildren(): boolean {
+    return this.#instance?.hasActiveChildren === true;
+  }
+
+  get held(): Instance['held'] {
+    return this.#instance?.held ?? 'none';
+  }
+
+  /** Resumes the actor from its snapshot, if it has one. */
+  load({ snapshot, lastChild, isObserved }: Load, previous: Activation | undefined): void {
+    if (previous !== undefined) this.#unpacked = previous.#unpacked;
+    let stored: StoredSnapshot = { snapshot: undefined, version: undefined, timers: [] };
+    let migrate: Migrate | undefined;
+    try {
+      if (snapshot !== undefined) stored = this.#unpacked ?? fromStored(this.#host.data.unpack(snapshot));
+      if (this.#entry === undefined) throw new Error(`the module exports no machine '${this.key[0]}'`);
+      if (snapshot === undefined) return;
+      if (stored.version !== this.machine.version) migrate = this.#entry.migrate;
+      const saved = {
+        ...stored,
+        snapshot: migrate === undefined ? stored.snapshot : migrate(stored.snapshot, stored.version),
+        lastChild: Math.max(lastChild, stored.lastChild ?? 0),
+      };
+      this.#observations = isObserved ? [] : undefined;
+      this.#instance = new Instance(this, { saved });
+    } catch (cause) {
+      const error = new UnreadableActorError(this.key.join('/'), stored, this.#entry?.machine.version, cause);
+      this.#isOver = true;
+      this.#host.report(['unreadable', this.number, this.#host.data.packThrown(error)]);
+      return;
+    }
+    this.#reportState('loaded', migrate !== undefined || this.#instance.hasChanged);
+  }
+
+  /** @throws Error if a codec is missing or throws. */
+  unpack(operation: MachineOperation, origin: Origin): Delivery {
+    const { data } = this.#host;
+    if (origin === 'live') return this.#arrived!.shift()!;
+    if (operation[0] === 'start') return { input: data.unpack(operation[3]) };
+    const [kind, , , bytes, path, source] = operation;
+    // Timer 0 does not exist: an input of an in-memory actor that could not be packed is skipped.
+    if (kind === 'timer' || (bytes === undefined && typeof source === 'number'))
+      return { path, timer: kind === 'timer' ? source : 0 };
+    const child = typeof source === 'number' && source > 0 ? source : undefined;
+    return { path, event: data.eventOf(operation), child };
+  }
+
+  /** Whether a step has no side effects other than starting children, so that it may run before its input is on disk. */
+  isPure(delivery: Delivery): boolean {
+    if ('input' in delivery) return this.#entry!.pureEvents.has(INIT);
+    const type = this.hasActiveChildren ? undefined : this.#instance?.rootEventType(delivery);
+    return type !== undefined && this.#entry!.pureEvents.has(type);
+  }
+
+  /** Runs a step. Returns false, and reports that, if there is nothing to deliver to; else call {@link finishStep}. */
+  step(delivery: Delivery, mode: StepMode, isObserved: boolean): boolean {
+    this.#observations = isObserved ? [] : undefined;
+    if ('input' in delivery && this.#instance === undefined) {
+      this.#instance = new Instance(this, delivery, mode);
+      return true;
+    }
+    if (!('input' in delivery)) {
+      this.#eventType = this.#instance?.rootEventType(delivery) ?? '';
+      if (this.#instance?.deliver(delivery, mode)) return true;
+    }
+    this.#observations = undefined;
+    this.#host.report(['skipped', this.number]);
+    return false;
+  }
+
+  finishStep(): void {
+    this.#reportState('stepped', true);
+  }
+
+  startHeld(isPartOfStep: boolean): void {
+    this.#instance?.startHeld(isPartOfStep);
+  }
+
+  /** `threw`: during a delivery. */
+  fail(kind: 'threw' | 'failed', error: unknown): void {
+    const lastChild = this.#instance?.lastChild ?? 0;
+    const bytes = this.#host.data.packThrown(error);
+    this.stop();
+    this.#host.report([kind, this.number, bytes, lastChild]);
+  }
+
+  /** Aborts the actor's promises and runs its cleanups. Nothing that follows from that is saved. */
+  stop(): void {
+    const instance = this.#instance;
+    this.#instance = undefined;
+    this.#observations = undefined;
+    this.#isOver = true;
+    instance?.stop();
+  }
+
+  unload(): void {
+    if (this.#instance?.isIdle === false) this.stop();
+    this.#instance?.release();
+    this.#instance = undefined;
+    this.#isOver = true;
+  }
+
+  // The members of InstanceOptions.
+
+  get machine(): AnyStateMachine {
+    return this.#entry!.machine;
+  }
+
+  get logic(): LogicPlaces {
+    return this.#host.logic;
+  }
+
+  get outgoing(): Outgoing {
+    return this.#host;
+  }
+
+  get alarm(): Alarm {
+    return this.#host.alarm;
+  }
+
+  get timeMs(): () => number {
+    return this.#host.timeMs;
+  }
+
+  arrived(input: Input): void {
+    let operation: InputOperation;
+    try {
+      operation = this.#operationOf(input);
+    } catch (error) {
+      // Not from within the mailbox of XState, which has called this.
+      this.#host.alarm(0, () => {
+        if (!this.#isOver) this.fail('failed', error);
+      });
+      return;
+    }
+    this.#arrived ??= [];
+    if (!this.#isOver) this.#arrived.push(input);
+    this.#host.report(['arrived', this.number, this.incarnation, operation]);
+  }
+
+  observed(snapshot: AnyMachineSnapshot): void {
+    this.#observations?.push({ snapshot });
+  }
+
+  emitted(emitted: EventObject): void {
+    this.#observations?.push({ emitted });
+  }
+
+  logged(values: readonly unknown[]): void {
+    console.log(`${this.key.join('/')}:`, ...values);
+  }
+
+  #operationOf(input: Input): InputOperation {
+    const { data, isDurable } = this.#host;
+    if ('timer' in input) return ['timer', ...this.key, undefined, input.path, input.timer];
+    const { event, path, child = 0 } = input;
+    // The snapshot of an observable contains its subscription, which XState does not persist either.
+    const isChecked = isDurable && !isSnapshotOfChild(event);
+    const bytes = isChecked ? data.pack(this.key, event, EVENT) : data.tryPack(event);
+    const kind = isOutcome(event) || isSnapshotOfChild(event) ? 'outcome' : 'input';
+    return [kind, ...this.key, bytes, path, child];
+  }
+
+  #reportState(kind: 'loaded' | 'stepped', hasChanged: boolean): void {
+    const instance = this.#instance!;
+    const failure = kind === 'loaded' ? 'failed' : 'threw';
+    const { status, error, output } = instance.snapshot;
+    if (status === 'error') {
+      this.fail(failure, error);
+      return;
+    }
+    let state: State;
+    try {
+      const saved = instance.save();
+      const isActive = status === 'active';
+      const notifications = this.#packObservations(instance);
+      state = [
+        hasChanged ? this.#packSnapshot(saved) : undefined,
+        !isActive ? undefined : instance.isIdle ? nextDueMs(saved) : 0,
+        isActive ? undefined : (this.#host.data.tryPack(output) ?? this.#host.data.tryPack(undefined)),
+        notifications,
+        this.#eventType,
+      ];
+    } catch (cause) {
+      this.fail(failure, cause);
+      return;
+    }
+    if (status !== 'active') this.stop();
+    this.#host.report([kind, this.number, state]);
+  }
+
+  #packSnapshot(saved: SavedInstance, isLast = true): Uint8Array {
+    const { data, isDurable } = this.#host;
+    const { version } = this.machine;
+    let hasLosses = false;
+    const bytes = data.pack(this.key, toStored(saved, version), {
+      pathOf: snapshotPath,
+      isTolerant: !isDurable || !isLast,
+      bytesMax: isDurable ? DATA_BYTES_MAX : IN_MEMORY_BYTES_MAX,
+      onLoss: () => {
+        hasLosses = true;
+      },
+    });
+    if (isLast) this.#unpacked = hasLosses ? { ...saved, version } : undefined;
+    return bytes;
+  }
+
+  #packObservations(instance: Instance): State[3] {
+    const observations = this.#observations;
+    this.#observations = undefined;
+    if (observations === undefined) return NO_NOTIFICATIONS;
+    return observations.map((one) => {
+      if ('emitted' in one) return ['emitted', this.#host.data.pack(this.key, one.emitted, EMITTED)];
+      const isLast = one.snapshot === instance.snapshot;
+      return ['snapshot', isLast ? undefined : this.#packSnapshot(instance.save(one.snapshot), false)];
+    });
+  }
+}
+
+/** The due time of the first timer, as a whole number above 0 that can be part of a key. */
+function nextDueMs({ timers }: SavedInstance): number | undefined {
+  const dueMs = timers.reduce((first, timer) => Math.min(first, timer.dueMs), Number.POSITIVE_INFINITY);
+  return dueMs > Number.MAX_SAFE_INTEGER ? undefined : Math.max(1, Math.ceil(dueMs));
+}

@@ -1,0 +1,53 @@
+import { type AnyActorRef, fromPromise } from 'xstate';
+
+/** The children of an actor by their ids; none for logic that cannot have any. */
+export function childrenOf(actor: AnyActorRef): Readonly<Record<string, AnyActorRef>> {
+  const children: Record<string, AnyActorRef> = actor.getSnapshot()?.children ?? {};
+  // XState lists an invocation whose logic has no implementation as an undefined child.
+  for (const id in children)
+    if (children[id] === undefined)
+      return Object.fromEntries(Object.entries(children).filter(([, child]) => child !== undefined));
+  return children;
+}
+
+export function childOf(actor: AnyActorRef, id: string): AnyActorRef | undefined {
+  const children = childrenOf(actor);
+  return Object.hasOwn(children, id) ? children[id] : undefined;
+}
+
+export function hasChildren(actor: AnyActorRef): boolean {
+  for (const _ in childrenOf(actor)) return true;
+  return false;
+}
+
+/** All below an actor, each before those below it. */
+export function* descendantsOf(actor: AnyActorRef): Iterable<AnyActorRef> {
+  for (const child of Object.values(childrenOf(actor))) {
+    yield child;
+    yield* descendantsOf(child);
+  }
+}
+
+/** Whether no descendant does anything by itself. Of the children that are not machines, only reducers qualify. */
+export function areChildrenIdle(actor: AnyActorRef): boolean {
+  return Object.values(childrenOf(actor)).every((child) => {
+    const snapshot = child.getSnapshot();
+    if (snapshot.status !== 'active') return true;
+    return 'children' in snapshot ? areChildrenIdle(child) : startOf(child) === undefined;
+  });
+}
+
+export function hasActiveChildren(actor: AnyActorRef): boolean {
+  return Object.values(childrenOf(actor)).some((child) => child.getSnapshot().status === 'active');
+}
+
+const PROMISE_START = String(fromPromise(async () => {}).start);
+
+/** Whether a child runs promise logic. False for the promises of another version of XState, which is the safe answer. */
+export function isPromise(child: AnyActorRef): boolean {
+  return String(startOf(child)) === PROMISE_START;
+}
+
+function startOf(child: AnyActorRef): unknown {
+  return (child as { readonly logic?: { readonly start?: unknown } }).logic?.start;
+}

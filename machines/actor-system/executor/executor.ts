@@ -1,0 +1,280 @@
+import type { EventObject } from 'xstate';
+import { type Chart, chartOf } from '../../../actors/chart.ts';
+import { pack, unpack } from '../../../actors/codec.ts';
+import type { SynodError } from '../../../actors/errors.ts';
+import type { WorkerContext, WorkerProgram } from '../../../actors/worker.ts';
+import type { Alarm } from '../../../actors/world.ts';
+import { isWatch } from '../ends.ts';
+import { DataLossError, UncaughtError } from '../errors.ts';
+import type { Report, ReportFrame, Task, TaskFrame } from '../executor-messages.ts';
+import type { UserCode } from '../machines-module.ts';
+import type { ActorKey, ChildPath } from '../operations.ts';
+import { Queue } from '../queue.ts';
+import { describeThrown } from '../thrown.ts';
+import { EVENT, UserData } from '../user-data.ts';
+import { Activation, type ActivationHost, type Delivery, type MachineEntry } from './activation.ts';
+import { LogicPlaces } from './logic-places.ts';
+import { PureEvents } from './pure-events.ts';
+
+/** After this long the executor posts its reports, and lets promises and timers run. */
+const SLICE_MS = 4;
+
+export interface ExecutorSettings {
+  readonly isDurable: boolean;
+  readonly strictData: boolean;
+}
+
+type DeliverTask = Extract<Task, { readonly 0: 'deliver' }>;
+
+/** The progress of the first task, while it waits for the journal. */
+interface Suspended {
+  readonly delivery: Delivery;
+  /** Defined once the step has run, except for the start of its children: the events that it has sent. */
+  readonly sent?: readonly Report[];
+}
+
+/**
+ * Runs users' machines for a shard, on a thread of its own. It stores nothing: the shard sends snapshots and operations, and the
+ * executor reports the results. An operation has no side effects before the shard reports that it is on disk.
+ */
+export class Executor implements WorkerProgram, ActivationHost {
+  readonly charts: Readonly<Record<string, Chart>>;
+  readonly logic: LogicPlaces;
+  readonly data: UserData;
+  readonly isDurable: boolean;
+  readonly alarm: Alarm;
+  readonly timeMs: () => number;
+  readonly #context: WorkerContext;
+  readonly #machines = new Map<string, MachineEntry>();
+  readonly #activations = new Map<number, Activation>();
+  readonly #tasks = new Queue<Task>();
+  #suspended: Suspended | undefined;
+  /** Activations whose promises start when the journal is durable up to `sequence`. */
+  readonly #held = new Queue<{ readonly activation: Activation; readonly sequence: number }>();
+  #reports: Report[] = [];
+  /** Defined during a step. Its events must reach the shard together with its result, or they could be sent twice. */
+  #sentInStep: Report[] | undefined;
+  #run = 0;
+  #durable = 0;
+  /** The highest sequence number that the shard was asked to make durable. */
+  #requested = 0;
+  /** While draining: when to give up the remaining tasks. */
+  #drainAtMs: number | undefined;
+  #isScheduled = false;
+
+  constructor(context: WorkerContext, code: UserCode, { isDurable, strictData }: ExecutorSettings) {
+    this.#context = context;
+    this.isDurable = isDurable;
+    this.alarm = context.alarm;
+    this.timeMs = context.timeMs;
+    this.logic = new LogicPlaces(code.exported);
+    const warn = (warning: SynodError) => this.#warn(warning);
+    this.data = new UserData({ codecs: code.codecs, strictData, outgoing: this, warn });
+    const machines = [...code.machines];
+    for (const [name, machine] of machines) {
+      const migrate = code.migrations.get(name);
+      this.#machines.set(name, { machine, migrate, pureEvents: new PureEvents(machine) });
+    }
+    this.charts = Object.fromEntries(machines.map(([name, machine]) => [name, chartOf(machine)]));
+  }
+
+  machineNamed(name: string): MachineEntry | undefined {
+    return this.#machines.get(name);
+  }
+
+  receive(frame: Uint8Array): void {
+    const [run, durable, tasks, drainMs] = unpack(frame) as TaskFrame;
+    if (run < this.#run) return;
+    if (run > this.#run) this.#beginRun(run);
+    this.#durable = durable;
+    for (const task of tasks) this.#tasks.push(task);
+    // Half of the time is left for cleanups.
+    if (drainMs !== undefined) this.#drainAtMs = this.#context.clock.now() + drainMs / 2;
+    if (!this.#isScheduled) this.#work();
+  }
+
+  uncaught(error: unknown, owner: number): void {
+    const activation = this.#activations.get(owner);
+    if (activation === undefined || activation.isOver) this.#warn(new UncaughtError(error));
+    else this.#context.runAs(owner, 0, () => activation.fail('failed', error));
+  }
+
+  report(report: Report): void {
+    this.#reports.push(report);
+    this.#schedule();
+  }
+
+  /** @throws TypeError for a value that is not an event, which would make the receiver fail. */
+  sent(to: ActorKey, event: EventObject, path: ChildPath): void {
+    if (typeof event?.type !== 'string')
+      throw new TypeError(`an event for ${to.join('/')} must be an object with a \`type\``);
+    const report = this.#reportOfSent(to, event, path);
+    if (this.#sentInStep === undefined) this.report(report);
+    else this.#sentInStep.push(report);
+  }
+
+  #reportOfSent(to: ActorKey, event: EventObject, path: ChildPath): Report {
+    if (isWatch(event)) return ['sent', ['watch', ...to, [event.by.machine, event.by.id, event.by.path]]];
+    try {
+      return ['sent', ['post', ...to, this.data.pack(to, event, EVENT), path]];
+    } catch (error) {
+      const problem = `cannot be sent (${describeThrown(error)})`;
+      this.#warn(
+        error instanceof DataLossError ? error : new DataLossError(to.join('/'), 'an event', problem),
+      );
+      return ['unsent', ['post', ...to, this.data.tryPack({ type: event.type.slice(0, 1000) })!, path]];
+    }
+  }
+
+  #warn({ code, message }: SynodError): void {
+    this.report(['warning', code as `SYNOD_${string}`, message]);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#context.clock.soon(() => this.#work());
+  }
+
+  #work(): void {
+    const { clock } = this.#context;
+    // Reports of this call are posted at its end.
+    this.#isScheduled = true;
+    const untilMs = clock.now() + SLICE_MS;
+    this.#startHeld();
+    let isWaiting = false;
+    while (this.#tasks.length > 0 && !isWaiting && clock.now() < untilMs) {
+      isWaiting = !this.#runTask(this.#tasks.at(0)!);
+      if (isWaiting) continue;
+      this.#tasks.shift();
+      this.#suspended = undefined;
+    }
+    const drainAtMs = this.#drainAtMs;
+    if (drainAtMs !== undefined && (this.#tasks.length === 0 || clock.now() >= drainAtMs)) this.#drain();
+    this.#post();
+    this.#isScheduled = false;
+    if (this.#tasks.length > 0 && !isWaiting) this.#schedule();
+  }
+
+  #post(): void {
+    if (this.#reports.length === 0) return;
+    this.#context.post(pack([this.#run, this.#reports] satisfies ReportFrame));
+    this.#reports = [];
+  }
+
+  /** Returns false if the task waits for the journal. */
+  #runTask(task: Task): boolean {
+    const [, number, sequence] = task;
+    if (task[0] === 'load') {
+      if (!this.#isDurableUpTo(sequence)) return false;
+      const load = task[3];
+      const previous = this.#activations.get(load.previous ?? 0);
+      this.#activations.delete(load.previous ?? 0);
+      const activation = new Activation(number, load, this);
+      this.#activations.set(number, activation);
+      return this.#inStep(activation, 0, [], () => {
+        activation.load(load, previous);
+        return true;
+      });
+    }
+    const activation = this.#activations.get(number);
+    if (activation === undefined) return true;
+    if (task[0] === 'deliver') {
+      if (activation.isOver) return true;
+      return this.#inStep(activation, sequence, this.#suspended?.sent ?? [], () =>
+        this.#deliver(activation, task),
+      );
+    }
+    if (task[0] === 'stop' && activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;
+    this.#activations.delete(number);
+    this.#context.runAs(number, 0, () => (task[0] === 'stop' ? activation.stop() : activation.unload()));
+    if (task[0] === 'stop') this.report(['stopped', number]);
+    return true;
+  }
+
+  /** Runs user code on behalf of an activation. Whatever it throws fails that actor alone. */
+  #inStep(activation: Activation, sequence: number, sent: readonly Report[], run: () => boolean): boolean {
+    const all = [...sent];
+    this.#sentInStep = all;
+    const isComplete = this.#context.runAs(activation.number, sequence, () => {
+      try {
+        return run();
+      } catch (error) {
+        activation.fail(sequence === 0 ? 'failed' : 'threw', error);
+        return true;
+      }
+    });
+    this.#sentInStep = undefined;
+    if (isComplete) for (const report of all) this.#reports.push(report);
+    return isComplete;
+  }
+
+  #deliver(activation: Activation, [, , sequence, operation, origin, isObserved]: DeliverTask): boolean {
+    if (this.#suspended?.sent !== undefined) {
+      if (!this.#isDurableUpTo(sequence)) return false;
+      activation.startHeld(true);
+      activation.finishStep();
+      return true;
+    }
+    const delivery = this.#suspended?.delivery ?? activation.unpack(operation, origin);
+    const isEarly = sequence > this.#durable;
+    if (isEarly && !activation.isPure(delivery)) {
+      this.#suspended = { delivery };
+      return this.#isDurableUpTo(sequence);
+    }
+    const mode = isEarly ? 'early' : origin === 'format4' ? 'format4' : 'normal';
+    if (!activation.step(delivery, mode, isObserved)) return true;
+    const { held } = activation;
+    if (held === 'others') {
+      this.#suspended = { delivery, sent: this.#sentInStep! };
+      return this.#isDurableUpTo(sequence);
+    }
+    activation.finishStep();
+    if (held === 'promises' && !this.#isDurableUpTo(sequence)) this.#held.push({ activation, sequence });
+    return true;
+  }
+
+  /** If the journal is not durable up to this number, asks the shard to report when it is. */
+  #isDurableUpTo(sequence: number): boolean {
+    if (sequence <= this.#durable) return true;
+    if (sequence > this.#requested) this.report(['waiting', sequence]);
+    this.#requested = Math.max(this.#requested, sequence);
+    return false;
+  }
+
+  #startHeld(): void {
+    while (this.#held.length > 0 && this.#held.at(0)!.sequence <= this.#durable) {
+      const { activation } = this.#held.shift()!;
+      this.#context.runAs(activation.number, 0, () => activation.startHeld(false));
+    }
+  }
+
+  /** Another run has taken over the journal, so nothing of the previous one can be stored any more. */
+  #beginRun(run: number): void {
+    this.#stopAll();
+    this.#reports = [];
+    this.#run = run;
+    this.#requested = 0;
+  }
+
+  #drain(): void {
+    this.#post();
+    const report = () => this.report(['drained']);
+    // Only aborted children are waited for: a connection pool keeps the thread busy for as long as it is open.
+    if (this.#stopAll()) this.#context.whenIdle(report);
+    else report();
+  }
+
+  /** Returns whether any actor had running children. */
+  #stopAll(): boolean {
+    const activations = [...this.#activations.values()];
+    const hadRunningChildren = activations.some((activation) => activation.hasActiveChildren);
+    this.#activations.clear();
+    this.#tasks.takeAll();
+    this.#held.takeAll();
+    this.#suspended = undefined;
+    this.#drainAtMs = undefined;
+    for (const activation of activations) this.#context.runAs(activation.number, 0, () => activation.stop());
+    return hadRunningChildren;
+  }
+}

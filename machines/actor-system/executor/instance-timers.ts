@@ -1,0 +1,123 @@
+import type { AnyActor } from 'xstate';
+import type { Alarm, Cancel } from '../../../actors/world.ts';
+import { BadDelayError } from '../errors.ts';
+
+/** A delayed event, as XState keeps it. */
+export type ScheduledEvent = ReturnType<AnyActor['system']['getSnapshot']>['_scheduledEvents'][string];
+
+/** The part of a timer that survives a restart. */
+interface KnownTimer {
+  /** By the wall clock. */
+  readonly dueMs: number;
+  /** Distinguishes it from earlier and later timers with the same id. */
+  readonly number: number;
+  /** XState can no longer cancel it, because another timer has started with its id. */
+  readonly isForgotten: boolean;
+}
+
+export interface CurrentTimer extends KnownTimer {
+  readonly scheduled: ScheduledEvent;
+}
+
+interface Timer extends Omit<KnownTimer, 'isForgotten'> {
+  readonly scheduled: ScheduledEvent;
+  /** Delivers the event. */
+  readonly fire: () => void;
+  cancelAlarm?: Cancel;
+}
+
+export interface InstanceTimersOptions {
+  readonly system: AnyActor['system'];
+  readonly alarm: Alarm;
+  readonly timeMs: () => number;
+  /** Called when a timer is due. It stays pending until it is fired or cancelled. */
+  due(event: ScheduledEvent, number: number): void;
+}
+
+/** The delayed events of one actor and its descendants. */
+export class InstanceTimers {
+  readonly #options: InstanceTimersOptions;
+  readonly #timers = new Map<ScheduledEvent, Timer>();
+  /** The stored timer that XState is scheduling again. */
+  #resuming: KnownTimer | undefined;
+  #last: number;
+
+  /** `last` is the number of the last timer before a restart. */
+  constructor(options: InstanceTimersOptions, last = 0) {
+    this.#options = options;
+    this.#last = last;
+  }
+
+  /** The number of the last timer that has started. */
+  get last(): number {
+    return this.#last;
+  }
+
+  /** Implements `setTimeout` for XState, which has registered the event just before. @throws BadDelayError. */
+  start(run: () => void, ms: number): Cancel {
+    const { system, timeMs } = this.#options;
+    const events = Object.values(system.getSnapshot()._scheduledEvents);
+    const scheduled = events.findLast((one) => !this.#timers.has(one))!;
+    if (Number.isNaN(ms)) throw new BadDelayError(scheduled.event.type, ms);
+    const { dueMs, number } = this.#resuming ?? { dueMs: timeMs() + Math.max(0, ms), number: ++this.#last };
+    const fire = () => {
+      this.#remove(timer);
+      run();
+    };
+    const timer: Timer = { scheduled, dueMs, number, fire };
+    this.#timers.set(scheduled, timer);
+    if (this.#resuming === undefined) this.#arm(timer);
+    return () => {
+      if (this.#resuming === undefined) this.#remove(timer);
+    };
+  }
+
+  /**
+   * Resumes stored timers. `schedule` passes one to XState and returns its source: in their original order, because XState
+   * tracks only the last timer of an id. Overdue timers fire in the order of their due times.
+   */
+  resume<Stored extends KnownTimer & { readonly id: string }>(
+    stored: readonly Stored[],
+    schedule: (timer: Stored) => ScheduledEvent['source'] | undefined,
+  ): void {
+    for (const timer of stored.toSorted((a, b) => a.number - b.number)) {
+      this.#resuming = timer;
+      const source = schedule(timer);
+      if (source !== undefined && timer.isForgotten) this.#options.system.scheduler.cancel(source, timer.id);
+    }
+    this.#resuming = undefined;
+    const unarmed = [...this.#timers.values()].filter(({ cancelAlarm }) => cancelAlarm === undefined);
+    for (const timer of unarmed.sort((a, b) => a.dueMs - b.dueMs)) this.#arm(timer);
+  }
+
+  /** Returns undefined if the timer has fired or was cancelled. */
+  find(number: number): Pick<Timer, 'scheduled' | 'fire'> | undefined {
+    for (const timer of this.#timers.values()) if (timer.number === number) return timer;
+    return undefined;
+  }
+
+  get current(): CurrentTimer[] {
+    if (this.#timers.size === 0) return [];
+    const known = new Set(Object.values(this.#options.system.getSnapshot()._scheduledEvents));
+    return Array.from(this.#timers.values(), ({ scheduled, dueMs, number }) => ({
+      scheduled,
+      dueMs,
+      number,
+      isForgotten: !known.has(scheduled),
+    }));
+  }
+
+  cancelAll(): void {
+    for (const timer of this.#timers.values()) this.#remove(timer);
+  }
+
+  #arm(timer: Timer): void {
+    const { alarm, due } = this.#options;
+    timer.cancelAlarm = alarm(timer.dueMs, () => due(timer.scheduled, timer.number));
+  }
+
+  #remove({ scheduled, cancelAlarm }: Timer): void {
+    this.#timers.delete(scheduled);
+    cancelAlarm?.();
+  }
+}

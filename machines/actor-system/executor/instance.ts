@@ -1,0 +1,392 @@
+import { isDeepStrictEqual } from 'node:util';
+import type {
+  AnyActor,
+  AnyActorRef,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  EventObject,
+  Subscription,
+} from 'xstate';
+import type { Alarm, Cancel } from '../../../actors/world.ts';
+import { hasReferences } from '../data/data-codec.ts';
+import { createGated, type EventGate, gateChildren } from '../gated-machine.ts';
+import type { ActorKey, ChildPath } from '../operations.ts';
+import type { Outgoing, RemoteActor } from '../remote-actor.ts';
+import { isStopped } from '../watched-children.ts';
+import { Addresses } from './addresses.ts';
+import { isOutcome, isSnapshotOfChild, renamed } from './child-events.ts';
+import { ChildTable } from './child-table.ts';
+import {
+  areChildrenIdle,
+  childrenOf,
+  descendantsOf,
+  hasActiveChildren,
+  hasChildren,
+  isPromise,
+} from './children.ts';
+import { type CurrentTimer, InstanceTimers } from './instance-timers.ts';
+import type { LogicPlaces } from './logic-places.ts';
+import {
+  completeActor,
+  type KnownChildren,
+  type SavedInstance,
+  type SavedMachine,
+  type SavedTimer,
+  saveActor,
+} from './saved-machine.ts';
+
+/** An event or a due timer for one of the machines of an instance. */
+export type Input = {
+  readonly path: ChildPath;
+  /** The actors themselves, for an input that has not left memory. */
+  readonly between?: { readonly sender?: AnyActorRef | undefined; readonly receiver: AnyActorRef };
+} & (
+  | {
+      readonly event: EventObject;
+      /** The number of the child that has sent it. */
+      readonly child?: number | undefined;
+    }
+  | { readonly timer: number }
+);
+
+export interface InstanceOptions {
+  readonly key: ActorKey;
+  /** Distinguishes actors that had the same id. Empty for actors from format 4, whose keys must not change. */
+  readonly incarnation: string;
+  readonly machine: AnyStateMachine;
+  readonly logic: LogicPlaces;
+  readonly outgoing: Outgoing;
+  readonly alarm: Alarm;
+  readonly timeMs: () => number;
+  /** Called with an input that has arisen between steps. The instance ignores it until it is passed to `deliver`. */
+  arrived(input: Input): void;
+  /** Called during a step with each snapshot that a subscriber of XState would receive. */
+  observed(snapshot: AnyMachineSnapshot): void;
+  emitted(event: EventObject): void;
+  logged(values: readonly unknown[]): void;
+}
+
+/**
+ * `normal`: as XState does it. `early`: the input is not on disk yet, so new children wait for {@link Instance.startHeld}.
+ * `format4`: children are numbered when they first ask for their key, as they were when the step ran before the upgrade.
+ */
+export type StepMode = 'normal' | 'early' | 'format4';
+
+export type Beginning = { readonly input: unknown } | { readonly saved: SavedInstance };
+
+/**
+ * A user's machine with all its descendants, as an XState actor that changes only in steps. A step begins with one input and
+ * includes everything that follows from it synchronously.
+ */
+export class Instance implements EventGate, KnownChildren {
+  readonly #options: InstanceOptions;
+  readonly #root: AnyActor;
+  readonly #addresses: Addresses;
+  // Most actors have neither timers nor children, so these are created on demand.
+  #timers: InstanceTimers | undefined;
+  #childTable: ChildTable | undefined;
+  readonly #lastTimer: number;
+  readonly #lastChild: number;
+  #held: AnyActorRef[] | undefined;
+  /** While children resume: their stored snapshots, which their parents have already seen. */
+  #restoredSnapshots: WeakSet<object> | undefined;
+  /** Reveals the sender of each event, while there are children. */
+  #inspection: Subscription | undefined;
+  #lastSender: AnyActorRef | undefined;
+  #mode: StepMode;
+  #isInStep = false;
+  #hasChanged = false;
+
+  /** Starts a machine, or resumes a saved one. @throws Error if the machine does not have the saved state. */
+  constructor(options: InstanceOptions, beginning: Beginning, mode: StepMode = 'normal') {
+    this.#options = options;
+    this.#mode = mode;
+    const { key, machine, logic, outgoing } = options;
+    const saved = 'saved' in beginning ? beginning.saved : undefined;
+    const stored = saved?.snapshot as SavedMachine | undefined;
+    const start =
+      'saved' in beginning ? { snapshot: stored && logic.toLogic(stored) } : { input: beginning.input };
+    this.#lastChild = saved?.lastChild ?? 0;
+    this.#lastTimer = saved?.lastTimer ?? 0;
+    this.#addresses = new Addresses(key, outgoing, (child) => this.#children.numberOf(child));
+    this.#root = createGated(this, machine, {
+      id: key[1],
+      ...start,
+      logger: (...values: unknown[]) => options.logged(values),
+      clock: {
+        setTimeout: (run: () => void, ms: number) => this.#ownTimers.start(run, ms),
+        clearTimeout: (cancel: Cancel) => cancel(),
+      },
+    });
+    this.#addresses.root = this.#root;
+    if (stored !== undefined) this.#restore(stored, saved?.children ?? []);
+    gateChildren(this.#root);
+    this.#inspectChildren();
+    this.#root.on('*', (event: EventObject) => options.emitted(event));
+    this.#root.subscribe({
+      next: (snapshot) => {
+        if (this.#isInStep && (this.#hasChanged || saved === undefined)) options.observed(snapshot);
+      },
+      // Without this observer XState throws errors from a timer.
+      error: () => {},
+    });
+    this.#step(mode, () => {
+      this.#root.start();
+      this.#restoredSnapshots = undefined;
+      if (saved !== undefined && saved.timers.length > 0 && this.snapshot.status === 'active')
+        this.#ownTimers.resume(saved.timers, (timer) => this.#schedule(timer));
+    });
+  }
+
+  get snapshot(): AnyMachineSnapshot {
+    return this.#root.getSnapshot();
+  }
+
+  /** Whether only an event or a timer can change the actor. */
+  get isIdle(): boolean {
+    return areChildrenIdle(this.#root);
+  }
+
+  get hasActiveChildren(): boolean {
+    return hasActiveChildren(this.#root);
+  }
+
+  /** Whether any machine has processed an event since the instance was created. */
+  get hasChanged(): boolean {
+    return this.#hasChanged;
+  }
+
+  get lastChild(): number {
+    return this.#childTable?.last ?? this.#lastChild;
+  }
+
+  /** The children that an early step has not started. Other logic than promises can affect its parent as it starts. */
+  get held(): 'none' | 'promises' | 'others' {
+    if (this.#held === undefined) return 'none';
+    return this.#held.every(isPromise) ? 'promises' : 'others';
+  }
+
+  /** The type of the event that an input delivers to the root machine; undefined if it is for another actor. */
+  rootEventType(input: Input): string | undefined {
+    if ('event' in input) return input.path.length === 0 ? input.event.type : undefined;
+    const scheduled = this.#timers?.find(input.timer)?.scheduled;
+    return scheduled?.target === this.#root ? scheduled.event.type : undefined;
+  }
+
+  /** Runs one step. Returns false if the receiver no longer exists, or the child or timer that caused the input is cancelled. */
+  deliver(input: Input, mode: StepMode = 'normal'): boolean {
+    const receiver = input.between?.receiver ?? this.#addresses.find(input.path);
+    if (receiver?.getSnapshot().status !== 'active') return false;
+    if ('timer' in input) {
+      const timer = this.#timers?.find(input.timer);
+      if (timer !== undefined) this.#step(mode, timer.fire);
+      return timer !== undefined;
+    }
+    const sender = input.between?.sender ?? this.#childNumbered(receiver, input.child);
+    if (sender === undefined ? input.child !== undefined : isStopped(sender)) return false;
+    let event = hasReferences(input.event) ? this.#addresses.withActors(input.event) : input.event;
+    if (isOutcome(event) && !('actor' in event)) {
+      const child = sender ?? this.#addresses.childNamed(receiver, String(event.actorId));
+      if (child === undefined || this.isSettled(child)) return false;
+      this.#children.noteOutcome(child, 'delivered');
+      event = renamed(event, child.id);
+    }
+    this.#step(mode, () => receiver.send(event));
+    return true;
+  }
+
+  /** Starts the children that an early step has held back. `isPartOfStep`: that step has not been saved yet. */
+  startHeld(isPartOfStep: boolean): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    const start = () => {
+      for (const child of held) {
+        Reflect.deleteProperty(child, 'start');
+        if (!isStopped(child)) child.start();
+      }
+    };
+    if (isPartOfStep) this.#step('normal', start);
+    else start();
+  }
+
+  /** Returns all that is needed to resume the actor. The result shares data with the machine. */
+  save(snapshot: AnyMachineSnapshot = this.snapshot): SavedInstance {
+    const root = saveActor(this.#root, this, snapshot);
+    // XState may have lost track of a child that still runs: such a child is not saved.
+    const timers = (this.#timers?.current ?? []).filter(
+      ({ scheduled: { source } }) => this.#addresses.find(this.#addresses.pathOf(source)) === source,
+    );
+    const saved = {
+      snapshot: root,
+      timers: timers.map((timer) => this.#saveTimer(timer)),
+      lastChild: this.lastChild,
+      lastTimer: this.#timers?.last ?? this.#lastTimer,
+    };
+    this.#options.logic.toPlaces(root);
+    if (!hasChildren(this.#root)) return saved;
+    const numbers = Array.from(
+      descendantsOf(this.#root),
+      (child) => [this.#addresses.pathOf(child), this.#children.numberOf(child)] as const,
+    );
+    return { ...saved, children: numbers };
+  }
+
+  /** Stops the machine and its descendants: aborts promises, and runs the cleanups of callbacks. */
+  stop(): void {
+    const descendants = [...descendantsOf(this.#root)];
+    this.#held = undefined;
+    this.#step('normal', () => {
+      this.#root.stop();
+      // XState leaves the children of a machine running when an action throws, and has no public way to stop them.
+      for (const child of descendants) (child as unknown as { _stop(): void })._stop();
+    });
+    this.release();
+  }
+
+  /** Cancels the timers of an idle instance that leaves memory. Late events from its asynchronous actions still arrive. */
+  release(): void {
+    this.#timers?.cancelAll();
+  }
+
+  addressOf(actor: AnyActorRef): RemoteActor {
+    return this.#addresses.addressOf(actor);
+  }
+
+  childKey(child: AnyActorRef): string {
+    const { key, incarnation } = this.#options;
+    const number = child._parent === undefined ? 0 : this.#children.numberOf(child);
+    const name = `${key.join('/')}/${this.#addresses.pathOf(child).join('/')}#${number}`;
+    return incarnation === '' ? name : `${name}@${incarnation}`;
+  }
+
+  nameOf(child: AnyActorRef): string {
+    return this.#addresses.nameOf(child);
+  }
+
+  isSettled(child: AnyActorRef): boolean {
+    return this.#children.isSettled(child);
+  }
+
+  unsettledState(child: AnyActorRef): SavedMachine | undefined {
+    return this.#children.unsettledState(child);
+  }
+
+  noteChild(child: AnyActorRef): void {
+    if (!this.#children.add(child) || this.#mode === 'format4') return;
+    this.#children.numberOf(child);
+    if (this.#mode !== 'early' || child._parent !== this.#root) return;
+    child.start = () => child;
+    this.#held ??= [];
+    this.#held.push(child);
+  }
+
+  admits(receiver: AnyActorRef, event: EventObject): boolean {
+    if (this.#isInStep) {
+      if (isSnapshotOfChild(event) && this.#restoredSnapshots?.has(event.snapshot)) return false;
+      this.#hasChanged = true;
+      return true;
+    }
+    // XState publishes the snapshot of a child machine even if the gate has kept its event.
+    if (isSnapshotOfChild(event) && 'children' in event.snapshot) return false;
+    const sender = this.#lastSender;
+    const isOfChild = sender?._parent === receiver;
+    const outcome =
+      sender !== undefined && isOutcome(event) ? renamed(event, this.nameOf(sender)) : undefined;
+    if (outcome !== undefined) this.#children.noteOutcome(sender!, 'queued');
+    this.#options.arrived({
+      path: this.#addresses.pathOf(receiver),
+      event: outcome ?? event,
+      child: isOfChild ? this.#children.numberOf(sender) : undefined,
+      between: { sender, receiver },
+    });
+    return false;
+  }
+
+  get #children(): ChildTable {
+    this.#childTable ??= new ChildTable(this.#lastChild);
+    return this.#childTable;
+  }
+
+  get #ownTimers(): InstanceTimers {
+    const { alarm, timeMs } = this.#options;
+    this.#timers ??= new InstanceTimers(
+      {
+        system: this.#root.system,
+        alarm,
+        timeMs,
+        due: ({ source: receiver }, timer) =>
+          this.#options.arrived({ path: this.#addresses.pathOf(receiver), timer, between: { receiver } }),
+      },
+      this.#lastTimer,
+    );
+    return this.#timers;
+  }
+
+  #step(mode: StepMode, run: () => void): void {
+    this.#mode = mode;
+    this.#isInStep = true;
+    try {
+      run();
+    } finally {
+      this.#isInStep = false;
+    }
+    this.#inspectChildren();
+  }
+
+  #restore(stored: SavedMachine, numbers: NonNullable<SavedInstance['children']>): void {
+    checkStates(this.#root, stored);
+    completeActor(this.#root, stored, (reference) => this.#addresses.actorOf(reference));
+    this.#restoredSnapshots = new WeakSet(Array.from(descendantsOf(this.#root), (one) => one.getSnapshot()));
+    for (const [path, number] of numbers) {
+      const child = this.#addresses.find(path);
+      if (child !== undefined) this.#children.restoreNumber(child, number);
+    }
+  }
+
+  #childNumbered(parent: AnyActorRef, number: number | undefined): AnyActorRef | undefined {
+    if (number === undefined) return undefined;
+    return Object.values(childrenOf(parent)).find((child) => this.#children.numberOf(child) === number);
+  }
+
+  #saveTimer({ scheduled, ...known }: CurrentTimer): SavedTimer {
+    const { source, target, id, event } = scheduled;
+    return { source: this.#addresses.pathOf(source), target, id, event, ...known };
+  }
+
+  #schedule({ source, target, id, event, dueMs }: SavedTimer): AnyActorRef | undefined {
+    const from = this.#addresses.find(source);
+    if (from === undefined) return undefined;
+    const to = this.#addresses.actorOf(target) as AnyActorRef;
+    const delayMs = Math.max(0, dueMs - this.#options.timeMs());
+    this.#root.system.scheduler.schedule(from, to, this.#addresses.withActors(event), delayMs, id);
+    return from;
+  }
+
+  /** Inspection costs more than most events do, so it is on only while there are children. */
+  #inspectChildren(): void {
+    if (hasChildren(this.#root) === (this.#inspection !== undefined)) return;
+    if (this.#inspection !== undefined) {
+      this.#inspection.unsubscribe();
+      this.#inspection = undefined;
+      this.#lastSender = undefined;
+      return;
+    }
+    for (const child of descendantsOf(this.#root)) this.#children.numberOf(child);
+    this.#inspection = this.#root.system.inspect((event) => {
+      if (event.type === '@xstate.event') this.#lastSender = event.sourceRef as AnyActorRef | undefined;
+      else if (event.type === '@xstate.actor') this.#children.numberOf(event.actorRef as AnyActorRef);
+    });
+  }
+}
+
+/** XState silently omits states that a machine no longer has. @throws Error if it has done so, or has failed. */
+function checkStates(actor: AnyActorRef, saved: SavedMachine): void {
+  const snapshot = actor.getSnapshot();
+  if (snapshot.status === 'error' && saved.status !== 'error') throw snapshot.error;
+  if (snapshot.value !== saved.value && !isDeepStrictEqual(snapshot.value, saved.value))
+    throw new Error(`of ${JSON.stringify(saved.value)} there is only ${JSON.stringify(snapshot.value)}`);
+  for (const [id, child] of Object.entries(childrenOf(actor))) {
+    const entry = saved.children?.[id];
+    if (entry !== undefined) checkStates(child, entry.snapshot);
+  }
+}

@@ -1,0 +1,98 @@
+import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import { ChildLostError } from '../errors.ts';
+import type { SavedMachine } from './saved-machine.ts';
+
+/** Where the logic of a child stands that has no name among the `actors` of its parent. */
+interface Place {
+  readonly place: string;
+}
+
+/**
+ * Logic that machines spawn without giving it a name, such as `spawnChild(machine)`. XState cannot save such children; here they are
+ * found again by the place where their logic stands in the module of the machines.
+ */
+export class LogicPlaces {
+  readonly #module: Readonly<Record<string, unknown>>;
+  #places: ReadonlyMap<string, AnyActorLogic> | undefined;
+
+  constructor(module: Readonly<Record<string, unknown>>) {
+    this.#module = module;
+  }
+
+  /** Puts places into what XState saves of a machine, where it has logic itself. */
+  toPlaces({ children = {} }: SavedMachine): void {
+    for (const child of Object.values(children)) {
+      if (isLogic(child.src)) child.src = this.#placeOf(child.src);
+      this.toPlaces(child.snapshot);
+    }
+  }
+
+  /** The other way round. A child whose logic is not found fails as soon as it is to go on: its parent hears of that. */
+  toLogic(saved: SavedMachine): SavedMachine {
+    const { children } = saved;
+    if (children === undefined) return saved;
+    const revived = Object.entries(children).map(([id, child]) => {
+      const src = isPlace(child.src) ? (this.#all.get(child.src.place) ?? lost(id)) : child.src;
+      return [id, { ...child, src, snapshot: this.toLogic(child.snapshot) }] as const;
+    });
+    return revived.length === 0 ? saved : { ...saved, children: Object.fromEntries(revived) };
+  }
+
+  #placeOf(logic: AnyActorLogic): Place {
+    for (const [place, known] of this.#all) if (known === logic) return { place };
+    return { place: '' };
+  }
+
+  get #all(): ReadonlyMap<string, AnyActorLogic> {
+    this.#places ??= placesOf(this.#module);
+    return this.#places;
+  }
+}
+
+function lost(id: string): AnyActorLogic {
+  return {
+    start: () => {
+      throw new ChildLostError(id);
+    },
+    transition: (snapshot) => snapshot,
+    getInitialSnapshot: () => ({ status: 'active', output: undefined, error: undefined }),
+    getPersistedSnapshot: (snapshot) => snapshot,
+    restoreSnapshot: (snapshot) => snapshot as never,
+  };
+}
+
+function placesOf(module: object): Map<string, AnyActorLogic> {
+  const places = new Map<string, AnyActorLogic>();
+  const seen = new Set<unknown>();
+  const visit = (value: unknown, place: string): void => {
+    if (!(value instanceof Object) || seen.has(value)) return;
+    seen.add(value);
+    if (isLogic(value)) places.set(place, value);
+    if (isMachine(value)) {
+      visit(value.implementations, place);
+      visit(value.config, place);
+    } else if (typeof value === 'function' || Array.isArray(value) || isPlain(value)) {
+      for (const [key, part] of Object.entries(value)) visit(part, `${place}/${key}`);
+    }
+  };
+  for (const [name, part] of Object.entries(module)) visit(part, name);
+  return places;
+}
+
+function isPlain(value: object): boolean {
+  return Object.getPrototypeOf(value) === Object.prototype;
+}
+
+function isPlace(src: unknown): src is Place {
+  return typeof src === 'object' && src !== null && 'place' in src;
+}
+
+function isLogic(value: unknown): value is AnyActorLogic {
+  return (
+    typeof value === 'object' && value !== null && 'transition' in value && 'getInitialSnapshot' in value
+  );
+}
+
+function isMachine(value: object): value is AnyStateMachine {
+  return 'implementations' in value && 'config' in value;
+}

@@ -1,0 +1,90 @@
+import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+
+export const INIT = 'xstate.init';
+
+/** Built-in actions whose effects stay within the actor, or leave it only with its next snapshot. */
+const PURE_ACTIONS: ReadonlySet<string> = new Set(['xstate.assign', 'xstate.cancel', 'xstate.emit']);
+/** Event types come from callers, so there may be any number of them. */
+const CACHED_TYPES_MAX = 1000;
+
+interface BuiltInAction {
+  readonly type: string;
+  readonly event?: unknown;
+  readonly delay?: unknown;
+}
+
+/**
+ * Determines which events cannot make a machine run an action with side effects, in any state. An executor may process such an
+ * event before it is on disk, so that the event and its result share one flush. The answer errs on the side of "impure".
+ */
+export class PureEvents {
+  readonly #machine: AnyStateMachine;
+  readonly #nodes: readonly AnyStateNode[];
+  readonly #cache = new Map<string, boolean>();
+
+  constructor(machine: AnyStateMachine) {
+    this.#machine = machine;
+    this.#nodes = withDescendants(machine.root);
+  }
+
+  has(type: string): boolean {
+    const cached = this.#cache.get(type);
+    if (cached !== undefined) return cached;
+    const seen = new Set<unknown>();
+    const isPure =
+      (type === INIT ? this.#isPureStateChange(seen) : this.#isPureEvent(type, seen)) &&
+      this.#nodes.every(({ always = [] }) => this.#arePure(always, seen));
+    if (this.#cache.size < CACHED_TYPES_MAX) this.#cache.set(type, isPure);
+    return isPure;
+  }
+
+  #isPureEvent(type: string, seen: Set<unknown>): boolean {
+    return this.#arePureWhere((descriptor) => descriptor === type || descriptor.includes('*'), seen);
+  }
+
+  #arePureWhere(matches: (descriptor: string) => boolean, seen: Set<unknown>): boolean {
+    return this.#nodes.every(({ transitions }) =>
+      [...transitions].every(([descriptor, some]) => !matches(descriptor) || this.#arePure(some, seen)),
+    );
+  }
+
+  #arePure(transitions: readonly AnyTransitionDefinition[], seen: Set<unknown>): boolean {
+    return transitions.every((transition) => {
+      if (seen.has(transition)) return true;
+      seen.add(transition);
+      const { actions, target } = transition;
+      return this.#arePureActions(actions, seen) && (target === undefined || this.#isPureStateChange(seen));
+    });
+  }
+
+  /** Assumes that a change of state may exit and enter any state. */
+  #isPureStateChange(seen: Set<unknown>): boolean {
+    if (seen.has(this)) return true;
+    seen.add(this);
+    return (
+      this.#nodes.every((node) => {
+        const initial = node.type === 'compound' ? node.initial.actions : [];
+        return this.#arePureActions([...node.entry, ...node.exit, ...initial], seen);
+      }) && this.#arePureWhere((descriptor) => /^xstate\.done\.state|\*/.test(descriptor), seen)
+    );
+  }
+
+  #arePureActions(actions: readonly unknown[], seen: Set<unknown>): boolean {
+    return actions.every((action) => {
+      const name = typeof action === 'string' ? action : (action as BuiltInAction).type;
+      const resolved = typeof action === 'function' ? action : this.#machine.implementations.actions[name];
+      if (resolved === undefined) return true;
+      if (!('resolve' in Object(resolved))) return false;
+      const { type, event, delay } = resolved as unknown as BuiltInAction;
+      if (type !== 'xstate.raise') return PURE_ACTIONS.has(type);
+      // Any other delay may resolve to undefined, which raises the event within the step.
+      if (typeof delay === 'number') return true;
+      const raised = typeof event === 'object' ? (event as BuiltInAction | null)?.type : undefined;
+      return raised === undefined ? this.#arePureWhere(() => true, seen) : this.#isPureEvent(raised, seen);
+    });
+  }
+}
+
+function withDescendants(node: AnyStateNode): AnyStateNode[] {
+  return [node, ...Object.values<AnyStateNode>(node.states).flatMap(withDescendants)];
+}

@@ -1,0 +1,24 @@
+import { importModule } from '../../../actors/import-module.ts';
+import type { LoadWorker } from '../../../actors/worker.ts';
+import { type ApplicationReference, loadApplications } from '../../replication/load-applications.ts';
+import { type UserCode, userCodeOf } from '../machines-module.ts';
+import { Executor, type ExecutorSettings } from './executor.ts';
+
+/** The URL of a module of machines, or an application whose `code` property holds them. */
+export type MachinesSource = string | ApplicationReference;
+
+export interface ExecutorOptions extends ExecutorSettings {
+  readonly source: MachinesSource;
+}
+
+/** The entry point of an executor's thread. */
+export const worker: LoadWorker = async (context, options) => {
+  const { source, ...settings } = options as ExecutorOptions;
+  return new Executor(context, await loadCode(source), settings);
+};
+
+async function loadCode(source: MachinesSource): Promise<UserCode> {
+  if (typeof source === 'string') return userCodeOf(await importModule(source));
+  const [application] = await loadApplications([source]);
+  return (application as unknown as { readonly code: UserCode }).code;
+}

@@ -1,0 +1,104 @@
+/** Identifies an actor by the name of its machine and its id. */
+export type ActorKey = readonly [machine: string, id: string];
+
+/** The ids that lead from an actor to one of its descendants; empty for the actor itself. */
+export type ChildPath = readonly string[];
+
+/** The address of an actor that has called `watch`. */
+export type Watcher = readonly [machine: string, id: string, path: ChildPath];
+
+/**
+ * An event for an actor. The sender of `send` learns whether it was stored, and the sender of `ask` receives the snapshot after
+ * it. No caller waits for a `post`, so a rejected one always becomes a dead letter.
+ */
+export type EventOperation = readonly [
+  kind: 'send' | 'ask' | 'post',
+  machine: string,
+  id: string,
+  event: Uint8Array,
+  path: ChildPath,
+];
+
+/** Notifies a watcher of the output or the error of the actor that it watches. */
+export type EndOperation = readonly [
+  kind: 'done' | 'error',
+  machine: string,
+  id: string,
+  outputOrError: Uint8Array | undefined,
+  path: ChildPath,
+  watched: ActorKey,
+];
+
+/**
+ * Something that arises inside an actor between two of its steps: the outcome of a promise, an event of a callback, or a timer.
+ * `source` is the number of the child or timer, or 0 if the sender is unknown.
+ */
+export type InputOperation = readonly [
+  kind: 'outcome' | 'input' | 'timer',
+  machine: string,
+  id: string,
+  event: Uint8Array | undefined,
+  path: ChildPath,
+  source: number,
+];
+
+export type StartOperation = readonly [kind: 'start', machine: string, id: string, input: Uint8Array];
+
+/** An operation that a machine processes, on an executor. */
+export type MachineOperation = StartOperation | EventOperation | EndOperation | InputOperation;
+
+/** Everything that can be addressed to an actor. User data in it is packed, so that shards never decode it. */
+export type Operation =
+  | MachineOperation
+  | readonly [kind: 'stop' | 'read', machine: string, id: string]
+  | readonly [kind: 'subscribe' | 'unsubscribe', machine: string, id: string, subscription: number]
+  | readonly [kind: 'watch', machine: string, id: string, watcher: Watcher];
+
+const MACHINE_KINDS: ReadonlySet<Operation[0]> = new Set([
+  'start',
+  'send',
+  'ask',
+  'post',
+  'done',
+  'error',
+  'outcome',
+  'input',
+  'timer',
+] as const);
+
+export function isForMachine(operation: Operation): operation is MachineOperation {
+  return MACHINE_KINDS.has(operation[0]);
+}
+
+export function isEvent(operation: Operation): operation is EventOperation | EndOperation {
+  const [kind] = operation;
+  return kind === 'send' || kind === 'ask' || kind === 'post' || kind === 'done' || kind === 'error';
+}
+
+/** Whether an operation leaves its actor unchanged. */
+export function isReadOnly([kind]: Operation): boolean {
+  return kind === 'read' || kind === 'subscribe' || kind === 'unsubscribe';
+}
+
+export function keyOf([, machine, id]: Operation): ActorKey {
+  return [machine, id];
+}
+
+/** A string that identifies an actor in maps. The length prefix separates names that contain a slash. */
+export function uniqueName([machine, id]: ActorKey): string {
+  return `${machine.length} ${machine}/${id}`;
+}
+
+const OVERHEAD_BYTES = 32;
+
+/** The approximate packed size of an operation. */
+export function bytesOf([, machine, id, data]: Operation): number {
+  return OVERHEAD_BYTES + machine.length + id.length + (data instanceof Uint8Array ? data.byteLength : 0);
+}
+
+/** The same operation with its own copy of the data: a view would keep the whole frame in memory. */
+export function detached<Given extends Operation>(operation: Given): Given {
+  const data = operation[3];
+  if (!(data instanceof Uint8Array)) return operation;
+  return (operation as readonly unknown[]).with(3, new Uint8Array(data)) as unknown as Given;
+}

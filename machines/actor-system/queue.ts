@@ -1,0 +1,45 @@
+/** A first-in, first-out queue. `Array.prototype.shift` takes linear time on long arrays. */
+export class Queue<Item> implements Iterable<Item> {
+  #items: (Item | undefined)[] = [];
+  #head = 0;
+
+  get length(): number {
+    return this.#items.length - this.#head;
+  }
+
+  at(index: number): Item | undefined {
+    return this.#items[this.#head + index];
+  }
+
+  push(item: Item): void {
+    this.#items.push(item);
+  }
+
+  shift(): Item | undefined {
+    if (this.length === 0) return undefined;
+    const item = this.#items[this.#head];
+    this.#items[this.#head++] = undefined;
+    if (this.#head * 2 >= this.#items.length) {
+      this.#items = this.#items.slice(this.#head);
+      this.#head = 0;
+    }
+    return item;
+  }
+
+  /** The items from index `start` to before `end`. */
+  slice(start: number, end = this.length): Item[] {
+    return this.#items.slice(this.#head + start, this.#head + end) as Item[];
+  }
+
+  /** Removes all items and returns them. */
+  takeAll(): Item[] {
+    const items = this.slice(0);
+    this.#items = [];
+    this.#head = 0;
+    return items;
+  }
+
+  [Symbol.iterator](): Iterator<Item> {
+    return this.slice(0).values();
+  }
+}

@@ -1,0 +1,49 @@
+import { addressOf } from '../../../actors/address.ts';
+import type { StateChange } from '../../../actors/trace.ts';
+import type { ActorState } from '../../../actors/views.ts';
+import { DataCodec } from '../data/data-codec.ts';
+import type { SavedMachine } from '../executor/saved-machine.ts';
+import { fromStored } from '../stored-snapshot.ts';
+import type { ManagedActor } from './managed-actor.ts';
+
+/** Shows the actors of a shard to inspectors and traces. It unpacks snapshots only while one of these asks for them. */
+export class ActorViews {
+  readonly #node: string;
+  readonly #tracer: () => ((change: StateChange) => void) | undefined;
+  /** Without the user's codecs, which must not run on the node's thread. */
+  readonly #codec = new DataCodec(undefined, { isLenient: true });
+
+  constructor(node: string, tracer: () => ((change: StateChange) => void) | undefined) {
+    this.#node = node;
+    this.#tracer = tracer;
+  }
+
+  /** Traces a change from the snapshot `before` to the current one. */
+  noteState({ key, record }: ManagedActor, on: string, before: Uint8Array | undefined): void {
+    const trace = this.#tracer();
+    if (trace === undefined) return;
+    const [from = null, to = null] = [before, record?.snapshot].map((bytes) => this.#unpack(bytes)?.value);
+    if (JSON.stringify(from) !== JSON.stringify(to))
+      trace({ actor: addressOf(this.#node, ...key), on, before: from, after: to });
+  }
+
+  *of(actors: Iterable<ManagedActor>): IterableIterator<ActorState> {
+    for (const { key, state, record } of actors) {
+      const bytes = record?.snapshot;
+      if (bytes === undefined || (state !== 'running' && state !== 'done')) continue;
+      const unpack = () => this.#unpack(bytes);
+      yield {
+        address: addressOf(this.#node, ...key),
+        get snapshot() {
+          return unpack();
+        },
+      };
+    }
+  }
+
+  #unpack(bytes: Uint8Array | undefined): Required<Pick<SavedMachine, 'value' | 'context'>> | undefined {
+    if (bytes === undefined) return undefined;
+    const { value, context } = fromStored(this.#codec.unpack(bytes)).snapshot as SavedMachine;
+    return { value, context };
+  }
+}

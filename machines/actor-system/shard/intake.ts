@@ -1,0 +1,164 @@
+import type { Rejection, Reply, Result } from '../messages.ts';
+import {
+  detached,
+  type EndOperation,
+  type EventOperation,
+  isEvent,
+  keyOf,
+  type Operation,
+  uniqueName,
+} from '../operations.ts';
+import type { ManagedActor } from './managed-actor.ts';
+import { fitsJournal } from './records.ts';
+import type { Caller } from './replies.ts';
+import type { Runner } from './runner.ts';
+import type { ShardParts } from './shard-parts.ts';
+import type { Stream } from './streams.ts';
+
+export interface IntakeOptions {
+  readonly isReplicated: boolean;
+  /** Differs between any two runs of any shard. */
+  readonly nonce: string;
+}
+
+/** Decides whether an operation enters the mailbox of its actor, or is answered immediately. */
+export class Intake {
+  readonly #parts: ShardParts;
+  readonly #runner: Runner;
+  readonly #options: IntakeOptions;
+  #incarnations = 0;
+
+  constructor(parts: ShardParts, runner: Runner, options: IntakeOptions) {
+    this.#parts = parts;
+    this.#runner = runner;
+    this.#options = options;
+  }
+
+  /** Accepts an operation of a client, or one that an actor has sent, which has no caller. */
+  accept(operation: Operation, caller?: Caller, openStream?: () => Stream | undefined): Result {
+    const { directory, streams } = this.#parts;
+    if (operation[0] === 'unsubscribe') {
+      streams.unsubscribe(caller![0], operation[3]);
+      return null;
+    }
+    const key = keyOf(operation);
+    const fits = fitsJournal(key, this.#options.isReplicated);
+    if (operation[0] === 'start' && !fits) return 'tooLong';
+    const actor = fits ? directory.find(key) : undefined;
+    if (actor !== undefined) this.#runner.classify(actor);
+    if (operation[0] === 'start' && actor?.exists !== true) {
+      const incarnation = `${this.#options.nonce}.${(++this.#incarnations).toString(36)}`;
+      return this.#enqueue(
+        actor ?? directory.create(key),
+        operation,
+        this.#whenInMemory(caller),
+        incarnation,
+      );
+    }
+    const result = this.#decide(operation, actor, caller, openStream);
+    // An actor in memory is not woken from the journal, so it must be loaded even if this operation does not need it.
+    if (actor !== undefined && result !== 'pending') this.#runner.advance(actor);
+    return result;
+  }
+
+  #decide(
+    operation: Operation,
+    actor: ManagedActor | undefined,
+    caller: Caller | undefined,
+    openStream: (() => Stream | undefined) | undefined,
+  ): Result {
+    if (isEvent(operation)) return this.#acceptEvent(operation, actor, caller);
+    switch (operation[0]) {
+      case 'stop':
+        return actor?.exists ? this.#enqueue(actor, operation, this.#whenInMemory(caller)) : 'noActor';
+      case 'read': {
+        if (actor === undefined) return 'noActor';
+        const isBehindOthers = actor.mailbox.length > 0 && (actor.state !== 'unreadable' || actor.stops > 0);
+        const reply = isBehindOthers ? undefined : this.#runner.read(actor);
+        return reply === undefined ? this.#enqueue(actor, operation, caller) : this.#reply(caller!, reply);
+      }
+      case 'subscribe':
+        this.#subscribe(operation, operation[3], actor, openStream?.());
+        return null;
+      case 'watch':
+        if (actor === undefined) this.#runner.notifyOfAbsence(keyOf(operation), operation[3]);
+        return actor === undefined ? null : this.#enqueue(actor, operation, undefined);
+      default:
+        // A start of an actor that exists.
+        return null;
+    }
+  }
+
+  #acceptEvent(
+    operation: EventOperation | EndOperation,
+    actor: ManagedActor | undefined,
+    caller: Caller | undefined,
+  ): Result {
+    const { settings, executors } = this.#parts;
+    const [kind] = operation;
+    const waiting = kind === 'send' || kind === 'ask' ? caller : undefined;
+    if (actor?.exists !== true) return this.#reject(operation, 'noActor');
+    const { record, mailbox } = actor;
+    // Behind a stop, the event is for the next actor with this id.
+    const state = actor.stops === 0 ? actor.state : undefined;
+    if (state === 'done') return this.#reject(operation, 'ended');
+    if (waiting !== undefined && (state === 'failed' || state === 'unreadable'))
+      return this.#reply(waiting, ['failed', record?.error ?? actor.result]);
+    if (state === 'failed') return this.#reject(operation, 'failed');
+
+    const head = mailbox.at(0);
+    const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;
+    const queued = actor.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
+    if (caller !== undefined && queued >= settings.mailboxMax)
+      return waiting === undefined ? this.#reject(operation, 'full') : 'full';
+
+    // Until the actor is loaded, it may turn out to be unreadable or done.
+    const isUnknown = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
+    const needsReply = kind === 'ask' || isUnknown || (!settings.isDurable && state !== 'backingOff');
+    return this.#enqueue(actor, operation, needsReply ? waiting : undefined);
+  }
+
+  #subscribe(
+    operation: Operation,
+    id: number,
+    actor: ManagedActor | undefined,
+    stream: Stream | undefined,
+  ): void {
+    const { streams, entries } = this.#parts;
+    const subscription = stream && streams.subscribe(stream, id, uniqueName(keyOf(operation)));
+    if (subscription === undefined) return;
+    if (actor === undefined) streams.activate(subscription, ['absent']);
+    else if (actor.state === 'unreadable' && actor.stops === 0)
+      streams.activate(subscription, ['failed', actor.result!]);
+    else actor.push(Object.assign(entries.create(operation), { subscription }));
+  }
+
+  /** Without a disk, a call resolves when it was processed. */
+  #whenInMemory(caller: Caller | undefined): Caller | undefined {
+    return this.#parts.settings.isDurable ? undefined : caller;
+  }
+
+  #enqueue(
+    actor: ManagedActor,
+    operation: Operation,
+    caller: Caller | undefined,
+    incarnation?: string,
+  ): Result {
+    const { entries, replies, transaction } = this.#parts;
+    actor.push(entries.create(detached(operation), caller, incarnation));
+    transaction.require();
+    if (caller !== undefined) replies.expect(caller);
+    this.#runner.advance(actor);
+    return caller === undefined ? null : 'pending';
+  }
+
+  #reply(caller: Caller, reply: Reply): Result {
+    this.#parts.replies.give(caller, reply);
+    return 'pending';
+  }
+
+  #reject(operation: Operation, reason: Exclude<Rejection, 'tooLong' | 'forgotten'>): Result {
+    this.#parts.notices.deadLetter(operation, reason);
+    return reason;
+  }
+}

@@ -1,0 +1,100 @@
+import type { JournalWrite } from '../../../actors/journal.ts';
+import type { Cancel } from '../../../actors/world.ts';
+import { type ActorKey, isEvent, type Operation, uniqueName } from '../operations.ts';
+import { Queue } from '../queue.ts';
+import type { LifecycleState } from './actor-lifecycle.ts';
+import type { Entry } from './mailbox-entries.ts';
+import { type ActorRecord, actorWrite, type FoundRecord, put, remove, TABLES } from './records.ts';
+
+const NOTHING = new Uint8Array(0);
+
+/** What a shard has in memory about one id: the record of its actor, its mailbox and its lifecycle. */
+export class ManagedActor {
+  readonly key: ActorKey;
+  readonly name: string;
+  state: LifecycleState = 'evicted';
+  /** Undefined while the actor is absent. */
+  record: ActorRecord | undefined;
+  /** Whether the actor will exist once its mailbox is processed. */
+  exists: boolean;
+  readonly mailbox = new Queue<Entry>();
+  /** How many entries at the head of the mailbox were sent to the current activation, or need not be. */
+  dispatched = 0;
+  /** The numbers of events and of stops in the mailbox. */
+  events = 0;
+  stops = 0;
+  /** The sequence number of the last entry that has changed the record. */
+  processed = 0;
+  activation: number | undefined;
+  /** The output while the actor is `done`, or the error while it is `unreadable`. */
+  result: Uint8Array | undefined;
+  /** The operation at which it has failed, until that is written. */
+  failedOperation: Operation | undefined;
+  cancelRestart: Cancel | undefined;
+  /** How often its asynchronous code has ended a thread lately. */
+  strikes: { readonly count: number; readonly lastMs: number } | undefined;
+  /** Whether anything was addressed to it since the last sweep. */
+  isUsed = true;
+  /** What the journal has besides the record. */
+  #stored: { dueMs: number | undefined; watchers: number; hasError: boolean };
+  /** How many watchers in the journal are still current. */
+  #currentWatchers: number;
+
+  constructor(key: ActorKey, found: FoundRecord | undefined) {
+    this.key = key;
+    this.name = uniqueName(key);
+    this.record = found?.record;
+    this.exists = found !== undefined;
+    this.#currentWatchers = found?.storedWatchers ?? 0;
+    const hasError = this.record?.error !== undefined;
+    this.#stored = { dueMs: this.record?.dueMs, watchers: this.#currentWatchers, hasError };
+  }
+
+  push(entry: Entry): void {
+    const [kind] = entry.operation;
+    this.mailbox.push(entry);
+    this.isUsed = true;
+    if (kind === 'start' || kind === 'stop') this.exists = kind === 'start';
+    this.#count(entry, 1);
+  }
+
+  shift(): Entry {
+    const entry = this.mailbox.shift()!;
+    if (this.dispatched > 0) this.dispatched -= 1;
+    this.#count(entry, -1);
+    return entry;
+  }
+
+  /** Removes and returns the watchers. */
+  takeWatchers(): ActorRecord['watchers'] {
+    this.#currentWatchers = 0;
+    return this.record?.watchers.splice(0) ?? [];
+  }
+
+  /** Adds the writes that bring the journal up to date. */
+  collect(writes: JournalWrite[]): void {
+    const { key, record } = this;
+    const { dueMs, watchers = [], error } = record ?? {};
+    const stored = this.#stored;
+    writes.push(record === undefined ? remove([TABLES.actor, ...key]) : actorWrite(key, record));
+    if (dueMs !== stored.dueMs) {
+      if (stored.dueMs !== undefined) writes.push(remove([TABLES.due, stored.dueMs, ...key]));
+      if (dueMs !== undefined) writes.push({ key: [TABLES.due, dueMs, ...key], value: NOTHING });
+    }
+    for (let index = this.#currentWatchers; index < Math.max(watchers.length, stored.watchers); index++) {
+      const watcherKey = [TABLES.watcher, ...key, index];
+      writes.push(index < watchers.length ? put(watcherKey, watchers[index]) : remove(watcherKey));
+    }
+    if (error !== undefined && this.failedOperation !== undefined)
+      writes.push(put([TABLES.failedOperation, ...key], this.failedOperation));
+    else if (error === undefined && stored.hasError) writes.push(remove([TABLES.failedOperation, ...key]));
+    this.failedOperation = undefined;
+    this.#currentWatchers = watchers.length;
+    this.#stored = { dueMs, watchers: watchers.length, hasError: error !== undefined };
+  }
+
+  #count({ operation }: Entry, change: number): void {
+    if (operation[0] === 'stop') this.stops += change;
+    else if (isEvent(operation)) this.events += change;
+  }
+}

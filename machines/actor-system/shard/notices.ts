@@ -1,0 +1,133 @@
+import type { JournalView } from '../../../actors/journal.ts';
+import { NoticesDroppedError } from '../errors.ts';
+import { type DeadLetterReason, type NewNotices, type Notice, type NoticePage, SYSTEM } from '../messages.ts';
+import { bytesOf, detached, isEvent, type Operation } from '../operations.ts';
+import { Queue } from '../queue.ts';
+import { put, readTable, readValue, remove, TABLES, type Writes } from './records.ts';
+import type { Transaction } from './transaction.ts';
+
+const MIB = 1024 * 1024;
+/** Notices that no client has reported are kept up to these limits. */
+const UNREPORTED = { countMax: 1_000_000, bytesMax: 256 * MIB };
+/** Others are kept up to these, for further clients that are behind. */
+const REPORTED = { countMax: 10_000, bytesMax: 16 * MIB };
+const PAGE = { countMax: 1000, bytesMax: MIB };
+
+/** A durable, numbered log of dead letters and failures. Each client reads it from its own position. */
+export class Notices {
+  readonly #transaction: Transaction;
+  readonly #warn: (warning: Error) => void;
+  readonly #notices = new Queue<Notice>();
+  #bytes = 0;
+  /** The number of the first notice in the queue. */
+  #first: number;
+  /** The number of the last notice that any client has reported. */
+  #reported: number;
+  /** What the journal has, and the number of the last notice that was sent to all clients. */
+  #stored: { readonly first: number; readonly last: number; readonly reported: number };
+  #sent: number;
+  #isDropping = false;
+  /** Since the shard started. */
+  deadLetters = 0;
+
+  /** A new log begins after number `origin`. */
+  constructor(
+    journal: JournalView,
+    transaction: Transaction,
+    origin: number,
+    warn: (warning: Error) => void,
+  ) {
+    this.#transaction = transaction;
+    this.#warn = warn;
+    const reported = readValue<number>(journal.get([TABLES.reported]));
+    const stored = [...readTable<Notice>(journal, TABLES.notice)];
+    this.#first = Number(stored[0]?.[0] ?? (reported ?? origin) + 1);
+    this.#reported = reported ?? this.#first - 1;
+    for (const [, notice] of stored) this.#push(notice);
+    this.#stored = { first: this.#first, last: this.#last, reported: this.#reported };
+    this.#sent = this.#last;
+  }
+
+  /** Records an operation that will not be processed. Timers and the outcomes of children are not events of anyone. */
+  deadLetter(operation: Operation, reason: DeadLetterReason): void {
+    const isOwnEvent = operation[0] === 'input' && operation[3] !== undefined && reason === 'threw';
+    if (!isEvent(operation) && !isOwnEvent) return;
+    this.deadLetters += 1;
+    this.add(['deadLetter', detached(operation), reason]);
+  }
+
+  add(notice: Notice): void {
+    this.#push(notice);
+    this.#trim();
+    this.#transaction.require();
+  }
+
+  /** Notes that a client has reported the notices up to this number. */
+  acknowledge(upTo: number | undefined): void {
+    if (upTo === undefined || upTo <= this.#reported || upTo > this.#last) return;
+    this.#reported = upTo;
+    this.#isDropping = false;
+    this.#trim();
+    this.#transaction.require();
+  }
+
+  /** The notices after a number. A client without a valid position begins with those that no client has reported. */
+  page(after: number | undefined): NoticePage {
+    const position = after === undefined || after > this.#last ? this.#reported : after;
+    const first = Math.max(position + 1, this.#first);
+    const notices: Notice[] = [];
+    for (let bytes = 0; first + notices.length <= this.#last && bytes < PAGE.bytesMax; ) {
+      if (notices.length === PAGE.countMax) break;
+      const notice = this.#notices.at(first + notices.length - this.#first)!;
+      notices.push(notice);
+      bytes += sizeOf(notice);
+    }
+    return { first, notices, last: this.#last };
+  }
+
+  /** Announces new notices. Clients poll for those beyond the first page. */
+  send(): void {
+    if (this.#sent === this.#last) return;
+    this.#transaction.send<NewNotices>(SYSTEM, { type: 'newNotices', ...this.page(this.#sent) });
+    this.#sent = this.#last;
+  }
+
+  collect(writes: Writes): void {
+    const { first, last, reported } = this.#stored;
+    if (last === this.#last && reported === this.#reported) return;
+    for (let number = first; number < this.#first && number <= last; number++)
+      writes?.push(remove([TABLES.notice, number]));
+    for (let number = Math.max(last + 1, this.#first); number <= this.#last; number++)
+      writes?.push(put([TABLES.notice, number], this.#notices.at(number - this.#first)));
+    writes?.push(put([TABLES.reported], this.#reported));
+    this.#stored = { first: this.#first, last: this.#last, reported: this.#reported };
+  }
+
+  get #last(): number {
+    return this.#first + this.#notices.length - 1;
+  }
+
+  #push(notice: Notice): void {
+    this.#notices.push(notice);
+    this.#bytes += sizeOf(notice);
+  }
+
+  #trim(): void {
+    for (;;) {
+      const isReported = this.#first <= this.#reported;
+      const { countMax, bytesMax } = isReported ? REPORTED : UNREPORTED;
+      if (this.#notices.length <= countMax && this.#bytes <= bytesMax) return;
+      if (!isReported) {
+        if (!this.#isDropping) this.#warn(new NoticesDroppedError());
+        this.#isDropping = true;
+        this.#reported = this.#first;
+      }
+      this.#bytes -= sizeOf(this.#notices.shift()!);
+      this.#first += 1;
+    }
+  }
+}
+
+function sizeOf(notice: Notice): number {
+  return notice[0] === 'deadLetter' ? bytesOf(notice[1]) : 64 + notice[2].byteLength;
+}

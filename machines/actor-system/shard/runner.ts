@@ -1,0 +1,281 @@
+import { DataCodec } from '../data/data-codec.ts';
+import type { Change, DeadLetterReason, Reply } from '../messages.ts';
+import { type ActorKey, isForMachine, isReadOnly, type Operation, type Watcher } from '../operations.ts';
+import { type LifecycleAction, type LifecycleEvent, stepLifecycle } from './actor-lifecycle.ts';
+import type { Entry } from './mailbox-entries.ts';
+import type { ManagedActor } from './managed-actor.ts';
+import { newRecord } from './records.ts';
+import type { ShardParts } from './shard-parts.ts';
+
+/** The cost of a load besides the bytes of its snapshot. */
+const LOAD_BYTES = 16 * 1024;
+
+/**
+ * Moves actors through their lifecycle, and works off their mailboxes in order: sends events to the executors, and handles all
+ * other operations itself when they reach the head.
+ */
+export class Runner {
+  readonly #parts: ShardParts;
+  readonly #byActivation = new Map<number, ManagedActor>();
+  /** The cost of each load in progress. */
+  readonly #loading = new Map<ManagedActor, number>();
+  #loadingBytes = 0;
+
+  constructor(parts: ShardParts) {
+    this.#parts = parts;
+  }
+
+  /** The approximate size of the actors that executors are loading. */
+  get loadingBytes(): number {
+    return this.#loadingBytes;
+  }
+
+  actorOf(activation: number): ManagedActor | undefined {
+    return this.#byActivation.get(activation);
+  }
+
+  change(actor: ManagedActor, event: LifecycleEvent): void {
+    const { state, actions } = stepLifecycle(actor.state, event);
+    this.#loadingBytes -= this.#loading.get(actor) ?? 0;
+    this.#loading.delete(actor);
+    actor.state = state;
+    for (const action of actions) this.#execute(action, actor);
+  }
+
+  /** Determines the state of an actor that was just read, if its record shows that without loading it. */
+  classify(actor: ManagedActor): void {
+    const { state, record } = actor;
+    if (state !== 'evicted') return;
+    if (record === undefined) this.change(actor, 'missing');
+    else if (record.error !== undefined) this.change(actor, 'fail');
+    else if (record.restartMs > this.#parts.timeMs()) this.change(actor, 'backOff');
+  }
+
+  /** Loads an evicted actor, and works off its mailbox as far as possible without a response from its executor. */
+  advance(actor: ManagedActor): void {
+    this.classify(actor);
+    if (actor.state === 'evicted') this.change(actor, isStop(actor.mailbox.at(0)) ? 'stop' : 'load');
+    while (actor.mailbox.length > 0 && this.#handleHead(actor, actor.mailbox.at(0)!));
+    if (actor.state === 'loading' || actor.state === 'running') this.#dispatch(actor);
+    else if (actor.state === 'absent' && !this.#parts.settings.isDurable) this.#parts.directory.forget(actor);
+  }
+
+  /** Removes the first entry from the mailbox, and answers its caller. */
+  complete(actor: ManagedActor, reply: Reply): Entry {
+    const entry = actor.shift();
+    this.#finish(entry, reply);
+    return entry;
+  }
+
+  /** Removes the first entry, which will never be processed. */
+  discard(actor: ManagedActor, reason: Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected'>): void {
+    const { operation } = actor.mailbox.at(0)!;
+    this.#parts.notices.deadLetter(operation, reason);
+    const rejection: Reply =
+      reason === 'failed' ? [reason, actor.record?.error] : [reason === 'stopped' ? 'ended' : reason];
+    this.complete(actor, operation[0] === 'start' ? null : rejection);
+  }
+
+  /** Rejects the callers of an actor that has turned out to be unreadable. Events that were acknowledged stay in the mailbox. */
+  rejectWaiting(actor: ManagedActor): void {
+    const entries = Array.from({ length: actor.mailbox.length }, () => actor.shift());
+    const { exists } = actor;
+    let isOfThisActor = true;
+    for (const entry of entries) {
+      const { operation, caller, subscription } = entry;
+      isOfThisActor &&= !isStop(entry);
+      if (!isOfThisActor || (caller === undefined && subscription === undefined)) actor.push(entry);
+      else if (isReadOnly(operation)) this.#observe(actor, entry);
+      else this.#finish(entry, ['failed', actor.result]);
+    }
+    actor.exists = exists;
+  }
+
+  /** The reply to a read; undefined if the actor must be loaded first. */
+  read({ state, record, result }: ManagedActor): Reply | undefined {
+    if (state === 'absent') return ['noActor'];
+    if (state === 'unreadable') return ['failed', result];
+    const isKnown = state === 'running' || state === 'done' || state === 'failed';
+    return isKnown ? ['snapshot', record!.snapshot, record!.error] : undefined;
+  }
+
+  /** Notifies a watcher of an actor that does not exist. */
+  notifyOfAbsence(key: ActorKey, watcher: Watcher): void {
+    const error = new Error(`there is no ${key.join('/')}`);
+    this.#notify(key, watcher, 'error', new DataCodec().pack(error));
+  }
+
+  /** Returns whether the mailbox or the state has changed. */
+  #handleHead(actor: ManagedActor, head: Entry): boolean {
+    const { state } = actor;
+    const { operation } = head;
+    if (state === 'loading' || state === 'stopping') return false;
+    if (operation[0] === 'stop') {
+      if (state === 'absent') this.complete(actor, null);
+      else this.change(actor, 'stop');
+    } else if (state === 'backingOff' || state === 'unreadable') {
+      // A stop does not wait for an actor that may never process its mailbox.
+      if (actor.stops === 0) return false;
+      if (isForMachine(operation)) this.discard(actor, 'stopped');
+      else this.#observe(actor, actor.shift());
+    } else if (!isForMachine(operation)) {
+      this.#observe(actor, actor.shift());
+    } else if (state === 'running') {
+      return false;
+    } else if (state === 'absent' && operation[0] === 'start') {
+      actor.record = newRecord(head.incarnation!);
+      this.#parts.directory.noteChanged(actor);
+      this.change(actor, 'load');
+    } else {
+      this.discard(actor, state === 'absent' ? 'noActor' : state === 'done' ? 'ended' : 'failed');
+    }
+    return true;
+  }
+
+  /** Handles a read, a subscription or a watch that was taken from the mailbox. */
+  #observe(actor: ManagedActor, entry: Entry): void {
+    const { operation, subscription } = entry;
+    const { record, key } = actor;
+    if (subscription !== undefined) this.#parts.streams.activate(subscription, this.#firstChange(actor));
+    if (operation[0] === 'watch') {
+      if (record === undefined) this.notifyOfAbsence(key, operation[3]);
+      else record.watchers.push(operation[3]);
+      if (record !== undefined) this.#parts.directory.noteChanged(actor);
+      if (actor.state === 'done' || actor.state === 'failed') this.#notifyWatchers(actor);
+    }
+    this.#finish(entry, this.read(actor) ?? ['snapshot', record?.snapshot, undefined]);
+  }
+
+  #firstChange({ state, record, result }: ManagedActor): Change {
+    const error = state === 'unreadable' ? result : record?.error;
+    if (error !== undefined) return ['failed', error];
+    if (record?.snapshot === undefined) return ['absent'];
+    return ['current', [record.incarnation, record.steps], record.snapshot];
+  }
+
+  #finish(entry: Entry, reply: Reply): void {
+    const { entries, replies, transaction } = this.#parts;
+    entries.delete(entry);
+    if (entry.caller !== undefined) replies.give(entry.caller, reply);
+    if (!isReadOnly(entry.operation)) transaction.require();
+  }
+
+  /** Sends entries to the executor without waiting for the results of earlier ones, up to a stop or a poisonous entry. */
+  #dispatch(actor: ManagedActor): void {
+    const { executors, streams } = this.#parts;
+    const { mailbox, key, name } = actor;
+    const activation = actor.activation!;
+    for (; actor.dispatched < mailbox.length; actor.dispatched++) {
+      const { sequence, operation, producer, poison, incarnation } = mailbox.at(actor.dispatched)!;
+      if (operation[0] === 'stop' || poison !== undefined) return;
+      if (!isForMachine(operation)) continue;
+      const origin = producer === activation ? 'live' : incarnation === '' ? 'format4' : 'stored';
+      const sent = origin === 'live' ? withoutData(operation) : operation;
+      executors.assign(key, ['deliver', activation, sequence, sent, origin, streams.isObserved(name)]);
+    }
+  }
+
+  #execute(action: LifecycleAction, actor: ManagedActor): void {
+    const { executors, streams, directory, settings } = this.#parts;
+    const { key, name, record, activation } = actor;
+    switch (action) {
+      case 'activate':
+        this.#activate(actor);
+        return;
+      case 'deactivate':
+        if (activation === undefined) return;
+        executors.assign(key, ['unload', activation, 0]);
+        this.#byActivation.delete(activation);
+        actor.activation = undefined;
+        return;
+      case 'acknowledgeLoaded':
+        if (settings.isDurable) this.#acknowledgeSends(actor);
+        return;
+      case 'acknowledgeSends':
+        this.#acknowledgeSends(actor);
+        return;
+      case 'scheduleRestart':
+        actor.cancelRestart = this.#parts.alarm(record!.restartMs, () => {
+          this.change(actor, 'load');
+          this.advance(actor);
+        });
+        return;
+      case 'cancelRestart':
+        actor.cancelRestart?.();
+        return;
+      case 'stopInstance':
+        executors.assign(key, ['stop', activation!, actor.mailbox.at(0)!.sequence]);
+        return;
+      case 'announceEnd':
+        this.#notifyWatchers(actor);
+        return;
+      case 'remove':
+        for (const watcher of actor.takeWatchers()) this.#notify(key, watcher, 'done', undefined);
+        streams.publish(name, ['stopped']);
+        actor.record = undefined;
+        actor.result = undefined;
+        actor.strikes = undefined;
+        directory.noteChanged(actor);
+        return;
+      default:
+        action satisfies never;
+    }
+  }
+
+  #activate(actor: ManagedActor): void {
+    const { executors, streams } = this.#parts;
+    const { key, name, activation: previous, processed } = actor;
+    const { incarnation, snapshot, lastChild } = actor.record!;
+    const activation = executors.nextActivation();
+    if (previous !== undefined) this.#byActivation.delete(previous);
+    this.#byActivation.set(activation, actor);
+    actor.activation = activation;
+    actor.dispatched = 0;
+    const bytes = LOAD_BYTES + (snapshot?.byteLength ?? 0);
+    this.#loading.set(actor, bytes);
+    this.#loadingBytes += bytes;
+    const load = { key, incarnation, snapshot, lastChild, previous, isObserved: streams.isObserved(name) };
+    // Loading resumes children, so the entries that have started them must be durable.
+    executors.assign(key, ['load', activation, processed, load]);
+  }
+
+  /** Answers callers that wait only to learn that their operation is stored. */
+  #acknowledgeSends({ mailbox }: ManagedActor): void {
+    const { replies, entries, transaction } = this.#parts;
+    if (mailbox.length === 0) return;
+    for (const entry of mailbox) {
+      const { caller, operation } = entry;
+      if (caller === undefined || (operation[0] !== 'send' && operation[0] !== 'start')) continue;
+      replies.give(caller, null);
+      entry.caller = undefined;
+      entries.update(entry);
+      transaction.require();
+    }
+  }
+
+  #notifyWatchers(actor: ManagedActor): void {
+    const { key, record, result } = actor;
+    if (record!.watchers.length === 0) return;
+    const { error } = record!;
+    for (const watcher of actor.takeWatchers())
+      this.#notify(key, watcher, error === undefined ? 'done' : 'error', error ?? result);
+    this.#parts.directory.noteChanged(actor);
+  }
+
+  #notify(
+    key: ActorKey,
+    [machine, id, path]: Watcher,
+    kind: 'done' | 'error',
+    data: Uint8Array | undefined,
+  ): void {
+    this.#parts.outgoing.push([kind, machine, id, data, path, key]);
+  }
+}
+
+function isStop(entry: Entry | undefined): boolean {
+  return entry?.operation[0] === 'stop';
+}
+
+function withoutData<Given extends Operation>(operation: Given): Given {
+  return (operation as readonly unknown[]).with(3, undefined) as unknown as Given;
+}

@@ -1,0 +1,106 @@
+import { nodeOf, type Received } from '../../../actors/address.ts';
+import type { JournalView } from '../../../actors/journal.ts';
+import type { Random } from '../../../actors/world.ts';
+import type { CloseSession, Forward, Forwarded, FromShard, OpenSession, Poll, Submit } from '../messages.ts';
+import { isReadOnly } from '../operations.ts';
+import type { Intake } from './intake.ts';
+import type { Writes } from './records.ts';
+import { Sessions } from './sessions.ts';
+import type { ShardParts } from './shard-parts.ts';
+
+export interface SendersOptions {
+  readonly nodes: readonly string[];
+  readonly journal: JournalView;
+  readonly random: Random;
+}
+
+/** Serves the senders of operations: clients and other shards. Both kinds deliver exactly once by a session. */
+export class Senders {
+  readonly #parts: ShardParts;
+  readonly #intake: Intake;
+  readonly #clients: Sessions;
+  readonly #shards: Sessions;
+  /** The session of each shard, and the run of that shard which uses it. */
+  readonly #peers = new Map<string, { readonly session: number; readonly run: number }>();
+
+  constructor(parts: ShardParts, intake: Intake, { nodes, journal, random }: SendersOptions) {
+    this.#parts = parts;
+    this.#intake = intake;
+    // A journal that is new, or restored from a backup, must not reuse the numbers of sessions that clients still hold.
+    this.#clients = new Sessions('client', journal, random.integer(0, 2 ** 24));
+    this.#shards = new Sessions('shard', journal);
+    for (const [index, node] of nodes.entries()) this.#peers.set(node, { session: index + 1, run: 0 });
+  }
+
+  open({ nonce, from }: Received<OpenSession>): void {
+    const { transaction } = this.#parts;
+    transaction.require();
+    transaction.send<FromShard>(from, { type: 'sessionOpened', nonce, session: this.#clients.open() });
+  }
+
+  close({ session, notices }: CloseSession): void {
+    const { replies, streams, transaction } = this.#parts;
+    this.#parts.notices.acknowledge(notices);
+    if (session === undefined) return;
+    this.#clients.close(session);
+    replies.close(session);
+    streams.close(session);
+    transaction.require();
+  }
+
+  submit(message: Received<Submit>): void {
+    const { transaction, replies, streams } = this.#parts;
+    const { session, first, operations, stream, received, awaiting, from } = message;
+    const openStream = () => streams.open(session, stream, from);
+    const applied = this.#clients.apply(session, message, (operation, number) =>
+      this.#intake.accept(operation, [session, number], openStream),
+    );
+    if (applied.kind === 'expired') {
+      transaction.send<FromShard>(from, { type: 'sessionExpired', session, first });
+      return;
+    }
+    replies.noteAddress(session, from);
+    for (const number of received) replies.acknowledge([session, number]);
+    for (const number of awaiting) replies.repeat([session, number]);
+    if (applied.kind === 'gap') {
+      transaction.send<FromShard>(from, { type: 'sessionGap', session, expected: applied.expected });
+    } else if (operations.length > 0) {
+      // Also for duplicates: the commit proves to the reads in this message that the node still leads.
+      if (!operations.every(isReadOnly)) transaction.require();
+      transaction.send<FromShard>(from, { type: 'submitted', session, first, results: applied.results });
+    }
+  }
+
+  poll(message: Received<Poll>): void {
+    const { transaction, streams, notices } = this.#parts;
+    const { stream, notices: after, from } = message;
+    const sent = streams.poll(message);
+    notices.acknowledge(after);
+    transaction.send<FromShard>(from, { type: 'polled', stream, sent, after, ...notices.page(after) });
+  }
+
+  forward(message: Received<Forward>): void {
+    const { run, first, operations, from } = message;
+    let peer = this.#peers.get(nodeOf(from));
+    if (peer === undefined || run < peer.run) return;
+    if (run > peer.run) {
+      // Shards without a disk have no sessions until their first message.
+      if (peer.run > 0) this.#shards.close(peer.session);
+      peer = { session: this.#shards.open(), run };
+      this.#peers.set(nodeOf(from), peer);
+    }
+    const applied = this.#shards.apply(peer.session, message, (operation) => {
+      this.#intake.accept(operation);
+      return null;
+    });
+    if (applied.kind !== 'results') return;
+    const { transaction } = this.#parts;
+    transaction.require();
+    transaction.send<Forwarded>(from, { type: 'forwarded', run, upTo: first + operations.length - 1 });
+  }
+
+  collect(writes: Writes): void {
+    this.#clients.collect(writes);
+    this.#shards.collect(writes);
+  }
+}

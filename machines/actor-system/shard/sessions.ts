@@ -1,0 +1,70 @@
+import type { JournalView } from '../../../actors/journal.ts';
+import { DISCARDED, resultOf, type SessionCounters, SessionTable } from '../../replication/session-table.ts';
+import type { Numbered, Result } from '../messages.ts';
+import type { Operation } from '../operations.ts';
+import { put, readValue, TABLES, type Writes } from './records.ts';
+
+export type Applied =
+  | { readonly kind: 'results'; readonly results: readonly Result[] }
+  | { readonly kind: 'gap'; readonly expected: number }
+  | { readonly kind: 'expired' };
+
+/**
+ * Applies the numbered operations of many senders exactly once and in order, and remembers their results. It uses the session
+ * table of the replicated log, stored in the shard's journal. Clients and other shards have separate tables, so that no number of
+ * clients can make the session of a shard expire.
+ */
+export class Sessions {
+  readonly #name: 'client' | 'shard';
+  readonly #table: SessionTable;
+
+  /** `skipped`: how many session numbers to leave unused. */
+  constructor(name: 'client' | 'shard', journal: JournalView, skipped = 0) {
+    this.#name = name;
+    const { nextSession = 1, uses = 0 } =
+      readValue<SessionCounters>(journal.get([TABLES.sessionCounters, name])) ?? {};
+    const records = Array.from(
+      journal.range([TABLES.session, name]),
+      ([key, bytes]) => [Number(key[2]), new Uint8Array(bytes)] as const,
+    );
+    this.#table = SessionTable.restore({ nextSession: nextSession + skipped, uses }, records);
+  }
+
+  /** Opens a session whose next operation follows number `last`. */
+  open(last = 0): number {
+    const number = this.#table.open();
+    this.#table.skipTo(this.#table.use(number)!, last);
+    return number;
+  }
+
+  close(session: number): void {
+    this.#table.close(session);
+  }
+
+  /** Calls `accept` for each operation that is new, and returns the results of all. */
+  apply(
+    number: number,
+    { first, operations, acknowledged }: Numbered,
+    accept: (operation: Operation, number: number) => Result,
+  ): Applied {
+    const session = this.#table.use(number);
+    if (session === undefined) return { kind: 'expired' };
+    // Reads are answered without a commit, so after a crash the sender may be ahead.
+    this.#table.skipTo(session, acknowledged);
+    this.#table.acknowledge(session, acknowledged);
+    if (operations.length > 0 && first > session.last + 1) return { kind: 'gap', expected: session.last + 1 };
+    const results = operations.map((operation, index) => {
+      if (first + index > session.last) this.#table.keep(session, accept(operation, first + index));
+      const result = resultOf(session, first + index);
+      return result === DISCARDED ? 'forgotten' : (result as Result);
+    });
+    return { kind: 'results', results };
+  }
+
+  collect(writes: Writes): void {
+    const dirty = this.#table.takeDirty();
+    if (writes === undefined || dirty.length === 0) return;
+    for (const [number, value] of dirty) writes.push({ key: [TABLES.session, this.#name, number], value });
+    writes.push(put([TABLES.sessionCounters, this.#name], this.#table.counters));
+  }
+}

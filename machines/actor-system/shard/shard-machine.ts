@@ -1,0 +1,121 @@
+import { setup } from 'xstate';
+import { addressOf, type Received } from '../../../actors/address.ts';
+import { awaitDurable, type Effect, type PersistedEvent, send } from '../../../actors/effects.ts';
+import { SHARD, type ToShard } from '../messages.ts';
+import { upgradeFromFormat4 } from './format-4.ts';
+import { Shard, type ShardOptions } from './shard.ts';
+
+export interface ShardContext {
+  readonly options: ShardOptions;
+  /** Undefined while recovering. */
+  shard: Shard | undefined;
+  /** Requests that have arrived while recovering. */
+  readonly early: Received<ToShard>[];
+  isEndOfTurnScheduled: boolean;
+  /** Set when the host closes: what to call once the shard has drained. */
+  drained: (() => void) | undefined;
+}
+
+interface Arguments {
+  readonly context: ShardContext;
+  readonly event: Received<ToShard> | PersistedEvent | { readonly type: 'wake' | 'endTurn' };
+}
+type OnlyContext = Pick<Arguments, 'context'>;
+
+const EARLY_REQUESTS_MAX = 10_000;
+
+/** Requests that add work. A draining shard ignores them, and their senders retry at the next leader or the next start. */
+const WORK = ['submit', 'openSession', 'forward', 'list'] as const;
+const OTHERS = ['closeSession', 'poll', 'forwarded', 'count'] as const;
+
+function onEach<Action extends string>(types: readonly ToShard['type'][], actions: Action) {
+  return Object.fromEntries(types.map((type) => [type, { actions }]));
+}
+
+/** The lifecycle of a shard. */
+export const shardMachine = setup({
+  types: {} as { context: ShardContext; events: Arguments['event']; input: ShardContext },
+  guards: {
+    isHostClosing: ({ context }: OnlyContext) => context.drained !== undefined,
+  },
+  actions: {
+    upgradeJournal({ context: { options } }: OnlyContext): Effect[] {
+      const writes = options.settings.isDurable ? upgradeFromFormat4(options.journal, options.nodes) : [];
+      return [{ effect: 'persist', writes }, awaitDurable(0)];
+    },
+
+    keepRequest({ context: { early }, event }: Arguments): Effect[] {
+      if (early.length < EARLY_REQUESTS_MAX) early.push(event as Received<ToShard>);
+      return [];
+    },
+
+    recover({ context }: OnlyContext): Effect[] {
+      context.shard = new Shard(context.options);
+      for (const request of context.early.splice(0)) context.shard.handle(request);
+      return scheduleEndOfTurn(context);
+    },
+
+    handleRequest({ context, event }: Arguments): Effect[] {
+      context.shard!.handle(event as Received<ToShard>);
+      return scheduleEndOfTurn(context);
+    },
+
+    runDeferred({ context }: OnlyContext): Effect[] {
+      context.shard!.runDeferred();
+      return scheduleEndOfTurn(context);
+    },
+
+    noteDurable({ context }: OnlyContext): Effect[] {
+      context.shard!.noteDurable();
+      return scheduleEndOfTurn(context);
+    },
+
+    endTurn({ context }: OnlyContext): Effect[] {
+      context.isEndOfTurnScheduled = false;
+      return context.shard!.endTurn();
+    },
+
+    drainExecutors({ context }: OnlyContext): Effect[] {
+      context.shard!.drain(context.drained!);
+      return scheduleEndOfTurn(context);
+    },
+  },
+}).createMachine({
+  id: 'shard',
+  context: ({ input }) => input,
+  initial: 'recovering',
+  states: {
+    /** The journal is read once its upgrade to the current format, if it needs one, is durable. */
+    recovering: {
+      entry: 'upgradeJournal',
+      on: {
+        ...onEach([...WORK, ...OTHERS], 'keepRequest'),
+        persisted: { target: 'open', actions: 'recover' },
+      },
+    },
+    open: {
+      initial: 'serving',
+      states: {
+        serving: {
+          on: onEach(WORK, 'handleRequest'),
+          always: { guard: 'isHostClosing', target: 'draining' },
+        },
+        /** The executors finish their tasks and stop their actors, and the last results are stored. */
+        draining: { entry: 'drainExecutors' },
+      },
+      on: {
+        ...onEach(OTHERS, 'handleRequest'),
+        wake: { actions: 'runDeferred' },
+        persisted: { actions: 'noteDurable' },
+        endTurn: { actions: 'endTurn' },
+      },
+    },
+  },
+});
+
+/** A message to the role itself is delivered after all others of the turn, so these share one transaction. */
+function scheduleEndOfTurn(context: ShardContext): Effect[] {
+  if (context.isEndOfTurnScheduled) return [];
+  context.isEndOfTurnScheduled = true;
+  return [send(addressOf(context.options.node, SHARD), { type: 'endTurn' })];
+}

@@ -1,0 +1,35 @@
+import type { Alarm, Clock } from '../../../actors/world.ts';
+import type { Operation } from '../operations.ts';
+import type { Queue } from '../queue.ts';
+import type { ResolvedSettings } from '../settings.ts';
+import type { Directory } from './directory.ts';
+import type { Executors } from './executors.ts';
+import type { MailboxEntries } from './mailbox-entries.ts';
+import type { Notices } from './notices.ts';
+import type { Replies } from './replies.ts';
+import type { Streams } from './streams.ts';
+import type { Transaction } from './transaction.ts';
+
+export interface ShardSettings extends ResolvedSettings {
+  /** False for a shard without a disk, which writes nothing and evicts nothing. */
+  readonly isDurable: boolean;
+}
+
+/** The state and the services that the parts of a shard share. */
+export interface ShardParts {
+  readonly settings: ShardSettings;
+  readonly transaction: Transaction;
+  readonly directory: Directory;
+  readonly entries: MailboxEntries;
+  readonly executors: Executors;
+  readonly replies: Replies;
+  readonly streams: Streams;
+  readonly notices: Notices;
+  /** Operations that actors have sent. The shard routes them before it commits. */
+  readonly outgoing: Queue<Operation>;
+  /** The callbacks of both run in a turn of the shard. */
+  readonly clock: Pick<Clock, 'now' | 'after'>;
+  readonly alarm: Alarm;
+  readonly timeMs: () => number;
+  warn(warning: Error): void;
+}

@@ -1,0 +1,261 @@
+import { nodeOf, type Received } from '../../../actors/address.ts';
+import { type Effect, warn } from '../../../actors/effects.ts';
+import type { JournalView, JournalWrite } from '../../../actors/journal.ts';
+import type { ProgramContext } from '../../../actors/program.ts';
+import type { ActorState } from '../../../actors/views.ts';
+import type { NodeWorker, WorkerEnd } from '../../../actors/worker.ts';
+import type { Cancel } from '../../../actors/world.ts';
+import type { Report } from '../executor-messages.ts';
+import type { Counted, ToShard } from '../messages.ts';
+import { keyOf, type Operation } from '../operations.ts';
+import { placeActor } from '../placement.ts';
+import { Queue } from '../queue.ts';
+import { ActorViews } from './actor-views.ts';
+import { Directory } from './directory.ts';
+import { Eviction } from './eviction.ts';
+import { type ExecutorLink, Executors } from './executors.ts';
+import { Intake } from './intake.ts';
+import { Lists } from './lists.ts';
+import { MailboxEntries } from './mailbox-entries.ts';
+import { Notices } from './notices.ts';
+import { Outbox } from './outbox.ts';
+import { ActorRecords } from './records.ts';
+import { Replies } from './replies.ts';
+import { Runner } from './runner.ts';
+import { Senders } from './senders.ts';
+import type { ShardParts, ShardSettings } from './shard-parts.ts';
+import { Streams } from './streams.ts';
+import { Supervisor } from './supervisor.ts';
+import { Transaction } from './transaction.ts';
+import { WakeUps } from './wake-ups.ts';
+
+/** How long a commit waits for the results of the operations in it, so that both share one flush. */
+const RESULTS_WAIT_MS = 2;
+
+export interface ShardOptions
+  extends Pick<ProgramContext, 'node' | 'nodes' | 'clock' | 'random' | 'tracer'>,
+    Required<Pick<ProgramContext, 'timeMs' | 'alarm'>> {
+  readonly journal: JournalView;
+  readonly settings: ShardSettings;
+  readonly workers: readonly NodeWorker[];
+  /** The number of the leadership that the shard runs under; 0 if it is not replicated. */
+  readonly run: number;
+  /** Requests a turn that calls {@link Shard.runDeferred}. */
+  readonly wake: () => void;
+}
+
+/**
+ * The durable side of a group of actors: sessions, mailboxes, snapshots and subscriptions. It never runs or unpacks user code.
+ *
+ * ```
+ *  clients ─▶ senders ─▶ intake ─▶ mailbox ─▶ runner ─ ─ ─▶ executor (another thread)
+ *     ▲                               ▲                         │
+ *     └── replies, streams, notices ◀─┴──── supervisor ◀─ ─ ─ ─ ┘
+ * ```
+ * All changes of a turn form one transaction, and no message leaves before it is durable.
+ */
+export class Shard {
+  readonly #options: ShardOptions;
+  readonly #parts: ShardParts;
+  readonly #intake: Intake;
+  readonly #senders: Senders;
+  readonly #supervisor: Supervisor;
+  readonly #outbox: Outbox;
+  readonly #wakeUps: WakeUps;
+  readonly #eviction: Eviction;
+  readonly #lists: Lists;
+  readonly #views: ActorViews;
+  /** Callbacks of timers and executors that wait for a turn. */
+  #deferred: (() => void)[] = [];
+  #warnings: Effect[] = [];
+  /** The highest sequence number that was committed. */
+  #committed: number;
+  /** Defined while a commit waits for results. */
+  #cancelWait: Cancel | undefined;
+  /** Defined while draining: the executors that have not finished, and what to call when all is stored. */
+  #drain: { readonly links: Set<ExecutorLink>; readonly done: () => void } | undefined;
+
+  /** Reads the journal. */
+  constructor(options: ShardOptions) {
+    const { node, nodes, journal, settings, workers, run, clock, random, timeMs, alarm, tracer } = options;
+    const { isDurable } = settings;
+    this.#options = options;
+    const transaction = new Transaction();
+    const records = new ActorRecords(journal);
+    const entries = new MailboxEntries(journal);
+    const replies = new Replies(journal, transaction, timeMs);
+    for (const { caller } of entries.recovered) if (caller !== undefined) replies.expect(caller);
+    this.#committed = entries.last;
+    const listener = {
+      reported: (reports: readonly Report[], link: ExecutorLink) => this.#handleReports(reports, link),
+      ended: (end: WorkerEnd, link: ExecutorLink) => this.#handleEnd(end, link),
+    };
+    const durable = isDurable ? entries.last : Number.POSITIVE_INFINITY;
+    const warnOf = (warning: Error) => void this.#warnings.push(warn(warning));
+    // Numbers that a shard without a disk hands out must be higher after each restart.
+    const origin = isDurable ? 0 : Math.floor(timeMs() * 1000) + 1;
+    const parts: ShardParts = {
+      settings,
+      transaction,
+      entries,
+      replies,
+      directory: new Directory(isDurable ? records : undefined, transaction, entries.recovered.splice(0)),
+      executors: new Executors(workers, { run, durable }, listener, (callback) => this.#defer(callback)),
+      streams: new Streams(transaction, clock),
+      notices: new Notices(journal, transaction, origin, warnOf),
+      outgoing: new Queue<Operation>(),
+      clock: { now: () => clock.now(), after: (ms, run) => this.#inTurn((due) => clock.after(ms, due), run) },
+      alarm: (atMs, run) => this.#inTurn((due) => alarm(atMs, due), run),
+      timeMs,
+      warn: warnOf,
+    };
+    this.#parts = parts;
+    const runner = new Runner(parts);
+    const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
+      .map((part) => Math.floor(part).toString(36))
+      .join('');
+    this.#intake = new Intake(parts, runner, { isReplicated: run > 0, nonce });
+    this.#senders = new Senders(parts, this.#intake, { nodes, journal, random });
+    this.#views = new ActorViews(node, tracer ?? (() => undefined));
+    this.#supervisor = new Supervisor(parts, runner, this.#views);
+    const others = nodes.filter((other) => other !== node);
+    this.#outbox = new Outbox({ nodes: others, run: origin, journal, transaction, clock: parts.clock });
+    this.#wakeUps = new WakeUps(parts, runner, records);
+    this.#eviction = new Eviction(parts, runner, records, this.#wakeUps);
+    this.#lists = new Lists(parts, records);
+  }
+
+  handle(message: Received<ToShard>): void {
+    const { transaction, directory, notices } = this.#parts;
+    switch (message.type) {
+      case 'submit':
+        this.#senders.submit(message);
+        return;
+      case 'openSession':
+        this.#senders.open(message);
+        return;
+      case 'closeSession':
+        this.#senders.close(message);
+        return;
+      case 'poll':
+        this.#senders.poll(message);
+        return;
+      case 'forward':
+        this.#senders.forward(message);
+        return;
+      case 'forwarded':
+        this.#outbox.acknowledge(nodeOf(message.from), message);
+        return;
+      case 'list':
+        this.#lists.list(message);
+        return;
+      case 'count': {
+        const counts = { inMemory: directory.size, deadLetters: notices.deadLetters };
+        transaction.send<Counted>(message.from, { type: 'counted', id: message.id, ...counts });
+        return;
+      }
+      default:
+        message satisfies never;
+    }
+  }
+
+  runDeferred(): void {
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (const callback of deferred) callback();
+  }
+
+  noteDurable(): void {
+    this.#parts.transaction.noteDurable();
+  }
+
+  /** Sends the new tasks to the executors, and commits the changes of the turn unless these can wait. */
+  endTurn(): Effect[] {
+    const { transaction, executors, settings, clock } = this.#parts;
+    if (this.#drain === undefined) this.#wakeUps.wake();
+    this.#route();
+    if (this.#drain === undefined) this.#eviction.check();
+    const hasSentTasks = executors.send();
+    const mayWait = settings.isDurable && transaction.urgency === 'required' && this.#drain === undefined;
+    if (mayWait && hasSentTasks) this.#cancelWait ??= clock.after(RESULTS_WAIT_MS, () => transaction.hurry());
+    const effects = mayWait && this.#cancelWait !== undefined ? [] : this.#commit();
+    return this.#warnings.length === 0 ? effects : [...effects, ...this.#warnings.splice(0)];
+  }
+
+  /** Lets the executors finish their tasks and stop their actors. Calls `done` when their last results are durable. */
+  drain(done: () => void): void {
+    const { executors, settings } = this.#parts;
+    this.#drain = { links: new Set(executors.links), done };
+    for (const link of executors.links) executors.drain(link, settings.closeGraceMs);
+  }
+
+  /** Another node continues with the actors: stops them here. */
+  stop(): void {
+    this.#parts.executors.close();
+  }
+
+  actors(): Iterable<ActorState> {
+    return this.#views.of(this.#parts.directory.all);
+  }
+
+  #route(): void {
+    const { outgoing } = this.#parts;
+    const { node, nodes } = this.#options;
+    for (let operation = outgoing.shift(); operation !== undefined; operation = outgoing.shift()) {
+      const destination = placeActor(keyOf(operation), nodes);
+      if (destination === node) this.#intake.accept(operation);
+      else this.#outbox.push(destination, operation);
+    }
+  }
+
+  #commit(): Effect[] {
+    const { transaction, entries, executors, directory, replies, streams, notices, settings } = this.#parts;
+    this.#cancelWait?.();
+    this.#cancelWait = undefined;
+    for (const sender of [replies, streams, notices, this.#outbox]) sender.send();
+    if (settings.isDurable && transaction.urgency === 'optional') return transaction.commit([]);
+    const writes: JournalWrite[] = [];
+    for (const part of [this.#senders, entries, directory, replies, notices, this.#outbox])
+      part.collect(settings.isDurable ? writes : undefined);
+    const { last } = entries;
+    if (settings.isDurable && last > this.#committed)
+      transaction.afterDurable(() => executors.noteDurable(last));
+    this.#committed = last;
+    return transaction.commit(writes);
+  }
+
+  #handleReports(reports: readonly Report[], link: ExecutorLink): void {
+    for (const report of reports) {
+      if (report[0] === 'drained') this.#noteDrained(link);
+      else this.#supervisor.handle(report, link);
+    }
+  }
+
+  #handleEnd(end: WorkerEnd, link: ExecutorLink): void {
+    if (this.#drain !== undefined) this.#noteDrained(link);
+    else for (const actor of this.#supervisor.executorEnded(end, link)) this.#wakeUps.noteInterrupted(actor);
+  }
+
+  #noteDrained(link: ExecutorLink): void {
+    const drain = this.#drain;
+    if (drain?.links.delete(link) && drain.links.size === 0) this.#parts.transaction.afterDurable(drain.done);
+  }
+
+  #defer(callback: () => void): void {
+    if (this.#deferred.push(callback) === 1) this.#options.wake();
+  }
+
+  /** Starts a timer whose callback runs in a turn, unless it is cancelled before that turn. */
+  #inTurn(start: (due: () => void) => Cancel, run: () => void): Cancel {
+    let isCancelled = false;
+    const cancel = start(() =>
+      this.#defer(() => {
+        if (!isCancelled) run();
+      }),
+    );
+    return () => {
+      isCancelled = true;
+      cancel();
+    };
+  }
+}

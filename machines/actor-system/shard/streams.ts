@@ -1,0 +1,192 @@
+import type { Address } from '../../../actors/address.ts';
+import type { Clock } from '../../../actors/world.ts';
+import { partsBySize, sizeMark } from '../../replication/limits.ts';
+import { SESSIONS_MAX } from '../../replication/session-table.ts';
+import type { Change, Poll, StreamLost, Update, Updates } from '../messages.ts';
+import { Queue } from '../queue.ts';
+import type { Transaction } from './transaction.ts';
+
+/** A client that is further behind than this loses its stream, and is resynchronized. */
+const UPDATES_MAX = 10_000;
+const BYTES_MAX = 32 * 1024 * 1024;
+/** Clients with subscriptions poll every second. One that is silent for this long may be gone. */
+const SILENT_MS_MAX = 60_000;
+
+/** The updates for all subscriptions of one client. */
+export interface Stream {
+  readonly id: number;
+  readonly address: Address;
+  readonly subscriptions: Map<number, Subscription>;
+  /** Updates that the client has not acknowledged. The first has the number `acknowledged + 1`. */
+  readonly updates: Queue<Update>;
+  acknowledged: number;
+  /** The number of the last update that was sent. */
+  sent: number;
+  bytes: number;
+  contactMs: number;
+  isLost: boolean;
+}
+
+export interface Subscription {
+  readonly id: number;
+  /** The unique name of the actor. */
+  readonly actor: string;
+  readonly stream: Stream;
+  /** False while earlier operations wait in the actor's mailbox. */
+  isActive: boolean;
+}
+
+/** Delivers the changes of actors to subscribers, in order and without loss. Streams live in memory only. */
+export class Streams {
+  readonly #transaction: Transaction;
+  readonly #clock: Clock;
+  /** By session. */
+  readonly #streams = new Map<number, Stream>();
+  readonly #byActor = new Map<string, Set<Subscription>>();
+  readonly #unsent = new Set<Stream>();
+
+  constructor(transaction: Transaction, clock: Clock) {
+    this.#transaction = transaction;
+    this.#clock = clock;
+  }
+
+  isObserved(actor: string): boolean {
+    return this.#byActor.size > 0 && this.#byActor.has(actor);
+  }
+
+  /** Returns the stream of a session, and replaces an older one. Returns undefined if this one is outdated or lost. */
+  open(session: number, id: number, address: Address): Stream | undefined {
+    let stream = this.#streams.get(session);
+    if (stream === undefined || stream.id < id) {
+      this.close(session);
+      this.#dropSilent();
+      const empty = {
+        subscriptions: new Map(),
+        updates: new Queue<Update>(),
+        acknowledged: 0,
+        sent: 0,
+        bytes: 0,
+      };
+      stream = { id, address, ...empty, contactMs: 0, isLost: false };
+      this.#streams.set(session, stream);
+      if (this.#streams.size > SESSIONS_MAX) this.close(this.#streams.keys().next().value!);
+    }
+    stream.contactMs = this.#clock.now();
+    if (stream.isLost) this.#reportLoss(stream);
+    return stream.id === id && !stream.isLost ? stream : undefined;
+  }
+
+  close(session: number): void {
+    const stream = this.#streams.get(session);
+    if (stream !== undefined) this.#drop(stream);
+    this.#streams.delete(session);
+  }
+
+  /** Adds an inactive subscription. Returns undefined if the stream has it already. */
+  subscribe(stream: Stream, id: number, actor: string): Subscription | undefined {
+    if (stream.subscriptions.has(id)) return undefined;
+    const subscription = { id, actor, stream, isActive: false };
+    stream.subscriptions.set(id, subscription);
+    this.#byActor.set(actor, (this.#byActor.get(actor) ?? new Set()).add(subscription));
+    return subscription;
+  }
+
+  unsubscribe(session: number, id: number): void {
+    const subscription = this.#streams.get(session)?.subscriptions.get(id);
+    if (subscription !== undefined) this.#remove(subscription);
+  }
+
+  /** Sends the first change of a subscription, unless it has ended meanwhile. */
+  activate(subscription: Subscription, change: Change): void {
+    const { id, stream } = subscription;
+    if (stream.subscriptions.get(id) !== subscription) return;
+    subscription.isActive = true;
+    this.#append(stream, [[id], change]);
+  }
+
+  publish(actor: string, change: Change): void {
+    if (!this.isObserved(actor)) return;
+    const byStream = new Map<Stream, number[]>();
+    for (const { id, stream, isActive } of this.#byActor.get(actor)!) {
+      if (!isActive) continue;
+      if (!byStream.has(stream)) byStream.set(stream, []);
+      byStream.get(stream)!.push(id);
+    }
+    for (const [stream, ids] of byStream) this.#append(stream, [ids, change]);
+  }
+
+  /** Handles an acknowledgement. Returns the number of the last update that was sent on the stream. */
+  poll({ session, stream: id, received, isMissingUpdates }: Poll): number {
+    const stream = session === undefined ? undefined : this.#streams.get(session);
+    if (stream?.id !== id) return 0;
+    stream.contactMs = this.#clock.now();
+    if (stream.isLost) this.#reportLoss(stream);
+    const { sent } = stream;
+    for (; stream.acknowledged < received && stream.updates.length > 0; stream.acknowledged++)
+      stream.bytes -= bytesOf(stream.updates.shift()!);
+    stream.sent = isMissingUpdates ? stream.acknowledged : Math.max(sent, stream.acknowledged);
+    this.#unsent.add(stream);
+    return sent;
+  }
+
+  /** Adds the new updates to the transaction's messages. */
+  send(): void {
+    for (const stream of this.#unsent) {
+      const { id, address, sent, acknowledged } = stream;
+      const unsent = stream.updates.slice(sent - acknowledged);
+      if (unsent.length === 0) continue;
+      stream.sent += unsent.length;
+      for (const { from, items: updates, bytes } of partsBySize(unsent, bytesOf)) {
+        const message: Updates = { type: 'updates', stream: id, first: sent + 1 + from, updates };
+        this.#transaction.send(address, { ...message, ...sizeMark(bytes) });
+      }
+    }
+    this.#unsent.clear();
+  }
+
+  #append(stream: Stream, update: Update): void {
+    const { updates, subscriptions, contactMs } = stream;
+    // The first update of each subscription does not count, or a client with many could never be resynchronized.
+    const isBehind =
+      update[1][0] === 'step' &&
+      (updates.length >= UPDATES_MAX + subscriptions.size || stream.bytes > BYTES_MAX);
+    if (isBehind || this.#clock.now() - contactMs > SILENT_MS_MAX) {
+      this.#drop(stream);
+      this.#reportLoss(stream);
+      return;
+    }
+    updates.push(update);
+    stream.bytes += bytesOf(update);
+    this.#unsent.add(stream);
+  }
+
+  #dropSilent(): void {
+    const sinceMs = this.#clock.now() - SILENT_MS_MAX;
+    for (const stream of this.#streams.values())
+      if (stream.contactMs < sinceMs && stream.subscriptions.size > 0) this.#drop(stream);
+  }
+
+  #drop(stream: Stream): void {
+    for (const subscription of stream.subscriptions.values()) this.#remove(subscription);
+    stream.updates.takeAll();
+    stream.isLost = true;
+  }
+
+  #reportLoss({ id, address }: Stream): void {
+    this.#transaction.send<StreamLost>(address, { type: 'streamLost', stream: id });
+  }
+
+  #remove(subscription: Subscription): void {
+    const { id, actor, stream } = subscription;
+    stream.subscriptions.delete(id);
+    const ofActor = this.#byActor.get(actor);
+    ofActor?.delete(subscription);
+    if (ofActor?.size === 0) this.#byActor.delete(actor);
+  }
+}
+
+function bytesOf([subscriptions, change]: Update): number {
+  const header = 64 + 4 * subscriptions.length;
+  if (change[0] === 'step') return change[2].reduce((sum, [, data]) => sum + data.byteLength, header);
+  return header + (change[0] === 'current' ? change[2].byteLength : (change[1]?.byteLength ?? 0));
+}

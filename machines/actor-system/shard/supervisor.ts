@@ -1,0 +1,237 @@
+import type { EventObject } from 'xstate';
+import { SynodError } from '../../../actors/errors.ts';
+import type { WorkerEnd } from '../../../actors/worker.ts';
+import { DataCodec } from '../data/data-codec.ts';
+import { ExecutorEndedError, PoisonousEventError, UncaughtError } from '../errors.ts';
+import type { Report, State } from '../executor-messages.ts';
+import type { Notification } from '../messages.ts';
+import { detached, type InputOperation, isForMachine, keyOf, type Operation } from '../operations.ts';
+import type { ActorViews } from './actor-views.ts';
+import type { ExecutorLink } from './executors.ts';
+import type { ManagedActor } from './managed-actor.ts';
+import type { Runner } from './runner.ts';
+import type { ShardParts } from './shard-parts.ts';
+
+/** A failure this long after the last restart is not "in a row". */
+const STEADY_MS = 10_000;
+/** Code that ends the thread this often is not run again. One hang is enough, since each one delays the other actors. */
+const STRIKES_MAX = 3;
+/** Asynchronous code has no entry that could be completed, so its strikes expire instead. */
+const STRIKES_EXPIRE_MS = 600_000;
+
+/** Applies the reports of executors to the actors, and decides what happens when a machine throws or ends its thread. */
+export class Supervisor {
+  readonly #parts: ShardParts;
+  readonly #runner: Runner;
+  readonly #views: ActorViews;
+  /** Unpacks data for messages only, without the user's codecs. */
+  readonly #codec = new DataCodec(undefined, { isLenient: true });
+
+  constructor(parts: ShardParts, runner: Runner, views: ActorViews) {
+    this.#parts = parts;
+    this.#runner = runner;
+    this.#views = views;
+  }
+
+  handle(report: Exclude<Report, { readonly 0: 'drained' }>, link: ExecutorLink): void {
+    const { outgoing, notices, transaction, executors, warn } = this.#parts;
+    switch (report[0]) {
+      case 'sent':
+        outgoing.push(detached(report[1]));
+        return;
+      case 'unsent':
+        notices.deadLetter(report[1], 'rejected');
+        return;
+      case 'waiting':
+        link.awaited = report[1];
+        if (report[1] > executors.durable) transaction.hurry();
+        return;
+      case 'warning':
+        warn(new SynodError(report[1], report[2]));
+        return;
+      case 'arrived':
+        this.#addInput(report[3], report[1], report[2]);
+        return;
+      default:
+    }
+    const actor = this.#runner.actorOf(report[1] as number);
+    const isActive = actor?.state === 'loading' || actor?.state === 'running';
+    if (report[0] === 'stopped' && actor?.state === 'stopping') this.#stop(actor, 'stopped');
+    else if (isActive) this.#handleResult(actor, report);
+    else if (report[0] === 'failed') warn(new UncaughtError(this.#codec.unpack(report[2])));
+  }
+
+  /** Blames the code that has ended an executor. Returns the other actors that must be loaded again for children or timers. */
+  executorEnded({ reason, owner, step }: WorkerEnd, link: ExecutorLink): ManagedActor[] {
+    const { directory, executors, warn } = this.#parts;
+    const suspect = this.#runner.actorOf(owner);
+    warn(new ExecutorEndedError(suspect?.key.join('/'), reason));
+    const affected = [...directory.all].filter(
+      ({ state, key }) =>
+        (state === 'loading' || state === 'running' || state === 'stopping') &&
+        executors.linkOf(key) === link,
+    );
+    const others: ManagedActor[] = [];
+    // The suspect goes first: alone on a new thread, it cannot be blamed for the memory that others use.
+    for (const actor of affected.sort((a, b) => Number(b === suspect) - Number(a === suspect))) {
+      if (actor.state === 'stopping') {
+        this.#stop(actor, 'executorEnded');
+        continue;
+      }
+      this.#runner.change(actor, 'executorEnded');
+      if (actor === suspect) this.#blame(actor, reason, step);
+      if (actor.mailbox.length > 0) this.#advance(actor);
+      else if (actor.record!.dueMs !== undefined) others.push(actor);
+    }
+    return others;
+  }
+
+  #handleResult(actor: ManagedActor, report: Report): void {
+    const runner = this.#runner;
+    if (report[0] !== 'loaded') this.#parts.transaction.hurry();
+    if (report[0] === 'loaded' || report[0] === 'stepped') {
+      this.#applyState(actor, report[2], report[0] === 'stepped');
+    } else if (report[0] === 'skipped') {
+      runner.discard(actor, 'noActor');
+    } else if (report[0] === 'threw' || report[0] === 'failed') {
+      // Keys of the children that the failed step has started must not be used for others.
+      if (actor.record!.snapshot !== undefined) actor.record!.lastChild = report[3];
+      this.#fail(actor, new Uint8Array(report[2]), report[0] === 'threw', true);
+    } else if (report[0] === 'unreadable') {
+      actor.result = new Uint8Array(report[2]);
+      runner.change(actor, 'unreadable');
+      this.#parts.streams.publish(actor.name, ['failed', actor.result]);
+      runner.rejectWaiting(actor);
+    }
+    this.#advance(actor);
+  }
+
+  #applyState(
+    actor: ManagedActor,
+    [snapshot, dueMs, output, notifications, type]: State,
+    isStep: boolean,
+  ): void {
+    const { directory, streams } = this.#parts;
+    const record = actor.record!;
+    const before = record.snapshot;
+    if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
+    record.dueMs = dueMs;
+    if (snapshot !== undefined) record.snapshot = new Uint8Array(snapshot);
+    this.#views.noteState(actor, type, isStep ? before : undefined);
+    if (isStep || notifications.length > 0) {
+      record.steps += 1;
+      if (streams.isObserved(actor.name)) {
+        const copies = notifications.map(
+          ([kind, data]): Notification => [kind, data ? new Uint8Array(data) : record.snapshot!],
+        );
+        streams.publish(actor.name, ['step', [record.incarnation, record.steps], copies]);
+      }
+    }
+    if (isStep) {
+      const isAsk = actor.mailbox.at(0)!.operation[0] === 'ask';
+      actor.processed = this.#runner.complete(
+        actor,
+        isAsk ? ['snapshot', record.snapshot, undefined] : null,
+      ).sequence;
+    }
+    if (output !== undefined) {
+      actor.result = new Uint8Array(output);
+      this.#runner.change(actor, 'finished');
+    } else if (actor.state === 'loading') {
+      this.#runner.change(actor, 'loaded');
+    }
+  }
+
+  /** The record still has the last good snapshot. `isOfEntry`: the first entry of the mailbox has caused the error. */
+  #fail(actor: ManagedActor, error: Uint8Array, isOfEntry: boolean, mayRestart: boolean): void {
+    const { settings, timeMs, notices, streams, directory } = this.#parts;
+    const { restartsMax, backOffMs } = settings.supervision;
+    const record = actor.record!;
+    const nowMs = timeMs();
+    if (nowMs - record.restartMs > STEADY_MS) record.restarts = 0;
+    const restarts = mayRestart && record.restarts < restartsMax;
+    const kind = actor.mailbox.at(0)?.operation[0];
+    // A machine that has not initialized has nothing else to restart from than its input.
+    if (isOfEntry && !(restarts && kind === 'start')) {
+      const { operation } = this.#runner.complete(actor, kind === 'ask' ? ['failed', error] : null);
+      notices.deadLetter(operation, 'threw');
+      if (!restarts) actor.failedOperation = operation;
+    }
+    notices.add(['failed', actor.key, error, restarts]);
+    directory.noteChanged(actor);
+    if (restarts) {
+      const waitMs = backOffMs === 0 ? 0 : backOffMs * 2 ** record.restarts;
+      record.restartMs = Math.min(Math.ceil(nowMs + waitMs), Number.MAX_SAFE_INTEGER);
+      record.dueMs = record.restartMs;
+      record.restarts += 1;
+    } else {
+      record.error = error;
+      record.dueMs = undefined;
+      streams.publish(actor.name, ['failed', error]);
+    }
+    this.#runner.change(actor, restarts ? 'backOff' : 'fail');
+  }
+
+  #blame(actor: ManagedActor, reason: WorkerEnd['reason'], step: number): void {
+    const strikesMax = reason === 'hung' ? 1 : STRIKES_MAX;
+    if (step !== 0) {
+      const entry = actor.mailbox.slice(0).find(({ sequence }) => sequence === step);
+      if (entry === undefined) return;
+      entry.strikes = (entry.strikes ?? 0) + 1;
+      // The actor fails when the entry reaches the head: the results of earlier ones may have been lost with the thread.
+      if (entry.strikes >= strikesMax) entry.poison = reason;
+      return;
+    }
+    const nowMs = this.#parts.clock.now();
+    const { count = 0, lastMs = nowMs } = actor.strikes ?? {};
+    actor.strikes = { count: nowMs - lastMs > STRIKES_EXPIRE_MS ? 1 : count + 1, lastMs: nowMs };
+    if (actor.strikes.count >= strikesMax) this.#poison(actor, undefined, reason);
+  }
+
+  #advance(actor: ManagedActor): void {
+    if (actor.state !== 'evicted') this.#runner.advance(actor);
+    const head = actor.mailbox.at(0);
+    const canFail = actor.state === 'evicted' || actor.state === 'running';
+    if (canFail && head?.poison !== undefined) this.#poison(actor, head.operation, head.poison);
+    else if (actor.state !== 'evicted') return;
+    this.#runner.advance(actor);
+  }
+
+  #poison(actor: ManagedActor, operation: Operation | undefined, reason: WorkerEnd['reason']): void {
+    const error = new PoisonousEventError(
+      actor.key.join('/'),
+      operation && this.#describe(operation),
+      reason,
+    );
+    this.#fail(actor, this.#codec.pack(error), operation !== undefined, false);
+  }
+
+  #describe(operation: Operation): string {
+    const [kind, , , data] = operation;
+    if (kind === 'start') return 'its start';
+    if (kind === 'timer') return 'a timer';
+    if (kind === 'done' || kind === 'error') return 'the end of an actor that it watches';
+    const event =
+      isForMachine(operation) && data instanceof Uint8Array ? this.#codec.unpack(data) : undefined;
+    return `the event '${String((event as EventObject | undefined)?.type).slice(0, 200)}'`;
+  }
+
+  #stop(actor: ManagedActor, event: 'stopped' | 'executorEnded'): void {
+    this.#parts.transaction.hurry();
+    this.#runner.change(actor, event);
+    this.#runner.advance(actor);
+  }
+
+  /** Adds an input from within an actor to its mailbox, so that the journal determines the order of all inputs. */
+  #addInput(operation: InputOperation, activation: number, incarnation: string): void {
+    const { directory, entries, transaction } = this.#parts;
+    // The actor may have been evicted while the input was on its way.
+    const actor = this.#runner.actorOf(activation) ?? directory.find(keyOf(operation));
+    if (actor === undefined) return;
+    if (actor.record?.incarnation === incarnation && actor.stops === 0) {
+      actor.push(Object.assign(entries.create(detached(operation)), { producer: activation }));
+      transaction.require();
+    }
+    this.#runner.advance(actor);
+  }
+}

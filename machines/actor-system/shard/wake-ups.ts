@@ -1,0 +1,90 @@
+import type { Cancel } from '../../../actors/world.ts';
+import type { ActorKey } from '../operations.ts';
+import { Queue } from '../queue.ts';
+import type { ManagedActor } from './managed-actor.ts';
+import type { ActorRecords, DuePosition } from './records.ts';
+import type { Runner } from './runner.ts';
+import type { ShardParts } from './shard-parts.ts';
+
+/** No further actor is woken while executors are loading this much, so that calls to other actors are answered meanwhile. */
+const LOADING_BYTES_MAX = 4 * 1024 * 1024;
+/** Actors that need no load, such as those that wait for a restart, are limited by their number in each turn. */
+const ACTORS_PER_TURN_MAX = 1000;
+
+/**
+ * Loads actors that have work though no caller addresses them: recovered mailboxes, running children and due timers. The timers
+ * of evicted actors stay in the journal, ordered by time, so one alarm serves any number of them.
+ */
+export class WakeUps {
+  readonly #parts: ShardParts;
+  readonly #runner: Runner;
+  readonly #records: ActorRecords;
+  /** Actors in memory that have lost their executor. */
+  readonly #interrupted = new Queue<ManagedActor>();
+  /** No evicted actor is due before this position. */
+  #from: DuePosition = [0];
+  #isDue: boolean;
+  #alarmMs = Number.POSITIVE_INFINITY;
+  #cancelAlarm: Cancel | undefined;
+
+  constructor(parts: ShardParts, runner: Runner, records: ActorRecords) {
+    this.#parts = parts;
+    this.#runner = runner;
+    this.#records = records;
+    this.#isDue = parts.settings.isDurable;
+  }
+
+  noteEvicted(dueMs: number): void {
+    if (dueMs <= this.#from[0]) this.#from = [dueMs];
+    this.#setAlarm(dueMs);
+  }
+
+  noteInterrupted(actor: ManagedActor): void {
+    this.#interrupted.push(actor);
+  }
+
+  /** Wakes as many actors as the limits allow. The shard calls it in every turn, so each finished load makes room for the next. */
+  wake(): void {
+    const { directory, clock } = this.#parts;
+    if (!this.#isDue && this.#interrupted.length === 0 && directory.nextRecovered === undefined) return;
+    let count = 0;
+    for (const key of this.#waiting()) {
+      const actor = directory.find(key);
+      if (actor !== undefined) this.#runner.advance(actor);
+      if (this.#runner.loadingBytes >= LOADING_BYTES_MAX) return;
+      if (++count < ACTORS_PER_TURN_MAX) continue;
+      // The callback itself need not do anything: it causes another turn.
+      clock.after(0, () => {});
+      return;
+    }
+  }
+
+  *#waiting(): IterableIterator<ActorKey> {
+    const { directory, timeMs } = this.#parts;
+    if (this.#runner.loadingBytes >= LOADING_BYTES_MAX) return;
+    for (let key = directory.nextRecovered; key !== undefined; key = directory.nextRecovered) yield key;
+    while (this.#interrupted.length > 0) yield this.#interrupted.shift()!.key;
+    if (!this.#isDue) return;
+    const nowMs = timeMs();
+    for (const [dueMs, key] of this.#records.due(this.#from)) {
+      this.#from = [dueMs, ...key];
+      if (dueMs > nowMs) {
+        this.#isDue = false;
+        this.#setAlarm(dueMs);
+        return;
+      }
+      if (directory.inMemory(key) === undefined) yield key;
+    }
+    this.#isDue = false;
+  }
+
+  #setAlarm(dueMs: number): void {
+    if (dueMs >= this.#alarmMs) return;
+    this.#cancelAlarm?.();
+    this.#alarmMs = dueMs;
+    this.#cancelAlarm = this.#parts.alarm(dueMs, () => {
+      this.#alarmMs = Number.POSITIVE_INFINITY;
+      this.#isDue = true;
+    });
+  }
+}

@@ -1,0 +1,61 @@
+import type { DataLoss } from './data/data-codec.ts';
+import type { SavedInstance, SavedMachine } from './executor/saved-machine.ts';
+
+/** An actor as it is packed into a snapshot. */
+export interface StoredSnapshot extends SavedInstance {
+  /** `version` in the configuration of the machine that saved it. */
+  readonly version: string | undefined;
+}
+
+/** Most actors have no timers, children or history, and are stored in this short form. */
+type ShortForm = readonly [version: string | null, value: unknown, context: unknown];
+
+/** The data to pack for a saved actor. */
+export function toStored(saved: SavedInstance, version: string | undefined): StoredSnapshot | ShortForm {
+  const { snapshot, timers, lastChild, lastTimer } = saved;
+  const { status, value, context, output, error, order, children, historyValue } = snapshot as SavedMachine;
+  const isPlain =
+    status === 'active' &&
+    output === undefined &&
+    error === undefined &&
+    timers.length === 0 &&
+    !lastChild &&
+    !lastTimer &&
+    order === undefined &&
+    isEmpty(children) &&
+    isEmpty(historyValue);
+  return isPlain ? [version ?? null, value, context] : { ...saved, version };
+}
+
+/** The reverse of {@link toStored}. */
+export function fromStored(data: unknown): StoredSnapshot {
+  if (!Array.isArray(data)) return data as StoredSnapshot;
+  const [version, value, context] = data as unknown as ShortForm;
+  const snapshot: SavedMachine = {
+    status: 'active',
+    value,
+    context,
+    output: undefined,
+    error: undefined,
+    children: {},
+    historyValue: {},
+  };
+  return { version: version ?? undefined, snapshot, timers: [], lastChild: 0 };
+}
+
+/** Converts a path in the stored data into a path in the XState snapshot. */
+export function snapshotPath([first, ...rest]: DataLoss['path']): DataLoss['path'] {
+  if (typeof first === 'number') return ['context', ...rest];
+  return first === 'snapshot'
+    ? rest.filter((part, index) => !isChildWrapper(rest, part, index))
+    : [first!, ...rest];
+}
+
+function isChildWrapper(path: DataLoss['path'], part: string | number, index: number): boolean {
+  return part === 'snapshot' && path[index - 2] === 'children';
+}
+
+function isEmpty(object: unknown): boolean {
+  for (const _ in object as object) return false;
+  return true;
+}

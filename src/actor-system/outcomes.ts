@@ -1,0 +1,45 @@
+import { BadOptionError, isSynodError, SynodError } from '../../actors/errors.ts';
+import type { Rejection } from '../../machines/actor-system/messages.ts';
+import { type ActorKey, keyOf, type Operation } from '../../machines/actor-system/operations.ts';
+import { ActorEndedError, ActorFailedError, MailboxFullError, NoSuchActorError } from './errors.ts';
+
+const NAMES: Partial<Record<Operation[0], string>> = {
+  start: 'the start of',
+  stop: 'the stop of',
+  read: 'a read of',
+  subscribe: 'a subscription to',
+};
+
+export function describeActor([machine, id]: ActorKey): string {
+  return `${machine} '${id}'`;
+}
+
+export function describeOperation(operation: Operation): string {
+  return `${NAMES[operation[0]] ?? 'an event for'} ${describeActor(keyOf(operation))}`;
+}
+
+/** The error for an operation that the shard has rejected. `cause` is the error of a failed actor. */
+export function rejectionError(operation: Operation, rejection: Rejection, cause: unknown): Error {
+  const actor = describeActor(keyOf(operation));
+  switch (rejection) {
+    case 'noActor':
+      return new NoSuchActorError(actor);
+    case 'ended':
+      return new ActorEndedError(actor);
+    case 'full':
+      return new MailboxFullError(actor);
+    case 'failed':
+      return isSynodError(cause) ? cause : new ActorFailedError(actor, cause);
+    case 'tooLong':
+      return new BadOptionError(
+        'id',
+        operation[2],
+        "an id that fits into a journal's key with the name of its machine,",
+      );
+    case 'forgotten':
+      return new SynodError(
+        'SYNOD_RESULT_FORGOTTEN',
+        `${describeOperation(operation)} was handled, but its outcome was lost and is no longer stored. Read the actor's snapshot`,
+      );
+  }
+}

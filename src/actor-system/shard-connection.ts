@@ -1,0 +1,154 @@
+import type { Message } from '../../actors/address.ts';
+import type { Cancel } from '../../actors/world.ts';
+import type { FromShard, Notice, NoticePage } from '../../machines/actor-system/messages.ts';
+import type { ActorKey } from '../../machines/actor-system/operations.ts';
+import { Backoff } from '../client/call.ts';
+import type { GatewayUser } from '../client/gateway.ts';
+import { type ShardLink, ShardSession } from './shard-session.ts';
+import { type ActorObserver, Subscriptions } from './subscriptions.ts';
+
+/** How often a client polls while it has subscriptions, or else only callbacks for notices. Polls repair lost messages. */
+const POLL_MS = { subscriptions: 1000, notices: 5000 };
+const IGNORED = { resolve: () => {}, reject: () => {} };
+
+export interface ShardConnectionOptions extends ShardLink {
+  /** Unique among the clients of the system. */
+  readonly clientId: string;
+  /** Must not throw. */
+  readonly onNotice: (notice: Notice) => void;
+  /** Whether the application has callbacks for notices. Otherwise an idle client sends nothing. */
+  readonly needsNotices: boolean;
+}
+
+/** Everything that one client has at one shard: its session, its subscriptions and its position among the notices. */
+export class ShardConnection implements GatewayUser {
+  readonly session: ShardSession;
+  readonly #options: ShardConnectionOptions;
+  readonly #subscriptions: Subscriptions;
+  /** The number of the last notice that was reported. */
+  #notices: number | undefined;
+  #isPollDue = false;
+  #isPollUnanswered = false;
+  readonly #backoff: Backoff;
+  #timer: { readonly intervalMs: number; readonly cancel: Cancel } | undefined;
+  #isClosed = false;
+
+  constructor(options: ShardConnectionOptions) {
+    this.#options = options;
+    this.#backoff = new Backoff(options.gateway.clock.now());
+    this.#subscriptions = new Subscriptions({
+      submit: (operation) => this.session.submit(operation, Number.POSITIVE_INFINITY, IGNORED),
+      poll: () => this.#poll(),
+    });
+    const subscriptions = this.#subscriptions;
+    this.session = new ShardSession(
+      options,
+      options.clientId,
+      () => subscriptions.stream,
+      () => subscriptions.restart(),
+    );
+    this.#poll();
+    this.#schedulePoll();
+  }
+
+  /** Returns a function that ends the subscription. @throws ClosedError. */
+  subscribe(key: ActorKey, observer: ActorObserver): Cancel {
+    const unsubscribe = this.#subscriptions.add(key, observer);
+    this.#schedulePoll();
+    return unsubscribe;
+  }
+
+  flush(): void {
+    const { gateway, node, send } = this.#options;
+    this.session.flush();
+    if (!this.#isPollDue || !gateway.isUp(node) || this.#isClosed) return;
+    this.#isPollDue = false;
+    if (!this.#isPollUnanswered) this.#backoff.reset(gateway.clock.now());
+    this.#isPollUnanswered = true;
+    const position = this.#subscriptions.takePosition();
+    send({ type: 'poll', session: this.session.number, notices: this.#notices, ...position });
+  }
+
+  receive(received: Message, node: string): void {
+    if (node !== this.#options.node || this.#isClosed) return;
+    const message = received as FromShard;
+    if (message.type === 'updates') {
+      this.#subscriptions.receive(message);
+    } else if (message.type === 'streamLost') {
+      if (message.stream === this.#subscriptions.stream) this.#subscriptions.restart();
+    } else if (message.type === 'newNotices') {
+      if (this.#notices !== undefined && message.first <= this.#notices + 1) this.#report(message);
+      this.#poll();
+    } else if (message.type === 'polled') {
+      this.#isPollUnanswered = false;
+      this.#subscriptions.notePolled(message.stream, message.sent);
+      if (message.after === this.#notices) {
+        this.#notices = message.first - 1;
+        this.#report(message);
+      }
+      // The next poll acknowledges these notices, and fetches further ones.
+      if (message.notices.length > 0) this.#poll();
+    } else {
+      this.session.receive(message, node);
+    }
+  }
+
+  tick(nowMs: number): boolean {
+    const { gateway, node } = this.#options;
+    const isPolling = this.#isPollUnanswered && gateway.isUp(node) && !this.#isClosed;
+    if (isPolling && this.#backoff.isDue(nowMs)) {
+      this.#backoff.retry(nowMs);
+      this.#subscriptions.forgetGap();
+      this.#poll();
+    }
+    return this.session.tick(nowMs) || isPolling;
+  }
+
+  /** The shard has restarted or moved to another node, and has no streams. */
+  nodeStarted(node: string): void {
+    if (node !== this.#options.node || this.#isClosed) return;
+    this.#subscriptions.restart();
+    this.session.nodeStarted(node);
+    this.#poll();
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#options.send({ type: 'closeSession', session: this.session.number, notices: this.#notices });
+    this.session.close();
+    this.#subscriptions.close();
+  }
+
+  #report({ first, notices }: NoticePage): void {
+    for (const notice of notices.slice(this.#notices! + 1 - first)) {
+      this.#notices! += 1;
+      this.#options.onNotice(notice);
+    }
+  }
+
+  #poll(): void {
+    this.#isPollDue = true;
+    this.#options.gateway.requestFlush();
+  }
+
+  #schedulePoll(): void {
+    const { gateway, needsNotices } = this.#options;
+    const hasSubscriptions = this.#subscriptions.size > 0;
+    const intervalMs = hasSubscriptions ? POLL_MS.subscriptions : POLL_MS.notices;
+    if (
+      !(hasSubscriptions || needsNotices) ||
+      (this.#timer !== undefined && this.#timer.intervalMs <= intervalMs)
+    )
+      return;
+    this.#timer?.cancel();
+    const poll = () => {
+      this.#timer = undefined;
+      this.#subscriptions.forgetGap();
+      if (needsNotices || this.#subscriptions.size > 0) this.#poll();
+      this.#schedulePoll();
+    };
+    this.#timer = { intervalMs, cancel: gateway.clock.after(intervalMs, poll, false) };
+  }
+}

@@ -1,0 +1,326 @@
+import type { Message } from '../../actors/address.ts';
+import { ClosedError } from '../../actors/errors.ts';
+import type { FromShard, Reply, Submit, Submitted, ToShard } from '../../machines/actor-system/messages.ts';
+import { bytesOf, isReadOnly, type Operation } from '../../machines/actor-system/operations.ts';
+import { Queue } from '../../machines/actor-system/queue.ts';
+import { partsBySize, sizeMark } from '../../machines/replication/limits.ts';
+import { SESSION_RESULTS_MAX } from '../../machines/replication/session-table.ts';
+import { Backoff } from '../client/call.ts';
+import type { Gateway, GatewayUser } from '../client/gateway.ts';
+import { OverloadedError, SessionExpiredError, TimeoutError } from '../errors.ts';
+import { describeOperation } from './outcomes.ts';
+
+/** The limits for operations that are sent and not yet accepted. */
+const WINDOW = { countMax: 8192, bytesMax: 16 * 1024 * 1024 };
+/** How much longer a response may take for each mebibyte in flight. */
+const EXTRA_MS_PER_MIB = 100;
+
+/** Receives the outcome of an operation. Only the first call counts. */
+export interface Outcome {
+  resolve(reply: Reply): void;
+  reject(error: Error): void;
+}
+
+/** An operation until it has its outcome. After a timeout it keeps its place, because the numbers have no gaps. */
+export interface Submission extends Outcome {
+  readonly operation: Operation;
+  readonly timeoutMs: number;
+  readonly deadlineMs: number;
+  /** How often it was sent. */
+  sends: number;
+  hasReply: boolean;
+}
+
+export interface ShardLink {
+  readonly gateway: Gateway;
+  readonly node: string;
+  send(message: ToShard): void;
+}
+
+/**
+ * The session of one client with one shard. Operations are numbered and sent until they are accepted, so the shard applies each
+ * once and in the order of the calls, through any loss of messages, crash or failover.
+ */
+export class ShardSession implements GatewayUser {
+  readonly #link: ShardLink;
+  readonly #clientId: string;
+  readonly #streamId: () => number;
+  readonly #expired: () => void;
+  #session: number | undefined;
+  #openings = 1;
+  #isOpening = false;
+  /** Operations that the shard has not accepted yet. The first has the number `#acknowledged + 1`. */
+  readonly #queue = new Queue<Submission>();
+  #acknowledged = 0;
+  /** How many of them are in flight, and their size. */
+  #sent = 0;
+  #sentBytes = 0;
+  /** The position at which they were last sent again because of a gap. */
+  #lastGap = -1;
+  readonly #backoff: Backoff;
+  /** Accepted operations that wait for their replies, by number. */
+  readonly #awaiting = new Map<number, Submission>();
+  readonly #replyBackoff: Backoff;
+  /** The oldest of them when that back-off began, and the last one that was accepted by then. */
+  #watched = { oldest: 0, last: 0 };
+  #overdue: number[] = [];
+  #received: number[] = [];
+  #flushWaiters: { readonly upTo: number; readonly resolve: () => void }[] = [];
+  /** No call times out before this. */
+  #nextDeadlineMs = Number.POSITIVE_INFINITY;
+  #isClosed = false;
+
+  /** `expired` is called when the shard has lost the session, and with it all subscriptions. */
+  constructor(link: ShardLink, clientId: string, streamId: () => number, expired: () => void) {
+    this.#link = link;
+    this.#clientId = clientId;
+    this.#streamId = streamId;
+    this.#expired = expired;
+    this.#backoff = new Backoff(this.#now);
+    this.#replyBackoff = new Backoff(this.#now);
+  }
+
+  /** Undefined until the session is open. */
+  get number(): number | undefined {
+    return this.#session;
+  }
+
+  /** @throws ClosedError, OverloadedError. */
+  submit(operation: Operation, timeoutMs: number, { resolve, reject }: Outcome): Submission {
+    if (this.#isClosed) throw new ClosedError(describeOperation(operation));
+    const isSubscription = operation[0] === 'subscribe' || operation[0] === 'unsubscribe';
+    if (this.#queue.length + this.#awaiting.size >= SESSION_RESULTS_MAX && !isSubscription)
+      throw new OverloadedError(describeOperation(operation), SESSION_RESULTS_MAX);
+    const deadlineMs = this.#now + timeoutMs;
+    const submission = { operation, timeoutMs, deadlineMs, resolve, reject, sends: 0, hasReply: false };
+    this.#enqueue(submission);
+    return submission;
+  }
+
+  /** Calls `resolve` when the shard has accepted all operations so far, or will never do so. */
+  afterAccepted(resolve: () => void): void {
+    if (this.#queue.length === 0) resolve();
+    else this.#flushWaiters.push({ upTo: this.#acknowledged + this.#queue.length, resolve });
+  }
+
+  flush(): void {
+    const { gateway, node, send } = this.#link;
+    if (this.#isClosed || !gateway.isUp(node)) return;
+    if (this.#session === undefined) {
+      if (!this.#isOpening) send({ type: 'openSession', nonce: this.#nonce });
+      this.#isOpening = true;
+      return;
+    }
+    const start = this.#sent;
+    const end = Math.min(this.#queue.length, WINDOW.countMax);
+    const operations: Operation[] = [];
+    while (this.#sent < end && this.#sentBytes < WINDOW.bytesMax) {
+      const submission = this.#queue.at(this.#sent++)!;
+      submission.sends += 1;
+      this.#sentBytes += bytesOf(submission.operation);
+      operations.push(submission.operation);
+    }
+    if (operations.length === 0 && this.#overdue.length === 0) return;
+    for (const { from, items, bytes } of partsBySize(operations, bytesOf))
+      this.#send(start + from, items, bytes);
+  }
+
+  receive(received: Message, node: string): void {
+    if (node !== this.#link.node) return;
+    if (received.type === 'refused') this.#backoff.postpone(this.#now);
+    const message = received as FromShard;
+    if (message.type === 'sessionOpened' && message.nonce === this.#nonce && this.#session === undefined) {
+      this.#session = message.session;
+      this.#backoff.reset(this.#now);
+      this.#link.gateway.requestFlush();
+    }
+    if (!('session' in message) || message.session !== this.#session) return;
+    if (message.type === 'submitted') this.#noteResults(message);
+    else if (message.type === 'sessionGap' && message.expected > this.#acknowledged) this.#fillGap();
+    else if (message.type === 'sessionExpired') this.#expire(message.first);
+    else if (message.type === 'replies')
+      for (const [number, reply] of message.replies) this.#noteReply(number, reply);
+  }
+
+  tick(nowMs: number): boolean {
+    if (this.#nextDeadlineMs <= nowMs) this.#timeOut(nowMs);
+    if (
+      this.#queue.length > 0 &&
+      this.#backoff.isDue(nowMs, (this.#sentBytes / 2 ** 20) * EXTRA_MS_PER_MIB)
+    ) {
+      this.#backoff.retry(nowMs);
+      this.#sendAgain();
+    }
+    this.#checkReplies(nowMs);
+    const isWaiting = this.#queue.length > 0 || this.#awaiting.size > 0;
+    // Acknowledgements usually travel with the next operation.
+    if (!isWaiting && this.#received.length > 0 && this.#link.gateway.isUp(this.#link.node))
+      this.#send(0, [], 0);
+    return isWaiting;
+  }
+
+  nodeStarted(node: string): void {
+    if (node !== this.#link.node) return;
+    this.#overdue = [...this.#awaiting.keys()];
+    this.#backoff.reset(this.#now);
+    this.#sendAgain();
+  }
+
+  /** Rejects all operations that wait. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { operation, reject } of this.#takeAll())
+      reject(new ClosedError(describeOperation(operation)));
+  }
+
+  get #now(): number {
+    return this.#link.gateway.clock.now();
+  }
+
+  get #nonce(): string {
+    return `${this.#clientId} ${this.#openings}`;
+  }
+
+  #enqueue(submission: Submission): void {
+    if (this.#queue.length === 0) this.#backoff.reset(this.#now);
+    this.#queue.push(submission);
+    this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, submission.deadlineMs);
+    this.#link.gateway.noteWaiting();
+  }
+
+  #send(index: number, operations: readonly Operation[], bytes: number): void {
+    const message: Submit = {
+      type: 'submit',
+      session: this.#session!,
+      first: this.#acknowledged + 1 + index,
+      operations,
+      acknowledged: this.#acknowledged,
+      stream: this.#streamId(),
+      received: this.#received.splice(0),
+      awaiting: this.#overdue.splice(0),
+      ...sizeMark(bytes),
+    };
+    this.#link.send(message);
+  }
+
+  #noteResults({ first, results }: Submitted): void {
+    if (first > this.#acknowledged + 1) {
+      this.#fillGap();
+      return;
+    }
+    const fresh = results.slice(this.#acknowledged + 1 - first);
+    if (fresh.length === 0) return;
+    for (const result of fresh) {
+      const submission = this.#queue.shift()!;
+      this.#acknowledged += 1;
+      if (this.#sent > 0) {
+        this.#sent -= 1;
+        this.#sentBytes -= bytesOf(submission.operation);
+      }
+      if (submission.hasReply) continue;
+      if (result === 'pending') this.#awaiting.set(this.#acknowledged, submission);
+      else this.#settle(submission, result && [result]);
+    }
+    this.#backoff.reset(this.#now);
+    while (this.#flushWaiters.length > 0 && this.#flushWaiters[0]!.upTo <= this.#acknowledged)
+      this.#flushWaiters.shift()!.resolve();
+    if (this.#sent < this.#queue.length) this.#link.gateway.requestFlush();
+  }
+
+  #noteReply(number: number, reply: Reply): void {
+    this.#received.push(number);
+    // A reply may overtake the result that announces it.
+    const submission =
+      number > this.#acknowledged
+        ? this.#queue.at(number - this.#acknowledged - 1)
+        : this.#awaiting.get(number);
+    this.#awaiting.delete(number);
+    if (submission !== undefined && !submission.hasReply) this.#settle(submission, reply);
+  }
+
+  #settle(submission: Submission, reply: Reply): void {
+    // The replies to reads are not always stored, and a read can be repeated.
+    if (reply?.[0] === 'forgotten' && isReadOnly(submission.operation))
+      this.#enqueue({ ...submission, sends: 0 });
+    else submission.resolve(reply);
+    submission.hasReply = true;
+  }
+
+  /** Asks again for replies if the oldest awaited one is overdue. Later replies do not show that it was not lost. */
+  #checkReplies(nowMs: number): void {
+    const oldest = this.#awaiting.keys().next().value;
+    if (oldest === undefined) return;
+    if (oldest > this.#watched.last) {
+      this.#replyBackoff.reset(nowMs);
+    } else if (this.#replyBackoff.isDue(nowMs)) {
+      if (oldest === this.#watched.oldest) this.#replyBackoff.retry(nowMs);
+      else this.#replyBackoff.reset(nowMs);
+      this.#overdue = [...this.#awaiting.keys()].filter((number) => number <= this.#watched.last);
+      this.#link.gateway.requestFlush();
+    } else {
+      return;
+    }
+    this.#watched = { oldest, last: this.#acknowledged };
+  }
+
+  /** Every message behind a gap reports it, and sending again once serves them all. */
+  #fillGap(): void {
+    if (this.#lastGap === this.#acknowledged) return;
+    this.#sendAgain();
+    this.#lastGap = this.#acknowledged;
+  }
+
+  #sendAgain(): void {
+    this.#isOpening = false;
+    this.#lastGap = -1;
+    this.#sent = 0;
+    this.#sentBytes = 0;
+    this.#link.gateway.requestFlush();
+  }
+
+  #timeOut(nowMs: number): void {
+    this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
+    const isLate = (submission: Submission): boolean => {
+      const { operation, deadlineMs, timeoutMs } = submission;
+      if (deadlineMs > nowMs) this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
+      else if (!submission.hasReply)
+        submission.reject(new TimeoutError(describeOperation(operation), timeoutMs));
+      return deadlineMs <= nowMs;
+    };
+    for (const submission of this.#queue) if (isLate(submission)) submission.hasReply = true;
+    for (const [number, submission] of this.#awaiting) if (isLate(submission)) this.#awaiting.delete(number);
+  }
+
+  /** Operations that the shard has certainly not applied move to a new session. The outcome of the others is unknown. */
+  #expire(firstRejected: number): void {
+    const queued = this.#queue.slice(0);
+    const unapplied = new Set(
+      queued.filter(
+        ({ sends }, index) => sends === 0 || (sends === 1 && this.#acknowledged + 1 + index >= firstRejected),
+      ),
+    );
+    const all = this.#takeAll();
+    this.#session = undefined;
+    this.#openings += 1;
+    this.#acknowledged = 0;
+    this.#received = [];
+    this.#overdue = [];
+    this.#watched = { oldest: 0, last: 0 };
+    this.#sendAgain();
+    this.#expired();
+    for (const submission of all) {
+      const { operation, hasReply, reject } = submission;
+      if (hasReply) continue;
+      if (unapplied.has(submission) || isReadOnly(operation))
+        this.#enqueue(Object.assign(submission, { sends: 0 }));
+      else reject(new SessionExpiredError(describeOperation(operation)));
+    }
+  }
+
+  #takeAll(): Submission[] {
+    const all = [...this.#awaiting.values(), ...this.#queue.takeAll()];
+    this.#awaiting.clear();
+    for (const { resolve } of this.#flushWaiters.splice(0)) resolve();
+    return all;
+  }
+}

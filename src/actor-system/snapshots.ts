@@ -1,0 +1,43 @@
+import { type AnyActorRef, type AnyMachineSnapshot, type AnyStateMachine, createActor } from 'xstate';
+import { Addresses } from '../../machines/actor-system/executor/addresses.ts';
+import { descendantsOf } from '../../machines/actor-system/executor/children.ts';
+import { completeActor, type SavedMachine } from '../../machines/actor-system/executor/saved-machine.ts';
+import type { ActorKey } from '../../machines/actor-system/operations.ts';
+import type { Outgoing } from '../../machines/actor-system/remote-actor.ts';
+
+/** The snapshot of an actor whose state is not known: no state matches, and no event is possible. */
+export const UNKNOWN_SNAPSHOT = {
+  status: 'active',
+  output: undefined,
+  error: undefined,
+  value: {},
+  context: {},
+  children: {},
+  tags: new Set(),
+  matches: () => false,
+  hasTag: () => false,
+  can: () => false,
+  getMeta: () => ({}),
+  toJSON: () => ({ status: 'active' }),
+};
+
+/**
+ * Converts a saved machine into a snapshot of XState, with `matches`, `can` and `hasTag`. Its references to the actor and its
+ * children show their states, and send events through `outgoing`.
+ */
+export function reviveSnapshot(
+  machine: AnyStateMachine,
+  key: ActorKey,
+  saved: SavedMachine,
+  outgoing: Outgoing,
+): AnyMachineSnapshot {
+  const actor = createActor(machine, { id: key[1], snapshot: saved } as never);
+  const addresses = new Addresses(key, outgoing, () => 0);
+  addresses.root = actor;
+  completeActor(actor, saved, (reference) => addresses.actorOf(reference));
+  for (const one of [actor as AnyActorRef, ...descendantsOf(actor)]) {
+    const path = addresses.pathOf(one);
+    one.send = (event) => outgoing.sent(key, event, path);
+  }
+  return actor.getSnapshot();
+}

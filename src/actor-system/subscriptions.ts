@@ -1,0 +1,161 @@
+import type { Change, Poll, Revision, Updates } from '../../machines/actor-system/messages.ts';
+import type { ActorKey, Operation } from '../../machines/actor-system/operations.ts';
+
+/** The client acknowledges updates when this many or this much has arrived, and otherwise with its periodic poll. */
+const UNACKNOWLEDGED = { countMax: 256, bytesMax: 1024 * 1024 };
+
+/** Observes an actor. Its methods must not throw. */
+export interface ActorObserver {
+  snapshot?(packed: Uint8Array): void;
+  emitted?(packed: Uint8Array): void;
+  failed?(packed: Uint8Array): void;
+  /** The actor does not exist. The subscription stays, and continues if the actor is started. */
+  absent?(): void;
+  stopped?(): void;
+  /** Changes may have been missed. What follows describes the current state. */
+  resync?(): void;
+  /** The system is closed. */
+  closed?(): void;
+}
+
+interface Subscription {
+  readonly id: number;
+  readonly key: ActorKey;
+  readonly observer: ActorObserver;
+  /** Its last `subscribe` operation. */
+  request: { readonly sends: number } | undefined;
+  /** The last state that it has seen; undefined while the actor is unknown or absent. */
+  revision: Revision | undefined;
+  hasSeenAnything: boolean;
+  /** Whether it was moved to a new stream, and has not received anything there. */
+  isResuming: boolean;
+}
+
+export interface SubscriptionsHost {
+  submit(operation: Operation): { readonly sends: number };
+  poll(): void;
+}
+
+/** The subscriptions of one client at one shard. They share a stream of numbered updates, which is replaced when it breaks. */
+export class Subscriptions {
+  readonly #host: SubscriptionsHost;
+  readonly #subscriptions = new Map<number, Subscription>();
+  #lastId = 0;
+  #stream = 1;
+  #received = 0;
+  #unacknowledged = { count: 0, bytes: 0 };
+  #isMissingUpdates = false;
+  /** The position at which a gap was last reported. */
+  #lastGap = -1;
+
+  constructor(host: SubscriptionsHost) {
+    this.#host = host;
+  }
+
+  get size(): number {
+    return this.#subscriptions.size;
+  }
+
+  get stream(): number {
+    return this.#stream;
+  }
+
+  /** Returns a function that ends the subscription. */
+  add(key: ActorKey, observer: ActorObserver): () => void {
+    const id = ++this.#lastId;
+    const request = this.#host.submit(['subscribe', ...key, id]);
+    const progress = { revision: undefined, hasSeenAnything: false, isResuming: false };
+    this.#subscriptions.set(id, { id, key, observer, request, ...progress });
+    return () => {
+      if (this.#subscriptions.delete(id)) this.#host.submit(['unsubscribe', ...key, id]);
+    };
+  }
+
+  /** The stream is lost: subscribes again on a new one. */
+  restart(): void {
+    this.#stream += 1;
+    this.#received = 0;
+    this.#isMissingUpdates = false;
+    this.#lastGap = -1;
+    for (const subscription of this.#subscriptions.values()) {
+      // An operation that was never sent applies to the new stream, and keeps its place among the caller's others.
+      if (subscription.request?.sends === 0 && !subscription.hasSeenAnything) continue;
+      subscription.isResuming = true;
+      subscription.request = this.#host.submit(['subscribe', ...subscription.key, subscription.id]);
+    }
+  }
+
+  receive({ stream, first, updates }: Updates): void {
+    if (stream !== this.#stream) return;
+    if (first > this.#received + 1) {
+      this.#noteGap();
+      return;
+    }
+    for (const [ids, change] of updates.slice(this.#received + 1 - first)) {
+      this.#received += 1;
+      this.#unacknowledged.count += 1;
+      this.#unacknowledged.bytes += bytesOf(change);
+      for (const id of ids) this.#apply(id, change);
+    }
+    const { count, bytes } = this.#unacknowledged;
+    if (count >= UNACKNOWLEDGED.countMax || bytes >= UNACKNOWLEDGED.bytesMax) this.#host.poll();
+  }
+
+  /** The shard has answered a poll, and had sent the updates up to `sent` by then. */
+  notePolled(stream: number, sent: number): void {
+    if (stream === this.#stream && sent > this.#received) this.#noteGap();
+  }
+
+  /** Lets the next gap be reported, even if it is the last one again: the updates that were to fill it may be lost too. */
+  forgetGap(): void {
+    this.#lastGap = -1;
+  }
+
+  /** The fields of the next poll. */
+  takePosition(): Pick<Poll, 'stream' | 'received' | 'isMissingUpdates'> {
+    const isMissingUpdates = this.#isMissingUpdates;
+    this.#isMissingUpdates = false;
+    this.#unacknowledged = { count: 0, bytes: 0 };
+    return { stream: this.#stream, received: this.#received, isMissingUpdates };
+  }
+
+  close(): void {
+    const all = [...this.#subscriptions.values()];
+    this.#subscriptions.clear();
+    for (const { observer } of all) observer.closed?.();
+  }
+
+  #noteGap(): void {
+    if (this.#lastGap === this.#received) return;
+    this.#lastGap = this.#received;
+    this.#isMissingUpdates = true;
+    this.#host.poll();
+  }
+
+  #apply(id: number, change: Change): void {
+    const subscription = this.#subscriptions.get(id);
+    if (subscription === undefined) return;
+    const { revision: before, isResuming, hasSeenAnything } = subscription;
+    const after = change[0] === 'current' || change[0] === 'step' ? change[1] : undefined;
+    if (change[0] !== 'failed') subscription.revision = after;
+    subscription.hasSeenAnything = true;
+    subscription.isResuming = false;
+    // Any call may end the subscription.
+    const observer = () => (this.#subscriptions.has(id) ? subscription.observer : undefined);
+    if (isResuming) {
+      const isUnchanged = before?.[0] === after?.[0] && before?.[1] === after?.[1];
+      if (hasSeenAnything && isUnchanged && change[0] !== 'failed') return;
+      observer()?.resync?.();
+      if (before !== undefined && change[0] !== 'failed' && before[0] !== after?.[0]) observer()?.stopped?.();
+    }
+    if (change[0] === 'current') observer()?.snapshot?.(change[2]);
+    else if (change[0] === 'failed') observer()?.failed?.(change[1]);
+    else if (change[0] === 'step') for (const [kind, packed] of change[2]) observer()?.[kind]?.(packed);
+    else observer()?.[change[0]]?.();
+  }
+}
+
+function bytesOf(change: Change): number {
+  if (change[0] === 'step') return change[2].reduce((sum, [, data]) => sum + data.byteLength, 0);
+  return change[0] === 'current' ? change[2].byteLength : 0;
+}
