@@ -4,7 +4,7 @@ import type { WorkerReference } from '../../actors/worker.ts';
 import type { ExecutorOptions, MachinesSource } from './executor/worker.ts';
 import { SHARD, SYSTEM } from './messages.ts';
 import { type ActorSettings, actorSettings } from './settings.ts';
-import { type ShardContext, shardMachine } from './shard/shard-machine.ts';
+import { type ShardHandle, type ShardInput, shardMachine } from './shard/shard-machine.ts';
 import type { ShardSettings } from './shard/shard-parts.ts';
 
 /** The options of the program that each thread of an actor system runs, as plain data. */
@@ -41,23 +41,18 @@ export function shardProgram(context: ProgramContext, settings: ShardSettings): 
   if (timeMs === undefined || alarm === undefined || inject === undefined || workers === undefined)
     throw new TypeError('the host is too old to run actors');
   const wake = () => inject(SHARD, { type: 'wake' });
-  const input: ShardContext = {
-    options: { ...context, timeMs, alarm, workers, run, settings, wake },
-    shard: undefined,
-    early: [],
-    isEndOfTurnScheduled: false,
-    drained: undefined,
-  };
+  const handle: ShardHandle = {};
+  const input: ShardInput = { options: { ...context, timeMs, alarm, workers, run, settings, wake }, handle };
   return {
     roles: { [SHARD]: shardMachine },
     start: [{ role: SHARD, input }],
     everyone: SYSTEM,
-    hosted: { charts: workers[0]!.charts, actors: () => input.shard?.actors() ?? [] },
-    stop: () => input.shard?.stop(),
+    hosted: { charts: workers[0]!.charts, actors: () => handle.shard?.actors() ?? [] },
+    stop: () => handle.shard?.stop(),
     drain: {
       graceMs: settings.closeGraceMs,
       begin(done) {
-        input.drained = done;
+        handle.drained = done;
         wake();
       },
     },

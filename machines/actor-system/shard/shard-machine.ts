@@ -5,15 +5,23 @@ import { SHARD, type ToShard } from '../messages.ts';
 import { upgradeFromFormat4 } from './format-4.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 
-export interface ShardContext {
-  readonly options: ShardOptions;
+/** What the machine shares with the program that runs it. */
+export interface ShardHandle {
   /** Undefined while recovering. */
-  shard: Shard | undefined;
+  shard?: Shard;
+  /** Set when the host closes: what to call once the shard has drained. */
+  drained?: () => void;
+}
+
+export interface ShardInput {
+  readonly options: ShardOptions;
+  readonly handle: ShardHandle;
+}
+
+interface ShardContext extends ShardInput {
   /** Requests that have arrived while recovering. */
   readonly early: Received<ToShard>[];
   isEndOfTurnScheduled: boolean;
-  /** Set when the host closes: what to call once the shard has drained. */
-  drained: (() => void) | undefined;
 }
 
 interface Arguments {
@@ -34,9 +42,9 @@ function onEach<Action extends string>(types: readonly ToShard['type'][], action
 
 /** The lifecycle of a shard. */
 export const shardMachine = setup({
-  types: {} as { context: ShardContext; events: Arguments['event']; input: ShardContext },
+  types: {} as { context: ShardContext; events: Arguments['event']; input: ShardInput },
   guards: {
-    isHostClosing: ({ context }: OnlyContext) => context.drained !== undefined,
+    isHostClosing: ({ context }: OnlyContext) => context.handle.drained !== undefined,
   },
   actions: {
     upgradeJournal({ context: { options } }: OnlyContext): Effect[] {
@@ -50,39 +58,39 @@ export const shardMachine = setup({
     },
 
     recover({ context }: OnlyContext): Effect[] {
-      context.shard = new Shard(context.options);
-      for (const request of context.early.splice(0)) context.shard.handle(request);
+      context.handle.shard = new Shard(context.options);
+      for (const request of context.early.splice(0)) context.handle.shard.handle(request);
       return scheduleEndOfTurn(context);
     },
 
     handleRequest({ context, event }: Arguments): Effect[] {
-      context.shard!.handle(event as Received<ToShard>);
+      context.handle.shard!.handle(event as Received<ToShard>);
       return scheduleEndOfTurn(context);
     },
 
     runDeferred({ context }: OnlyContext): Effect[] {
-      context.shard!.runDeferred();
+      context.handle.shard!.runDeferred();
       return scheduleEndOfTurn(context);
     },
 
     noteDurable({ context }: OnlyContext): Effect[] {
-      context.shard!.noteDurable();
+      context.handle.shard!.noteDurable();
       return scheduleEndOfTurn(context);
     },
 
     endTurn({ context }: OnlyContext): Effect[] {
       context.isEndOfTurnScheduled = false;
-      return context.shard!.endTurn();
+      return context.handle.shard!.endTurn();
     },
 
     drainExecutors({ context }: OnlyContext): Effect[] {
-      context.shard!.drain(context.drained!);
+      context.handle.shard!.drain(context.handle.drained!);
       return scheduleEndOfTurn(context);
     },
   },
 }).createMachine({
   id: 'shard',
-  context: ({ input }) => input,
+  context: ({ input }) => ({ ...input, early: [], isEndOfTurnScheduled: false }),
   initial: 'recovering',
   states: {
     /** The journal is read once its upgrade to the current format, if it needs one, is durable. */

@@ -42,6 +42,13 @@ export function note(self: AnyActorRef, text: string): void {
   (self.system === plainSystem ? noted.plain : noted.ours).push(text);
 }
 
+const COMPUTED = 'computed ';
+
+/** As {@link note}, for functions that XState expects to be pure, such as `output`. */
+export function noteComputed(self: AnyActorRef, text: string): void {
+  note(self, `${COMPUTED}${text}`);
+}
+
 let sleepClock: Clock = clock;
 
 /** Sets the time that {@link sleep} goes by, for those who run specimens elsewhere. */
@@ -134,8 +141,8 @@ async function runBoth(
     const isEarly = mode === 'early' && type !== undefined && pure.has(type);
     const calls = noted.ours.length;
     run(isEarly);
-    if (isEarly && noted.ours.length > calls)
-      throw new Error(`${type} is not pure: ${noted.ours.slice(calls)}`);
+    const actions = noted.ours.slice(calls).filter((text) => !text.startsWith(COMPUTED));
+    if (isEarly && actions.length > 0) throw new Error(`${type} is not pure: ${actions}`);
     if (ours.held !== 'none') ours.startHeld(ours.held === 'others');
   };
   const deliver = (one: Input) =>

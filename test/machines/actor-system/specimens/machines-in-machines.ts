@@ -11,7 +11,7 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
-import { note, type Specimen } from '../side-by-side.ts';
+import { note, noteComputed, type Specimen } from '../side-by-side.ts';
 import { BACK, GO, STOP, says, told } from './events.ts';
 
 /** Counts what it is told, and ends when it is told to. */
@@ -302,7 +302,7 @@ export const MACHINES_IN_MACHINES: Readonly<Record<string, Specimen>> = {
           initial: 'a',
           states: { a: { always: 'b' }, b: { type: 'final' } },
           output: ({ self }) => {
-            note(self, 'short');
+            noteComputed(self, 'short');
             return 'at once';
           },
         }),
