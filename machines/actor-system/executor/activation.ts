@@ -1,6 +1,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import type { SynodError } from '../../../actors/errors.ts';
 import type { Alarm } from '../../../actors/world.ts';
-import { UnreadableActorError } from '../errors.ts';
+import { UncaughtError, UnreadableActorError } from '../errors.ts';
 import type { Load, Origin, Report, State } from '../executor-messages.ts';
 import type { Migrate } from '../machines-module.ts';
 import type { ActorKey, InputOperation, MachineOperation } from '../operations.ts';
@@ -34,6 +35,7 @@ export interface ActivationHost extends Outgoing {
   readonly timeMs: () => number;
   machineNamed(name: string): MachineEntry | undefined;
   report(report: Report): void;
+  warn(warning: SynodError): void;
 }
 
 /** An unpacked operation. */
@@ -163,7 +165,11 @@ export class Activation implements InstanceOptions {
     this.#instance = undefined;
     this.#observations = undefined;
     this.#isOver = true;
-    instance?.stop();
+    try {
+      instance?.stop();
+    } catch (error) {
+      this.#host.warn(new UncaughtError(error));
+    }
   }
 
   unload(): void {
@@ -200,15 +206,17 @@ export class Activation implements InstanceOptions {
     try {
       operation = this.#operationOf(input);
     } catch (error) {
-      // Not from within the mailbox of XState, which has called this.
-      this.#host.alarm(0, () => {
-        if (!this.#isOver) this.fail('failed', error);
-      });
+      this.failed(error);
       return;
     }
     this.#arrived ??= [];
     if (!this.#isOver) this.#arrived.push(input);
     this.#host.report(['arrived', this.number, this.incarnation, operation]);
+  }
+
+  failed(error: unknown): void {
+    // Later, because XState is in the middle of processing an event.
+    this.#host.alarm(0, () => this.#isOver || this.fail('failed', error));
   }
 
   observed(snapshot: AnyMachineSnapshot): void {

@@ -60,6 +60,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   #requested = 0;
   /** While draining: when to give up the remaining tasks. */
   #drainAtMs: number | undefined;
+  #isDrained = false;
   #isScheduled = false;
 
   constructor(context: WorkerContext, code: UserCode, { isDurable, strictData }: ExecutorSettings) {
@@ -68,7 +69,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.alarm = context.alarm;
     this.timeMs = context.timeMs;
     this.logic = new LogicPlaces(code.exported);
-    const warn = (warning: SynodError) => this.#warn(warning);
+    const warn = (warning: SynodError) => this.warn(warning);
     this.data = new UserData({ codecs: code.codecs, strictData, outgoing: this, warn });
     const machines = [...code.machines];
     for (const [name, machine] of machines) {
@@ -86,6 +87,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const [run, durable, tasks, drainMs] = unpack(frame) as TaskFrame;
     if (run < this.#run) return;
     if (run > this.#run) this.#beginRun(run);
+    if (this.#isDrained) return;
     this.#durable = durable;
     for (const task of tasks) this.#tasks.push(task);
     // Half of the time is left for cleanups.
@@ -95,7 +97,7 @@ export class Executor implements WorkerProgram, ActivationHost {
 
   uncaught(error: unknown, owner: number): void {
     const activation = this.#activations.get(owner);
-    if (activation === undefined || activation.isOver) this.#warn(new UncaughtError(error));
+    if (activation === undefined || activation.isOver) this.warn(new UncaughtError(error));
     else this.#context.runAs(owner, 0, () => activation.fail('failed', error));
   }
 
@@ -119,14 +121,14 @@ export class Executor implements WorkerProgram, ActivationHost {
       return ['sent', ['post', ...to, this.data.pack(to, event, EVENT), path]];
     } catch (error) {
       const problem = `cannot be sent (${describeThrown(error)})`;
-      this.#warn(
+      this.warn(
         error instanceof DataLossError ? error : new DataLossError(to.join('/'), 'an event', problem),
       );
       return ['unsent', ['post', ...to, this.data.tryPack({ type: event.type.slice(0, 1000) })!, path]];
     }
   }
 
-  #warn({ code, message }: SynodError): void {
+  warn({ code, message }: SynodError): void {
     this.report(['warning', code as `SYNOD_${string}`, message]);
   }
 
@@ -255,9 +257,11 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#reports = [];
     this.#run = run;
     this.#requested = 0;
+    this.#isDrained = false;
   }
 
   #drain(): void {
+    this.#isDrained = true;
     this.#post();
     const report = () => this.report(['drained']);
     // Only aborted children are waited for: a connection pool keeps the thread busy for as long as it is open.

@@ -62,6 +62,8 @@ export interface InstanceOptions {
   arrived(input: Input): void;
   /** Called during a step with each snapshot that a subscriber of XState would receive. */
   observed(snapshot: AnyMachineSnapshot): void;
+  /** Called if the machine fails between steps, at a malformed event from one of its children. */
+  failed(error: unknown): void;
   emitted(event: EventObject): void;
   logged(values: readonly unknown[]): void;
 }
@@ -127,8 +129,8 @@ export class Instance implements EventGate, KnownChildren {
       next: (snapshot) => {
         if (this.#isInStep && (this.#hasChanged || saved === undefined)) options.observed(snapshot);
       },
-      // Without this observer XState throws errors from a timer.
-      error: () => {},
+      // Also keeps XState from throwing the error again from a timer. After a step the snapshot shows it.
+      error: (error) => this.#isInStep || options.failed(error),
     });
     this.#step(mode, () => {
       this.#root.start();

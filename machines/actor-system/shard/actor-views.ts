@@ -43,7 +43,12 @@ export class ActorViews {
 
   #unpack(bytes: Uint8Array | undefined): Required<Pick<SavedMachine, 'value' | 'context'>> | undefined {
     if (bytes === undefined) return undefined;
-    const { value, context } = fromStored(this.#codec.unpack(bytes)).snapshot as SavedMachine;
-    return { value, context };
+    try {
+      const { value, context } = fromStored(this.#codec.unpack(bytes)).snapshot as SavedMachine;
+      return { value, context };
+    } catch {
+      // Looking at an actor must not end the node.
+      return undefined;
+    }
   }
 }

@@ -12,6 +12,7 @@ export type Caller = readonly [session: number, operation: number];
 /** Unacknowledged replies are discarded, the oldest first, beyond this size or age. */
 const BYTES_MAX = 256 * 1024 * 1024;
 const AGE_MS_MAX = 3_600_000;
+const EXPIRY_INTERVAL_MS = 60_000;
 const OVERHEAD_BYTES = 128;
 
 interface Kept {
@@ -32,6 +33,7 @@ export class Replies {
   /** The oldest first. */
   readonly #kept = new Map<string, Kept>();
   #bytes = 0;
+  #nextExpiryMs = 0;
   readonly #pending = new Set<string>();
   readonly #unwritten = new Set<Kept>();
   #discarded: Caller[] = [];
@@ -119,7 +121,8 @@ export class Replies {
     this.acknowledge(kept.caller);
     this.#kept.set(nameOf(kept.caller), kept);
     this.#bytes += bytesOf(kept.reply);
-    if (this.#kept.size % 256 !== 0 && this.#bytes <= BYTES_MAX) return;
+    if (kept.atMs < this.#nextExpiryMs && this.#bytes <= BYTES_MAX) return;
+    this.#nextExpiryMs = kept.atMs + EXPIRY_INTERVAL_MS;
     for (const { caller, atMs } of this.#kept.values()) {
       if (this.#bytes <= BYTES_MAX && kept.atMs - atMs <= AGE_MS_MAX) return;
       this.acknowledge(caller);

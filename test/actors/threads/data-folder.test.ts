@@ -32,7 +32,7 @@ describe('a data folder', () => {
       cluster = opened.identity.cluster;
       expect(opened.nodeFolder('a')).to.equal(join(path, 'a'));
       expect(JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8'))).to.deep.equal({
-        formatVersion: 4,
+        formatVersion: 5,
         cluster,
         ...IDENTITY,
         members: IDENTITY.nodes,

@@ -130,6 +130,7 @@ async function runBoth(
         timeMs: () => clock.now(),
         arrived: (one) => void (own === generation && waiting.push(one)),
         observed: () => {},
+        failed: () => {},
         emitted: (event) => void emitted.ours.push(JSON.stringify(event)),
         logged: (values) => void noted.ours.push(`log ${JSON.stringify(values)}`),
       },

@@ -11,7 +11,7 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
-import { note, noteComputed, type Specimen } from '../side-by-side.ts';
+import { noteComputed, type Specimen } from '../side-by-side.ts';
 import { BACK, GO, STOP, says, told } from './events.ts';
 
 /** Counts what it is told, and ends when it is told to. */
