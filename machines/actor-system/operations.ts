@@ -75,6 +75,11 @@ export function isEvent(operation: Operation): operation is EventOperation | End
   return kind === 'send' || kind === 'ask' || kind === 'post' || kind === 'done' || kind === 'error';
 }
 
+export function isInput(operation: Operation): operation is InputOperation {
+  const [kind] = operation;
+  return kind === 'outcome' || kind === 'input' || kind === 'timer';
+}
+
 /** Whether an operation leaves its actor unchanged. */
 export function isReadOnly([kind]: Operation): boolean {
   return kind === 'read' || kind === 'subscribe' || kind === 'unsubscribe';

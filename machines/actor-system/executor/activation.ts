@@ -233,7 +233,7 @@ export class Activation implements InstanceOptions {
 
   #operationOf(input: Input): InputOperation {
     const { data, isDurable } = this.#host;
-    if ('timer' in input) return ['timer', ...this.key, undefined, input.path, input.timer];
+    if ('timer' in input) return ['timer', ...this.key, data.tryPack(input.delayed), input.path, input.timer];
     const { event, path, child = 0 } = input;
     // The snapshot of an observable contains its subscription, which XState does not persist either.
     const isChecked = isDurable && !isSnapshotOfChild(event);

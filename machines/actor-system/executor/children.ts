@@ -1,4 +1,4 @@
-import { type AnyActorRef, fromPromise } from 'xstate';
+import { type AnyActorRef, type AnyStateMachine, type AnyStateNode, fromPromise } from 'xstate';
 
 /** The children of an actor by their ids; none for logic that cannot have any. */
 export function childrenOf(actor: AnyActorRef): Readonly<Record<string, AnyActorRef>> {
@@ -39,6 +39,26 @@ export function areChildrenIdle(actor: AnyActorRef): boolean {
 
 export function hasActiveChildren(actor: AnyActorRef): boolean {
   return Object.values(childrenOf(actor)).some((child) => child.getSnapshot().status === 'active');
+}
+
+/**
+ * Names the ancestors of a child, and the child itself, by what is written in their machines: the id of an invocation, or the name
+ * of spawned logic. The id of a spawned child may be random, and so differ when its step runs again after a crash.
+ */
+export function staticPathOf(child: AnyActorRef): string[] {
+  const parent = child._parent;
+  if (parent === undefined) return [];
+  const root = (parent as { readonly logic?: Partial<AnyStateMachine> }).logic?.root;
+  const isInvoked = root !== undefined && invokes(root, child.id);
+  const name = isInvoked ? child.id : typeof child.src === 'string' ? child.src : 'child';
+  return [...staticPathOf(parent), name];
+}
+
+function invokes({ invoke, states }: AnyStateNode, id: string): boolean {
+  return (
+    invoke.some((one) => one.id === id) ||
+    Object.values<AnyStateNode>(states).some((state) => invokes(state, id))
+  );
 }
 
 const PROMISE_START = String(fromPromise(async () => {}).start);

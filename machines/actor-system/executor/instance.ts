@@ -23,6 +23,7 @@ import {
   hasActiveChildren,
   hasChildren,
   isPromise,
+  staticPathOf,
 } from './children.ts';
 import { type CurrentTimer, InstanceTimers } from './instance-timers.ts';
 import type { LogicPlaces } from './logic-places.ts';
@@ -46,7 +47,11 @@ export type Input = {
       /** The number of the child that has sent it. */
       readonly child?: number | undefined;
     }
-  | { readonly timer: number }
+  | {
+      readonly timer: number;
+      /** For reports only: the timer itself delivers its event. */
+      readonly delayed?: EventObject;
+    }
 );
 
 export interface InstanceOptions {
@@ -257,8 +262,8 @@ export class Instance implements EventGate, KnownChildren {
   childKey(child: AnyActorRef): string {
     const { key, incarnation } = this.#options;
     const number = child._parent === undefined ? 0 : this.#children.numberOf(child);
-    const name = `${key.join('/')}/${this.#addresses.pathOf(child).join('/')}#${number}`;
-    return incarnation === '' ? name : `${name}@${incarnation}`;
+    if (incarnation === '') return `${key.join('/')}/${this.#addresses.pathOf(child).join('/')}#${number}`;
+    return `${key.join('/')}/${staticPathOf(child).join('/')}#${number}@${incarnation}`;
   }
 
   nameOf(child: AnyActorRef): string {
@@ -316,8 +321,13 @@ export class Instance implements EventGate, KnownChildren {
         system: this.#root.system,
         alarm,
         timeMs,
-        due: ({ source: receiver }, timer) =>
-          this.#options.arrived({ path: this.#addresses.pathOf(receiver), timer, between: { receiver } }),
+        due: ({ source: receiver, event: delayed }, timer) =>
+          this.#options.arrived({
+            path: this.#addresses.pathOf(receiver),
+            timer,
+            delayed,
+            between: { receiver },
+          }),
       },
       this.#lastTimer,
     );

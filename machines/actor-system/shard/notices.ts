@@ -1,7 +1,7 @@
 import type { JournalView } from '../../../actors/journal.ts';
 import { NoticesDroppedError } from '../errors.ts';
 import { type DeadLetterReason, type NewNotices, type Notice, type NoticePage, SYSTEM } from '../messages.ts';
-import { bytesOf, detached, isEvent, type Operation } from '../operations.ts';
+import { bytesOf, detached, isEvent, isInput, type Operation } from '../operations.ts';
 import { Queue } from '../queue.ts';
 import { put, readTable, readValue, remove, TABLES, type Writes } from './records.ts';
 import type { Transaction } from './transaction.ts';
@@ -48,10 +48,10 @@ export class Notices {
     this.#sent = this.#last;
   }
 
-  /** Records an operation that will not be processed. Timers and the outcomes of children are not events of anyone. */
+  /** Records an event that will not be processed. An actor's own timers and children end with it, so these count only if they threw. */
   deadLetter(operation: Operation, reason: DeadLetterReason): void {
-    const isOwnEvent = operation[0] === 'input' && operation[3] !== undefined && reason === 'threw';
-    if (!isEvent(operation) && !isOwnEvent) return;
+    if (!isEvent(operation) && !(reason === 'threw' && isInput(operation) && operation[3] !== undefined))
+      return;
     this.deadLetters += 1;
     this.add(['deadLetter', detached(operation), reason]);
   }

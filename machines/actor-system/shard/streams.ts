@@ -123,7 +123,7 @@ export class Streams {
     if (stream.isLost) this.#reportLoss(stream);
     const { sent } = stream;
     for (; stream.acknowledged < received && stream.updates.length > 0; stream.acknowledged++)
-      stream.bytes -= bytesOf(stream.updates.shift()!);
+      stream.bytes -= backlogBytesOf(stream.updates.shift()!);
     stream.sent = isMissingUpdates ? stream.acknowledged : Math.max(sent, stream.acknowledged);
     this.#unsent.add(stream);
     return sent;
@@ -146,7 +146,6 @@ export class Streams {
 
   #append(stream: Stream, update: Update): void {
     const { updates, subscriptions, contactMs } = stream;
-    // The first update of each subscription does not count, or a client with many could never be resynchronized.
     const isBehind =
       update[1][0] === 'step' &&
       (updates.length >= UPDATES_MAX + subscriptions.size || stream.bytes > BYTES_MAX);
@@ -156,7 +155,7 @@ export class Streams {
       return;
     }
     updates.push(update);
-    stream.bytes += bytesOf(update);
+    stream.bytes += backlogBytesOf(update);
     this.#unsent.add(stream);
   }
 
@@ -183,6 +182,11 @@ export class Streams {
     ofActor?.delete(subscription);
     if (ofActor?.size === 0) this.#byActor.delete(actor);
   }
+}
+
+/** The first update of a subscription is not a backlog, or a client with many subscriptions could never be resynchronized. */
+function backlogBytesOf(update: Update): number {
+  return update[1][0] === 'step' ? bytesOf(update) : 0;
 }
 
 function bytesOf([subscriptions, change]: Update): number {

@@ -154,7 +154,8 @@ export class Supervisor {
     // A machine that has not initialized has nothing else to restart from than its input.
     if (isOfEntry && !(restarts && kind === 'start')) {
       const { operation } = this.#runner.complete(actor, kind === 'ask' ? ['failed', error] : null);
-      notices.deadLetter(operation, 'threw');
+      // A restart repeats timers and invocations, so their events are not lost.
+      if (!(restarts && (kind === 'timer' || kind === 'outcome'))) notices.deadLetter(operation, 'threw');
       if (!restarts) actor.failedOperation = operation;
     }
     notices.add(['failed', actor.key, error, restarts]);

@@ -1,0 +1,48 @@
+import { assign, createMachine, fromCallback, fromPromise, setup, spawnChild } from 'xstate';
+import { idempotencyKey } from '../../../machines/actor-system/gated-machine.ts';
+
+/** Side effects of the machines, for tests that run them in their own thread. It is global, since a host may load another copy. */
+const EFFECTS = Symbol.for('synod.test.effects');
+const shared = globalThis as { [EFFECTS]?: { listener?: ((name: string) => void) | undefined } };
+shared[EFFECTS] ??= {};
+export const effects = shared[EFFECTS];
+const effect = (name: string): void => effects.listener?.(name);
+
+export const list = createMachine({
+  context: { items: [] as unknown[] },
+  on: {
+    add: { actions: assign({ items: ({ context, event }) => [...context.items, event.item] }) },
+    replace: { actions: assign({ items: ({ event }) => [event.item] }) },
+    act: { actions: () => effect('action') },
+    pass: { actions: ({ event }) => event.to.send({ type: 'add', item: event.item }) },
+    throw: {
+      actions: () => {
+        throw new Error('planned');
+      },
+    },
+  },
+});
+
+const step = (onDone: string) => ({ invoke: { src: 'work' as const, onDone } });
+
+export const workflow = setup({ actors: { work: fromPromise(async () => effect('promise')) } }).createMachine(
+  {
+    initial: 'first',
+    states: { first: step('second'), second: step('third'), third: step('done'), done: { type: 'final' } },
+  },
+);
+
+/** Spawns a callback from an `assign`, where no analysis of the machine can see it. */
+export const spawner = setup({ actors: { listen: fromCallback(() => effect('callback')) } }).createMachine({
+  on: { spawn: { actions: assign(({ spawn }) => ({ child: spawn('listen') })) } },
+});
+
+/** Its child sends something that is not an event. */
+export const garbled = createMachine({
+  invoke: { src: fromCallback(({ sendBack }) => void Promise.resolve().then(() => sendBack({} as never))) },
+});
+
+/** Gives its child a random id. */
+export const payer = setup({
+  actors: { pay: fromPromise(async ({ self }) => effect(idempotencyKey(self))) },
+}).createMachine({ on: { pay: { actions: spawnChild('pay', { id: () => String(Math.random()) }) } } });

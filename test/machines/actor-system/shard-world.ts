@@ -1,0 +1,90 @@
+import type { Envelope } from '../../../actors/address.ts';
+import { SimulatedHost } from '../../../actors/simulated/index.ts';
+import { machinesOf } from '../../../machines/actor-system/machines-module.ts';
+import { actorSystemProgram } from '../../../machines/actor-system/program.ts';
+import type { ActorSettings } from '../../../machines/actor-system/settings.ts';
+import { ActorSystem, type ActorSystemEvents } from '../../../src/actor-system/actor-system.ts';
+import { moduleBeside } from '../../files.ts';
+import * as machines from './shard-machines.ts';
+
+const LIMIT_MS = 600_000;
+
+export interface ShardWorldOptions extends ActorSettings, ActorSystemEvents {
+  readonly shards?: number;
+  readonly isDurable?: boolean;
+}
+
+/** An actor system in virtual time, whose messages to the client can be counted and dropped. */
+export class ShardWorld implements AsyncDisposable {
+  readonly host: SimulatedHost;
+  readonly system: ActorSystem<typeof machines>;
+  /** The types of the messages that the client has sent. */
+  readonly sent: string[] = [];
+  /** Whether to drop a message that the client sends, or one for the client. */
+  drops: (envelope: Envelope) => boolean = () => false;
+
+  private constructor({ shards = 1, isDurable = true, ...options }: ShardWorldOptions) {
+    const { onActorFailed = () => {}, onDeadLetter, onWarning, ...settings } = options;
+    const host = new SimulatedHost({
+      seed: 1,
+      nodes: Array.from({ length: shards }, (_, node) => String(node)),
+      journal: isDurable ? 'lmdb' : 'memory',
+      program: actorSystemProgram({
+        ...settings,
+        machines: moduleBeside('./shard-machines', import.meta.url).href,
+        isDurable,
+      }),
+    });
+    const [send, attach] = [host.send.bind(host), host.attach.bind(host)];
+    const kept = (envelopes: readonly Envelope[]) => envelopes.filter((envelope) => !this.drops(envelope));
+    host.send = (node, envelopes) => {
+      this.sent.push(...envelopes.map(({ message }) => message.type));
+      send(node, kept(envelopes));
+    };
+    host.attach = (handlers) =>
+      attach({ ...handlers, receive: (envelopes, from) => handlers.receive(kept(envelopes), from) });
+    this.host = host;
+    const callbacks = { onActorFailed, onDeadLetter, ...(onWarning && { onWarning }) };
+    this.system = new ActorSystem(host, machinesOf(machines), 'test', callbacks);
+  }
+
+  static async start(options: ShardWorldOptions = {}): Promise<ShardWorld> {
+    const world = new ShardWorld(options);
+    await world.until(world.system.startThreads());
+    await world.pass(100);
+    return world;
+  }
+
+  until<Value>(promise: Promise<Value>): Promise<Value> {
+    return this.host.runWhile(promise, LIMIT_MS);
+  }
+
+  pass(ms: number): Promise<void> {
+    return this.host.run(this.host.clock.now() + ms);
+  }
+
+  async restart(shard = 0): Promise<void> {
+    await this.until(this.system.crash(shard));
+    await this.until(this.system.restart(shard));
+  }
+
+  /** The number of flushes from the start of the work until shortly after its end. */
+  async flushesOf(work: () => Promise<unknown>): Promise<number> {
+    const flushes = async () => (await this.until(this.system.tally())).flushes;
+    await this.pass(100);
+    const before = await flushes();
+    await this.until(work());
+    await this.pass(100);
+    return (await flushes()) - before;
+  }
+
+  /** The number of records in a table of a shard's journal. */
+  recordsIn(table: string, shard = 0): number {
+    return [...this.host.diskOf(String(shard)).records.from('')].filter(({ key }) => key[0] === table).length;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    machines.effects.listener = undefined;
+    await this.until(this.system[Symbol.asyncDispose]());
+  }
+}

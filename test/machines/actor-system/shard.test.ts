@@ -1,0 +1,284 @@
+import { expect } from 'chai';
+import { unpack } from 'msgpackr/unpack';
+import { getShortestPaths } from 'xstate/graph';
+import { actorLifecycle, stepLifecycle } from '../../../machines/actor-system/shard/actor-lifecycle.ts';
+import { fitsJournal } from '../../../machines/actor-system/shard/records.ts';
+import { effects } from './shard-machines.ts';
+import { ShardWorld } from './shard-world.ts';
+
+const add = (item: unknown) => ({ type: 'add', item });
+const codeOf = (promise: Promise<unknown>) =>
+  promise.then(
+    () => 'resolved',
+    ({ code }: { code: string }) => code,
+  );
+const PATIENT = { timeoutMs: Number.POSITIVE_INFINITY };
+
+describe('the flushes of a durable shard', () => {
+  it('are one for an ask or a send without side effects, and none for a read', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    expect(await world.flushesOf(() => actor.ask(add(1)))).to.equal(1);
+    expect(await world.flushesOf(() => actor.send(add(2)))).to.equal(1);
+    expect(await world.flushesOf(() => actor.getSnapshot())).to.equal(0);
+  });
+
+  it('are two for an event with an action', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    expect(await world.flushesOf(() => actor.ask({ type: 'act' }))).to.equal(2);
+  });
+
+  it('are four for a workflow of three promises', async () => {
+    await using world = await ShardWorld.start();
+    const run = async () => (await world.system.start('workflow', { id: 'w' })).output();
+    expect(await world.flushesOf(run)).to.equal(4);
+  });
+
+  it('precede every action, promise and callback that an event causes', async () => {
+    await using world = await ShardWorld.start();
+    const { system } = world;
+    const actor = await world.until(system.start('list', { id: 'a' }));
+    const spawner = await world.until(system.start('spawner', { id: 's' }));
+    await world.pass(100);
+    const seen: unknown[] = [];
+    effects.listener = (name) => seen.push([name, world.recordsIn('actor'), world.recordsIn('mailbox')]);
+    await world.until(actor.ask({ type: 'act' }));
+    await world.until(spawner.ask({ type: 'spawn' }));
+    await world.until((await world.until(system.start('workflow', { id: 'w' }))).output());
+    // The event is in the stored mailbox, or for a promise the step that has invoked it is stored.
+    const promise = ['promise', 3, 0];
+    expect(seen).to.deep.equal([['action', 2, 1], ['callback', 2, 1], promise, promise, promise]);
+  });
+});
+
+describe('the session of a client with a shard', () => {
+  it('sends an ask as one message', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    world.sent.length = 0;
+    await world.until(actor.ask(add(1)));
+    expect(world.sent).to.deep.equal(['submit']);
+  });
+
+  it('receives the stored snapshot of an ask whose reply was lost before a crash', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    world.drops = ({ message }) => message.type === 'replies';
+    const asks = Promise.all([1, 2, 3].map((item) => actor.ask(add(item))));
+    await world.pass(50);
+    await world.restart();
+    world.drops = () => false;
+    expect((await world.until(asks)).map(({ context }) => context.items)).to.deep.equal([
+      [1],
+      [1, 2],
+      [1, 2, 3],
+    ]);
+  });
+
+  it('recovers a lost reply while later ones keep arriving', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    world.drops = ({ message }) => message.type === 'replies';
+    let isAnswered = false;
+    const first = actor.ask(add(0)).finally(() => {
+      isAnswered = true;
+    });
+    await world.pass(10);
+    world.drops = () => false;
+    const startMs = world.host.clock.now();
+    while (!isAnswered) await world.until(actor.ask({ type: 'replace', item: 1 }));
+    expect((await first).context.items).to.deep.equal([0]);
+    expect(world.host.clock.now() - startMs).to.be.below(1000);
+  });
+
+  it('continues after a crash has lost the record of its last reads', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    for (let read = 0; read < 5; read++) await world.until(actor.getSnapshot());
+    await world.restart();
+    expect((await world.until(actor.ask(add(1)))).context.items).to.deep.equal([1]);
+  });
+
+  it('leaves no reply and no mailbox entry in the journal', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    await world.until(Promise.all(Array.from({ length: 100 }, () => actor.ask({ type: 'act' }))));
+    await world.until(actor.stop());
+    await world.pass(100);
+    expect(['reply', 'mailbox', 'actor', 'due'].map((table) => world.recordsIn(table))).to.deep.equal([
+      0, 0, 0, 0,
+    ]);
+  });
+
+  it('is opened again when an in-memory shard has restarted, and rejects only calls with an unknown outcome', async () => {
+    await using world = await ShardWorld.start({ isDurable: false });
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    world.drops = ({ to }) => to.startsWith('clients');
+    const unknown = codeOf(actor.ask(add(1)));
+    await world.pass(10);
+    await world.until(world.system.crash(0));
+    world.drops = () => false;
+    const started = world.system.start('list', { id: 'b' });
+    await world.until(world.system.restart(0));
+    expect(await world.until(unknown)).to.equal('SYNOD_SESSION_EXPIRED');
+    expect((await world.until((await world.until(started)).ask(add(2)))).context.items).to.deep.equal([2]);
+  });
+});
+
+describe('a shard', () => {
+  it('processes the events before a stop, and none of them for the next actor with that id, through a crash', async () => {
+    await using world = await ShardWorld.start();
+    const { system } = world;
+    const actor = system.get('list', 'a');
+    const start = () => system.start('list', { id: 'a' });
+    const calls = [
+      start(),
+      actor.send({ type: 'act' }),
+      actor.send(add(1)),
+      actor.stop(),
+      start(),
+      actor.send(add(2)),
+    ];
+    await world.until(Promise.all(calls));
+    expect(world.recordsIn('mailbox')).to.be.above(0);
+    await world.restart();
+    expect((await world.until(actor.getSnapshot())).context.items).to.deep.equal([2]);
+  });
+
+  it('delivers events between in-memory shards after either has restarted', async () => {
+    await using world = await ShardWorld.start({ isDurable: false, shards: 2 });
+    const { system } = world;
+    // These ids are on different shards.
+    const ids = ['a', 'b'];
+    for (const [round, restarted] of [0, 1, 0].entries()) {
+      const actors = await world.until(Promise.all(ids.map((id) => system.start('list', { id }))));
+      expect((await world.until(system.status())).threads.map(({ inMemory }) => inMemory)).to.deep.equal([
+        1, 1,
+      ]);
+      for (const [index, actor] of actors.entries())
+        await world.until(actor.send({ type: 'pass', to: actors[1 - index], item: round }));
+      await world.pass(1000);
+      for (const actor of actors) {
+        const { context } = await world.until(actor.getSnapshot());
+        expect(context.items.filter((item) => item === round)).to.deep.equal([round]);
+      }
+      await world.restart(restarted);
+    }
+  });
+
+  it('reports a dead letter that was stored just before a crash', async () => {
+    const reported: unknown[] = [];
+    await using world = await ShardWorld.start({
+      onDeadLetter: (_, event, reason) => reported.push([event, reason]),
+    });
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    world.drops = ({ message }) => message.type === 'newNotices' || message.type === 'polled';
+    await world.until(actor.send({ type: 'throw' }));
+    await world.pass(100);
+    await world.restart();
+    world.drops = () => false;
+    await world.pass(20_000);
+    expect(reported).to.deep.equal([[{ type: 'throw' }, 'threw']]);
+  });
+
+  it('reports more dead letters at once than it keeps afterwards', async () => {
+    let count = 0;
+    await using world = await ShardWorld.start({ onDeadLetter: () => count++ });
+    const missing = world.system.get('list', 'missing');
+    await world.until(
+      Promise.allSettled(Array.from({ length: 12_000 }, () => missing.send(add(1), PATIENT))),
+    );
+    await world.pass(1000);
+    expect([count, world.recordsIn('notice')]).to.deep.equal([12_000, 10_000]);
+  });
+
+  it('resynchronizes a subscriber that is more than 10,000 updates behind', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    const seen: unknown[] = [];
+    actor.subscribe({
+      next: ({ context }) => seen.push(context.items[0]),
+      resync: () => seen.push('resync'),
+    });
+    await world.pass(100);
+    world.drops = ({ message }) => message.type === 'updates' || message.type === 'streamLost';
+    await world.until(
+      Promise.all(Array.from({ length: 10_100 }, (_, item) => actor.send({ type: 'replace', item }))),
+    );
+    await world.pass(100);
+    world.drops = () => false;
+    await world.pass(3000);
+    expect(seen).to.deep.equal([undefined, 'resync', 10_099]);
+  });
+
+  it('does not resynchronize a subscriber that has missed nothing in a crash', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    const seen: unknown[] = [];
+    actor.subscribe({
+      next: ({ context }) => seen.push(context.items.length),
+      resync: () => seen.push('resync'),
+    });
+    await world.pass(100);
+    await world.restart();
+    await world.until(actor.ask(add(1)));
+    await world.pass(100);
+    expect(seen).to.deep.equal([0, 1]);
+  });
+
+  it('gives a child with a random id the same idempotency key when its step runs again', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('payer', { id: 'p' }));
+    const keys: string[] = [];
+    effects.listener = (key) => {
+      if (keys.push(key) === 1) world.host.crashWorker('0', 0);
+    };
+    await world.until(actor.ask({ type: 'pay' }));
+    expect(keys).to.deep.equal([keys[0], keys[0]]);
+  });
+
+  it('keeps many new subscriptions to a large actor without resynchronizing them', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    await world.until(actor.ask(add('x'.repeat(1_000_000))));
+    const seen = { next: 0, resync: 0 };
+    for (let count = 0; count < 40; count++)
+      actor.subscribe({ next: () => seen.next++, resync: () => seen.resync++ });
+    await world.until(actor.ask(add(1)));
+    await world.pass(100);
+    expect(seen).to.deep.equal({ next: 80, resync: 0 });
+  });
+
+  it('fails an actor whose child sends something that is not an event', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('garbled', { id: 'g' }));
+    expect(await world.until(codeOf(actor.output()))).to.equal('SYNOD_ACTOR_FAILED');
+  });
+
+  it('limits keys by their encoded size, which is larger in a replicated journal', async () => {
+    await using world = await ShardWorld.start();
+    const id = '\x00'.repeat(512);
+    expect([fitsJournal(['list', id], false), fitsJournal(['list', id], true)]).to.deep.equal([true, false]);
+    expect(fitsJournal(['m'.repeat(1000), id], false)).to.equal(false);
+    expect((await world.until(world.system.start('list', { id }))).id).to.equal(id);
+  });
+
+  it('has a record among the clients of format 4 that an earlier release cannot read', async () => {
+    await using world = await ShardWorld.start();
+    const records = [...world.host.diskOf('0').records.from('')].filter(({ key }) => key[0] === 'client');
+    expect(records).to.have.length(1);
+    expect(() => unpack(records[0]!.value)).to.throw();
+  });
+});
+
+describe('the lifecycle of an actor', () => {
+  it('can reach each of its states', () => {
+    const reached = getShortestPaths(actorLifecycle).map(({ state }) => state.value);
+    expect(reached).to.have.members(Object.keys(actorLifecycle.states));
+  });
+
+  it('throws at an event that cannot occur in its state', () => {
+    expect(() => stepLifecycle('failed', 'load')).to.throw('failed cannot handle load');
+  });
+});
