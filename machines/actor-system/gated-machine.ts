@@ -31,7 +31,7 @@ export function idempotencyKey(self: AnyActorRef): string {
   return gateOf(self).childKey(self);
 }
 
-/** A reference to the actor that a machine belongs to, to be sent to others. @throws TypeError as {@link idempotencyKey}. */
+/** Returns a reference to the actor that a machine belongs to, which can be sent to others. @throws TypeError as {@link idempotencyKey}. */
 export function referenceOf(self: AnyActorRef): RemoteActor {
   return gateOf(self).addressOf(rootOf(self));
 }
@@ -47,20 +47,20 @@ export function gateOf({ system }: AnyActorRef): EventGate {
   return gate;
 }
 
-/** The gates of all copies of this module: a loader of sources makes one of its own for the machines. */
+/** Shared by all copies of this module: a TypeScript loader gives the machines a copy of their own. */
 const GATES = Symbol.for('synod.gates');
 const shared = globalThis as { [GATES]?: WeakMap<object, EventGate> };
 
-/** The gate of each XState system. A system without one takes every event at once. */
+/** The gate of each XState system. A system without one processes every event immediately. */
 export const gates = shared[GATES] ?? new WeakMap<object, EventGate>();
 shared[GATES] = gates;
 
 const gated = new WeakSet<AnyStateMachine>();
 
 /**
- * Puts a gate before a machine, and before each machine that it invokes or spawns. So an event from outside (a promise that
- * has ended, a callback, a timer) can be on disk before the machine takes it. All else is XState's own, and outside of an
- * actor system the machine is as it was.
+ * Installs the gate in a machine, and in each machine that it invokes or spawns, so that an asynchronous event (from a promise, a
+ * callback or a timer) can be stored before the machine processes it. Outside of an actor system the machine behaves as
+ * before.
  */
 export function gateMachine(machine: AnyStateMachine): AnyStateMachine {
   if (gated.has(machine)) return machine;
@@ -87,10 +87,10 @@ export function gateMachine(machine: AnyStateMachine): AnyStateMachine {
   return machine;
 }
 
-/** The gate of the machine that is about to be made. */
+/** The gate of the actor that is being created. */
 let nextGate: EventGate | undefined;
 
-/** An actor of XState whose machines have this gate, from the first one on. */
+/** Creates an XState actor whose machines use this gate, beginning with their initial transitions. */
 export function createGated(gate: EventGate, machine: AnyStateMachine, options: object): AnyActor {
   nextGate = gate;
   try {
@@ -106,7 +106,7 @@ function noteBeginning(scope: AnyActorScope): void {
   watchChildren(scope);
 }
 
-/** Puts a gate before all machines below one. */
+/** Installs the gate in all machines below an actor. */
 export function gateChildren(parent: AnyActorRef, snapshot: AnyMachineSnapshot = parent.getSnapshot()): void {
   keepUnnamed(parent, snapshot);
   const gate = gates.get(parent.system);

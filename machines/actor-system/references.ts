@@ -2,17 +2,17 @@ import type { AnyActorRef } from 'xstate';
 import { gates } from './gated-machine.ts';
 import { RemoteActor } from './remote-actor.ts';
 
-/** Whether a value is an actor of XState, of whichever copy of it. */
+/** Whether a value is an XState actor, from any copy of XState. */
 export function isActor(value: object): value is AnyActorRef {
   return 'sessionId' in value && 'send' in value && 'ref' in value && 'system' in value;
 }
 
-/** The address under which others reach an actor; undefined for one that is not part of an actor system. */
+/** Returns the address of an actor; undefined if it is not part of an actor system. */
 export function addressOfActor(actor: AnyActorRef): RemoteActor | undefined {
   return gates.get(actor.system)?.addressOf(actor);
 }
 
-/** The same data with others in the place of its actors and references; what has none of them is given as it is. */
+/** Replaces the actors and references in a value. Parts that contain none are not copied. */
 export function withActors(
   value: unknown,
   replace: (actor: AnyActorRef | RemoteActor) => unknown,
@@ -20,7 +20,7 @@ export function withActors(
 ): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (seen.has(value)) return seen.get(value);
-  // Data may contain itself.
+  // The value may be circular.
   seen.set(value, value);
   const result = replaced(value, replace, (part) => withActors(part, replace, seen));
   seen.set(value, result);

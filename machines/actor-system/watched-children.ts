@@ -7,7 +7,7 @@ const stopped = new WeakSet<AnyActorRef>();
 const unnamed = new WeakMap<AnyActorRef, AnyActorRef[]>();
 const kept = new WeakSet<AnyActorRef>();
 
-/** Notes which children the actions of a machine stop, and which they spawn without an id. */
+/** Records which children the actions of a machine stop, and which they spawn without an id. */
 export function watchChildren(scope: AnyActorScope): void {
   if (watched.has(scope)) return;
   watched.add(scope);
@@ -24,14 +24,14 @@ export function watchChildren(scope: AnyActorScope): void {
   };
 }
 
-/** Whether its parent has stopped a child: what it had sent before, and was held up, counts no more. */
+/** Whether a child was stopped by its parent. Its events that are still in the mailbox are then ignored. */
 export function isStopped(child: AnyActorRef): boolean {
   return stopped.has(child);
 }
 
 /**
- * XState forgets a child without an id when the next one is spawned: it would not be saved. Here each stands under the id that XState
- * has made up, until it has ended.
+ * XState forgets a child without an id when the next one is spawned, so it would not be saved. This lists each such child under
+ * its generated id.
  */
 export function keepUnnamed(parent: AnyActorRef, snapshot: AnyMachineSnapshot): void {
   const fresh = unnamed.get(parent);

@@ -86,7 +86,7 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>> extends NodeG
     return this.#started.list();
   }
 
-  /** The threads, and how many actors each has. */
+  /** Returns the state and the counters of each thread. */
   status(): Promise<ActorSystemStatus> {
     return this.calls.run('the status', async () => {
       const threads = this.host.nodes.map(async (node) => {

@@ -6,16 +6,16 @@ import { loadMachines, URL_RULE } from './machines-module.ts';
 import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
 import { openSystem } from './start-replicated.ts';
 
-/** Options of a connection to an actor system none of whose nodes runs here. */
+/** Options for connecting to an actor system that has no node in this process. */
 export interface ConnectActorSystemOptions
   extends Omit<ConnectClusterOptions, 'protocol'>,
     Pick<ActorSystemEvents, 'onActorFailed' | 'onDeadLetter'>,
     Pick<ActorSettings, 'strictData'> {
-  /** The module that exports the machines: the same as that of the nodes. */
+  /** The module that exports the machines. It must be the same as that of the nodes. */
   readonly machines: URL | string;
 }
 
-/** Connects this process with an actor system whose nodes run in others. Resolves when it can be used. */
+/** Connects to an actor system whose nodes run in other processes. Resolves when it is ready for calls. */
 export async function connectActorSystem<Module>(
   options: ConnectActorSystemOptions,
 ): Promise<ReplicatedActorSystem<Module>> {

@@ -52,7 +52,7 @@ export function fromReference<Machine extends AnyStateMachine>(
       reference._send(event);
       return snapshot;
     },
-    // Where it goes on after a restart of the host, the actor itself tells what it has come to.
+    // A restored actor subscribes again, and so receives the current snapshot.
     getPersistedSnapshot: () => ({ status: 'active', output: undefined, error: undefined }),
     restoreSnapshot: () => UNKNOWN_SNAPSHOT as unknown as SnapshotFrom<Machine>,
   };

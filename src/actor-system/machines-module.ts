@@ -43,7 +43,7 @@ async function importInTime(module: string): Promise<Readonly<Record<string, unk
   const late = new Promise<never>((_, reject) => {
     cancel = realClock.after(IMPORT_MS_MAX, () => {
       const why =
-        'it does not come to its end: it may wait for this system. Put the machines into a module of their own';
+        'it does not finish loading, and may be waiting for this system. Put the machines into a module of their own';
       reject(new ModuleFailedError(module, new Error(why)));
     });
   });

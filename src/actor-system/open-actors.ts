@@ -9,13 +9,13 @@ import type { ActorReference } from './actor-reference.ts';
 import { connectActors } from './replicated-actors.ts';
 import type { StartOptions } from './types.ts';
 
-/** The actors of one machine, in a cluster that carries it as an application. */
+/** The actors of one machine, in a cluster that has it as an application. */
 export interface MachineActors<Machine extends AnyStateMachine> {
   /** Starts an actor, or finds the one that has this id. Resolves when a majority of the nodes has it. */
   start(options: StartOptions<Machine>): Promise<ActorReference<Machine>>;
-  /** A reference to an actor, whether or not there is one. */
+  /** Returns a reference to an actor, whether or not it exists. */
   get(id: string): ActorReference<Machine>;
-  /** The ids of all actors, in no order. */
+  /** Yields the ids of all actors, in no particular order. */
   list(): AsyncGenerator<string>;
 }
 
@@ -29,7 +29,7 @@ export interface OpenActorsOptions {
 const APPLICATION = required(having('an application that `fromMachine` has made', 'apply', 'program'));
 const OPTIONS = optionsOf<OpenActorsOptions>({ onActorFailed: callback, onDeadLetter: callback });
 
-/** Opens the actors of a machine that a cluster carries by {@link fromMachine}, until the client is closed. */
+/** Connects to the actors of an application that {@link fromMachine} has made, until the client is closed. */
 export function openActors<Machine extends AnyStateMachine>(
   client: Client,
   application: MachineApplication<Machine>,

@@ -12,17 +12,17 @@ import type { MachineName, MachineOf, StartOptions } from './types.ts';
 
 const STATUS_MS = 1000;
 
-/** The nodes, the one of them that leads and runs the actors, and how many there are. */
+/** The status of the cluster, and the counters of the leader's actors. */
 export interface ReplicatedActorSystemStatus
   extends ClusterStatus,
     Omit<ActorSystemStatus['threads'][number], 'thread' | 'up'> {}
 
 /**
- * Actors that survive the loss of nodes: XState machines that are started by id, and found by it again. They run on the node that
- * leads, and every node has their snapshots. Make one by `createActorSystem` with `replicate`.
+ * Actors that survive the loss of nodes: XState machines that are started and found by id. They run on the executors of the
+ * leader, and every node has their snapshots. Create one with `createActorSystem` and `replicate`.
  */
 export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> implements AsyncDisposable {
-  /** The nodes, to be watched, crashed, cut off, added and removed. */
+  /** Inspects, crashes, disconnects, adds and removes nodes. */
   readonly cluster: Cluster;
   readonly #actors: Actors<Module>;
 
@@ -65,7 +65,7 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> imp
     return this.#actors.list();
   }
 
-  /** The nodes, and how many actors there are. */
+  /** Returns the status of the nodes, and the counters of the actors. */
   async status(): Promise<ReplicatedActorSystemStatus> {
     const [status, counted] = await Promise.all([
       this.cluster.status(),
@@ -74,7 +74,7 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> imp
     return { ...status, inMemory: counted?.inMemory, deadLetters: counted?.deadLetters };
   }
 
-  /** Ends the nodes of this process, and keeps what is on disk. */
+  /** Stops the nodes of this process, and keeps what is on disk. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.cluster[Symbol.asyncDispose]();
   }

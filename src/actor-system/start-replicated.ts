@@ -26,13 +26,13 @@ interface ReplicationOptions<Name extends ProtocolName> {
   readonly settings?: Partial<ProtocolSettings[Name]>;
 }
 
-/** How an actor system is replicated, all of whose nodes run in this process. */
+/** Replication with all nodes in this process. */
 export interface ReplicateOptions<Name extends ProtocolName = ProtocolName> extends ReplicationOptions<Name> {
   /** Number of nodes; 2f + 1 of them survive the loss of f. */
   readonly nodes: number;
 }
 
-/** The same for one node, whose others run in processes of their own: on this machine or on others. */
+/** Replication with one node in this process, and the others in their own processes on any machine. */
 export interface ReplicateMemberOptions<Name extends ProtocolName = ProtocolName>
   extends ReplicationOptions<Name>,
     LogMemberPlace {}
@@ -65,7 +65,7 @@ const DEFAULTS: { readonly [Name in ProtocolName]: Partial<ProtocolSettings[Name
   raft: { ...TIMES, quorumTimeoutMs: 1000 },
 };
 
-/** Times belong together: who gives one has the protocol's own for the others. */
+/** The timeouts depend on each other, so a caller who sets one gets the protocol's defaults for the others. */
 function settingsInProcess({
   protocol,
   settings = {},
@@ -82,7 +82,7 @@ interface StartOptions {
   readonly threads: ThreadOptions & GroupOptions['events'];
 }
 
-/** Starts the nodes of a replicated actor system on threads of this process, or the one that is to run here. */
+/** Starts all nodes of a replicated actor system, or the one that runs in this process. */
 export async function startReplicated<Module>({
   replicate,
   machines,
@@ -135,7 +135,7 @@ function startNode(
   }));
 }
 
-/** Makes the system of a cluster that carries one. When that fails the cluster is closed. @throws UnknownApplicationError. */
+/** Connects to the actor system of a cluster, and closes the cluster if that fails. @throws UnknownApplicationError. */
 export async function openSystem<Module>(
   cluster: Cluster,
   machines: Readonly<Record<string, AnyStateMachine>>,
@@ -143,7 +143,7 @@ export async function openSystem<Module>(
 ): Promise<ReplicatedActorSystem<Module>> {
   try {
     const client = await cluster.client();
-    // Fails at once where the nodes run something else.
+    // Fails immediately if the nodes run other applications.
     await client.query({ name: ACTORS } as ActorsApplication, ['look', ['', '']], { consistency: 'stale' });
     return new ReplicatedActorSystem<Module>(
       cluster,

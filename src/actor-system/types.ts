@@ -30,7 +30,7 @@ export type StartOptions<Machine extends AnyStateMachine> = {
 export interface WaitOptions {
   /** 10,000 by default. */
   readonly timeoutMs?: number;
-  /** The same, by the name that XState gives it. */
+  /** An alias of `timeoutMs`, as in XState. */
   readonly timeout?: number;
   readonly signal?: AbortSignal;
 }

@@ -33,7 +33,7 @@ export class Addresses {
     return Object.values(childrenOf(actor)).find((one) => this.nameOf(one) === name);
   }
 
-  /** The names that lead to an actor from the root. */
+  /** Returns the names that lead from the root to an actor. */
   pathOf(actor: AnyActorRef): string[] {
     const path: string[] = [];
     for (let at = actor; at._parent !== undefined; at = at._parent) path.unshift(this.nameOf(at));
@@ -50,7 +50,7 @@ export class Addresses {
     return new RemoteActor(...this.#key, this.pathOf(actor), this.#outgoing);
   }
 
-  /** The actor that a reference stands for, where it is one of these; else a reference that goes on after a restart. */
+  /** Resolves a reference to this actor or one of its descendants. Returns any other as an address. */
   actorOf(reference: AnyActorRef | RemoteActor): AnyActorRef | RemoteActor {
     const address = reference instanceof RemoteActor ? reference : addressOfActor(reference);
     const [machine, id] = this.#key;
@@ -58,7 +58,7 @@ export class Addresses {
     return this.find(address.path) ?? address;
   }
 
-  /** The same event with its own actors in the place of references to them. */
+  /** Returns the event with the references to this actor and its descendants resolved. */
   withActors(event: EventObject): EventObject {
     return withActors(event, (reference) => this.actorOf(reference)) as EventObject;
   }

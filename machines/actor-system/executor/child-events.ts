@@ -1,6 +1,6 @@
 import type { EventObject } from 'xstate';
 
-/** How XState tells a parent what became of a child. */
+/** The event by which XState reports the output or the error of a child to its parent. */
 export type Outcome = EventObject & { readonly actorId: string };
 
 export function isOutcome(event: EventObject): event is Outcome {
@@ -11,13 +11,13 @@ export function isOutcome(event: EventObject): event is Outcome {
   );
 }
 
-/** The same outcome of a child with another name. */
+/** Returns the outcome under another id of the child. */
 export function renamed(event: Outcome, id: string): Outcome {
   const { type, actorId } = event;
   return actorId === id ? event : { ...event, type: `${type.slice(0, -actorId.length)}${id}`, actorId: id };
 }
 
-/** How XState tells a parent what a child has come to. */
+/** Whether an event carries a new snapshot of a child, for `onSnapshot`. */
 export function isSnapshotOfChild(event: EventObject): event is EventObject & { readonly snapshot: object } {
   return event.type.startsWith('xstate.snapshot.');
 }

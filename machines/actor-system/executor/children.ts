@@ -1,6 +1,6 @@
 import { type AnyActorRef, type AnyStateMachine, type AnyStateNode, fromPromise } from 'xstate';
 
-/** The children of an actor by their ids; none for logic that cannot have any. */
+/** Returns the children of an actor by id; none for logic that cannot have any. */
 export function childrenOf(actor: AnyActorRef): Readonly<Record<string, AnyActorRef>> {
   const children: Record<string, AnyActorRef> = actor.getSnapshot()?.children ?? {};
   // XState lists an invocation whose logic has no implementation as an undefined child.
@@ -20,7 +20,7 @@ export function hasChildren(actor: AnyActorRef): boolean {
   return false;
 }
 
-/** All below an actor, each before those below it. */
+/** Yields the descendants of an actor, parents first. */
 export function* descendantsOf(actor: AnyActorRef): Iterable<AnyActorRef> {
   for (const child of Object.values(childrenOf(actor))) {
     yield child;

@@ -2,14 +2,14 @@ import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { ChildLostError } from '../errors.ts';
 import type { SavedMachine } from './saved-machine.ts';
 
-/** Where the logic of a child stands that has no name among the `actors` of its parent. */
+/** The location in the machines module of logic that has no name among the `actors` of its parent. */
 interface Place {
   readonly place: string;
 }
 
 /**
- * Logic that machines spawn without giving it a name, such as `spawnChild(machine)`. XState cannot save such children; here they are
- * found again by the place where their logic stands in the module of the machines.
+ * Finds logic that machines spawn without a name, as in `spawnChild(machine)`. XState cannot save such children, so they are saved
+ * with the location of their logic in the machines module.
  */
 export class LogicPlaces {
   readonly #module: Readonly<Record<string, unknown>>;
@@ -19,7 +19,7 @@ export class LogicPlaces {
     this.#module = module;
   }
 
-  /** Puts places into what XState saves of a machine, where it has logic itself. */
+  /** Replaces the logic in a saved machine by its location. */
   toPlaces({ children = {} }: SavedMachine): void {
     for (const child of Object.values(children)) {
       if (isLogic(child.src)) child.src = this.#placeOf(child.src);
@@ -27,7 +27,7 @@ export class LogicPlaces {
     }
   }
 
-  /** The other way round. A child whose logic is not found fails as soon as it is to go on: its parent hears of that. */
+  /** The reverse of {@link toPlaces}. A child whose logic is not found fails when it starts, and its parent receives the error. */
   toLogic(saved: SavedMachine): SavedMachine {
     const { children } = saved;
     if (children === undefined) return saved;

@@ -3,10 +3,10 @@ import { withActors } from '../references.ts';
 import type { RemoteActor } from '../remote-actor.ts';
 import { childrenOf } from './children.ts';
 
-/** A delayed event. `dueMs` is a moment of the wall clock, so that it holds after a restart. */
+/** A delayed event. `dueMs` is a time of the wall clock, so that it stays valid after a restart. */
 export interface SavedTimer {
   readonly source: readonly string[];
-  /** On disk a reference, also to one of its own children. */
+  /** Stored as a reference, even if it is one of the actor's own children. */
   readonly target: AnyActorRef | RemoteActor;
   readonly id: string;
   readonly event: EventObject;
@@ -15,18 +15,18 @@ export interface SavedTimer {
   readonly isForgotten: boolean;
 }
 
-/** All that it takes to go on with an instance later, as plain data. */
+/** Everything that is needed to resume an instance, as plain data. */
 export interface SavedInstance {
   readonly snapshot: unknown;
   readonly timers: readonly SavedTimer[];
-  /** The numbers of children that are at work, and the last one given. */
+  /** The numbers of the current children, and the highest one that was assigned. */
   readonly children?: readonly (readonly [path: readonly string[], number: number])[];
   readonly lastChild?: number;
   /** The number of the last timer. */
   readonly lastTimer?: number;
 }
 
-/** What XState saves of a machine, and of its children. */
+/** The persisted snapshot of a machine and its children. */
 export interface SavedMachine {
   readonly status: string;
   readonly value?: unknown;
@@ -36,8 +36,8 @@ export interface SavedMachine {
   readonly historyValue?: unknown;
   readonly children?: Record<string, SavedChild>;
   /**
-   * The states in the order in which they were entered, by their places in the machine. XState forgets it, though transitions without
-   * an event happen in that order. `of` is how many states the machine has. Only where there are parallel ones.
+   * The indexes of the active states, in the order in which they were entered. XState does not persist it, though it determines the
+   * order of eventless transitions. `of` is the number of states of the machine. Only for machines with parallel states.
    */
   readonly order?: { readonly entered: readonly number[]; readonly of: number } | undefined;
 }
@@ -47,24 +47,24 @@ export interface SavedChild {
   snapshot: SavedMachine;
 }
 
-/** XState's own children, whose states are saved by us. */
+/** The part of an XState actor that persists it. */
 interface Savable {
   getPersistedSnapshot(options?: object): unknown;
 }
 
-/** XState refuses to save logic without a name, unless it is told that somebody sees to that. */
+/** Without this option XState throws for logic without a name, which `LogicPlaces` handles here. */
 const WITH_UNNAMED = { __unsafeAllowInlineActors: true };
 
-/** What an instance knows of its children. */
+/** What an instance knows about its children. */
 export interface KnownChildren {
   nameOf(child: AnyActorRef): string;
-  /** Whether its outcome is known, though it runs again: it must not run a third time. */
+  /** Whether the outcome of a child was delivered, though it runs again: it must not run a third time. */
   isSettled(child: AnyActorRef): boolean;
   /** The state in which a child started, if it has finished and its parent has not processed the outcome. */
   unsettledState(child: AnyActorRef): SavedMachine | undefined;
 }
 
-/** What XState saves of an actor and its children, but with contexts as they are: they may refer to any actor, and contain themselves. */
+/** Persists an actor and its children as XState does, but leaves contexts unchanged: they may be circular, and refer to any actor. */
 export function saveActor(
   actor: AnyActorRef & Partial<Savable>,
   known: KnownChildren,
@@ -75,7 +75,7 @@ export function saveActor(
   const { status, value, context, output, error, historyValue, machine } = snapshot;
   const children = Object.entries<AnyActorRef>(snapshot.children).filter(([, child]) => child !== undefined);
   const order = orderOf(snapshot);
-  // The same in a fraction of the time, which counts for most machines.
+  // Most machines have neither children nor history, and this is several times faster for them.
   if (children.length === 0 && isEmpty(historyValue))
     return { status, value, context, output, error, children: {}, historyValue: {}, ...(order && { order }) };
   const savable = children.map(([, child]) => {
@@ -102,7 +102,7 @@ function isEmpty(value: object): boolean {
   return true;
 }
 
-/** The states of machines that have parallel ones, each by its place in the machine; undefined for other machines. */
+/** The states of each machine that has parallel ones, by index; undefined for other machines. */
 const parallelMachines = new WeakMap<AnyStateMachine, readonly AnyStateNode[] | undefined>();
 
 function statesOfParallel(machine: AnyStateMachine): readonly AnyStateNode[] | undefined {
@@ -126,7 +126,7 @@ function orderOf({ machine, _nodes: nodes }: AnyMachineSnapshot): SavedMachine['
   return states && { entered: nodes.map(({ order }) => order), of: states.length };
 }
 
-/** Puts the states into the order in which they were entered, unless the machine has others by now. */
+/** Restores the order in which the states were entered, unless the machine's states have changed. */
 function reorder(
   snapshot: AnyMachineSnapshot,
   order: NonNullable<SavedMachine['order']>,
@@ -137,13 +137,13 @@ function reorder(
   const entered = order.entered.flatMap((place) => states[place] ?? []);
   if (!entered.every((state) => snapshot._nodes.includes(state))) return;
   snapshot._nodes = entered;
-  // The regions of a parallel state stand in the same order.
+  // The saved value has the regions of parallel states in that order too.
   snapshot.value = value as never;
 }
 
 const WITH_REFERENCES = ['context', 'input', 'output', 'error'] as const;
 
-/** Completes what XState has made of a saved actor: it knows neither the order of its states nor references but to its children. */
+/** Restores what XState does not: the order of the active states, and references to actors other than its children. */
 export function completeActor(
   actor: AnyActorRef,
   saved: SavedMachine,

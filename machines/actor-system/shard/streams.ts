@@ -146,16 +146,16 @@ export class Streams {
 
   #append(stream: Stream, update: Update): void {
     const { updates, subscriptions, contactMs } = stream;
+    const bytes = backlogBytesOf(update);
     const isBehind =
-      update[1][0] === 'step' &&
-      (updates.length >= UPDATES_MAX + subscriptions.size || stream.bytes > BYTES_MAX);
+      bytes > 0 && (updates.length >= UPDATES_MAX + subscriptions.size || stream.bytes + bytes > BYTES_MAX);
     if (isBehind || this.#clock.now() - contactMs > SILENT_MS_MAX) {
       this.#drop(stream);
       this.#reportLoss(stream);
       return;
     }
     updates.push(update);
-    stream.bytes += backlogBytesOf(update);
+    stream.bytes += bytes;
     this.#unsent.add(stream);
   }
 
