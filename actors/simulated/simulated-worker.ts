@@ -20,7 +20,7 @@ export interface SimulatedWorkerHome {
 }
 
 /** The counterpart of one thread of a worker. */
-interface Life {
+interface Incarnation {
   program?: WorkerProgram;
   hasEnded: boolean;
 }
@@ -32,7 +32,7 @@ export class SimulatedWorker implements NodeWorker {
   readonly #home: SimulatedWorkerHome;
   readonly #toWorker: (() => void)[] = [];
   readonly #toNode: (() => void)[] = [];
-  #life: Life = { hasEnded: false };
+  #incarnation: Incarnation = { hasEnded: false };
   #listener: WorkerListener | undefined;
 
   constructor(reference: WorkerReference, home: SimulatedWorkerHome) {
@@ -42,20 +42,20 @@ export class SimulatedWorker implements NodeWorker {
 
   /** Resolves when the worker has loaded. */
   async start(): Promise<void> {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     try {
-      life.program = await loadWorker(structuredClone(this.#reference), this.#contextOf(life));
-      this.charts = life.program.charts;
+      incarnation.program = await loadWorker(structuredClone(this.#reference), this.#contextOf(incarnation));
+      this.charts = incarnation.program.charts;
     } catch (error) {
-      life.hasEnded = true;
+      incarnation.hasEnded = true;
       throw error;
     }
   }
 
   post(frame: Uint8Array<ArrayBuffer>): void {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     this.#send(this.#toWorker, () => {
-      if (!life.hasEnded) life.program?.receive(frame);
+      if (!incarnation.hasEnded) incarnation.program?.receive(frame);
     });
   }
 
@@ -65,19 +65,19 @@ export class SimulatedWorker implements NodeWorker {
 
   /** Ends the worker now. The node is notified after the frames that the worker has posted, and then gets a replacement. */
   crash(): void {
-    if (this.#life.hasEnded) return;
-    this.#life.hasEnded = true;
+    if (this.#incarnation.hasEnded) return;
+    this.#incarnation.hasEnded = true;
     this.#send(this.#toNode, () => {
-      this.#life = { hasEnded: false };
+      this.#incarnation = { hasEnded: false };
       this.#listener?.ended({ reason: 'exited', owner: 0, step: 0 });
       void this.#home.load(() => this.start().catch((error: unknown) => this.#home.failed(error)));
     });
   }
 
-  #contextOf(life: Life): WorkerContext {
+  #contextOf(incarnation: Incarnation): WorkerContext {
     const { clock, timeMs, alarm, whileAlive } = this.#home;
     const event = (run: () => void) => (): void => {
-      if (!life.hasEnded) this.#run(run);
+      if (!incarnation.hasEnded) this.#run(run);
     };
     const soon = (run: () => void): void => clock.soon(whileAlive(event(run)));
     const after = (ms: number, run: () => void): Cancel => {
@@ -97,7 +97,7 @@ export class SimulatedWorker implements NodeWorker {
       timeMs,
       alarm: (dueMs, run) => alarm(dueMs, event(run)),
       post: (frame) => {
-        if (!life.hasEnded) this.#send(this.#toNode, () => this.#listener?.receive(frame));
+        if (!incarnation.hasEnded) this.#send(this.#toNode, () => this.#listener?.receive(frame));
       },
       runAs: (_owner, _step, run) => run(),
       whenIdle: soon,

@@ -26,14 +26,14 @@ export function fromReference<Machine extends AnyStateMachine>(
   return {
     getInitialSnapshot: () => UNKNOWN_SNAPSHOT as unknown as SnapshotFrom<Machine>,
     start: (_, { self }) => {
-      const tell = (event: EventObject) => self.send(event as never);
+      const notify = (event: EventObject) => self.send(event as never);
       subscriptions.set(
         self,
         reference.subscribe({
-          next: (snapshot) => tell({ type: CHANGED, snapshot } as EventObject),
-          error: (error) => tell({ type: FAILED, error } as EventObject),
+          next: (snapshot) => notify({ type: CHANGED, snapshot } as EventObject),
+          error: (error) => notify({ type: FAILED, error } as EventObject),
           complete: () => {
-            if ((self as AnyActorRef).getSnapshot().status === 'active') tell({ type: COMPLETED });
+            if ((self as AnyActorRef).getSnapshot().status === 'active') notify({ type: COMPLETED });
           },
         }),
       );

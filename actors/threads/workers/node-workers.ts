@@ -6,7 +6,7 @@ import type { NodeMessage, NodeThreadTask } from '../nodes/node-messages.ts';
 import { realClock } from '../real-time.ts';
 import { threadFile } from '../worker-threads.ts';
 import type { ThreadWorker } from './thread-worker.ts';
-import type { WorkerHome } from './worker-life.ts';
+import type { WorkerHome } from './worker-incarnation.ts';
 
 /** A blocked worker cannot flush its output, and must not hold up a close for long. */
 const FLUSH_MS_MAX = 500;
@@ -14,14 +14,18 @@ const FLUSH_MS_MAX = 500;
 /** The workers of one node, and what they exchange with the host. */
 export class NodeWorkers {
   readonly #home: WorkerHome;
-  readonly #tell: (message: NodeMessage) => void;
+  readonly #notify: (message: NodeMessage) => void;
   readonly #workers: ThreadWorker[] = [];
-  /** Questions to the host that are in flight, by thread id. A thread has at most one. */
+  /** Queries to the host that are in flight, by thread id. A thread has at most one. */
   readonly #probes = new Map<number, (isPaused: boolean) => void>();
   #starting = 0;
 
-  constructor(task: NodeThreadTask, tell: (message: NodeMessage) => void, failed: (error: unknown) => void) {
-    this.#tell = tell;
+  constructor(
+    task: NodeThreadTask,
+    notify: (message: NodeMessage) => void,
+    failed: (error: unknown) => void,
+  ) {
+    this.#notify = notify;
     this.#home = {
       ...task.workerLimits,
       node: task.name,
@@ -30,7 +34,7 @@ export class NodeWorkers {
       isPaused: (threadId) =>
         new Promise((resolve) => {
           this.#probes.set(threadId, resolve);
-          tell({ type: 'probeDebugger', threadId });
+          notify({ type: 'probeDebugger', threadId });
         }),
     };
   }
@@ -65,6 +69,6 @@ export class NodeWorkers {
 
   #countStarting(change: number): void {
     this.#starting += change;
-    this.#tell({ type: 'startingWorkers', count: this.#starting });
+    this.#notify({ type: 'startingWorkers', count: this.#starting });
   }
 }

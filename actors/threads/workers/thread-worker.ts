@@ -1,7 +1,7 @@
 import type { Chart } from '../../chart.ts';
 import type { NodeWorker, WorkerEnd, WorkerListener, WorkerReference } from '../../worker.ts';
 import { realClock } from '../real-time.ts';
-import { type WorkerHome, WorkerLife } from './worker-life.ts';
+import { type WorkerHome, WorkerIncarnation } from './worker-incarnation.ts';
 
 const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 5000;
@@ -14,7 +14,7 @@ export class ThreadWorker implements NodeWorker {
   charts: Readonly<Record<string, Chart>> = {};
   readonly #reference: WorkerReference;
   readonly #home: WorkerHome;
-  #life: WorkerLife;
+  #incarnation: WorkerIncarnation;
   #listener: WorkerListener | undefined;
   /** When the current thread finished loading. */
   #loadedMs = Number.POSITIVE_INFINITY;
@@ -25,17 +25,17 @@ export class ThreadWorker implements NodeWorker {
     // A replacement gets the same options, whatever the caller does with its object.
     this.#reference = structuredClone(reference);
     this.#home = home;
-    this.#life = this.#createLife();
+    this.#incarnation = this.#createIncarnation();
   }
 
   /** Resolves when the worker has loaded. */
   async start(): Promise<void> {
-    this.charts = await this.#life.start();
+    this.charts = await this.#incarnation.start();
     this.#loadedMs = realClock.now();
   }
 
   post(frame: Uint8Array<ArrayBuffer>): void {
-    this.#life.post(frame);
+    this.#incarnation.post(frame);
   }
 
   listen(listener: WorkerListener | undefined): void {
@@ -44,11 +44,11 @@ export class ThreadWorker implements NodeWorker {
 
   /** Resolves when the worker's output has reached this thread. */
   flush(): Promise<void> {
-    return this.#life.flush();
+    return this.#incarnation.flush();
   }
 
-  #createLife(): WorkerLife {
-    return new WorkerLife(this.#reference, this.#home, {
+  #createIncarnation(): WorkerIncarnation {
+    return new WorkerIncarnation(this.#reference, this.#home, {
       receive: (frame) => this.#listener?.receive(frame),
       ended: (end) => this.#replace(end),
     });
@@ -57,7 +57,7 @@ export class ThreadWorker implements NodeWorker {
   #replace(end: WorkerEnd): void {
     const delayMs = this.#delayAfter(end);
     this.#loadedMs = Number.POSITIVE_INFINITY;
-    this.#life = this.#createLife();
+    this.#incarnation = this.#createIncarnation();
     const start = (): void => void this.start().catch((error: unknown) => this.#home.failed(error));
     try {
       this.#listener?.ended(end);

@@ -14,13 +14,13 @@ import type { FromWorker, ToWorker, WorkerTask } from './worker-messages.ts';
 /** Starts a worker, which ends with its thread. */
 export default function workerThread(task: WorkerTask): void {
   markNodeThread();
-  const tell = (message: FromWorker): void => task.port.postMessage(message);
-  start(task, tell).catch((error: unknown) => tell({ type: 'failed', error: packError(error) }));
+  const notify = (message: FromWorker): void => task.port.postMessage(message);
+  start(task, notify).catch((error: unknown) => notify({ type: 'failed', error: packError(error) }));
 }
 
 async function start(
   { reference, port, marker }: WorkerTask,
-  tell: (message: FromWorker) => void,
+  notify: (message: FromWorker) => void,
 ): Promise<void> {
   const owners = new OwnerTracker(new OwnerMarker(marker));
   const alarms = new WallAlarms();
@@ -40,10 +40,10 @@ async function start(
   // Frames have waited in the port until now.
   port.on('message', (message: ToWorker) => {
     if (message instanceof Uint8Array) program.receive(message);
-    else void flushOutput().then(() => tell({ type: 'flushed' }));
+    else void flushOutput().then(() => notify({ type: 'flushed' }));
   });
   work.setBaseline();
-  tell({ type: 'loaded', charts: program.charts });
+  notify({ type: 'loaded', charts: program.charts });
 }
 
 /** Passes uncaught errors to the program, unless user code listens for them itself. */

@@ -23,7 +23,7 @@ export interface Entry {
   /** The activation that has produced this input, and holds the original. */
   producer?: number;
   /** How often processing it has ended the executor's thread. */
-  strikes?: number;
+  crashes?: number;
   /** Defined once it must not be processed again. */
   poison?: WorkerEnd['reason'];
 }

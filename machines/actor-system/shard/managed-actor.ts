@@ -32,7 +32,7 @@ export class ManagedActor {
   failedOperation: Operation | undefined;
   cancelRestart: Cancel | undefined;
   /** How often its asynchronous code has ended a thread lately. */
-  strikes: { readonly count: number; readonly lastMs: number } | undefined;
+  crashes: { readonly count: number; readonly lastMs: number } | undefined;
   /** Whether anything was addressed to it since the last sweep. */
   isUsed = true;
   /** What the journal has besides the record. */

@@ -214,7 +214,7 @@ export class Runner {
         streams.publish(name, ['stopped']);
         actor.record = undefined;
         actor.result = undefined;
-        actor.strikes = undefined;
+        actor.crashes = undefined;
         directory.noteChanged(actor);
         return;
       default:

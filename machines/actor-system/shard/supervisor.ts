@@ -15,9 +15,9 @@ import type { ShardParts } from './shard-parts.ts';
 /** A failure this long after the last restart is not "in a row". */
 const STEADY_MS = 10_000;
 /** Code that ends the thread this often is not run again. One hang is enough, since each one delays the other actors. */
-const STRIKES_MAX = 3;
-/** Asynchronous code has no entry that could be completed, so its strikes expire instead. */
-const STRIKES_EXPIRE_MS = 600_000;
+const CRASHES_MAX = 3;
+/** Asynchronous code has no entry that could be completed, so its crashes expire instead. */
+const CRASHES_EXPIRE_MS = 600_000;
 
 /** Applies the reports of executors to the actors, and decides what happens when a machine throws or ends its thread. */
 export class Supervisor {
@@ -174,19 +174,19 @@ export class Supervisor {
   }
 
   #blame(actor: ManagedActor, reason: WorkerEnd['reason'], step: number): void {
-    const strikesMax = reason === 'hung' ? 1 : STRIKES_MAX;
+    const crashesMax = reason === 'hung' ? 1 : CRASHES_MAX;
     if (step !== 0) {
       const entry = actor.mailbox.slice(0).find(({ sequence }) => sequence === step);
       if (entry === undefined) return;
-      entry.strikes = (entry.strikes ?? 0) + 1;
+      entry.crashes = (entry.crashes ?? 0) + 1;
       // The actor fails when the entry reaches the head: the results of earlier ones may have been lost with the thread.
-      if (entry.strikes >= strikesMax) entry.poison = reason;
+      if (entry.crashes >= crashesMax) entry.poison = reason;
       return;
     }
     const nowMs = this.#parts.clock.now();
-    const { count = 0, lastMs = nowMs } = actor.strikes ?? {};
-    actor.strikes = { count: nowMs - lastMs > STRIKES_EXPIRE_MS ? 1 : count + 1, lastMs: nowMs };
-    if (actor.strikes.count >= strikesMax) this.#poison(actor, undefined, reason);
+    const { count = 0, lastMs = nowMs } = actor.crashes ?? {};
+    actor.crashes = { count: nowMs - lastMs > CRASHES_EXPIRE_MS ? 1 : count + 1, lastMs: nowMs };
+    if (actor.crashes.count >= crashesMax) this.#poison(actor, undefined, reason);
   }
 
   #advance(actor: ManagedActor): void {

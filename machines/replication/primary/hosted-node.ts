@@ -20,7 +20,7 @@ export interface HostedNodeOptions {
   readonly on: string;
   readonly run: number;
   readonly program: (context: ProgramContext) => Program;
-  readonly surroundings: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm'>> &
+  readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm'>> &
     Pick<ProgramContext, 'tracer'>;
   readonly workers: readonly NodeWorker[];
   readonly records: JournalView;
@@ -54,8 +54,8 @@ export class HostedNode implements World {
   #drained: (() => void) | undefined;
 
   constructor(options: HostedNodeOptions) {
-    const { run, program, surroundings, workers, records, commit } = options;
-    const { clock, random, timeMs, alarm } = surroundings;
+    const { run, program, services, workers, records, commit } = options;
+    const { clock, random, timeMs, alarm } = services;
     const whileRunning = (callback: () => void) => () => {
       if (!this.#hasEnded) callback();
     };
@@ -148,7 +148,7 @@ export class HostedNode implements World {
 
   /** Whom to tell of the states of actors, which are shown where they run. */
   get #tracer(): ((change: StateChange) => void) | undefined {
-    const tell = this.#options.surroundings.tracer?.();
+    const tell = this.#options.services.tracer?.();
     return tell && ((change) => tell({ ...change, actor: this.#shown(change.actor) }));
   }
 
@@ -165,7 +165,7 @@ export class HostedNode implements World {
 
   /** From now on nothing of it happens here. */
   stop(): void {
-    const tell = this.#options.surroundings.tracer?.();
+    const tell = this.#options.services.tracer?.();
     if (tell !== undefined)
       for (const { address, snapshot } of this.actors())
         tell({ actor: address, on: 'xstate.stop', before: snapshot?.value ?? null, after: null });

@@ -24,7 +24,7 @@ export interface ProgramRunOptions {
   readonly workers: readonly NodeWorker[];
   /** The application's data on this node. */
   readonly state: () => ReadableState;
-  readonly surroundings: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
+  readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
     Pick<ProgramContext, 'tracer'>;
   /** For those who look on: is told what runs the program now; undefined: nothing does. */
   readonly runs?: (hosted: HostedNode | undefined) => void;
@@ -55,8 +55,8 @@ export class ProgramRun {
   #tickets = 0;
 
   constructor(options: ProgramRunOptions) {
-    const { node, role, application, surroundings } = options;
-    const { random, timeMs } = surroundings;
+    const { node, role, application, services } = options;
+    const { random, timeMs } = services;
     this.#options = options;
     const nonce = `${node}/${role}.${timeMs()}.${random.integer(0, 2 ** 31 - 1)}`;
     this.#proposals = new Proposals(addressOf(node, 'replica'), nonce);
@@ -81,13 +81,13 @@ export class ProgramRun {
 
   /** Starts the program, and tells these clients that it runs here, and others once they ask. */
   start(clients: ReadonlySet<Address>): Effect[] {
-    const { node, program, surroundings, workers, state, runs } = this.#options;
+    const { node, program, services, workers, state, runs } = this.#options;
     const run = this.#run!;
     this.#hosted = new HostedNode({
       on: node,
       run,
       program,
-      surroundings,
+      services,
       workers,
       records: new ReplicatedRecords(state),
       clients,
@@ -134,7 +134,7 @@ export class ProgramRun {
 
   /** Something is to be done in the program: the other roles of the node have their turn in between. */
   work(): Effect[] {
-    const { clock } = this.#options.surroundings;
+    const { clock } = this.#options.services;
     const untilMs = clock.now() + WORK_MS_MAX;
     const hosted = this.#hosted;
     do {
@@ -191,7 +191,7 @@ export class ProgramRun {
   #wake(): void {
     if (this.#isAwake) return;
     this.#isAwake = true;
-    const { role, surroundings } = this.#options;
-    surroundings.inject(role, { type: 'wake' });
+    const { role, services } = this.#options;
+    services.inject(role, { type: 'wake' });
   }
 }

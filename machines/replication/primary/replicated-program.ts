@@ -45,7 +45,7 @@ export async function programsOf(
   if (withPrograms.length === 0) return { roles: {}, start: [] };
   if (timeMs === undefined || alarm === undefined || inject === undefined || startWorker === undefined)
     throw new TypeError('the host is too old to run programs');
-  const surroundings = { clock, random, timeMs, alarm, inject, ...(tracer && { tracer }) };
+  const services = { clock, random, timeMs, alarm, inject, ...(tracer && { tracer }) };
   const running = new Map<string, HostedNode>();
   const inputs = await Promise.all(
     withPrograms.map(async ({ name, program, workers: references = [] }): Promise<ProgramRunOptions> => {
@@ -56,7 +56,7 @@ export async function programsOf(
       };
       const workers = await Promise.all(references.map(startWorker));
       const data = { application: name, state: () => state.reader(name) };
-      return { node, role, leaderRole, ...data, program: program!, workers, surroundings, runs };
+      return { node, role, leaderRole, ...data, program: program!, workers, services, runs };
     }),
   );
   return {

@@ -182,7 +182,7 @@ describe('a shard', () => {
     expect(reported).to.deep.equal([[{ type: 'throw' }, 'threw']]);
   });
 
-  it('reports more dead letters at once than it keeps afterwards', async () => {
+  it('reports a burst of more dead letters than it keeps afterwards', async () => {
     let count = 0;
     await using world = await ShardWorld.start({ onDeadLetter: () => count++ });
     const missing = world.system.get('list', 'missing');

@@ -43,7 +43,7 @@ class PrimaryDriver {
       start: [{ role: 'echo', input: undefined }],
       stop: () => void this.stops++,
     });
-    const surroundings = {
+    const services = {
       clock: { now: () => 0, soon: () => {}, after: () => () => {} },
       random: { next: () => 0, integer: (from: number) => from },
       timeMs: () => 0,
@@ -56,7 +56,7 @@ class PrimaryDriver {
       application: 'journal',
       program,
       state: () => this.store.reader,
-      surroundings,
+      services,
     });
   }
 

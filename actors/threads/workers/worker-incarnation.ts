@@ -29,7 +29,7 @@ export interface WorkerHome extends WorkerLimits {
 }
 
 /** One thread of a worker, as its node sees it. Frames can be posted before the thread starts; they wait in the port. */
-export class WorkerLife {
+export class WorkerIncarnation {
   readonly #reference: WorkerReference;
   readonly #home: WorkerHome;
   readonly #listener: WorkerListener;
