@@ -1,0 +1,358 @@
+import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { threadId } from 'node:worker_threads';
+import { idempotencyKey } from 'synod/actor';
+import { assign, type EventObject, emit, fromCallback, fromPromise, raise, setup, spawnChild } from 'xstate';
+import { stepWallClock } from './step-wall-clock.ts';
+
+/*
+ * Machines report side effects as lines of a file, which outlives their thread. `linesOf` and `release` in harness.ts are the
+ * other end.
+ */
+
+/** Appends a line, and returns how many lines with the same first word the file now has. */
+function report(file: string, word: string, detail?: unknown): number {
+  appendFileSync(file, detail === undefined ? `${word}\n` : `${word} ${detail}\n`);
+  return readFileSync(file, 'utf8')
+    .split('\n')
+    .filter((line) => line.split(' ')[0] === word).length;
+}
+
+const isReleased = (file: string) => existsSync(`${file}.released`);
+
+async function released(file: string): Promise<void> {
+  while (!isReleased(file)) await sleep(5);
+}
+
+function blockFor(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+const never = () => new Promise<never>(() => {});
+
+/** What an action or a promise can do to its thread. */
+const MISBEHAVIOURS = {
+  throw: () => {
+    throw new Error('the ledger is locked');
+  },
+  block: (file: string) => {
+    while (!isReleased(file)) blockFor(5);
+  },
+  compute: () => blockFor(10),
+  hang: () => {
+    for (;;);
+  },
+  exit: () => process.exit(1),
+  exitOnce: (_: string, attempt: number) => {
+    if (attempt === 1) process.exit(1);
+  },
+  pause: () => {
+    // biome-ignore lint/suspicious/noDebugger: a test attaches a debugger that stops here.
+    debugger;
+  },
+  rejectLater: (file: string) => {
+    void released(file).then(() => Promise.reject(new Error('a forgotten await')));
+  },
+  throwLater: (file: string) => {
+    void released(file).then(() =>
+      setImmediate(() => {
+        throw new Error('a late callback');
+      }),
+    );
+  },
+} satisfies Record<string, (file: string, attempt: number) => unknown>;
+
+export interface Misbehaviour {
+  readonly how: keyof typeof MISBEHAVIOURS;
+  readonly file: string;
+}
+
+function misbehave({ how, file }: Misbehaviour): void {
+  MISBEHAVIOURS[how](file, report(file, how));
+}
+
+export const ledger = setup({
+  types: {
+    context: {} as { entries: unknown[] },
+    events: {} as
+      | { type: 'add' | 'announce' | 'throwValue'; value: unknown }
+      | { type: 'forward'; to: { send(event: EventObject): void }; event: EventObject }
+      | ({ type: 'misbehave' } & Misbehaviour)
+      | { type: 'addThread' | 'finish' },
+    emitted: {} as { type: 'announced'; value: unknown },
+    output: {} as unknown[],
+  },
+}).createMachine({
+  context: { entries: [] },
+  initial: 'open',
+  states: { open: { on: { finish: 'finished' } }, finished: { type: 'final' } },
+  on: {
+    add: { actions: assign({ entries: ({ context, event }) => [...context.entries, event.value] }) },
+    addThread: { actions: assign({ entries: ({ context }) => [...context.entries, threadId] }) },
+    announce: { actions: emit(({ event }) => ({ type: 'announced', value: event.value })) },
+    forward: { actions: ({ event }) => event.to.send(event.event) },
+    misbehave: {
+      actions: [
+        assign({ entries: ({ context, event }) => [...context.entries, event.how] }),
+        ({ event }) => misbehave(event),
+      ],
+    },
+    throwValue: {
+      actions: ({ event }) => {
+        throw event.value;
+      },
+    },
+  },
+  output: ({ context }) => context.entries,
+});
+
+// Names that collide with properties of every object, or with the separator between machine and id.
+export { ledger as constructor, ledger as __proto__, ledger as 'a/b', ledger as a };
+
+/** Has transient states, a raised event, and an event that it sends to itself. */
+export const shipment = setup({}).createMachine({
+  initial: 'ordered',
+  states: {
+    ordered: { on: { pay: 'paid' } },
+    paid: { on: { pack: 'weighing' } },
+    weighing: { always: { target: 'labelling', actions: raise({ type: 'labelled' }) } },
+    labelling: { on: { labelled: 'packed' } },
+    packed: { on: { ship: { target: 'shipped', actions: ({ self }) => self.send({ type: 'arrive' }) } } },
+    shipped: { on: { arrive: 'arrived' } },
+    arrived: { on: { sign: 'signed' } },
+    signed: { type: 'final' },
+  },
+});
+
+export interface TaskInput {
+  readonly file: string;
+  /** What the promise does after its first `await`, or before it if `isImmediate`. */
+  readonly how?: Misbehaviour['how'];
+  readonly isImmediate?: boolean;
+  /** How many runs of the promise reject. */
+  readonly rejections?: number;
+  /** How many runs of the `onDone` action throw. */
+  readonly throwsOnDone?: number;
+}
+
+const work = fromPromise<string, TaskInput>(async ({ input, self }) => {
+  const { file, how, isImmediate, rejections = 0 } = input;
+  const key = idempotencyKey(self);
+  const attempt = report(file, 'key', key);
+  if (!isImmediate) await sleep(0);
+  if (how !== undefined) misbehave({ how, file });
+  if (attempt <= rejections) throw { status: 402, message: 'insufficient funds' };
+  await released(file);
+  return key;
+});
+
+/** Runs one promise until its file is released. The output is the promise's idempotency key. */
+export const task = setup({
+  types: {
+    input: {} as TaskInput,
+    context: {} as TaskInput & { key?: string },
+    output: {} as string | undefined,
+  },
+  actors: { work },
+}).createMachine({
+  context: ({ input }) => input,
+  initial: 'working',
+  states: {
+    working: {
+      invoke: {
+        src: 'work',
+        input: ({ context }) => context,
+        onDone: {
+          target: 'done',
+          actions: [
+            assign({ key: ({ event }) => event.output }),
+            ({ context: { file, throwsOnDone = 0 } }) => {
+              if (throwsOnDone > 0 && report(file, 'onDone') <= throwsOnDone) throw new Error('no receipt');
+            },
+          ],
+        },
+      },
+      on: { again: { target: 'working', reenter: true }, throw: { actions: MISBEHAVIOURS.throw } },
+    },
+    done: { type: 'final' },
+  },
+  output: ({ context }) => context.key,
+});
+
+/** Starts promises without ids. */
+export const spawner = setup({
+  types: { context: {} as { child?: unknown; keys: string[] } },
+  actors: { work },
+}).createMachine({
+  context: { keys: [] },
+  on: {
+    spawn: { actions: assign({ child: ({ spawn, event }) => spawn('work', { input: event.input }) }) },
+    spawnChild: { actions: spawnChild('work', { input: ({ event }) => event.input }) },
+    'xstate.done.actor.*': {
+      actions: assign({ keys: ({ context, event }) => [...context.keys, event.output] }),
+    },
+  },
+});
+
+/** Its initialization throws the first `failures` times. */
+export const starter = setup({
+  types: { input: {} as { file: string; failures: number; name: string }, context: {} as { name: string } },
+}).createMachine({
+  context: ({ input: { file, failures, name } }) => {
+    if (report(file, 'init', name) <= failures) throw new Error('no configuration');
+    return { name };
+  },
+});
+
+export interface TimerInput {
+  readonly delayMs: number;
+  readonly file?: string;
+  /** Steps the wall clock right after the timer has started. */
+  readonly stepHours?: number;
+}
+
+export const timer = setup({
+  types: { input: {} as TimerInput, context: {} as TimerInput },
+  delays: { delay: ({ context }) => context.delayMs },
+}).createMachine({
+  context: ({ input }) => input,
+  initial: 'waiting',
+  states: {
+    waiting: {
+      entry: ({ context: { stepHours } }) => {
+        if (stepHours !== undefined) queueMicrotask(() => stepWallClock(stepHours));
+      },
+      after: { delay: 'fired' },
+      on: { throw: { actions: MISBEHAVIOURS.throw } },
+    },
+    fired: { type: 'final', entry: ({ context: { file } }) => void (file && report(file, 'fired')) },
+  },
+});
+
+/** Holds a resource in a promise and in a callback. Both release it asynchronously, or never if `isStuck`. */
+export const tenant = setup({
+  types: {
+    input: {} as { file: string; isStuck?: boolean },
+    context: {} as { file: string; isStuck?: boolean },
+  },
+  actors: {
+    request: fromPromise<void, { file: string }>(async ({ input: { file }, self, signal }) => {
+      report(file, 'key', idempotencyKey(self));
+      if (isReleased(file)) return;
+      await new Promise((resolve) => signal.addEventListener('abort', resolve));
+      await sleep(20);
+      report(file, 'aborted');
+      throw signal.reason;
+    }),
+    lock: fromCallback<EventObject, { file: string; isStuck?: boolean }>(({ input: { file, isStuck } }) => {
+      report(file, 'locked');
+      return () => {
+        report(file, 'unlocking');
+        setTimeout(() => report(file, 'unlocked'), isStuck ? 3_600_000 : 20);
+      };
+    }),
+  },
+}).createMachine({
+  context: ({ input }) => input,
+  initial: 'holding',
+  states: {
+    holding: {
+      invoke: [
+        { src: 'request', input: ({ context }) => context, onDone: 'done', onError: 'gaveUp' },
+        { src: 'lock', input: ({ context }) => context },
+      ],
+    },
+    gaveUp: { type: 'final' },
+    done: { type: 'final' },
+  },
+});
+
+/** Has a large context and a promise that resolves only if its file was released before the promise started. */
+export const upload = setup({
+  types: { input: {} as { file: string; bytes: number }, context: {} as { file: string; body: string } },
+  actors: {
+    transfer: fromPromise<void, string>(async ({ input }) => (isReleased(input) ? undefined : never())),
+  },
+}).createMachine({
+  context: ({ input: { file, bytes } }) => ({ file, body: 'x'.repeat(bytes) }),
+  initial: 'sending',
+  states: {
+    sending: { invoke: { src: 'transfer', input: ({ context }) => context.file, onDone: 'sent' } },
+    sent: { type: 'final', entry: ({ context }) => appendFileSync(context.file, 'sent\n') },
+  },
+});
+
+export class Money {
+  readonly #cents: number;
+
+  constructor(cents: number) {
+    this.#cents = cents;
+  }
+
+  get cents(): number {
+    return this.#cents;
+  }
+
+  toJSON(): string {
+    return (this.#cents / 100).toFixed(2);
+  }
+}
+
+export const codecs = {
+  Money: {
+    test: (value: unknown) => value instanceof Money,
+    encode: (money: Money) => money.cents,
+    decode: (cents: number) => new Money(cents),
+  },
+};
+
+/** Has no codec. */
+export class Distance {
+  readonly meters = 5;
+
+  toJSON(): string {
+    return `${this.meters} m`;
+  }
+}
+
+/** Values that only the machine can put into its context, because an event would not carry them. */
+const MADE = {
+  function: () => () => 1,
+  instance: () => new Distance(),
+  symbol: () => Symbol('secret'),
+  buffer: () => Buffer.from('c0ffee', 'hex'),
+  money: () => new Money(250),
+  validationError: () =>
+    Object.assign(new Error('invalid user'), { errors: { email: { kind: 'required' } } }),
+};
+
+export const vault = setup({
+  types: {
+    context: {} as { values: Record<string, unknown>; text?: string },
+    events: {} as
+      | { type: 'put'; values: Record<string, unknown> }
+      | { type: 'make'; kind: keyof typeof MADE; name: string }
+      | { type: 'use' },
+  },
+}).createMachine({
+  context: { values: {} },
+  on: {
+    put: { actions: assign({ values: ({ context, event }) => ({ ...context.values, ...event.values }) }) },
+    make: {
+      actions: assign({
+        values: ({ context, event }) => ({ ...context.values, [event.name]: MADE[event.kind]() }),
+      }),
+    },
+    // Shows what the machine itself sees, which a snapshot that was decoded by the caller would not.
+    use: {
+      actions: assign({
+        text: ({ context: { values } }) =>
+          Object.values(values)
+            .map((value) =>
+              value instanceof Money ? `${value.cents} cents` : (value as Buffer).toString('hex'),
+            )
+            .join(', '),
+      }),
+    },
+  },
+});

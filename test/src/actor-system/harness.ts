@@ -1,0 +1,181 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { inspect } from 'node:util';
+import {
+  type ActorSystem,
+  type CreateActorSystemOptions,
+  createActorSystem,
+  type ReplicatedActorSystem,
+} from 'synod';
+import type { EventObject } from 'xstate';
+import { moduleBeside } from '../../files.ts';
+
+export type Machines = typeof import('./acceptance-machines.ts');
+export const MACHINES = moduleBeside('./acceptance-machines', import.meta.url);
+
+export const MODES = ['in-memory', 'durable', 'replicated'] as const;
+export type Mode = (typeof MODES)[number];
+
+/** How long a test waits for something that must happen. Only a failing test waits this long. */
+const PATIENCE_MS = 40_000;
+export const PATIENT = { timeoutMs: PATIENCE_MS };
+
+/** A loaded machine can stall a leader, and a failover repeats actions. Tests that count actions must rule that out. */
+const STEADY_LEADER = { heartbeatMs: 50, electionTimeoutMs: 30_000, quorumTimeoutMs: 60_000 };
+
+export type CodedError = Error & { readonly code?: string };
+
+/** Resolves with the error of a promise, and fails if the promise resolves. */
+export function rejectionOf(promise: Promise<unknown>): Promise<CodedError> {
+  return promise.then(
+    (value) => Promise.reject(new Error(`expected a rejection, but got ${inspect(value, { depth: 1 })}`)),
+    (error: CodedError) => error,
+  );
+}
+
+export async function codeOf(promise: Promise<unknown>): Promise<string | undefined> {
+  return (await rejectionOf(promise)).code;
+}
+
+/** Polls until the condition holds. */
+export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
+  const deadlineMs = performance.now() + PATIENCE_MS;
+  while (!(await condition())) {
+    if (performance.now() > deadlineMs) throw new Error(`timed out waiting for ${condition}`);
+    await sleep(5);
+  }
+}
+
+/** Returns a function that names a new path in a temporary folder, which is removed after the enclosing suite. */
+export function temporaryPaths(): () => string {
+  let folder = '';
+  let count = 0;
+  before(() => {
+    folder = mkdtempSync(join(tmpdir(), 'synod-test-'));
+  });
+  after(() => rmSync(folder, { recursive: true, force: true }));
+  return () => join(folder, String(count++));
+}
+
+/** The lines that machines have appended to a file. Unlike a context, the file shows work that was repeated or rolled back. */
+export function linesOf(file: string): string[] {
+  return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
+}
+
+/** Lets the actions and promises that report to this file finish. */
+export function release(file: string): void {
+  writeFileSync(`${file}.released`, '');
+}
+
+export interface HarnessOptions extends Partial<CreateActorSystemOptions> {
+  /** Keeps the default election timeouts, for a replicated system that is to fail over or be reopened. */
+  readonly hasElections?: boolean;
+  readonly nodes?: number;
+}
+
+/** An actor system in one of the three modes, with everything that it has reported. */
+export class Harness implements AsyncDisposable {
+  readonly warnings: CodedError[] = [];
+  readonly endedNodes: number[] = [];
+  readonly #failures: { id: string; error: CodedError; restarts: boolean }[] = [];
+  readonly #deadLetters: { id: string; event: EventObject; reason: string }[] = [];
+  #system: ActorSystem<Machines> | ReplicatedActorSystem<Machines> | undefined;
+
+  static async open(mode: Mode, dataDir: string, options: HarnessOptions = {}): Promise<Harness> {
+    const { hasElections = false, nodes = 3, ...overrides } = options;
+    const harness = new Harness();
+    const common: CreateActorSystemOptions = {
+      machines: MACHINES,
+      threads: 1,
+      ...(mode !== 'in-memory' && { dataDir }),
+      onActorFailed: ({ id }, error, restarts) =>
+        harness.#failures.push({ id, error: error as CodedError, restarts }),
+      onDeadLetter: ({ id }, event, reason) => harness.#deadLetters.push({ id, event, reason }),
+      onWarning: (warning) => harness.warnings.push(warning),
+      onNodeEnded: (node) => harness.endedNodes.push(node),
+      ...overrides,
+    };
+    const replicate = { protocol: 'raft', nodes, ...(!hasElections && { settings: STEADY_LEADER }) } as const;
+    harness.#system = await (mode === 'replicated'
+      ? createActorSystem<Machines>({ ...common, replicate })
+      : createActorSystem<Machines>(common));
+    return harness;
+  }
+
+  get system(): Pick<ActorSystem<Machines>, 'start' | 'get' | 'list'> {
+    return this.#system!;
+  }
+
+  /** The fault controls of the nodes. */
+  get nodes(): Pick<ActorSystem, 'crash' | 'restart' | 'disconnect' | 'nodes'> {
+    const system = this.#system!;
+    return 'cluster' in system ? system.cluster : system;
+  }
+
+  failuresOf(id: string): { error: CodedError; restarts: boolean }[] {
+    return this.#failures.filter((failure) => failure.id === id);
+  }
+
+  /** Each dead letter of an actor as `TYPE: REASON`. */
+  deadLettersOf(id: string): string[] {
+    return this.#deadLetters
+      .filter((letter) => letter.id === id)
+      .map(({ event, reason }) => `${event.type}: ${reason}`);
+  }
+
+  warningsWith(code: string, text = ''): CodedError[] {
+    return this.warnings.filter((warning) => warning.code === code && warning.message.includes(text));
+  }
+
+  /** The node that runs the actors of a replicated system, and otherwise the first thread. */
+  async leader(): Promise<number> {
+    let leader: number | undefined;
+    await until(async () => {
+      const status = await this.#system!.status();
+      leader = 'threads' in status ? 0 : status.leader;
+      return leader !== undefined;
+    });
+    return leader!;
+  }
+
+  /** Crashes the node that runs the actors, and starts it again. */
+  async crashAndRestart(): Promise<void> {
+    const node = await this.leader();
+    await this.nodes.crash(node);
+    await this.nodes.restart(node);
+  }
+
+  async allEvicted(): Promise<void> {
+    await until(async () => {
+      const status = await this.#system!.status();
+      return ('threads' in status ? status.threads : [status]).every(({ inMemory }) => inMemory === 0);
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#system?.[Symbol.asyncDispose]();
+  }
+}
+
+/** Defines a suite for each mode. The tests of a suite share one system, so each test needs its own actor ids. */
+export function describeModes(
+  title: string,
+  modes: readonly Mode[],
+  options: HarnessOptions,
+  define: (suite: { readonly mode: Mode; harness(): Harness; newPath(): string }) => void,
+): void {
+  describe(title, () => {
+    const newPath = temporaryPaths();
+    for (const mode of modes)
+      describe(mode, () => {
+        let harness: Harness | undefined;
+        before(async () => {
+          harness = await Harness.open(mode, newPath(), options);
+        });
+        after(() => harness?.[Symbol.asyncDispose]());
+        define({ mode, harness: () => harness!, newPath });
+      });
+  });
+}

@@ -1,0 +1,9 @@
+// Preload (`node --require`) that lets a test set the wall clock of all threads, while the monotonic clock runs on.
+const threads = require('node:worker_threads');
+
+const KEY = 'synod.test.wallClockHours';
+const hours = threads.getEnvironmentData(KEY) ?? new Int32Array(new SharedArrayBuffer(4));
+threads.setEnvironmentData(KEY, hours);
+
+const systemNow = Date.now;
+Date.now = () => systemNow() + Atomics.load(hours, 0) * 3_600_000;
