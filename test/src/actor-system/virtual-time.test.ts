@@ -1,0 +1,193 @@
+import { expect } from 'chai';
+import { type MachineApplication, openActors } from 'synod';
+import { createSimulatedCluster } from 'synod/simulation';
+import type { AnyStateMachine } from 'xstate';
+import { bursts, fuses, supervised, timers, vaults } from './acceptance-applications.ts';
+import { Money } from './acceptance-machines.ts';
+import { codeOf } from './harness.ts';
+
+const NODES = [0, 1, 2];
+
+/** Starts a simulated cluster that carries one machine, and opens its actors. */
+async function simulate<Machine extends AnyStateMachine>(application: MachineApplication<Machine>) {
+  const { cluster, world } = createSimulatedCluster({ protocol: 'raft', nodes: 3, seed: 1, application });
+  const run = <Value>(work: Promise<Value>) => world.runWhile(work, 60_000);
+  const pass = (ms: number) => world.run(world.clock.now() + ms);
+  const connect = async () => {
+    const client = await run(cluster.client());
+    const failures: string[] = [];
+    const deadLetters: string[] = [];
+    const actors = openActors(client, application, {
+      onActorFailed: (id, _, restarts) => failures.push(`${id} ${restarts ? 'restarts' : 'ends'}`),
+      onDeadLetter: (id, event, reason) => deadLetters.push(`${id} ${event.type} ${reason}`),
+    });
+    return { client, actors, failures, deadLetters };
+  };
+  await run(cluster.start());
+  return {
+    cluster,
+    run,
+    pass,
+    connect,
+    ...(await connect()),
+    async failOver() {
+      const { leader } = await run(cluster.status());
+      await run(cluster.crash(leader!));
+      await pass(1000);
+      await run(cluster.restart(leader!));
+    },
+    async withoutClientLinks(during: () => Promise<unknown>) {
+      for (const node of NODES) await run(cluster.disconnect(node, 'clients'));
+      await during();
+      for (const node of NODES) await run(cluster.connect(node, 'clients'));
+    },
+    [Symbol.asyncDispose]: () => run(cluster[Symbol.asyncDispose]()),
+  };
+}
+
+describe('subscribers of a replicated actor', () => {
+  /** Subscribes to an actor, interrupts the subscription while the actor counts, and returns what the observers saw. */
+  async function observe(
+    input: { updates: number; bytes?: number },
+    interrupt: (simulation: Awaited<ReturnType<typeof simulate>>) => Promise<void>,
+  ) {
+    await using simulation = await simulate(bursts);
+    const { actors, run, pass } = simulation;
+    const actor = await run(actors.start({ id: 'a', input }));
+    await run(actor.ask({ type: 'arm' }));
+    const snapshots: (number | 'resync')[] = [];
+    const emitted: string[] = [];
+    actor.subscribe({
+      next: ({ context }) => snapshots.push(context.count),
+      resync: () => snapshots.push('resync'),
+    });
+    actor.on('counted', ({ type }) => emitted.push(type), { resync: () => emitted.push('resync') });
+    await run(actor.getSnapshot());
+    await pass(100);
+    await interrupt(simulation as never);
+    await pass(20_000);
+    return { snapshots, emitted };
+  }
+
+  it('receive every update that they missed while their link was briefly down', async () => {
+    const { snapshots, emitted } = await observe({ updates: 3 }, ({ withoutClientLinks, pass }) =>
+      withoutClientLinks(() => pass(1500)),
+    );
+    // The timer's own transition yields the second 0.
+    expect(snapshots).to.deep.equal([0, 0, 1, 2, 3]);
+    expect(emitted).to.deep.equal(Array(3).fill('counted'));
+  });
+
+  it('are resynchronized when the leader changed while their link was down', async () => {
+    const { snapshots, emitted } = await observe(
+      { updates: 3 },
+      ({ withoutClientLinks, cluster, run, pass }) =>
+        withoutClientLinks(async () => {
+          await run(cluster.crash(0));
+          await pass(3000);
+        }),
+    );
+    expect(snapshots).to.deep.equal([0, 'resync', 3]);
+    expect(emitted).to.deep.equal(['resync']);
+  });
+
+  for (const [bound, input] of [
+    ['10,000 updates', { updates: 10_500 }],
+    ['32 MiB', { updates: 40, bytes: 2 ** 20 }],
+  ] as const)
+    it(`are resynchronized when they fall more than ${bound} behind`, async () => {
+      const { snapshots, emitted } = await observe(input, ({ withoutClientLinks, pass }) =>
+        withoutClientLinks(() => pass(3000)),
+      );
+      expect(snapshots).to.deep.equal([0, 'resync', input.updates]);
+      expect(emitted).to.deep.equal(['resync']);
+    });
+});
+
+describe('the restart count of a supervised, replicated actor', () => {
+  const THROW = { type: 'throwValue', value: 'no' } as const;
+
+  for (const [title, waitMs, hasFailover, second] of [
+    ['still counts a restart after 9 s', 9000, false, 'a ends'],
+    ['resets 10 s after the last restart', 10_500, false, 'a restarts'],
+    ['survives a failover', 1000, true, 'a ends'],
+    ['resets 10 s after the last restart, also across a failover', 10_500, true, 'a restarts'],
+  ] as const)
+    it(title, async () => {
+      await using simulation = await simulate(supervised);
+      const { actors, run, pass, failures } = simulation;
+      const ledger = await run(actors.start({ id: 'a' }));
+      await run(ledger.send(THROW));
+      await run(ledger.ask({ type: 'add', value: 'restarted' }));
+      if (hasFailover) await simulation.failOver();
+      await pass(waitMs);
+      await run(ledger.send(THROW));
+      await pass(5000);
+      expect(failures).to.deep.equal(['a restarts', second]);
+    });
+});
+
+describe('a replicated actor that waits for its restart', () => {
+  it('processes the events that were queued meanwhile once, after a failover', async () => {
+    await using simulation = await simulate(supervised);
+    const { actors, run, pass, deadLetters } = simulation;
+    const ledger = await run(actors.start({ id: 'a' }));
+    await run(ledger.send({ type: 'throwValue', value: 'no' }));
+    await run(ledger.send({ type: 'add', value: 1 }));
+    await simulation.failOver();
+    expect((await run(ledger.ask({ type: 'add', value: 2 }))).context.entries).to.deep.equal([1, 2]);
+    await pass(5000);
+    expect(deadLetters).to.deep.equal(['a throwValue threw']);
+  });
+
+  it('reports its queued events as dead letters when it is stopped', async () => {
+    await using simulation = await simulate(supervised);
+    const { actors, run, pass, deadLetters } = simulation;
+    const ledger = await run(actors.start({ id: 'a' }));
+    await run(ledger.send({ type: 'throwValue', value: 'no' }));
+    await run(ledger.send({ type: 'add', value: 1 }));
+    const asked = codeOf(ledger.ask({ type: 'finish' }));
+    await run(ledger.stop());
+    expect(await run(asked)).to.equal('SYNOD_ACTOR_ENDED');
+    await pass(5000);
+    expect(deadLetters).to.include.members(['a throwValue threw', 'a add stopped']);
+  });
+});
+
+describe('a machine as an application', () => {
+  it('reports a failure and a dead letter to the next client if no client had received them', async () => {
+    await using simulation = await simulate(fuses);
+    const { actors, client, run, pass } = simulation;
+    await run(actors.start({ id: 'a' }));
+    await run(client[Symbol.asyncDispose]());
+    await pass(2000);
+    await simulation.failOver();
+    const next = await simulation.connect();
+    await pass(5000);
+    expect([simulation.failures, next.failures]).to.deep.equal([[], ['a ends']]);
+    expect(next.deadLetters).to.deep.equal(['a blow threw']);
+  });
+
+  it('preserves a class across a failover with the `codecs` option', async () => {
+    await using simulation = await simulate(vaults);
+    const { actors, run } = simulation;
+    const vault = await run(actors.start({ id: 'a' }));
+    await run(vault.ask({ type: 'put', values: { price: new Money(99) } }));
+    await simulation.failOver();
+    const { text, values } = (await run(vault.ask({ type: 'use' }))).context;
+    expect(text).to.equal('99 cents');
+    expect(values.price).to.be.instanceOf(Money);
+  });
+
+  it('keeps the due time of a delay across a failover', async () => {
+    await using simulation = await simulate(timers);
+    const { actors, run, pass } = simulation;
+    const timer = await run(actors.start({ id: 'a', input: { delayMs: 20_000 } }));
+    await pass(10_000);
+    await simulation.failOver();
+    await pass(7000);
+    expect((await run(timer.getSnapshot())).value).to.equal('waiting');
+    await pass(3000);
+    expect((await run(timer.getSnapshot())).value).to.equal('fired');
+  });
+});
