@@ -1,5 +1,6 @@
 import { fromMachine } from 'synod';
-import { assign, emit, enqueueActions, setup } from 'xstate';
+import { referenceOf } from 'synod/actor';
+import { assign, emit, enqueueActions, raise, setup } from 'xstate';
 import { codecs, ledger, timer, vault } from './acceptance-machines.ts';
 
 const module = import.meta.url;
@@ -9,35 +10,45 @@ export const supervised = fromMachine(ledger, {
   name: 'supervised',
   module,
   supervision: { restartsMax: 1, backOffMs: 2000 },
+  mailboxMax: 3,
 });
 export const impatient = fromMachine(ledger, { name: 'impatient', module, hungMs: 1500 });
 export const timers = fromMachine(timer, { name: 'timers', module });
 export const vaults = fromMachine(vault, { name: 'vaults', module, codecs });
 
-interface BurstInput {
+export interface BurstInput {
   readonly updates: number;
   readonly bytes?: number;
+  /** Counts within the processing of one event, instead of with one event for each number. */
+  readonly isOneStep?: boolean;
 }
 
 /** One second after `arm` it counts up to `updates`, with a snapshot and an emitted event for each number. */
 export const bursts = fromMachine(
   setup({
-    types: { input: {} as BurstInput, context: {} as { count: number; updates: number; padding: string } },
+    types: { input: {} as BurstInput, context: {} as BurstInput & { count: number; padding: string } },
+    actions: {
+      countOn: enqueueActions(({ context: { count, updates, isOneStep }, enqueue, self }) => {
+        if (isOneStep && count < updates) enqueue.sendTo(self, { type: 'count' });
+      }),
+      sendAll: ({ context: { updates, isOneStep }, self }) => {
+        for (let sent = 0; sent < (isOneStep ? 1 : updates); sent++)
+          referenceOf(self).send({ type: 'count' });
+      },
+    },
   }).createMachine({
-    context: ({ input: { updates, bytes = 0 } }) => ({ count: 0, updates, padding: 'x'.repeat(bytes) }),
+    context: ({ input }) => ({ ...input, count: 0, padding: 'x'.repeat(input.bytes ?? 0) }),
     initial: 'idle',
     states: {
       idle: { on: { arm: 'armed' } },
-      armed: { after: { 1000: { target: 'idle', actions: ({ self }) => self.send({ type: 'count' }) } } },
+      armed: { after: { 1000: { target: 'idle', actions: 'sendAll' } } },
     },
     on: {
       count: {
         actions: [
           assign({ count: ({ context }) => context.count + 1 }),
           emit({ type: 'counted' }),
-          enqueueActions(({ context, enqueue, self }) => {
-            if (context.count < context.updates) enqueue.sendTo(self, { type: 'count' });
-          }),
+          'countOn',
         ],
       },
     },
@@ -45,11 +56,12 @@ export const bursts = fromMachine(
   { name: 'bursts', module },
 );
 
-/** Throws one second after its start, when its client may be gone. */
+/** One second after its start, when its client may be gone, it sends itself an event that throws. */
 export const fuses = fromMachine(
-  setup({}).createMachine({
-    entry: enqueueActions(({ enqueue }) => enqueue.raise({ type: 'blow' }, { delay: 1000 })),
+  setup({ types: { input: {} as 'blow' | 'ignite' } }).createMachine({
+    entry: raise(({ event }) => ({ type: event.input }), { delay: 1000 }),
     on: {
+      ignite: { actions: ({ self }) => referenceOf(self).send({ type: 'blow' }) },
       blow: {
         actions: () => {
           throw new Error('the fuse has blown');

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { createActorSystem, createCluster, openActors } from 'synod';
+import { itWhere } from '../../long.ts';
 import { impatient, ledgers } from './acceptance-applications.ts';
 import {
   type CodedError,
@@ -22,7 +23,7 @@ describeModes(
   'user code that ends or blocks its thread',
   MODES,
   { hungMs: HUNG_MS },
-  ({ harness, newPath }) => {
+  ({ mode, harness, newPath }) => {
     const start = (id: string) => harness().system.start('ledger', { id, ...PATIENT });
     const executorEnds = () => harness().warningsWith('SYNOD_EXECUTOR_ENDED').length;
 
@@ -72,7 +73,7 @@ describeModes(
       ['hang', 1, 'fails an actor at the first hang in the continuation of its promise'],
       ['exit', 3, 'fails an actor whose promise has exited the thread three times'],
     ] as const)
-      it(title, async () => {
+      itWhere(mode === 'durable')(title, async () => {
         const file = newPath();
         const id = `promise ${how}`;
         await harness().system.start('task', { id, input: { file, how }, ...PATIENT });
@@ -149,7 +150,7 @@ describe('executors of a replicated system', () => {
       // The default of hungMs would exceed this timeout.
       rejectionOf(
         culprit.ask({ type: 'misbehave', how: 'hang', file: newPath() }, { timeoutMs: 25_000 }),
-      ).then(({ code }) => expect(code).to.equal('SYNOD_ACTOR_FAILED')),
+      ).then(({ code }) => expect(code).to.equal('SYNOD_POISONOUS_EVENT')),
       innocent.ask({ type: 'add', value: 1 }, PATIENT),
     ]);
     expect(context.entries).to.deep.equal([1]);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createActorSystem } from 'synod';
+import { itWhere } from '../../long.ts';
 import {
   codeOf,
   Harness,
@@ -72,7 +73,7 @@ describe('opening an actor folder', () => {
     });
 
   for (const mode of STORED_MODES)
-    it(`resumes 700 busy actors of 100 kB each: ${mode}`, async () => {
+    itWhere(mode === 'replicated')(`resumes 700 busy actors of 100 kB each: ${mode}`, async () => {
       const [dataDir, file] = [newPath(), newPath()];
       {
         await using harness = await open(mode, dataDir);

@@ -22,14 +22,13 @@ function attachDebugger(session: Session, pauseMs: number): () => number {
   session.connect();
   session.on('NodeWorker.attachedToWorker', ({ params: { sessionId } }) => {
     command(sessionId, 'Debugger.enable');
-    command(sessionId, 'Runtime.runIfWaitingForDebugger');
   });
   session.on('NodeWorker.receivedMessageFromWorker', ({ params: { sessionId, message } }) => {
     if (!message.startsWith('{"method":"Debugger.paused"')) return;
     pauses += 1;
     setTimeout(command, pauseMs, sessionId, 'Debugger.resume');
   });
-  session.post('NodeWorker.enable', { waitForDebuggerOnStart: true });
+  session.post('NodeWorker.enable', { waitForDebuggerOnStart: false });
   return () => pauses;
 }
 

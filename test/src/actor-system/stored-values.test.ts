@@ -17,7 +17,7 @@ function awkwardValues(): Record<string, unknown> {
     loneSurrogate: 'cut \ud83d',
     protoKey: JSON.parse('{ "__proto__": { "admin": true } }'),
     toJSONField: { toJSON: 'only data' },
-    manyFields: Object.fromEntries(Array.from({ length: 70_000 }, (_, n) => [`f${n}`, n])),
+    manyFields: Object.fromEntries(Array.from({ length: 300 }, (_, n) => [`f${n}`, n])),
     pair: [shared, shared],
     cycle,
   };

@@ -3,7 +3,7 @@ import { codeOf, describeModes, linesOf, MODES, PATIENT, rejectionOf, release, u
 
 const supervision = { restartsMax: 2, backOffMs: 5 };
 
-describeModes('supervised actors', MODES, { supervision }, ({ harness, newPath }) => {
+describeModes('supervised actors', MODES, { supervision, nodes: 1 }, ({ harness, newPath }) => {
   const keysIn = (file: string) => linesOf(file).filter((line) => line.startsWith('key '));
 
   async function expectRestarts(id: string, expected: boolean[]): Promise<void> {

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { type MachineApplication, openActors } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
-import type { AnyStateMachine } from 'xstate';
-import { bursts, fuses, supervised, timers, vaults } from './acceptance-applications.ts';
+import { type AnyStateMachine, createActor, createMachine, sendTo } from 'xstate';
+import { type BurstInput, bursts, fuses, supervised, timers, vaults } from './acceptance-applications.ts';
 import { Money } from './acceptance-machines.ts';
 import { codeOf } from './harness.ts';
 
@@ -48,7 +48,7 @@ async function simulate<Machine extends AnyStateMachine>(application: MachineApp
 describe('subscribers of a replicated actor', () => {
   /** Subscribes to an actor, interrupts the subscription while the actor counts, and returns what the observers saw. */
   async function observe(
-    input: { updates: number; bytes?: number },
+    input: BurstInput,
     interrupt: (simulation: Awaited<ReturnType<typeof simulate>>) => Promise<void>,
   ) {
     await using simulation = await simulate(bursts);
@@ -89,6 +89,12 @@ describe('subscribers of a replicated actor', () => {
     );
     expect(snapshots).to.deep.equal([0, 'resync', 3]);
     expect(emitted).to.deep.equal(['resync']);
+  });
+
+  it('reach the current snapshot after one event has yielded 80 MiB of snapshots', async () => {
+    const { snapshots } = await observe({ updates: 80, bytes: 2 ** 20, isOneStep: true }, async () => {});
+    expect(snapshots.at(-1)).to.equal(80);
+    if (!snapshots.includes('resync')) expect(snapshots).to.have.length(82);
   });
 
   for (const [bound, input] of [
@@ -140,6 +146,22 @@ describe('a replicated actor that waits for its restart', () => {
     expect(deadLetters).to.deep.equal(['a throwValue threw']);
   });
 
+  it('reports the events of a local machine that it cannot accept as dead letters', async () => {
+    await using simulation = await simulate(supervised);
+    const { actors, run, pass, deadLetters } = simulation;
+    const ledger = await run(actors.start({ id: 'a' }));
+    await run(ledger.send({ type: 'throwValue', value: 'no' }));
+    await pass(100);
+    // `sendTo` has no caller whom a rejection could reach.
+    const entry = [Symbol('unsendable'), 1, 2, 3, 4].map((value) =>
+      sendTo(ledger as never, { type: 'add', value } as never),
+    );
+    createActor(createMachine({ entry: entry as never })).start();
+    await pass(5000);
+    expect((await run(ledger.getSnapshot())).context.entries).to.deep.equal([1, 2, 3]);
+    expect(deadLetters).to.deep.equal(['a throwValue threw', 'a add rejected', 'a add full']);
+  });
+
   it('reports its queued events as dead letters when it is stopped', async () => {
     await using simulation = await simulate(supervised);
     const { actors, run, pass, deadLetters } = simulation;
@@ -158,7 +180,7 @@ describe('a machine as an application', () => {
   it('reports a failure and a dead letter to the next client if no client had received them', async () => {
     await using simulation = await simulate(fuses);
     const { actors, client, run, pass } = simulation;
-    await run(actors.start({ id: 'a' }));
+    await run(actors.start({ id: 'a', input: 'ignite' }));
     await run(client[Symbol.asyncDispose]());
     await pass(2000);
     await simulation.failOver();
@@ -166,6 +188,13 @@ describe('a machine as an application', () => {
     await pass(5000);
     expect([simulation.failures, next.failures]).to.deep.equal([[], ['a ends']]);
     expect(next.deadLetters).to.deep.equal(['a blow threw']);
+  });
+
+  it('reports a delayed event that throws as a dead letter', async () => {
+    await using simulation = await simulate(fuses);
+    await simulation.run(simulation.actors.start({ id: 'a', input: 'blow' }));
+    await simulation.pass(5000);
+    expect([simulation.failures, simulation.deadLetters]).to.deep.equal([['a ends'], ['a blow threw']]);
   });
 
   it('preserves a class across a failover with the `codecs` option', async () => {
