@@ -1,7 +1,19 @@
 import { deepStrictEqual } from 'node:assert';
 import { expect } from 'chai';
-import { Distance, Money } from './acceptance-machines.ts';
-import { codeOf, describeModes, MODES, PATIENT, rejectionOf, until } from './harness.ts';
+import { Distance } from './acceptance-machines.ts';
+import {
+  codeOf,
+  describeModes,
+  MACHINES,
+  type Machines,
+  MODES,
+  PATIENT,
+  rejectionOf,
+  until,
+} from './harness.ts';
+
+/** When tests run from the sources, a static import is another copy of the module than the one that the system loads. */
+const loadMoney = async () => ((await import(MACHINES.href)) as Machines).Money;
 
 function awkwardValues(): Record<string, unknown> {
   const shared = { count: 1 };
@@ -40,6 +52,7 @@ describeModes('values in actors', MODES, { idleMs: 10, hasElections: true }, ({ 
       const vault = (name: string) => harness().system.get('vault', `${name} ${when}`);
 
       before(async () => {
+        const Money = await loadMoney();
         await Promise.all(['plain', 'buffer', 'money', 'error'].map((name) => start(`${name} ${when}`)));
         await Promise.all([
           vault('plain').ask({ type: 'put', values: awkwardValues() }, PATIENT),
@@ -65,7 +78,9 @@ describeModes('values in actors', MODES, { idleMs: 10, hasElections: true }, ({ 
       it('preserves a class that has a codec in events, contexts and snapshots', async () => {
         const { text, values } = (await vault('money').ask({ type: 'use' }, PATIENT)).context;
         expect(text).to.equal('100 cents, 250 cents');
-        expect(values.made).to.be.instanceOf(Money).with.property('cents', 250);
+        expect(values.made)
+          .to.be.instanceOf(await loadMoney())
+          .with.property('cents', 250);
       });
 
       it('preserves an Error whose `errors` is not an array', async () => {
@@ -145,6 +160,7 @@ describeModes('values in actors with strictData', ['durable'], { strictData: tru
     });
 
   it('accepts a class that has a codec', async () => {
+    const Money = await loadMoney();
     const vault = await start('codec');
     await vault.send({ type: 'put', values: { price: new Money(7) } });
     expect((await vault.ask({ type: 'use' })).context.text).to.equal('7 cents');
