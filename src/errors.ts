@@ -29,11 +29,10 @@ export type Unanswered = (what: string, timeoutMs: number) => SynodError;
 
 /** The client has too many operations in flight. The operation was not begun. */
 export class OverloadedError extends SynodError {
-  constructor(what: string, inFlightMax: number) {
+  constructor(what: string, inFlightMax: number, remedy = 'Wait for some of them, or raise inFlightMax') {
     super(
       'SYNOD_OVERLOADED',
-      `${what} was not begun: ${inFlightMax} operations of this client are under way. ` +
-        'Wait for some of them, or raise inFlightMax',
+      `${what} was not begun: ${inFlightMax} operations of this client are under way. ${remedy}`,
     );
   }
 }
@@ -157,8 +156,8 @@ export class TransferFailedError extends SynodError {
 
 /** A change of members, or of the leader, was given up before it was complete. It may happen yet. */
 export class GivenUpError extends SynodError {
-  constructor(what: string, why: string) {
-    super('SYNOD_GIVEN_UP', `${what} was given up: ${why}. \`status()\` gives the members and the leader`);
+  constructor(what: string, why: string, remedy = '`status()` gives the members and the leader') {
+    super('SYNOD_GIVEN_UP', `${what} was given up: ${why}. ${remedy}`);
   }
 }
 

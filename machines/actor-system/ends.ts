@@ -1,7 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { gateOf } from './gated-machine.ts';
 import type { EndOperation } from './operations.ts';
-import { RemoteActor } from './remote-actor.ts';
+import { type RemoteActor, referenceTo } from './remote-actor.ts';
 
 /** The type of the event by which an actor asks to be notified of the end of another one. */
 const WATCH = 'synod.watch';
@@ -29,6 +29,6 @@ export function isWatch(event: EventObject): event is WatchEvent {
 export function endEventOf([kind, , , , , [machine, id]]: EndOperation, outputOrError: unknown): EventObject {
   const actorId = `${machine}/${id}`;
   const end = kind === 'error' ? { error: outputOrError } : { output: outputOrError };
-  const details = { actorId, actor: new RemoteActor(machine, id), ...end };
+  const details = { actorId, actor: referenceTo(machine, id), ...end };
   return Object.assign({ type: `xstate.${kind}.actor.${actorId}` }, details);
 }

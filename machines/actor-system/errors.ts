@@ -12,13 +12,13 @@ interface Saved {
 export class UnreadableActorError extends SynodError {
   constructor(actor: string, { snapshot, version }: Saved, now: string | undefined, cause: unknown) {
     const state = JSON.stringify((snapshot as { readonly value?: unknown } | undefined)?.value);
-    super(
-      'SYNOD_ACTOR_UNREADABLE',
-      `${actor} was saved in state ${state} by version ${version ?? 'none'} of its machine, and version ` +
-        `${now ?? 'none'} cannot continue from there (${describeThrown(cause)}). ` +
-        'Export a migration for it (docs/machines.md), or restore the previous machine; the stored data is unchanged',
-      { cause },
-    );
+    const problem =
+      cause instanceof UndecodableError
+        ? `cannot be loaded: ${cause.message}`
+        : `was saved in state ${state} by version ${version ?? 'none'} of its machine, and version ` +
+          `${now ?? 'none'} cannot continue from there (${describeThrown(cause)}). ` +
+          'Export a migration for it (docs/machines.md), or restore the previous machine';
+    super('SYNOD_ACTOR_UNREADABLE', `${actor} ${problem}; the stored data is unchanged`, { cause });
   }
 }
 
@@ -71,6 +71,17 @@ export class DataLossError extends SynodError {
   }
 }
 
+/** A codec that stored data needs is missing, or has thrown. */
+export class UndecodableError extends SynodError {
+  constructor(cause: unknown) {
+    super(
+      'SYNOD_UNDECODABLE',
+      `a value cannot be decoded: ${describeFailure(cause)}. Check the \`codecs\` of the machines module`,
+      { cause },
+    );
+  }
+}
+
 export class BadDelayError extends SynodError {
   constructor(event: string, delay: unknown) {
     super(
@@ -90,7 +101,7 @@ export class NoticesDroppedError extends SynodError {
   }
 }
 
-/** The logic of a child cannot be found after a restart. Its parent receives this as the child's error. */
+/** The logic of a child cannot be found after a restart: a warning when the child is saved, and its error when it resumes. */
 export class ChildLostError extends SynodError {
   constructor(child: string) {
     super(

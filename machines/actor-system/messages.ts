@@ -47,7 +47,7 @@ export interface Submit extends Numbered {
  * Why an operation had no effect. `tooLong`: the actor's name does not fit into a key of the journal. `forgotten`: the outcome
  * is no longer stored, and the operation may have had its effect.
  */
-export type Rejection = 'noActor' | 'ended' | 'failed' | 'full' | 'tooLong' | 'forgotten';
+export type Rejection = 'noActor' | 'ended' | 'stopped' | 'failed' | 'full' | 'tooLong' | 'forgotten';
 
 /** The result of accepting an operation. null: it is stored. `pending`: a {@link Reply} follows. */
 export type Result = null | 'pending' | Rejection;
@@ -187,3 +187,16 @@ export type FromShard =
   | Polled
   | Listed
   | Counted;
+
+const REPLY_OVERHEAD_BYTES = 128;
+const TRANSIT_MS_PER_MIB = 100;
+
+/** The approximate size of a reply. */
+export function bytesOfReply(reply: Reply): number {
+  return REPLY_OVERHEAD_BYTES + (reply?.[1]?.byteLength ?? 0) + (reply?.[2]?.byteLength ?? 0);
+}
+
+/** How much longer to wait for a response while this many bytes are in flight. */
+export function transitMs(bytes: number): number {
+  return (bytes / 2 ** 20) * TRANSIT_MS_PER_MIB;
+}

@@ -12,49 +12,36 @@ export function addressOfActor(actor: AnyActorRef): RemoteActor | undefined {
   return gates.get(actor.system)?.addressOf(actor);
 }
 
-/** Replaces the actors and references in a value. Parts that contain none are not copied. */
-export function withActors(
-  value: unknown,
-  replace: (actor: AnyActorRef | RemoteActor) => unknown,
-  seen = new Map<unknown, unknown>(),
-): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  if (seen.has(value)) return seen.get(value);
-  // The value may be circular.
-  seen.set(value, value);
-  const result = replaced(value, replace, (part) => withActors(part, replace, seen));
-  seen.set(value, result);
+/** Replaces the actors and references in a value, in place, since it may be circular. Returns the value or its replacement. */
+export function withActors(value: unknown, replace: (actor: AnyActorRef | RemoteActor) => unknown): unknown {
+  // Not recursive, because the codec accepts data that is nested more deeply than the stack allows.
+  const containers = new Set<object>();
+  const visit = (part: unknown): unknown => {
+    if (typeof part !== 'object' || part === null) return part;
+    if (part instanceof RemoteActor || isActor(part)) return replace(part);
+    containers.add(part);
+    return part;
+  };
+  const result = visit(value);
+  for (const container of containers) replaceParts(container, visit);
   return result;
 }
 
-function replaced(
-  value: object,
-  replace: (actor: AnyActorRef | RemoteActor) => unknown,
-  inside: (part: unknown) => unknown,
-): unknown {
-  if (value instanceof RemoteActor || isActor(value)) return replace(value);
-  if (Array.isArray(value)) return unlessSame(value, value.map(inside));
-  if (value instanceof Set) {
-    const parts = [...value];
-    const others = unlessSame(parts, parts.map(inside));
-    return others === parts ? value : new Set(others);
+function replaceParts(container: object, visit: (part: unknown) => unknown): void {
+  if (container instanceof Set) {
+    const members = Array.from(container, visit);
+    if (members.every((member) => container.has(member))) return;
+    container.clear();
+    for (const member of members) container.add(member);
+  } else if (container instanceof Map) {
+    const entries = Array.from(container, ([key, part]) => [visit(key), visit(part)] as const);
+    if (!entries.every(([key]) => container.has(key))) container.clear();
+    for (const [key, part] of entries)
+      if (!container.has(key) || container.get(key) !== part) container.set(key, part);
+  } else if (Array.isArray(container) || Object.getPrototypeOf(container) === Object.prototype) {
+    for (const [key, part] of Object.entries(container)) {
+      const other = visit(part);
+      if (!Object.is(other, part)) Reflect.set(container, key, other);
+    }
   }
-  if (value instanceof Map) {
-    const parts = [...value.values()];
-    const others = unlessSame(parts, parts.map(inside));
-    return others === parts ? value : new Map([...value.keys()].map((key, place) => [key, others[place]]));
-  }
-  if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  let copy: Record<string, unknown> | undefined;
-  for (const [key, part] of Object.entries(value)) {
-    const other = inside(part);
-    if (other === part) continue;
-    copy ??= { ...value };
-    copy[key] = other;
-  }
-  return copy ?? value;
-}
-
-function unlessSame(parts: unknown[], others: unknown[]): unknown[] {
-  return others.some((other, place) => other !== parts[place]) ? others : parts;
 }

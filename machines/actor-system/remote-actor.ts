@@ -46,3 +46,33 @@ export class RemoteActor {
     this.send(event);
   }
 }
+
+/** The references that are in use, by address. */
+const references = new WeakMap<Outgoing, Map<string, WeakRef<RemoteActor>>>();
+const unused = new FinalizationRegistry<() => void>((forget) => forget());
+
+/** Returns the same object for the same address, so that machines can compare references with `===` and keep them in sets. */
+export function referenceTo(
+  machine: string,
+  id: string,
+  path: readonly string[] = [],
+  outgoing = current,
+): RemoteActor {
+  if (outgoing === undefined) return new RemoteActor(machine, id, path);
+  const known = references.get(outgoing) ?? new Map<string, WeakRef<RemoteActor>>();
+  references.set(outgoing, known);
+  const address = JSON.stringify([machine, id, path]);
+  const existing = known.get(address)?.deref();
+  if (existing !== undefined) return existing;
+  const reference = new RemoteActor(machine, id, path, outgoing);
+  known.set(address, new WeakRef(reference));
+  unused.register(reference, forgetter(known, address));
+  return reference;
+}
+
+/** Separate from {@link referenceTo}, so that the closure cannot keep the reference alive. */
+function forgetter(known: Map<string, WeakRef<RemoteActor>>, address: string): () => void {
+  return () => {
+    if (known.get(address)?.deref() === undefined) known.delete(address);
+  };
+}

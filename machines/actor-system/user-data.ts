@@ -1,8 +1,8 @@
 import type { EventObject } from 'xstate';
 import { RecordTooLargeError } from '../../actors/errors.ts';
-import { type Codecs, DataCodec, type DataLoss, formatPath } from './data/data-codec.ts';
+import { type Codecs, DataCodec, type DataLoss, formatPath, PackError } from './data/data-codec.ts';
 import { endEventOf } from './ends.ts';
-import { DataLossError } from './errors.ts';
+import { DataLossError, UndecodableError } from './errors.ts';
 import type { ActorKey, EndOperation, EventOperation, InputOperation } from './operations.ts';
 import { type Outgoing, withOutgoing } from './remote-actor.ts';
 import { describeThrown, stackOf } from './thrown.ts';
@@ -50,7 +50,14 @@ export class UserData {
   /** @throws DataLossError, RecordTooLargeError, and what a getter or codec of the user throws. */
   pack(actor: ActorKey, value: unknown, options: PackOptions): Uint8Array {
     const { bytesMax = DATA_BYTES_MAX } = options;
-    const bytes = this.#codec.pack(value, (loss) => this.#report(actor, loss, options));
+    let bytes: Uint8Array;
+    try {
+      bytes = this.#codec.pack(value, (loss) => this.#report(actor, loss, options));
+    } catch (error) {
+      if (!(error instanceof PackError)) throw error;
+      const { message } = new PackError(options.pathOf(error.path), error.reason, error.cause);
+      throw new Error(message, { cause: error.cause });
+    }
     if (bytes.byteLength > bytesMax) throw new RecordTooLargeError('record', bytes.byteLength, bytesMax);
     return bytes;
   }
@@ -74,14 +81,14 @@ export class UserData {
     return this.#codec.pack(Object.assign(new Error(describeThrown(thrown)), stack && { stack }));
   }
 
-  /** @throws Error if a codec is missing or throws. With `isLenient` the values of codecs stay encoded instead. */
+  /** @throws UndecodableError if a codec is missing or throws. With `isLenient` the values of codecs stay encoded instead. */
   unpack(bytes: Uint8Array | undefined, isLenient = false): unknown {
     if (bytes === undefined) return undefined;
     return withOutgoing(this.#options.outgoing, () => {
       try {
         return this.#codec.unpack(bytes);
       } catch (error) {
-        if (!isLenient) throw error;
+        if (!isLenient) throw new UndecodableError(error);
         return new DataCodec(undefined, { isLenient }).unpack(bytes);
       }
     });

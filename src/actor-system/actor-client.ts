@@ -35,8 +35,8 @@ interface ActorName {
   readonly id: string;
 }
 
-/** Called when an actor's machine has thrown. `restarts`: the actor restarts from its last snapshot. */
-export type ActorFailed = (actor: ActorName, error: unknown, restarts: boolean) => void;
+/** Called when an actor's machine has thrown. `willRestart`: the actor restarts from its last snapshot. */
+export type ActorFailed = (actor: ActorName, error: unknown, willRestart: boolean) => void;
 
 /** Called with an event that was not processed. */
 export type DeadLetterFound = (actor: ActorName, event: EventObject, reason: DeadLetterReason) => void;
@@ -152,7 +152,12 @@ export class ActorClient implements Outgoing {
 
   /** Resolves with the reply to an operation, and rejects if the shard has rejected it. */
   call(operation: Operation, { timeoutMs, signal }: CallLimits): Promise<Reply> {
-    const givenUp = () => new GivenUpError(describeOperation(operation), 'its signal was aborted');
+    const givenUp = () =>
+      new GivenUpError(
+        describeOperation(operation),
+        'its signal was aborted',
+        'If it was already sent, it may still happen',
+      );
     if (signal?.aborted) return Promise.reject(givenUp());
     let abort: (() => void) | undefined;
     const replied = new Promise<Reply>((resolve, reject) => {

@@ -207,7 +207,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
         outcome();
       };
       const fail = (error: unknown) => settle(() => reject(error));
-      const abort = () => fail(new GivenUpError(what, 'its signal was aborted'));
+      const abort = () => fail(new GivenUpError(what, 'its signal was aborted', 'The actor is not affected'));
       if (signal?.aborted) return abort();
       const next = (snapshot: SnapshotFrom<Machine>) => {
         try {

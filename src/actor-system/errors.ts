@@ -25,7 +25,7 @@ export class MailboxFullError extends SynodError {
   constructor(actor: string) {
     super(
       'SYNOD_MAILBOX_FULL',
-      `${actor} already has mailboxMax unprocessed events: send fewer at a time, or wait. It processes none while it waits for a restart`,
+      `${actor} already has mailboxMax unprocessed events: send fewer at a time, or raise mailboxMax`,
     );
   }
 }

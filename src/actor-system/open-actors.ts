@@ -21,7 +21,7 @@ export interface MachineActors<Machine extends AnyStateMachine> {
 
 export interface OpenActorsOptions {
   /** Called when an actor's machine has thrown. Without it, that is a process warning. */
-  readonly onActorFailed?: (id: string, error: unknown, restarts: boolean) => void;
+  readonly onActorFailed?: (id: string, error: unknown, willRestart: boolean) => void;
   /** Called with each event that was not processed, and the reason. */
   readonly onDeadLetter?: (id: string, event: EventObject, reason: DeadLetterReason) => void;
 }

@@ -25,7 +25,8 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'noActor':
       return new NoSuchActorError(actor);
     case 'ended':
-      return new ActorEndedError(actor);
+    case 'stopped':
+      return new ActorEndedError(actor, rejection === 'stopped');
     case 'full':
       return new MailboxFullError(actor);
     case 'failed':

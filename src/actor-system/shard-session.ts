@@ -1,6 +1,14 @@
 import type { Message } from '../../actors/address.ts';
 import { ClosedError } from '../../actors/errors.ts';
-import type { FromShard, Reply, Submit, Submitted, ToShard } from '../../machines/actor-system/messages.ts';
+import {
+  bytesOfReply,
+  type FromShard,
+  type Reply,
+  type Submit,
+  type Submitted,
+  type ToShard,
+  transitMs,
+} from '../../machines/actor-system/messages.ts';
 import { bytesOf, isReadOnly, type Operation } from '../../machines/actor-system/operations.ts';
 import { Queue } from '../../machines/actor-system/queue.ts';
 import { partsBySize, sizeMark } from '../../machines/replication/limits.ts';
@@ -12,8 +20,8 @@ import { describeOperation } from './outcomes.ts';
 
 /** The limits for operations that are sent and not yet accepted. */
 const WINDOW = { countMax: 8192, bytesMax: 16 * 1024 * 1024 };
-/** How much longer a response may take for each mebibyte in flight. */
-const EXTRA_MS_PER_MIB = 100;
+/** Replies of this size are acknowledged immediately, because the shard waits for that before it sends more. */
+const UNACKNOWLEDGED_BYTES_MAX = 1024 * 1024;
 
 /** Receives the outcome of an operation. Only the first call counts. */
 export interface Outcome {
@@ -65,6 +73,7 @@ export class ShardSession implements GatewayUser {
   #watched = { oldest: 0, last: 0 };
   #overdue: number[] = [];
   #received: number[] = [];
+  #receivedBytes = 0;
   #flushWaiters: { readonly upTo: number; readonly resolve: () => void }[] = [];
   /** No call times out before this. */
   #nextDeadlineMs = Number.POSITIVE_INFINITY;
@@ -90,7 +99,7 @@ export class ShardSession implements GatewayUser {
     if (this.#isClosed) throw new ClosedError(describeOperation(operation));
     const isSubscription = operation[0] === 'subscribe' || operation[0] === 'unsubscribe';
     if (this.#queue.length + this.#awaiting.size >= SESSION_RESULTS_MAX && !isSubscription)
-      throw new OverloadedError(describeOperation(operation), SESSION_RESULTS_MAX);
+      throw new OverloadedError(describeOperation(operation), SESSION_RESULTS_MAX, 'Wait for some of them');
     const deadlineMs = this.#now + timeoutMs;
     const submission = { operation, timeoutMs, deadlineMs, resolve, reject, sends: 0, hasReply: false };
     this.#enqueue(submission);
@@ -120,7 +129,8 @@ export class ShardSession implements GatewayUser {
       this.#sentBytes += bytesOf(submission.operation);
       operations.push(submission.operation);
     }
-    if (operations.length === 0 && this.#overdue.length === 0) return;
+    const mustAcknowledge = this.#receivedBytes >= UNACKNOWLEDGED_BYTES_MAX;
+    if (operations.length === 0 && this.#overdue.length === 0 && !mustAcknowledge) return;
     for (const { from, items, bytes } of partsBySize(operations, bytesOf))
       this.#send(start + from, items, bytes);
   }
@@ -144,10 +154,7 @@ export class ShardSession implements GatewayUser {
 
   tick(nowMs: number): boolean {
     if (this.#nextDeadlineMs <= nowMs) this.#timeOut(nowMs);
-    if (
-      this.#queue.length > 0 &&
-      this.#backoff.isDue(nowMs, (this.#sentBytes / 2 ** 20) * EXTRA_MS_PER_MIB)
-    ) {
+    if (this.#queue.length > 0 && this.#backoff.isDue(nowMs, transitMs(this.#sentBytes))) {
       this.#backoff.retry(nowMs);
       this.#sendAgain();
     }
@@ -200,6 +207,7 @@ export class ShardSession implements GatewayUser {
       awaiting: this.#overdue.splice(0),
       ...sizeMark(bytes),
     };
+    this.#receivedBytes = 0;
     this.#link.send(message);
   }
 
@@ -229,6 +237,8 @@ export class ShardSession implements GatewayUser {
 
   #noteReply(number: number, reply: Reply): void {
     this.#received.push(number);
+    this.#receivedBytes += bytesOfReply(reply);
+    if (this.#receivedBytes >= UNACKNOWLEDGED_BYTES_MAX) this.#link.gateway.requestFlush();
     // A reply may overtake the result that announces it.
     const submission =
       number > this.#acknowledged

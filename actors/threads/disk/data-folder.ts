@@ -220,7 +220,8 @@ function without(content: ClusterFile, name: string): ClusterFile {
 function differenceOf(known: ClusterFile, asked: ClusterIdentity): string | undefined {
   if (known.protocol !== asked.protocol) return `it runs ${known.protocol}, not ${asked.protocol}`;
   if (known.nodes.length !== asked.nodes.length) {
-    return `it has ${known.nodes.length} nodes, not ${asked.nodes.length}`;
+    const what = known.protocol === 'actors' ? 'threads' : 'nodes';
+    return `it has ${known.nodes.length} ${what}, not ${asked.nodes.length}`;
   }
   if (asked.nodes.some((name) => !known.nodes.includes(name))) {
     return `its nodes are ${known.nodes.join(', ')}, not ${asked.nodes.join(', ')}`;

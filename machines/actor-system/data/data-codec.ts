@@ -7,7 +7,7 @@ import { ValueReader } from './value-reader.ts';
 import { ValueWriter } from './value-writer.ts';
 
 export { CODECS_RULE, type Codec, type Codecs } from './codecs.ts';
-export { type DataLoss, formatPath } from './data-loss.ts';
+export { type DataLoss, formatPath, PackError } from './data-loss.ts';
 
 export interface DataCodecOptions {
   /** Whether data of an unknown codec is unpacked as its encoded value. By default `unpack` throws. */
@@ -31,7 +31,7 @@ export class DataCodec {
    *
    * @param onLoss Called for each part that will not come back as it is. An error that it throws aborts the call and is
    *   rethrown unchanged.
-   * @throws Error with the path in its message if a getter, a proxy, a `toJSON` method or a codec throws (see `cause`), or
+   * @throws PackError if a getter, a proxy, a `toJSON` method or a codec throws (see `cause`), or
    *   if the value is nested more than 100,000 levels deep.
    */
   pack(value: unknown, onLoss?: (loss: DataLoss) => void): Uint8Array<ArrayBuffer> {

@@ -28,3 +28,18 @@ export function formatPath(path: Path): string {
     })
     .join('');
 }
+
+const MESSAGE_STEPS_MAX = 40;
+
+/** A getter, a proxy, a `toJSON` method or a codec has thrown, or the value is nested too deeply. */
+export class PackError extends Error {
+  readonly path: DataLoss['path'];
+  readonly reason: string;
+
+  constructor(path: DataLoss['path'], reason: string, cause: unknown) {
+    const start = formatPath(path.slice(0, MESSAGE_STEPS_MAX)) || 'the value';
+    super(`${start}${path.length > MESSAGE_STEPS_MAX ? '...' : ''} cannot be saved: ${reason}`, { cause });
+    this.path = path;
+    this.reason = reason;
+  }
+}

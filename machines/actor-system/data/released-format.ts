@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { addExtension, Unpackr } from 'msgpackr/pack';
 import { SynodError } from '../../../actors/errors.ts';
-import { RemoteActor } from '../remote-actor.ts';
+import { type RemoteActor, referenceTo } from '../remote-actor.ts';
 
 /* Reads the format without a format byte, which existing journals still contain. Nothing writes it any more. */
 
@@ -42,7 +42,7 @@ export function unpackReleased(bytes: Uint8Array): {
 function readActor([machine, id, ...path]: string[]): RemoteActor | undefined {
   if (machine === undefined || id === undefined) return undefined;
   actorsRead += 1;
-  return new RemoteActor(machine, id, path);
+  return referenceTo(machine, id, path);
 }
 
 function readSynodError([code, name, message, stack]: StoredSynodError): SynodError {

@@ -1,4 +1,4 @@
-import { RemoteActor } from '../remote-actor.ts';
+import { referenceTo } from '../remote-actor.ts';
 import { restoreBinary } from './binaries.ts';
 import type { Codec } from './codecs.ts';
 import { createBlankError } from './error-parts.ts';
@@ -155,7 +155,7 @@ export class ValueReader {
       case tags.ACTOR: {
         const [machine, id, ...path] = this.#readStrings();
         this.hasReferences = true;
-        return new RemoteActor(machine!, id!, path);
+        return referenceTo(machine!, id!, path);
       }
       default:
         throw new RangeError(

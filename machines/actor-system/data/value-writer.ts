@@ -4,7 +4,7 @@ import { RemoteActor } from '../remote-actor.ts';
 import { type Binary, binaryClassOf, bytesOf } from './binaries.ts';
 import { describeInstance, isPrototypeOfBuiltIn } from './classes.ts';
 import type { Codec } from './codecs.ts';
-import { type DataLoss, formatPath } from './data-loss.ts';
+import { type DataLoss, PackError } from './data-loss.ts';
 import { partsOfError } from './error-parts.ts';
 import { ObjectNumbers } from './object-numbers.ts';
 import * as tags from './tags.ts';
@@ -17,7 +17,6 @@ const DEPTH_MAX = 100_000;
 const FULL_REPORT_DEPTH_MAX = 1000;
 /** Bounds a chain of `toJSON` methods that return further instances. */
 const TO_JSON_CALLS_MAX = 32;
-const MESSAGE_STEPS_MAX = 40;
 
 type BuiltIn = Parameters<typeof isPrototypeOfBuiltIn>[1];
 
@@ -47,10 +46,7 @@ export class ValueWriter {
       return this.#list.tokens;
     } catch (cause) {
       if (this.#isReporting) throw cause;
-      const path = pathOf(this.#frame);
-      const start = formatPath(path.slice(0, MESSAGE_STEPS_MAX)) || 'the value';
-      const where = path.length > MESSAGE_STEPS_MAX ? `${start}...` : start;
-      throw new Error(`${where} cannot be saved: ${messageOf(cause)}`, { cause });
+      throw new PackError(pathOf(this.#frame), messageOf(cause), cause);
     }
   }
 

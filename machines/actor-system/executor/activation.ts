@@ -1,13 +1,14 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { SynodError } from '../../../actors/errors.ts';
 import type { Alarm } from '../../../actors/world.ts';
-import { UncaughtError, UnreadableActorError } from '../errors.ts';
+import { ChildLostError, UncaughtError, UnreadableActorError } from '../errors.ts';
 import type { Load, Origin, Report, State } from '../executor-messages.ts';
 import type { Migrate } from '../machines-module.ts';
 import type { ActorKey, InputOperation, MachineOperation } from '../operations.ts';
 import type { Outgoing } from '../remote-actor.ts';
 import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../stored-snapshot.ts';
 import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../user-data.ts';
+import { migrated } from './changed-machine.ts';
 import { isOutcome, isSnapshotOfChild } from './child-events.ts';
 import { type Input, Instance, type InstanceOptions, type StepMode } from './instance.ts';
 import type { LogicPlaces } from './logic-places.ts';
@@ -24,6 +25,7 @@ export interface MachineEntry {
   readonly machine: AnyStateMachine;
   readonly migrate: Migrate | undefined;
   readonly pureEvents: PureEvents;
+  hasUnnamedChildren?: boolean;
 }
 
 /** What activations need from their executor. */
@@ -93,7 +95,7 @@ export class Activation implements InstanceOptions {
       if (stored.version !== this.machine.version) migrate = this.#entry.migrate;
       const saved = {
         ...stored,
-        snapshot: migrate === undefined ? stored.snapshot : migrate(stored.snapshot, stored.version),
+        snapshot: migrate === undefined ? stored.snapshot : migrated(stored, migrate),
         lastChild: Math.max(lastChild, stored.lastChild ?? 0),
       };
       this.#observations = isObserved ? [] : undefined;
@@ -254,10 +256,11 @@ export class Activation implements InstanceOptions {
     try {
       const saved = instance.save();
       const isActive = status === 'active';
+      const staysInMemory = this.#checkChildren(instance) || !instance.isIdle;
       const notifications = this.#packObservations(instance);
       state = [
         hasChanged ? this.#packSnapshot(saved) : undefined,
-        !isActive ? undefined : instance.isIdle ? nextDueMs(saved) : 0,
+        !isActive ? undefined : staysInMemory ? 0 : nextDueMs(saved),
         isActive ? undefined : (this.#host.data.tryPack(output) ?? this.#host.data.tryPack(undefined)),
         notifications,
         this.#eventType,
@@ -268,6 +271,15 @@ export class Activation implements InstanceOptions {
     }
     if (status !== 'active') this.stop();
     this.#host.report([kind, this.number, state]);
+  }
+
+  /** Returns whether evicting the actor would lose a child. Warns once for each machine that a restart will. */
+  #checkChildren({ unnamedChild }: Instance): boolean {
+    if (unnamedChild === undefined || !this.#host.isDurable) return false;
+    if (!this.#entry!.hasUnnamedChildren)
+      this.#host.warn(new ChildLostError(`${this.key.join('/')}/${unnamedChild}`));
+    this.#entry!.hasUnnamedChildren = true;
+    return true;
   }
 
   #packSnapshot(saved: SavedInstance, isLast = true): Uint8Array {

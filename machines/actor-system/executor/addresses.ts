@@ -1,7 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { ActorKey } from '../operations.ts';
 import { addressOfActor, withActors } from '../references.ts';
-import { type Outgoing, RemoteActor } from '../remote-actor.ts';
+import { type Outgoing, RemoteActor, referenceTo } from '../remote-actor.ts';
 import { childOf, childrenOf } from './children.ts';
 
 /** XState names a child without an id by a counter that restarts with each thread. */
@@ -47,7 +47,7 @@ export class Addresses {
   }
 
   addressOf(actor: AnyActorRef): RemoteActor {
-    return new RemoteActor(...this.#key, this.pathOf(actor), this.#outgoing);
+    return referenceTo(...this.#key, this.pathOf(actor), this.#outgoing);
   }
 
   /** Resolves a reference to this actor or one of its descendants. Returns any other as an address. */

@@ -1,7 +1,7 @@
 import type { EventObject } from 'xstate';
 import { type Chart, chartOf } from '../../../actors/chart.ts';
 import { pack, unpack } from '../../../actors/codec.ts';
-import type { SynodError } from '../../../actors/errors.ts';
+import { isSynodError, type SynodError } from '../../../actors/errors.ts';
 import type { WorkerContext, WorkerProgram } from '../../../actors/worker.ts';
 import type { Alarm } from '../../../actors/world.ts';
 import { isWatch } from '../ends.ts';
@@ -121,9 +121,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       return ['sent', ['post', ...to, this.data.pack(to, event, EVENT), path]];
     } catch (error) {
       const problem = `cannot be sent (${describeThrown(error)})`;
-      this.warn(
-        error instanceof DataLossError ? error : new DataLossError(to.join('/'), 'an event', problem),
-      );
+      this.warn(isSynodError(error) ? error : new DataLossError(to.join('/'), 'an event', problem));
       return ['unsent', ['post', ...to, this.data.tryPack({ type: event.type.slice(0, 1000) })!, path]];
     }
   }

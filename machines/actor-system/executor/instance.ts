@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util';
 import type {
   AnyActor,
   AnyActorRef,
@@ -14,6 +13,7 @@ import type { ActorKey, ChildPath } from '../operations.ts';
 import type { Outgoing, RemoteActor } from '../remote-actor.ts';
 import { isStopped } from '../watched-children.ts';
 import { Addresses } from './addresses.ts';
+import { checkRestored, withCurrentDelays } from './changed-machine.ts';
 import { isOutcome, isSnapshotOfChild, renamed } from './child-events.ts';
 import { ChildTable } from './child-table.ts';
 import {
@@ -100,6 +100,7 @@ export class Instance implements EventGate, KnownChildren {
   /** Reveals the sender of each event, while there are children. */
   #inspection: Subscription | undefined;
   #lastSender: AnyActorRef | undefined;
+  #unnamedChild: string | undefined;
   #mode: StepMode;
   #isInStep = false;
   #hasChanged = false;
@@ -127,6 +128,7 @@ export class Instance implements EventGate, KnownChildren {
     });
     this.#addresses.root = this.#root;
     if (stored !== undefined) this.#restore(stored, saved?.children ?? []);
+    const timers = withCurrentDelays(saved?.timers ?? [], (path) => this.#addresses.find(path));
     gateChildren(this.#root);
     this.#inspectChildren();
     this.#root.on('*', (event: EventObject) => options.emitted(event));
@@ -140,8 +142,8 @@ export class Instance implements EventGate, KnownChildren {
     this.#step(mode, () => {
       this.#root.start();
       this.#restoredSnapshots = undefined;
-      if (saved !== undefined && saved.timers.length > 0 && this.snapshot.status === 'active')
-        this.#ownTimers.resume(saved.timers, (timer) => this.#schedule(timer));
+      if (timers.length > 0 && this.snapshot.status === 'active')
+        this.#ownTimers.resume(timers, (timer) => this.#schedule(timer));
     });
   }
 
@@ -152,6 +154,11 @@ export class Instance implements EventGate, KnownChildren {
   /** Whether only an event or a timer can change the actor. */
   get isIdle(): boolean {
     return areChildrenIdle(this.#root);
+  }
+
+  /** The id of a child that could not continue from the last saved state, because its logic cannot be found again. */
+  get unnamedChild(): string | undefined {
+    return this.#unnamedChild;
   }
 
   get hasActiveChildren(): boolean {
@@ -229,7 +236,7 @@ export class Instance implements EventGate, KnownChildren {
       lastChild: this.lastChild,
       lastTimer: this.#timers?.last ?? this.#lastTimer,
     };
-    this.#options.logic.toPlaces(root);
+    this.#unnamedChild = this.#options.logic.toPlaces(root);
     if (!hasChildren(this.#root)) return saved;
     const numbers = Array.from(
       descendantsOf(this.#root),
@@ -346,7 +353,7 @@ export class Instance implements EventGate, KnownChildren {
   }
 
   #restore(stored: SavedMachine, numbers: NonNullable<SavedInstance['children']>): void {
-    checkStates(this.#root, stored);
+    checkRestored(this.#root, stored);
     completeActor(this.#root, stored, (reference) => this.#addresses.actorOf(reference));
     this.#restoredSnapshots = new WeakSet(Array.from(descendantsOf(this.#root), (one) => one.getSnapshot()));
     for (const [path, number] of numbers) {
@@ -388,17 +395,5 @@ export class Instance implements EventGate, KnownChildren {
       if (event.type === '@xstate.event') this.#lastSender = event.sourceRef as AnyActorRef | undefined;
       else if (event.type === '@xstate.actor') this.#children.numberOf(event.actorRef as AnyActorRef);
     });
-  }
-}
-
-/** XState silently omits states that a machine no longer has. @throws Error if it has done so, or has failed. */
-function checkStates(actor: AnyActorRef, saved: SavedMachine): void {
-  const snapshot = actor.getSnapshot();
-  if (snapshot.status === 'error' && saved.status !== 'error') throw snapshot.error;
-  if (snapshot.value !== saved.value && !isDeepStrictEqual(snapshot.value, saved.value))
-    throw new Error(`of ${JSON.stringify(saved.value)} there is only ${JSON.stringify(snapshot.value)}`);
-  for (const [id, child] of Object.entries(childrenOf(actor))) {
-    const entry = saved.children?.[id];
-    if (entry !== undefined) checkStates(child, entry.snapshot);
   }
 }

@@ -19,12 +19,15 @@ export class LogicPlaces {
     this.#module = module;
   }
 
-  /** Replaces the logic in a saved machine by its location. */
-  toPlaces({ children = {} }: SavedMachine): void {
-    for (const child of Object.values(children)) {
+  /** Replaces the logic in a saved machine by its location. Returns the id of an active child whose logic has none. */
+  toPlaces({ children = {} }: SavedMachine): string | undefined {
+    let unnamed: string | undefined;
+    for (const [id, child] of Object.entries(children)) {
       if (isLogic(child.src)) child.src = this.#placeOf(child.src);
-      this.toPlaces(child.snapshot);
+      if (isPlace(child.src) && child.src.place === '' && child.snapshot.status === 'active') unnamed = id;
+      unnamed = this.toPlaces(child.snapshot) ?? unnamed;
     }
+    return unnamed;
   }
 
   /** The reverse of {@link toPlaces}. A child whose logic is not found fails when it starts, and its parent receives the error. */

@@ -75,7 +75,9 @@ export class Intake {
         if (actor === undefined) return 'noActor';
         const isBehindOthers = actor.mailbox.length > 0 && (actor.state !== 'unreadable' || actor.stops > 0);
         const reply = isBehindOthers ? undefined : this.#runner.read(actor);
-        return reply === undefined ? this.#enqueue(actor, operation, caller) : this.#reply(caller!, reply);
+        return reply === undefined
+          ? this.#enqueue(actor, operation, caller)
+          : this.#reply(caller!, reply, true);
       }
       case 'subscribe':
         this.#subscribe(operation, operation[3], actor, openStream?.());
@@ -152,8 +154,8 @@ export class Intake {
     return caller === undefined ? null : 'pending';
   }
 
-  #reply(caller: Caller, reply: Reply): Result {
-    this.#parts.replies.give(caller, reply);
+  #reply(caller: Caller, reply: Reply, isRepeatable = false): Result {
+    this.#parts.replies.give(caller, reply, isRepeatable);
     return 'pending';
   }
 

@@ -9,6 +9,7 @@ import type { ShardParts } from './shard-parts.ts';
 
 /** The cost of a load besides the bytes of its snapshot. */
 const LOAD_BYTES = 16 * 1024;
+const RESUME_INTERVAL_MS = 100;
 
 /**
  * Moves actors through their lifecycle, and works off their mailboxes in order: sends events to the executors, and handles all
@@ -20,6 +21,9 @@ export class Runner {
   /** The cost of each load in progress. */
   readonly #loading = new Map<ManagedActor, number>();
   #loadingBytes = 0;
+  /** Actors whose next `ask` waits until its caller has received earlier replies. */
+  readonly #paused = new Set<ManagedActor>();
+  #isResumeScheduled = false;
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
@@ -60,6 +64,20 @@ export class Runner {
     else if (actor.state === 'absent' && !this.#parts.settings.isDurable) this.#parts.directory.forget(actor);
   }
 
+  /** Continues with paused actors if their callers have caught up or gone silent. Called in every turn. */
+  resume(): void {
+    if (this.#paused.size === 0) return;
+    const paused = [...this.#paused];
+    this.#paused.clear();
+    for (const actor of paused)
+      if (actor.state === 'loading' || actor.state === 'running') this.#dispatch(actor);
+    if (this.#isResumeScheduled) return;
+    this.#isResumeScheduled = true;
+    this.#parts.clock.after(RESUME_INTERVAL_MS, () => {
+      this.#isResumeScheduled = false;
+    });
+  }
+
   /** Removes the first entry from the mailbox, and answers its caller. */
   complete(actor: ManagedActor, reply: Reply): Entry {
     const entry = actor.shift();
@@ -71,8 +89,7 @@ export class Runner {
   discard(actor: ManagedActor, reason: Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected'>): void {
     const { operation } = actor.mailbox.at(0)!;
     this.#parts.notices.deadLetter(operation, reason);
-    const rejection: Reply =
-      reason === 'failed' ? [reason, actor.record?.error] : [reason === 'stopped' ? 'ended' : reason];
+    const rejection: Reply = reason === 'failed' ? [reason, actor.record?.error] : [reason];
     this.complete(actor, operation[0] === 'start' ? null : rejection);
   }
 
@@ -156,19 +173,24 @@ export class Runner {
   #finish(entry: Entry, reply: Reply): void {
     const { entries, replies, transaction } = this.#parts;
     entries.delete(entry);
-    if (entry.caller !== undefined) replies.give(entry.caller, reply);
+    if (entry.caller !== undefined) replies.give(entry.caller, reply, isReadOnly(entry.operation));
     if (!isReadOnly(entry.operation)) transaction.require();
   }
 
   /** Sends entries to the executor without waiting for the results of earlier ones, up to a stop or a poisonous entry. */
   #dispatch(actor: ManagedActor): void {
-    const { executors, streams } = this.#parts;
+    const { executors, streams, replies } = this.#parts;
     const { mailbox, key, name } = actor;
+    const snapshotBytes = actor.record!.snapshot?.byteLength ?? 0;
     const activation = actor.activation!;
     for (; actor.dispatched < mailbox.length; actor.dispatched++) {
-      const { sequence, operation, producer, poison, incarnation } = mailbox.at(actor.dispatched)!;
+      const { sequence, operation, caller, producer, poison, incarnation } = mailbox.at(actor.dispatched)!;
       if (operation[0] === 'stop' || poison !== undefined) return;
       if (!isForMachine(operation)) continue;
+      if (operation[0] === 'ask' && caller !== undefined && !replies.reserve(caller, snapshotBytes)) {
+        this.#paused.add(actor);
+        return;
+      }
       const origin = producer === activation ? 'live' : incarnation === '' ? 'format4' : 'stored';
       const sent = origin === 'live' ? withoutData(operation) : operation;
       executors.assign(key, ['deliver', activation, sequence, sent, origin, streams.isObserved(name)]);

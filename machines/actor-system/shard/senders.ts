@@ -59,7 +59,7 @@ export class Senders {
       transaction.send<FromShard>(from, { type: 'sessionExpired', session, first });
       return;
     }
-    replies.noteAddress(session, from);
+    replies.noteContact(session, from);
     for (const number of received) replies.acknowledge([session, number]);
     for (const number of awaiting) replies.repeat([session, number]);
     if (applied.kind === 'gap') {

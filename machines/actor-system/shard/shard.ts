@@ -57,6 +57,7 @@ export interface ShardOptions
 export class Shard {
   readonly #options: ShardOptions;
   readonly #parts: ShardParts;
+  readonly #runner: Runner;
   readonly #intake: Intake;
   readonly #senders: Senders;
   readonly #supervisor: Supervisor;
@@ -83,7 +84,7 @@ export class Shard {
     const transaction = new Transaction();
     const records = new ActorRecords(journal);
     const entries = new MailboxEntries(journal);
-    const replies = new Replies(journal, transaction, timeMs);
+    const replies = new Replies(journal, transaction, clock, timeMs);
     for (const { caller } of entries.recovered) if (caller !== undefined) replies.expect(caller);
     this.#committed = entries.last;
     const listener = {
@@ -111,6 +112,7 @@ export class Shard {
     };
     this.#parts = parts;
     const runner = new Runner(parts);
+    this.#runner = runner;
     const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
       .map((part) => Math.floor(part).toString(36))
       .join('');
@@ -173,6 +175,7 @@ export class Shard {
   endTurn(): Effect[] {
     const { transaction, executors, settings, clock } = this.#parts;
     if (this.#drain === undefined) this.#wakeUps.wake();
+    this.#runner.resume();
     this.#route();
     if (this.#drain === undefined) this.#eviction.check();
     const hasSentTasks = executors.send();

@@ -46,3 +46,43 @@ export const garbled = createMachine({
 export const payer = setup({
   actors: { pay: fromPromise(async ({ self }) => effect(idempotencyKey(self))) },
 }).createMachine({ on: { pay: { actions: spawnChild('pay', { id: () => String(Math.random()) }) } } });
+
+/** Spawns a machine that is not part of the module. */
+export const inline = createMachine({
+  on: { spawn: { actions: assign(({ spawn }) => ({ child: spawn(createMachine({}), { id: 'child' }) })) } },
+});
+
+export const members = createMachine({
+  context: { members: [] as unknown[] },
+  on: {
+    join: { actions: assign({ members: ({ context, event }) => [...context.members, event.member] }) },
+    leave: {
+      actions: assign({
+        members: ({ context, event }) => context.members.filter((one) => one !== event.member),
+      }),
+    },
+  },
+});
+
+export class Fragile {
+  readonly failsIn: string;
+  constructor(failsIn: string) {
+    this.failsIn = failsIn;
+  }
+}
+
+export const fragile = createMachine({
+  on: { keep: { actions: assign(({ event }) => ({ value: new Fragile(event.failsIn) })) } },
+});
+
+function failIf(isPlanned: boolean): void {
+  if (isPlanned) throw new Error('planned');
+}
+
+export const codecs = {
+  fragile: {
+    test: (value: unknown) => value instanceof Fragile,
+    encode: ({ failsIn }: Fragile) => failIf(failsIn === 'encode') ?? failsIn,
+    decode: (failsIn: string) => failIf(failsIn === 'decode') ?? new Fragile(failsIn),
+  },
+};

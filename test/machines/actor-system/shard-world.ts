@@ -1,6 +1,6 @@
 import type { Envelope } from '../../../actors/address.ts';
 import { SimulatedHost } from '../../../actors/simulated/index.ts';
-import { machinesOf } from '../../../machines/actor-system/machines-module.ts';
+import { machinesOf, userCodeOf } from '../../../machines/actor-system/machines-module.ts';
 import { actorSystemProgram } from '../../../machines/actor-system/program.ts';
 import type { ActorSettings } from '../../../machines/actor-system/settings.ts';
 import { ActorSystem, type ActorSystemEvents } from '../../../src/actor-system/actor-system.ts';
@@ -45,7 +45,10 @@ export class ShardWorld implements AsyncDisposable {
       attach({ ...handlers, receive: (envelopes, from) => handlers.receive(kept(envelopes), from) });
     this.host = host;
     const callbacks = { onActorFailed, onDeadLetter, ...(onWarning && { onWarning }) };
-    this.system = new ActorSystem(host, machinesOf(machines), 'test', callbacks);
+    this.system = new ActorSystem(host, machinesOf(machines), 'test', {
+      ...callbacks,
+      codecs: userCodeOf(machines).codecs,
+    });
   }
 
   static async start(options: ShardWorldOptions = {}): Promise<ShardWorld> {

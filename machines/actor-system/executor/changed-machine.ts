@@ -1,0 +1,87 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { AnyActorRef, AnyStateNode } from 'xstate';
+import { describeValue } from '../../../actors/wording.ts';
+import type { Migrate } from '../machines-module.ts';
+import type { StoredSnapshot } from '../stored-snapshot.ts';
+import { describeThrown } from '../thrown.ts';
+import { childrenOf } from './children.ts';
+import type { SavedMachine, SavedTimer } from './saved-machine.ts';
+
+/** XState derives both from the id of the state, so they change when it is renamed. */
+const DELAY_EVENT = /^xstate\.after\./;
+const INVOCATION_ID = /^\d+\./;
+
+/** Applies a migration. @throws Error if it returns no snapshot, from which XState would start the machine again. */
+export function migrated({ snapshot, version }: StoredSnapshot, migrate: Migrate): unknown {
+  const result = migrate(snapshot, version);
+  if (typeof result === 'object' && result !== null && 'value' in result) return result;
+  const what = result instanceof Promise ? 'a promise' : describeValue(result);
+  throw new Error(`its migration returned ${what} instead of a snapshot`);
+}
+
+/** Checks that a restored actor fits its machine. XState silently omits states that no longer exist. @throws Error. */
+export function checkRestored(actor: AnyActorRef, saved: SavedMachine): void {
+  const snapshot = actor.getSnapshot();
+  if (snapshot.status === 'error' && saved.status !== 'error') throw snapshot.error;
+  if (snapshot.value !== saved.value && !isDeepStrictEqual(snapshot.value, saved.value))
+    throw new Error(
+      `its state ${JSON.stringify(saved.value)} would become ${JSON.stringify(snapshot.value)}`,
+    );
+  checkInvocations(actor, saved);
+  for (const [id, child] of Object.entries(childrenOf(actor))) {
+    const entry = saved.children?.[id];
+    try {
+      if (entry !== undefined) checkRestored(child, entry.snapshot);
+    } catch (cause) {
+      throw new Error(`the child '${id}': ${describeThrown(cause)}`, { cause });
+    }
+  }
+}
+
+/** An invocation is not matched with a new id, as a delay is, because its idempotency key would change. */
+function checkInvocations(actor: AnyActorRef, { children = {} }: SavedMachine): void {
+  const running = Object.keys(children).filter((id) => INVOCATION_ID.test(id));
+  if (running.length === 0 || actor.getSnapshot().status !== 'active') return;
+  const invoked = activeStatesOf(actor).flatMap(({ invoke }) => invoke.map(({ id }) => id));
+  const orphan = running.find((id) => !invoked.includes(id));
+  const missing = invoked.find((id) => !Object.hasOwn(children, id));
+  if (orphan !== undefined && missing !== undefined)
+    throw new Error(`its running invocation '${orphan}' is now '${missing}': give it \`id: '${orphan}'\``);
+}
+
+/** Transfers each timer whose `after` no longer exists to the one that replaces it. Due times stay the same. */
+export function withCurrentDelays(
+  timers: readonly SavedTimer[],
+  find: (path: readonly string[]) => AnyActorRef | undefined,
+): SavedTimer[] {
+  const result = [...timers];
+  for (const [index, timer] of timers.entries()) {
+    const source = DELAY_EVENT.test(timer.id) ? find(timer.source) : undefined;
+    if (source === undefined) continue;
+    const running = result.filter((other) => find(other.source) === source).map(({ id }) => id);
+    const type = successorOf(timer.id, activeStatesOf(source), running);
+    if (type !== undefined) result[index] = { ...timer, id: type, event: { type } };
+  }
+  return result;
+}
+
+function successorOf(
+  type: string,
+  states: readonly AnyStateNode[],
+  running: readonly string[],
+): string | undefined {
+  if (states.some(({ after }) => after.some(({ eventType }) => eventType === type))) return undefined;
+  const state = states.find(({ id }) => type.endsWith(`.${id}`));
+  const unstarted = (state === undefined ? states : [state])
+    .flatMap(({ after }) => after)
+    .filter(({ eventType }) => !running.includes(eventType));
+  const ofSameLength = unstarted.filter(({ delay }) => type.startsWith(`xstate.after.${delay}.`));
+  const candidates = new Set(
+    (ofSameLength.length > 0 ? ofSameLength : unstarted).map(({ eventType }) => eventType),
+  );
+  return candidates.size === 1 ? [...candidates][0] : undefined;
+}
+
+function activeStatesOf(actor: AnyActorRef): readonly AnyStateNode[] {
+  return actor.getSnapshot()._nodes ?? [];
+}

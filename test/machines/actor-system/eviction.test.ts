@@ -1,0 +1,62 @@
+import { expect } from 'chai';
+import { type CodedError, rejectionOf } from '../../src/actor-system/harness.ts';
+import { ShardWorld } from './shard-world.ts';
+
+const EVICTED_MS = 30_000;
+
+describe('an idle durable actor', () => {
+  it('stays in memory if it has a child that could not be restored, which is a warning', async () => {
+    const warnings: CodedError[] = [];
+    await using world = await ShardWorld.start({ onWarning: (warning) => warnings.push(warning) });
+    const actor = await world.until(world.system.start('inline', { id: 'a' }));
+    await world.until(actor.ask({ type: 'spawn' }));
+    await world.pass(EVICTED_MS);
+    expect((await world.until(actor.ask({ type: 'other' }))).status).to.equal('active');
+    expect(warnings.map(({ code }) => code)).to.deep.equal(['SYNOD_CHILD_LOST']);
+  });
+
+  for (const [when, waitMs] of [
+    ['in memory', 0],
+    ['after eviction', EVICTED_MS],
+  ] as const)
+    it(`recognizes a reference that it has stored, ${when}`, async () => {
+      await using world = await ShardWorld.start();
+      const actor = await world.until(world.system.start('members', { id: 'a' }));
+      const [first, second] = ['b', 'c'].map((id) => world.system.get('list', id));
+      for (const member of [first, second]) await world.until(actor.send({ type: 'join', member }));
+      await world.pass(waitMs);
+      const { context } = await world.until(actor.ask({ type: 'leave', member: first }));
+      expect(context.members.map((member) => (member as { id: string }).id)).to.deep.equal(['c']);
+    });
+
+  it('keeps deeply nested and circular data that refers to itself', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('list', { id: 'a' }));
+    type Link = { next?: Link; first?: Link; actor?: unknown };
+    const first: Link = { actor };
+    let last = first;
+    for (let depth = 0; depth < 3000; depth++) last = last.next = { first };
+    await world.until(actor.send({ type: 'add', item: first }));
+    await world.pass(EVICTED_MS);
+    const [item] = (await world.until(actor.ask({ type: 'add', item: 1 }))).context.items as Link[];
+    expect(item!.next!.first === item).to.equal(true);
+  });
+
+  it('names the codec as the cause if that cannot decode its context', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('fragile', { id: 'a' }));
+    const asked = await world.until(rejectionOf(actor.ask({ type: 'keep', failsIn: 'decode' })));
+    expect(asked.code).to.equal('SYNOD_UNDECODABLE');
+    await world.pass(EVICTED_MS);
+    const { code, message } = await world.until(rejectionOf(actor.getSnapshot()));
+    expect(code).to.equal('SYNOD_ACTOR_UNREADABLE');
+    expect(message).to.include('fragile/a cannot be loaded: a value cannot be decoded: planned');
+  });
+
+  it('fails with the path in its context if a codec cannot encode a value', async () => {
+    await using world = await ShardWorld.start();
+    const actor = await world.until(world.system.start('fragile', { id: 'a' }));
+    const { message } = await world.until(rejectionOf(actor.ask({ type: 'keep', failsIn: 'encode' })));
+    expect(message).to.include('context.value cannot be saved: planned');
+  });
+});

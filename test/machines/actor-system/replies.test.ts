@@ -1,0 +1,56 @@
+import { expect } from 'chai';
+import { bytesOfReply, type Replies } from '../../../machines/actor-system/messages.ts';
+import { ShardWorld } from './shard-world.ts';
+
+const MIB = 2 ** 20;
+const PATIENT = { timeoutMs: Number.POSITIVE_INFINITY };
+
+/** Starts an actor with a context of 2 MiB, and counts the mebibytes of the replies that follow. */
+async function largeActor(world: ShardWorld, isDropped: () => boolean) {
+  const actor = await world.until(world.system.start('list', { id: 'a' }));
+  await world.until(actor.ask({ type: 'add', item: 'x'.repeat(2 * MIB) }));
+  await world.pass(1000);
+  const replies = { mib: 0 };
+  world.drops = ({ message }) => {
+    if (message.type !== 'replies') return false;
+    for (const [, reply] of (message as Replies).replies) replies.mib += bytesOfReply(reply) / MIB;
+    return isDropped();
+  };
+  return { actor, replies };
+}
+
+describe('large replies', () => {
+  it('are produced and sent no faster than the client receives them', async () => {
+    await using world = await ShardWorld.start();
+    let isDropped = true;
+    const { actor, replies } = await largeActor(world, () => isDropped);
+    const asks = Array.from({ length: 40 }, (_, item) => actor.ask({ type: 'add', item }, PATIENT));
+    await world.pass(150);
+    expect(replies.mib).to.be.below(20);
+    expect(world.recordsIn('reply')).to.be.within(8, 26);
+    isDropped = false;
+    const snapshots = await world.until(Promise.all(asks));
+    expect(snapshots.map(({ context }) => context.items.at(-1))).to.deep.equal([...asks.keys()]);
+    expect(replies.mib).to.be.below(110);
+  });
+
+  it('do not hold up an actor for a client that has gone silent', async () => {
+    await using world = await ShardWorld.start();
+    const { actor } = await largeActor(world, () => true);
+    for (let item = 0; item < 30; item++) actor.ask({ type: 'add', item }, PATIENT).catch(() => {});
+    await world.pass(50);
+    world.drops = () => true;
+    expect(world.recordsIn('mailbox')).to.be.above(0);
+    await world.pass(6000);
+    expect(world.recordsIn('mailbox')).to.equal(0);
+  });
+
+  it('to reads are not written to the journal', async () => {
+    await using world = await ShardWorld.start();
+    const { actor } = await largeActor(world, () => true);
+    for (let count = 0; count < 5; count++) actor.getSnapshot(PATIENT).catch(() => {});
+    await world.until(actor.send({ type: 'add', item: 1 }));
+    await world.pass(50);
+    expect(world.recordsIn('reply')).to.equal(0);
+  });
+});
