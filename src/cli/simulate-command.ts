@@ -75,11 +75,10 @@ export function simulateCommand(ending: (status: number) => void): Command {
 
 async function inspect(options: SimulateArguments, signal: AbortSignal): Promise<number> {
   const { protocol, seed = 1, nodes = 3 } = options;
-  const known = SIMULATED_PROTOCOL_NAMES.find((name) => name === protocol);
+  const inspected = SIMULATED_PROTOCOL_NAMES.filter((name) => name !== 'actors');
+  const known = inspected.find((name) => name === protocol);
   if (known === undefined)
-    throw new UsageError(
-      `--inspect shows ${SIMULATED_PROTOCOL_NAMES.join(', ')}; of others it shows traces: synod replay`,
-    );
+    throw new UsageError(`--inspect shows ${inspected.join(', ')}; of others it shows traces: synod replay`);
   await showPage(
     simulatedClusterSession({ protocol: known, seed, nodes, prompt: pagePrompt }),
     options,

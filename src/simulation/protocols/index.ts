@@ -1,6 +1,7 @@
 import { importModule } from '../../../actors/import-module.ts';
 import { BadOptionError } from '../../errors.ts';
 import { isProtocol, type SimulatedProtocol } from '../system.ts';
+import { actors } from './actors/actors.ts';
 import { eventual } from './eventual/eventual.ts';
 import { paxos } from './paxos/paxos.ts';
 import { raft } from './raft/raft.ts';
@@ -14,6 +15,7 @@ export const SIMULATED_PROTOCOLS = {
   eventual,
   '2pc': twoPhaseCommit,
   'paxos-commit': paxosCommit,
+  actors,
 } as const satisfies Readonly<Record<string, SimulatedProtocol>>;
 
 export type SimulatedProtocolName = keyof typeof SIMULATED_PROTOCOLS;

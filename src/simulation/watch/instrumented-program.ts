@@ -27,6 +27,7 @@ export type Instrument<Program extends OpenProgram = OpenProgram> = (
 interface Options {
   readonly program: ProgramReference;
   readonly instruments: number;
+  readonly isComplete: boolean;
 }
 
 /**
@@ -39,23 +40,30 @@ globals[REGISTRY] ??= new Map();
 const registry = globals[REGISTRY];
 let registered = 0;
 
-/** A program that these instruments change. Dispose it when no node will start any more. */
+/**
+ * A program that these instruments change. Dispose it when no node will start any more. It keeps only its roles and first
+ * actors, unless `isComplete` is set: recorded seeds depend on running without its other fields, such as `beatMs`.
+ */
 export function instrumentedProgram(
   program: ProgramReference,
   instruments: readonly Instrument[],
+  { isComplete = false }: { readonly isComplete?: boolean } = {},
 ): { readonly reference: ProgramReference } & Disposable {
   registered += 1;
   const number = registered;
   registry.set(number, instruments);
   return {
-    reference: { module: import.meta.url, options: { program, instruments: number } satisfies Options },
+    reference: {
+      module: import.meta.url,
+      options: { program, instruments: number, isComplete } satisfies Options,
+    },
     [Symbol.dispose]: () => void registry.delete(number),
   };
 }
 
 export const program: LoadProgram = async (context, options): Promise<Program> => {
-  const { program: reference, instruments } = options as Options;
-  const { roles, start } = await loadProgram(reference, context);
+  const { program: reference, instruments, isComplete } = options as Options;
+  const { roles, start, ...others } = await loadProgram(reference, context);
   const inputs = Object.fromEntries(start.map(({ role, input }) => [role, input]));
   const changes = new Map<string, RoleChanges>();
   const open: OpenProgram = { node: context.node, roles, inputs, changes };
@@ -63,6 +71,7 @@ export const program: LoadProgram = async (context, options): Promise<Program> =
   if (known === undefined) throw new Error('a node starts whose cluster is disposed');
   for (const instrument of known) instrument(open, context);
   return {
+    ...(isComplete && others),
     roles: { ...roles, ...changedRoles(open) },
     start: Object.entries(open.inputs).map(([role, input]) => ({ role, input })),
   };

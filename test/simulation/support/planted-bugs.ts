@@ -88,6 +88,8 @@ export const PLANTED_BUGS: Readonly<Record<SimulatedProtocolName, readonly Plant
     what,
     experiment: { protocol: SIMULATED_PROTOCOLS['paxos-commit'], instruments: [instrument] },
   })),
+  // Instruments do not reach clients, so these bugs are planted in another way: see actor-bugs.ts.
+  actors: [],
 };
 
 /** Known faults that take several rare things in the right order: a guided search finds them, random seeds hardly do. */
@@ -105,6 +107,7 @@ export const RARE_BUGS: Readonly<Record<SimulatedProtocolName, readonly PlantedB
       instruments: [instrument],
     },
   })),
+  actors: [],
 };
 
 /** What plants a bug. @throws TypeError when there is none of this name. */

@@ -1,0 +1,135 @@
+import { describeCall, type Evidence, groupBy } from '../../protocols/actors/evidence.ts';
+import type { Call, CallError, Failure } from '../../protocols/actors/history.ts';
+import { isThrowing, parseThrown } from '../../protocols/actors/recorder-machine.ts';
+import type { ActorInvariant } from './invariant.ts';
+
+/** An actor that runs this long after a restart resets its count of failures. */
+const STEADY_MS = 10_000;
+/** The clock of a node may run this much faster than that of the callers. */
+const DRIFT = 1.2;
+
+/**
+ * An event that throws changes nothing, is reported once, and is not retried. Its actor restarts or fails as the supervision
+ * says. Every error and every dead letter has a cause in its own actor.
+ */
+export const aFaultStaysWithItsActor: ActorInvariant = {
+  name: 'A fault stays with its actor',
+  *violations(evidence) {
+    yield* failureReports(evidence);
+    yield* throwingEvents(evidence);
+    yield* supervision(evidence);
+    yield* causes(evidence);
+  },
+};
+
+function* failureReports({ history, failures, calls }: Evidence): Iterable<string> {
+  const describe = ({ actor, error, restarts }: Failure): string =>
+    `the failure of ${actor} (${error.message}; restarts: ${restarts})`;
+  for (const failure of failures) {
+    const thrown = parseThrown(failure.error.message);
+    if (thrown === undefined || calls.get(thrown.incarnation)?.actor !== failure.actor)
+      yield `${describe(failure)} was not caused by its machine`;
+  }
+  const expected = failures.map(describe);
+  for (const [system, reports] of history.reports) {
+    const received = groupBy(reports.failures, describe);
+    for (const [failure, { length }] of received) {
+      if (length > 1) yield `system ${system} received ${failure} ${length} times`;
+      if (!expected.includes(failure))
+        yield `system ${system} received ${failure}, and the first system did not`;
+    }
+    if (!reports.isComplete) continue;
+    for (const failure of expected)
+      if (!received.has(failure)) yield `system ${system} did not receive ${failure}`;
+  }
+}
+
+function* throwingEvents(evidence: Evidence): Iterable<string> {
+  const { history, failures, positions, actions } = evidence;
+  const byEntry = groupBy(failures, ({ error }) => parseThrown(error.message)?.entry ?? '');
+  for (const call of history.calls) {
+    if (call.event === undefined || !isThrowing(call.event)) continue;
+    const what = describeCall(call);
+    if (positions.has(call.id)) yield `${what} was not rolled back`;
+    const reported = byEntry.get(call.id) ?? [];
+    const hasThrown = evidence.hasThrown(call.id);
+    if (reported.length !== (hasThrown ? 1 : 0))
+      yield `${what} caused ${reported.length} failures, and is ${hasThrown ? 'a' : 'no'} dead letter that threw`;
+    if (reported[0]?.restarts !== true) continue;
+    const { incarnation } = parseThrown(reported[0].error.message)!;
+    const resumesMs = call.called.ms + history.limits.backOffMs / DRIFT - 1;
+    for (const later of evidence.callsByActor.get(call.actor)!) {
+      const [run] = actions.get(later.id) ?? [];
+      const isQueued = later.sender === call.sender && later.called.order > call.called.order;
+      if (
+        isQueued &&
+        run?.incarnation === incarnation &&
+        run.atMs < resumesMs &&
+        !history.wasDisruptedBy(run.atMs)
+      )
+        yield `${describeCall(later)} did not wait for the back-off after ${what}`;
+    }
+  }
+}
+
+function* supervision({ history, failures, calls }: Evidence): Iterable<string> {
+  const { restartsMax } = history.limits;
+  const byIncarnation = groupBy(failures, ({ error }) => parseThrown(error.message)?.incarnation ?? '');
+  for (const [incarnation, reported] of byIncarnation) {
+    const restarts = reported.filter((failure) => failure.restarts).length;
+    const ends = reported.length - restarts;
+    const what = `incarnation ${incarnation} restarted ${restarts} times`;
+    if (ends > 1) yield `incarnation ${incarnation} failed for good ${ends} times`;
+    if (ends > 0 && restarts < restartsMax)
+      yield `${what} before it failed for good; restartsMax is ${restartsMax}`;
+    const spanMs = reported.at(-1)!.atMs - (calls.get(incarnation)?.called.ms ?? 0);
+    if (restarts > restartsMax && (restartsMax === 0 || spanMs < STEADY_MS / DRIFT))
+      yield `${what} within ${spanMs} ms; restartsMax is ${restartsMax}`;
+  }
+  for (const [actor, final] of history.finals) {
+    if (final === undefined) continue;
+    const hasFailed =
+      byIncarnation.get(final.context.incarnation)?.some(({ restarts }) => !restarts) ?? false;
+    if (hasFailed !== (final.status === 'error'))
+      yield `${actor} has the status ${final.status}, and was ${hasFailed ? '' : 'not '}reported as failed for good`;
+  }
+}
+
+function* causes(evidence: Evidence): Iterable<string> {
+  const { history, failures, deadLetters } = evidence;
+  for (const [actor, calls] of evidence.callsByActor) {
+    const wasStopped = calls.some(({ kind }) => kind === 'stop');
+    const hasFinished = calls.some(({ id, event }) => event?.type === 'finish' && evidence.actions.has(id));
+    const hasFailed = failures.some((failure) => failure.actor === actor && !failure.restarts);
+    const mayBeFull = history.calls.length > history.limits.mailboxMax;
+    const reasons: Readonly<Record<string, boolean>> = {
+      noActor: wasStopped,
+      stopped: wasStopped,
+      ended: hasFinished || hasFailed,
+      failed: hasFailed,
+      full: mayBeFull,
+      rejected: wasStopped || hasFinished || hasFailed || mayBeFull,
+    };
+    const hasCause = (call: Call, { code, message }: CallError): boolean => {
+      if (code === 'SYNOD_TIMEOUT') return true;
+      if (code === 'SYNOD_NO_SUCH_ACTOR') return wasStopped;
+      if (code === 'SYNOD_ACTOR_ENDED') return wasStopped || hasFinished || hasFailed;
+      if (code === 'SYNOD_MAILBOX_FULL') return mayBeFull && call.event !== undefined;
+      if (code === 'SYNOD_ACTOR_FAILED') return hasFailed || evidence.hasThrown(call.id);
+      // As in XState, an observer receives the machine's own error.
+      return call.kind === 'subscribe' && hasFailed && parseThrown(message) !== undefined;
+    };
+    for (const call of calls) {
+      const error = call.error ?? call.updates.find((update) => update.kind === 'error')?.error;
+      if (error !== undefined && !hasCause(call, error))
+        yield `${describeCall(call)} failed without a cause: ${error.code}: ${error.message}`;
+    }
+    for (const [entry, [letter]] of deadLetters) {
+      if (letter?.actor !== actor) continue;
+      const event = evidence.calls.get(entry)?.event;
+      const isCaused =
+        letter.reason === 'threw' ? event !== undefined && isThrowing(event) : reasons[letter.reason];
+      if (isCaused !== true) yield `${entry} to ${actor} is a dead letter (${letter.reason}) without a cause`;
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import {
+  describeCall,
+  type Evidence,
+  groupBy,
+  type Position,
+  positionOf,
+  wasRejected,
+} from '../../protocols/actors/evidence.ts';
+import type { Call } from '../../protocols/actors/history.ts';
+import { noteOf } from '../../protocols/actors/recorder-machine.ts';
+import type { ActorInvariant } from './invariant.ts';
+
+/**
+ * Calls to one actor take effect in the order in which one system made them, and after every call that had completed before,
+ * which makes `getSnapshot` linearizable. Events from one actor to another keep their order too.
+ *
+ * No search is needed: the log in each snapshot says where a call took effect.
+ */
+export const callsKeepTheirOrder: ActorInvariant = {
+  name: 'Calls keep their order',
+  *violations(evidence) {
+    for (const calls of evidence.callsByActor.values()) {
+      yield* orderOfCalls(evidence, calls);
+      yield* orderOfNotes(evidence, calls);
+    }
+  },
+};
+
+/** A call, and what it has shown of the actor. */
+interface Step {
+  readonly call: Call;
+  readonly position: Position | undefined;
+  /** Whether the call led to that position, as opposed to reading it. */
+  readonly isWrite: boolean;
+  readonly exists: boolean;
+}
+
+function* orderOfCalls(evidence: Evidence, calls: readonly Call[]): Iterable<string> {
+  const steps = calls.flatMap((call) => stepOf(evidence, call) ?? []);
+  const stops = calls.filter((call) => call.kind === 'stop' && !wasRejected(call));
+  const starts = calls.filter((call) => call.kind === 'start' && !wasRejected(call));
+  const precedes = (first: Call, second: Call): boolean => mustPrecede(evidence, first, second);
+  const successions = new Set<string>();
+  for (const first of steps) {
+    const stopsAfter = stops.filter((stop) => stop.error === undefined && precedes(first.call, stop));
+    for (const second of steps) {
+      if (!precedes(first.call, second.call)) continue;
+      const pair = (): string => `${describeStep(first)} precedes ${describeStep(second)}`;
+      const mayLieBetween = (call: Call): boolean =>
+        !precedes(call, first.call) && !precedes(second.call, call);
+      const [before, after] = [first.position, second.position];
+      if (before !== undefined && before.incarnation === after?.incarnation) {
+        if (after.length < before.length + (second.isWrite ? 1 : 0)) yield pair();
+        const stop = stopsAfter.find((call) => precedes(call, second.call));
+        if (stop !== undefined) yield `${pair()}, although ${describeCall(stop)} lies between them`;
+      } else if (before !== undefined && after !== undefined) {
+        successions.add(`${before.incarnation} ${after.incarnation}`);
+        if (successions.has(`${after.incarnation} ${before.incarnation}`))
+          yield `${pair()}, but other calls saw these incarnations in the opposite order`;
+        if (!stops.some(mayLieBetween)) yield `${pair()}, with no stop between them`;
+      } else if (first.exists && !second.exists && !stops.some(mayLieBetween)) {
+        yield `${pair()}, with no stop between them`;
+      } else if (!first.exists && second.exists && !starts.some(mayLieBetween)) {
+        yield `${pair()}, with no start between them`;
+      }
+    }
+  }
+}
+
+function stepOf(evidence: Evidence, call: Call): Step | undefined {
+  const { id, kind, event, snapshot, error } = call;
+  if (kind === 'output') return undefined;
+  if (error?.code === 'SYNOD_NO_SUCH_ACTOR')
+    return { call, position: undefined, isWrite: false, exists: false };
+  if (kind === 'stop')
+    return error === undefined ? { call, position: undefined, isWrite: false, exists: false } : undefined;
+  if (kind === 'start') {
+    if (evidence.latest.has(id))
+      return { call, position: { incarnation: id, length: 0 }, isWrite: true, exists: true };
+    return error === undefined ? { call, position: undefined, isWrite: false, exists: true } : undefined;
+  }
+  const written = event === undefined ? undefined : evidence.positions.get(id);
+  if (written !== undefined) return { call, position: written, isWrite: true, exists: true };
+  return snapshot && { call, position: positionOf(snapshot), isWrite: false, exists: true };
+}
+
+function mustPrecede({ history }: Evidence, first: Call, second: Call): boolean {
+  const { responded, error, kind, updates } = first;
+  // A call that timed out may take effect at any later time.
+  if (responded !== undefined && error?.code !== 'SYNOD_TIMEOUT' && responded.order < second.called.order)
+    return true;
+  if (first.sender !== second.sender || first.called.order >= second.called.order) return false;
+  if (kind !== 'subscribe' && kind !== 'waitFor') return true;
+  // The first snapshot may be lost in a gap. `resync` reports that only to a subscriber whose actor still exists.
+  if (kind === 'subscribe' && error === undefined) return updates[0]?.kind === 'next';
+  return responded !== undefined && !history.wasDisruptedBy(responded.ms);
+}
+
+function describeStep({ call, position, exists }: Step): string {
+  const found = exists ? 'the actor exists' : 'no actor';
+  return `${describeCall(call)} [${position === undefined ? found : `entry ${position.length} of ${position.incarnation}`}]`;
+}
+
+function* orderOfNotes({ positions }: Evidence, calls: readonly Call[]): Iterable<string> {
+  const delivered = calls.flatMap(({ id, recipient }) => {
+    const [sent, received] = [positions.get(id), positions.get(noteOf(id))];
+    return recipient === undefined || sent === undefined || received === undefined
+      ? []
+      : [{ id, sent, received }];
+  });
+  const routes = groupBy(delivered, ({ sent, received }) => `${sent.incarnation} ${received.incarnation}`);
+  for (const notes of routes.values()) {
+    notes.sort((a, b) => a.sent.length - b.sent.length);
+    for (const [index, { id, received }] of notes.entries()) {
+      const earlier = notes[index - 1];
+      if (earlier !== undefined && earlier.received.length > received.length)
+        yield `${noteOf(id)} overtook ${noteOf(earlier.id)}`;
+    }
+  }
+}

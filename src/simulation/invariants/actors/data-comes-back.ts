@@ -1,0 +1,16 @@
+import { describeCall } from '../../protocols/actors/evidence.ts';
+import { changedFields } from '../../protocols/actors/payload.ts';
+import type { ActorInvariant } from './invariant.ts';
+
+/** A value in the context is the value that the event carried, whether or not the actor was reloaded in between. */
+export const dataComesBack: ActorInvariant = {
+  name: 'Data comes back as it went in',
+  *violations(evidence) {
+    for (const { call, snapshot } of evidence.snapshots) {
+      const expected = evidence.expected(snapshot);
+      if (expected === undefined) continue;
+      const changed = changedFields(snapshot.context.payload, expected.context.payload);
+      if (changed.length > 0) yield `${describeCall(call)} saw other values in: ${changed.join(', ')}`;
+    }
+  },
+};

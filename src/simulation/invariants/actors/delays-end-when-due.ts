@@ -1,0 +1,24 @@
+import { timerOf } from '../../protocols/actors/recorder-machine.ts';
+import type { ActorInvariant } from './invariant.ts';
+
+/** Wall clocks count whole milliseconds. */
+const RESOLUTION_MS = 1;
+
+/** No delay ends early, and a healthy system leaves none pending. */
+export const delaysEndWhenDue: ActorInvariant = {
+  name: 'Delays end when due',
+  *violations({ history, actions }) {
+    for (const { id, event, called } of history.calls) {
+      if (event?.type !== 'arm') continue;
+      const [run] = actions.get(timerOf(id)) ?? [];
+      if (run !== undefined && run.atMs + RESOLUTION_MS < called.ms + event.ms)
+        yield `the delay of ${event.ms} ms of ${id} ended ${run.atMs - called.ms} ms after the call`;
+    }
+    for (const [actor, final] of history.finals) {
+      if (final?.status !== 'active') continue;
+      const { timer, log } = final.context;
+      if (timer !== undefined && !log.includes(timerOf(timer.id)))
+        yield `${actor} is still waiting for the delay of ${timer.id}`;
+    }
+  },
+};
