@@ -3,7 +3,7 @@ import { writeSync } from 'node:fs';
 import { chatroom, createActorSystem, joinCluster, kv } from 'synod';
 import { ledger } from '../../../src/simulation/protocols/replicated-log/ledger.ts';
 
-const { machines, dataDir, ...place } = JSON.parse(process.argv[2]!);
+const { machines, actorSettings, dataDir, ...place } = JSON.parse(process.argv[2]!);
 process.stdin.once('end', () => process.exit()).resume();
 const events = {
   onNodeEnded: () => {},
@@ -11,10 +11,19 @@ const events = {
 };
 const hasLog = place.protocol === 'raft' || place.protocol === 'paxos';
 const applications = hasLog && { application: [kv, chatroom, ledger] };
+// The systems that tests connect receive the same failures.
+const onActorFailed = (): void => {};
 const member =
   machines === undefined
     ? await joinCluster({ ...place, ...applications, dataDir, ...events })
-    : await createActorSystem({ machines, dataDir, replicate: place, ...events });
+    : await createActorSystem({
+        machines,
+        dataDir,
+        replicate: place,
+        ...actorSettings,
+        ...events,
+        onActorFailed,
+      });
 process.once('SIGTERM', () => {
   process.stdin.destroy();
   void member[Symbol.asyncDispose]();

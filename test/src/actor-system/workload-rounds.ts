@@ -1,0 +1,118 @@
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { derivedRandom } from '../../../actors/simulated/seed.ts';
+import { freshSeed, realClock } from '../../../actors/threads/real-time.ts';
+import { type Clock, pause, type Random } from '../../../actors/world.ts';
+import { checkWhenSettled, type Patience } from '../../../src/simulation/protocols/actors/check-history.ts';
+import { countSituations } from '../../../src/simulation/protocols/actors/count-situations.ts';
+import { History, type Limits, type Listener } from '../../../src/simulation/protocols/actors/history.ts';
+import { type ActorClient, Sender } from '../../../src/simulation/protocols/actors/sender.ts';
+import { Workload } from '../../../src/simulation/protocols/actors/workload.ts';
+import { moduleBeside } from '../../files.ts';
+import { EFFECTS_FILE } from './recorder-machines.ts';
+
+const LIMITS: Limits = { restartsMax: 2, backOffMs: 20, mailboxMax: 6 };
+
+/** Options for `createActorSystem`, with limits that the workload reaches. */
+export const SYSTEM_OPTIONS = {
+  machines: moduleBeside('./recorder-machines', import.meta.url),
+  supervision: { restartsMax: LIMITS.restartsMax, backOffMs: LIMITS.backOffMs },
+  mailboxMax: LIMITS.mailboxMax,
+  idleMs: 30,
+  inMemoryMax: 2,
+};
+
+/** Actors stamp their side effects with the wall clock, which all threads and processes share. */
+const WALL_CLOCK: Clock = {
+  now: () => Date.now(),
+  soon: (run) => realClock.soon(run),
+  after: (ms, run) => realClock.after(ms, run),
+};
+/** Generous, because the machine may be busy. */
+const PATIENCE: Patience = { subscribersMs: 40_000, reportsMs: 40_000 };
+const ACTORS = 4;
+const SENDERS = 3;
+const CALLS_MAX = 600;
+const CALM_MS_MAX = 700;
+
+export interface RoundsOptions {
+  /** The systems that the senders use, by the names given to {@link WorkloadRounds.listener}. */
+  readonly systems: Readonly<Record<string, unknown>>;
+  readonly durationMs: number;
+  /** Whether there are elections. A busy machine can cause one at any time, and with it a failover. */
+  readonly hasElections: boolean;
+  /** Crashes a part of the system, and starts it again. */
+  readonly crash: (random: Random) => Promise<void>;
+}
+
+/**
+ * Runs the simulator's workload on real systems, and checks its history. Each round has its own actors and history, which
+ * keeps the check fast, and one crash.
+ */
+export class WorkloadRounds implements Disposable {
+  readonly folder: string = mkdtempSync(join(tmpdir(), 'synod-test-'));
+  /** By the name of the system and the number of the round. */
+  readonly #listeners = new Map<string, Listener>();
+
+  /** Returns the callbacks for a system. They pass each report to the history of its actor's round. */
+  listener(system: string): Listener {
+    const listenerOf = ({ id }: { readonly id: string }): Listener =>
+      this.#listeners.get(`${system} ${id.split('/')[0]}`)!;
+    return {
+      onDeadLetter: (actor, ...rest) => listenerOf(actor).onDeadLetter(actor, ...rest),
+      onActorFailed: (actor, ...rest) => listenerOf(actor).onActorFailed(actor, ...rest),
+    };
+  }
+
+  /** @throws Violation */
+  async run(options: RoundsOptions): Promise<void> {
+    const endMs = performance.now() + options.durationMs;
+    const totals: Record<string, number> = {};
+    for (let round = 0; round < 2 || performance.now() < endMs; round++) {
+      const counts = countSituations(await this.#runRound(round, options));
+      for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
+    }
+    for (const name of ['processed', 'asks', 'eventsBetweenActors', 'timers', 'promises', 'updates'])
+      expect(totals[name], name).to.be.above(0);
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+
+  async #runRound(round: number, { systems, hasElections, crash }: RoundsOptions): Promise<History> {
+    const run = join(this.folder, `round-${round}`);
+    mkdirSync(run);
+    writeFileSync(join(run, EFFECTS_FILE), '');
+    const history = new History(WALL_CLOCK, LIMITS);
+    if (hasElections) history.noteDisruption();
+    for (const name of Object.keys(systems)) this.#listeners.set(`${name} ${round}`, history.listener(name));
+    const clients = Object.values(systems) as ActorClient[];
+    const senders = Array.from(
+      { length: SENDERS },
+      (_, index) => new Sender(`s${index}`, clients[index % clients.length]!, history, run),
+    );
+    const random = derivedRandom(freshSeed(), 'workload');
+    const actors = Array.from({ length: ACTORS }, (_, index) => `${round}/${index}`);
+    const workload = new Workload({ history, random, actors, pauseMsMax: 60, callsMax: CALLS_MAX });
+    try {
+      await workload.startActors(senders[0]!);
+      for (const sender of senders) workload.add(sender);
+      await pause(WALL_CLOCK, random.integer(CALM_MS_MAX / 2, CALM_MS_MAX));
+      history.noteDisruption();
+      await crash(random);
+      await pause(WALL_CLOCK, random.integer(0, CALM_MS_MAX));
+      await workload.stop();
+      await checkWhenSettled(history, senders[0]!, PATIENCE, () => {
+        // The last line is empty, or still being written.
+        const lines = readFileSync(join(run, EFFECTS_FILE), 'utf8').split('\n').slice(0, -1);
+        history.effects.push(...lines.slice(history.effects.length).map((line) => JSON.parse(line)));
+      });
+      return history;
+    } finally {
+      for (const sender of senders) sender.close();
+    }
+  }
+}

@@ -1,0 +1,54 @@
+import { join } from 'node:path';
+import { createActorSystem } from 'synod';
+import { isLong } from '../../long.ts';
+import { SYSTEM_OPTIONS, WorkloadRounds } from './workload-rounds.ts';
+
+const DURATION_MS = isLong ? 180_000 : 16_000;
+const NODES = 3;
+
+describe('the workload of the actor simulation on real threads', function () {
+  this.timeout(DURATION_MS + 300_000);
+
+  it('keeps every promise in a durable system whose shards crash', async () => {
+    using rounds = new WorkloadRounds();
+    await using system = await createActorSystem({
+      ...SYSTEM_OPTIONS,
+      ...rounds.listener('system'),
+      dataDir: join(rounds.folder, 'data'),
+      threads: NODES,
+    });
+    await rounds.run({
+      systems: { system },
+      durationMs: DURATION_MS,
+      hasElections: false,
+      async crash(random) {
+        const shards = random.next() < 0.3 ? system.nodes : [random.integer(0, NODES - 1)];
+        await Promise.all(shards.map((shard) => system.crash(shard)));
+        await Promise.all(shards.map((shard) => system.restart(shard)));
+      },
+    });
+  });
+
+  for (const protocol of ['raft', 'paxos'] as const) {
+    it(`keeps every promise in a system replicated by ${protocol} whose leaders crash`, async () => {
+      using rounds = new WorkloadRounds();
+      await using system = await createActorSystem({
+        ...SYSTEM_OPTIONS,
+        ...rounds.listener('system'),
+        dataDir: join(rounds.folder, 'data'),
+        replicate: { protocol, nodes: NODES },
+        threads: 2,
+      });
+      await rounds.run({
+        systems: { system },
+        durationMs: DURATION_MS / 2,
+        hasElections: true,
+        async crash() {
+          const { leader = 0 } = await system.status();
+          await system.cluster.crash(leader);
+          await system.cluster.restart(leader);
+        },
+      });
+    });
+  }
+});
