@@ -98,10 +98,12 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       const links = [...this.world.links.values()];
       return links[random.integer(0, links.length - 1)]!;
     };
+    const crashExecutor = async (injector: Injector): Promise<void> =>
+      this.#crashExecutor(injector.randomNode(), injector.random.integer(0, this.world.executors - 1));
     return {
       delay: [[0.5, async (injector) => drawDelay(linkOf(injector), injector.random)]],
       'client-loss': [[0.5, async (injector) => drawLoss(linkOf(injector), injector.random)]],
-      crash: [[2 * (this.options.faults.crash ?? 0), async (injector) => this.#crashExecutor(injector)]],
+      crash: [[2 * (this.options.faults.crash ?? 0), crashExecutor]],
     };
   }
 
@@ -166,11 +168,16 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       .join('\n');
   }
 
-  /** Checks the promises that only a healthy system can show. */
+  /** Checks the promises that only an idle system can show. */
   async exercise(): Promise<void> {
     await checkUnhandledEvents(this.#clients.get(OWNER)!, this.world.history, this.#run!.name, this.#random);
     await this.#owner.start(SLEEPER);
     const sleep = await this.#sleep();
+    // Under load, the next call would reload an actor whose executor has crashed, and hide a forgotten delay.
+    if (this.options.faults.crash !== undefined && this.#random.next() < 0.3) {
+      for (const node of this.nodes)
+        for (let index = 0; index < this.world.executors; index++) this.#crashExecutor(node, index);
+    }
     await pause(this.host.clock, SLEEP_MS - LATE_MS_MAX);
     const existing =
       [...this.world.history.finals.values()].filter((final) => final !== undefined).length + 1;
@@ -217,9 +224,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#begin(this.#addSender(LATE_SENDER, await this.world.connect(LATE_SENDER)));
   }
 
-  #crashExecutor(injector: Injector): void {
-    const node = injector.randomNode();
-    const index = injector.random.integer(0, this.world.executors - 1);
+  #crashExecutor(node: string, index: number): void {
     if (!this.host.running.includes(node)) return;
     this.#executorCrashes += 1;
     this.world.history.noteDisruption();
