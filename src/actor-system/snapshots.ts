@@ -1,7 +1,11 @@
 import { type AnyActorRef, type AnyMachineSnapshot, type AnyStateMachine, createActor } from 'xstate';
 import { Addresses } from '../../machines/actor-system/executor/addresses.ts';
 import { descendantsOf } from '../../machines/actor-system/executor/children.ts';
-import { completeActor, type SavedMachine } from '../../machines/actor-system/executor/saved-machine.ts';
+import {
+  completeActor,
+  restorable,
+  type SavedMachine,
+} from '../../machines/actor-system/executor/saved-machine.ts';
 import type { ActorKey } from '../../machines/actor-system/operations.ts';
 import type { Outgoing } from '../../machines/actor-system/remote-actor.ts';
 
@@ -31,7 +35,7 @@ export function reviveSnapshot(
   saved: SavedMachine,
   outgoing: Outgoing,
 ): AnyMachineSnapshot {
-  const actor = createActor(machine, { id: key[1], snapshot: saved } as never);
+  const actor = createActor(machine, { id: key[1], snapshot: restorable(saved) } as never);
   const addresses = new Addresses(key, outgoing, () => 0);
   addresses.root = actor;
   completeActor(actor, saved, (reference) => addresses.actorOf(reference));

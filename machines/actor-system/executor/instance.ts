@@ -30,6 +30,7 @@ import type { LogicPlaces } from './logic-places.ts';
 import {
   completeActor,
   type KnownChildren,
+  restorable,
   type SavedInstance,
   type SavedMachine,
   type SavedTimer,
@@ -113,7 +114,9 @@ export class Instance implements EventGate, KnownChildren {
     const saved = 'saved' in beginning ? beginning.saved : undefined;
     const stored = saved?.snapshot as SavedMachine | undefined;
     const start =
-      'saved' in beginning ? { snapshot: stored && logic.toLogic(stored) } : { input: beginning.input };
+      'saved' in beginning
+        ? { snapshot: stored && restorable(logic.toLogic(stored)) }
+        : { input: beginning.input };
     this.#lastChild = saved?.lastChild ?? 0;
     this.#lastTimer = saved?.lastTimer ?? 0;
     this.#addresses = new Addresses(key, outgoing, (child) => this.#children.numberOf(child));

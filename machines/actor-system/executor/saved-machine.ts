@@ -141,6 +141,14 @@ function reorder(
   snapshot.value = value as never;
 }
 
+/**
+ * The snapshot to pass to XState; {@link completeActor} adds the context. XState searches a context for children, recursively and
+ * through every byte of a buffer.
+ */
+export function restorable(saved: SavedMachine): SavedMachine {
+  return isEmpty(saved.children ?? {}) ? { ...saved, context: undefined } : saved;
+}
+
 const WITH_REFERENCES = ['context', 'input', 'output', 'error'] as const;
 
 /** Restores what XState does not: the order of the active states, and references to actors other than its children. */
@@ -150,6 +158,7 @@ export function completeActor(
   actorOf: (reference: AnyActorRef | RemoteActor) => unknown,
 ): void {
   const snapshot = actor.getSnapshot() as Record<string, unknown>;
+  if (isOfMachine(snapshot)) snapshot.context = saved.context;
   for (const part of WITH_REFERENCES)
     if (snapshot[part] !== undefined) snapshot[part] = withActors(snapshot[part], actorOf);
   if (saved.order !== undefined && isOfMachine(snapshot)) reorder(snapshot, saved.order, saved.value);

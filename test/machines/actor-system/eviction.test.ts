@@ -35,7 +35,7 @@ describe('an idle durable actor', () => {
     type Link = { next?: Link; first?: Link; actor?: unknown };
     const first: Link = { actor };
     let last = first;
-    for (let depth = 0; depth < 3000; depth++) last = last.next = { first };
+    for (let depth = 0; depth < 30_000; depth++) last = last.next = { first };
     await world.until(actor.send({ type: 'add', item: first }));
     await world.pass(EVICTED_MS);
     const [item] = (await world.until(actor.ask({ type: 'add', item: 1 }))).context.items as Link[];
