@@ -73,7 +73,8 @@ for (const where of ['in memory', 'on disk'] as const) {
     it('refuses events for an actor that has too many to take', async () => {
       await using system = await open({ mailboxMax: 10, supervision: { restartsMax: 1, backOffMs: 300 } });
       const counter = await system.start('counter', { id: 'a' });
-      await counter.send({ type: 'throw' });
+      // Unlike `send`, this waits until the event has left the mailbox.
+      await counter.ask({ type: 'throw' }).catch(() => {});
       const sent = await Promise.allSettled(Array.from({ length: 15 }, () => counter.send({ type: 'add' })));
       const refused = sent.flatMap((one) =>
         one.status === 'rejected' ? (one.reason as { code: string }).code : [],
