@@ -32,7 +32,7 @@ export class OverloadedError extends SynodError {
   constructor(what: string, inFlightMax: number, remedy = 'Wait for some of them, or raise inFlightMax') {
     super(
       'SYNOD_OVERLOADED',
-      `${what} was not begun: ${inFlightMax} operations of this client are under way. ${remedy}`,
+      `${what} was not started: ${inFlightMax} operations of this client are in flight. ${remedy}`,
     );
   }
 }

@@ -91,6 +91,17 @@ export class BadDelayError extends SynodError {
   }
 }
 
+/** A warning: a running delay cannot be matched with one of the changed machine. */
+export class DelayLostError extends SynodError {
+  constructor(actor: string, type: string) {
+    super(
+      'SYNOD_DELAY_LOST',
+      `${actor} waits for '${type}', which its machine no longer has, so that delay will have no effect. ` +
+        'Keep it in the machine, or handle its event in `on`, until such actors have moved on',
+    );
+  }
+}
+
 /** A warning: dead letters and failures were discarded before any connected system had received them. */
 export class NoticesDroppedError extends SynodError {
   constructor() {

@@ -1,7 +1,7 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { SynodError } from '../../../actors/errors.ts';
 import type { Alarm } from '../../../actors/world.ts';
-import { ChildLostError, UncaughtError, UnreadableActorError } from '../errors.ts';
+import { ChildLostError, DelayLostError, UncaughtError, UnreadableActorError } from '../errors.ts';
 import type { Load, Origin, Report, State } from '../executor-messages.ts';
 import type { Migrate } from '../machines-module.ts';
 import type { ActorKey, InputOperation, MachineOperation } from '../operations.ts';
@@ -25,7 +25,8 @@ export interface MachineEntry {
   readonly machine: AnyStateMachine;
   readonly migrate: Migrate | undefined;
   readonly pureEvents: PureEvents;
-  hasUnnamedChildren?: boolean;
+  /** The topics of the warnings that were given for this machine. */
+  readonly warned: Set<string>;
 }
 
 /** What activations need from their executor. */
@@ -221,6 +222,10 @@ export class Activation implements InstanceOptions {
     this.#host.alarm(0, () => this.#isOver || this.fail('failed', error));
   }
 
+  lostDelay(type: string): void {
+    this.#warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
+  }
+
   observed(snapshot: AnyMachineSnapshot): void {
     this.#observations?.push({ snapshot });
   }
@@ -273,13 +278,17 @@ export class Activation implements InstanceOptions {
     this.#host.report([kind, this.number, state]);
   }
 
-  /** Returns whether evicting the actor would lose a child. Warns once for each machine that a restart will. */
+  /** Returns whether evicting the actor would lose a child, and warns that a restart will. */
   #checkChildren({ unnamedChild }: Instance): boolean {
     if (unnamedChild === undefined || !this.#host.isDurable) return false;
-    if (!this.#entry!.hasUnnamedChildren)
-      this.#host.warn(new ChildLostError(`${this.key.join('/')}/${unnamedChild}`));
-    this.#entry!.hasUnnamedChildren = true;
+    this.#warnOnce('child', () => new ChildLostError(`${this.key.join('/')}/${unnamedChild}`));
     return true;
+  }
+
+  #warnOnce(topic: string, warning: () => SynodError): void {
+    const { warned } = this.#entry!;
+    if (!warned.has(topic)) this.#host.warn(warning());
+    warned.add(topic);
   }
 
   #packSnapshot(saved: SavedInstance, isLast = true): Uint8Array {

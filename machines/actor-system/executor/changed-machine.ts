@@ -5,10 +5,9 @@ import type { Migrate } from '../machines-module.ts';
 import type { StoredSnapshot } from '../stored-snapshot.ts';
 import { describeThrown } from '../thrown.ts';
 import { childrenOf } from './children.ts';
-import type { SavedMachine, SavedTimer } from './saved-machine.ts';
+import type { SavedMachine } from './saved-machine.ts';
 
-/** XState derives both from the id of the state, so they change when it is renamed. */
-const DELAY_EVENT = /^xstate\.after\./;
+/** XState derives such an id from that of the state, so it changes when the state is renamed. */
 const INVOCATION_ID = /^\d+\./;
 
 /** Applies a migration. @throws Error if it returns no snapshot, from which XState would start the machine again. */
@@ -49,39 +48,6 @@ function checkInvocations(actor: AnyActorRef, { children = {} }: SavedMachine): 
     throw new Error(`its running invocation '${orphan}' is now '${missing}': give it \`id: '${orphan}'\``);
 }
 
-/** Transfers each timer whose `after` no longer exists to the one that replaces it. Due times stay the same. */
-export function withCurrentDelays(
-  timers: readonly SavedTimer[],
-  find: (path: readonly string[]) => AnyActorRef | undefined,
-): SavedTimer[] {
-  const result = [...timers];
-  for (const [index, timer] of timers.entries()) {
-    const source = DELAY_EVENT.test(timer.id) ? find(timer.source) : undefined;
-    if (source === undefined) continue;
-    const running = result.filter((other) => find(other.source) === source).map(({ id }) => id);
-    const type = successorOf(timer.id, activeStatesOf(source), running);
-    if (type !== undefined) result[index] = { ...timer, id: type, event: { type } };
-  }
-  return result;
-}
-
-function successorOf(
-  type: string,
-  states: readonly AnyStateNode[],
-  running: readonly string[],
-): string | undefined {
-  if (states.some(({ after }) => after.some(({ eventType }) => eventType === type))) return undefined;
-  const state = states.find(({ id }) => type.endsWith(`.${id}`));
-  const unstarted = (state === undefined ? states : [state])
-    .flatMap(({ after }) => after)
-    .filter(({ eventType }) => !running.includes(eventType));
-  const ofSameLength = unstarted.filter(({ delay }) => type.startsWith(`xstate.after.${delay}.`));
-  const candidates = new Set(
-    (ofSameLength.length > 0 ? ofSameLength : unstarted).map(({ eventType }) => eventType),
-  );
-  return candidates.size === 1 ? [...candidates][0] : undefined;
-}
-
-function activeStatesOf(actor: AnyActorRef): readonly AnyStateNode[] {
+export function activeStatesOf(actor: AnyActorRef): readonly AnyStateNode[] {
   return actor.getSnapshot()._nodes ?? [];
 }

@@ -74,7 +74,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const machines = [...code.machines];
     for (const [name, machine] of machines) {
       const migrate = code.migrations.get(name);
-      this.#machines.set(name, { machine, migrate, pureEvents: new PureEvents(machine) });
+      this.#machines.set(name, { machine, migrate, pureEvents: new PureEvents(machine), warned: new Set() });
     }
     this.charts = Object.fromEntries(machines.map(([name, machine]) => [name, chartOf(machine)]));
   }

@@ -13,7 +13,8 @@ import type { ActorKey, ChildPath } from '../operations.ts';
 import type { Outgoing, RemoteActor } from '../remote-actor.ts';
 import { isStopped } from '../watched-children.ts';
 import { Addresses } from './addresses.ts';
-import { checkRestored, withCurrentDelays } from './changed-machine.ts';
+import { withCurrentDelays } from './changed-delays.ts';
+import { checkRestored } from './changed-machine.ts';
 import { isOutcome, isSnapshotOfChild, renamed } from './child-events.ts';
 import { ChildTable } from './child-table.ts';
 import {
@@ -70,6 +71,8 @@ export interface InstanceOptions {
   observed(snapshot: AnyMachineSnapshot): void;
   /** Called if the machine fails between steps, at a malformed event from one of its children. */
   failed(error: unknown): void;
+  /** Called with the event type of a stored delay that the machine no longer has, if it may have been replaced. */
+  lostDelay(type: string): void;
   emitted(event: EventObject): void;
   logged(values: readonly unknown[]): void;
 }
@@ -131,7 +134,11 @@ export class Instance implements EventGate, KnownChildren {
     });
     this.#addresses.root = this.#root;
     if (stored !== undefined) this.#restore(stored, saved?.children ?? []);
-    const timers = withCurrentDelays(saved?.timers ?? [], (path) => this.#addresses.find(path));
+    const timers = withCurrentDelays(
+      saved?.timers ?? [],
+      (path) => this.#addresses.find(path),
+      (type) => options.lostDelay(type),
+    );
     gateChildren(this.#root);
     this.#inspectChildren();
     this.#root.on('*', (event: EventObject) => options.emitted(event));

@@ -171,7 +171,7 @@ export class Replies {
   #channelOf(session: number): ReplyChannel {
     let channel = this.#channels.get(session);
     if (channel === undefined) {
-      channel = new ReplyChannel();
+      channel = new ReplyChannel(this.#clock.now());
       this.#channels.set(session, channel);
       if (this.#channels.size > SESSIONS_MAX) this.#channels.delete(this.#channels.keys().next().value!);
     }

@@ -13,7 +13,7 @@ export type NumberedReply = readonly [operation: number, reply: Reply];
 /** Flow control for the replies to one client: they are produced and sent no faster than it receives them. */
 export class ReplyChannel {
   #address: Address | undefined;
-  #contactMs = Number.NEGATIVE_INFINITY;
+  #contactMs: number;
   /** The estimated sizes of the replies that executors are working on. */
   readonly #reserved = new Map<number, number>();
   readonly #unsent = new Map<number, Reply>();
@@ -21,6 +21,11 @@ export class ReplyChannel {
   /** `untilMs` frees the window if the reply or its acknowledgement is lost. */
   readonly #inFlight = new Map<number, { readonly bytes: number; readonly untilMs: number }>();
   #inFlightBytes = 0;
+
+  /** After a restart or a failover the client has not had a chance to send anything, so it does not count as silent. */
+  constructor(nowMs: number) {
+    this.#contactMs = nowMs;
+  }
 
   /** Undefined until the client has sent a message to this run of the shard. */
   get address(): Address | undefined {

@@ -21,7 +21,7 @@ export class Runner {
   /** The cost of each load in progress. */
   readonly #loading = new Map<ManagedActor, number>();
   #loadingBytes = 0;
-  /** Actors whose next `ask` waits until its caller has received earlier replies. */
+  /** Actors whose next `ask` or read waits until its caller has received earlier replies. */
   readonly #paused = new Set<ManagedActor>();
   #isResumeScheduled = false;
 
@@ -70,7 +70,7 @@ export class Runner {
     const paused = [...this.#paused];
     this.#paused.clear();
     for (const actor of paused)
-      if (actor.state === 'loading' || actor.state === 'running') this.#dispatch(actor);
+      if (actor.state === 'loading' || actor.state === 'running') this.advance(actor);
     if (this.#isResumeScheduled) return;
     this.#isResumeScheduled = true;
     this.#parts.clock.after(RESUME_INTERVAL_MS, () => {
@@ -136,6 +136,7 @@ export class Runner {
       if (isForMachine(operation)) this.discard(actor, 'stopped');
       else this.#observe(actor, actor.shift());
     } else if (!isForMachine(operation)) {
+      if (state === 'running' && this.#mustWait(actor, head)) return false;
       this.#observe(actor, actor.shift());
     } else if (state === 'running') {
       return false;
@@ -179,22 +180,27 @@ export class Runner {
 
   /** Sends entries to the executor without waiting for the results of earlier ones, up to a stop or a poisonous entry. */
   #dispatch(actor: ManagedActor): void {
-    const { executors, streams, replies } = this.#parts;
+    const { executors, streams } = this.#parts;
     const { mailbox, key, name } = actor;
-    const snapshotBytes = actor.record!.snapshot?.byteLength ?? 0;
     const activation = actor.activation!;
     for (; actor.dispatched < mailbox.length; actor.dispatched++) {
-      const { sequence, operation, caller, producer, poison, incarnation } = mailbox.at(actor.dispatched)!;
+      const entry = mailbox.at(actor.dispatched)!;
+      const { sequence, operation, producer, poison, incarnation } = entry;
       if (operation[0] === 'stop' || poison !== undefined) return;
+      if (this.#mustWait(actor, entry)) return;
       if (!isForMachine(operation)) continue;
-      if (operation[0] === 'ask' && caller !== undefined && !replies.reserve(caller, snapshotBytes)) {
-        this.#paused.add(actor);
-        return;
-      }
       const origin = producer === activation ? 'live' : incarnation === '' ? 'format4' : 'stored';
       const sent = origin === 'live' ? withoutData(operation) : operation;
       executors.assign(key, ['deliver', activation, sequence, sent, origin, streams.isObserved(name)]);
     }
+  }
+
+  /** Pauses the actor if the entry returns a snapshot, and its caller has yet to receive too many earlier ones. */
+  #mustWait(actor: ManagedActor, { operation: [kind], caller }: Entry): boolean {
+    if ((kind !== 'ask' && kind !== 'read') || caller === undefined) return false;
+    if (this.#parts.replies.reserve(caller, actor.record!.snapshot?.byteLength ?? 0)) return false;
+    this.#paused.add(actor);
+    return true;
   }
 
   #execute(action: LifecycleAction, actor: ManagedActor): void {

@@ -34,6 +34,32 @@ describe('large replies', () => {
     expect(replies.mib).to.be.below(110);
   });
 
+  it('to reads hold up later events, so that each read keeps its snapshot', async () => {
+    await using world = await ShardWorld.start();
+    let isDropped = true;
+    const { actor } = await largeActor(world, () => isDropped);
+    const reads = Array.from({ length: 30 }, (_, item) => {
+      void actor.send({ type: 'add', item }, PATIENT);
+      return actor.getSnapshot(PATIENT);
+    });
+    await world.pass(150);
+    expect(world.recordsIn('mailbox')).to.be.above(0);
+    isDropped = false;
+    const snapshots = await world.until(Promise.all(reads));
+    expect(snapshots.map(({ context }) => context.items.at(-1))).to.deep.equal([...reads.keys()]);
+  });
+
+  it('wait for a client that has not reached the shard since its restart', async () => {
+    await using world = await ShardWorld.start();
+    const { actor } = await largeActor(world, () => true);
+    for (let item = 0; item < 50; item++) actor.ask({ type: 'add', item }, PATIENT).catch(() => {});
+    await world.pass(50);
+    world.drops = ({ message }) => message.type === 'submit';
+    await world.restart();
+    await world.pass(1000);
+    expect(world.recordsIn('mailbox')).to.be.above(0);
+  });
+
   it('do not hold up an actor for a client that has gone silent', async () => {
     await using world = await ShardWorld.start();
     const { actor } = await largeActor(world, () => true);

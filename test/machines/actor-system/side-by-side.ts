@@ -131,6 +131,9 @@ async function runBoth(
         arrived: (one) => void (own === generation && waiting.push(one)),
         observed: () => {},
         failed: () => {},
+        lostDelay: (type) => {
+          throw new Error(`${type} is lost though the machine is unchanged`);
+        },
         emitted: (event) => void emitted.ours.push(JSON.stringify(event)),
         logged: (values) => void noted.ours.push(`log ${JSON.stringify(values)}`),
       },

@@ -78,7 +78,7 @@ describeShare(2, 'a replicated actor system on threads', () => {
     expect((await system.get('counter', 'a').getSnapshot()).context.count).to.equal(sent);
   });
 
-  it('takes each event once while machines compute for longer than a leader may be silent', async () => {
+  it('processes each event once while machines compute for longer than the election timeout', async () => {
     await using system = await open({ onActorFailed: () => {} });
     const ids = Array.from({ length: 20 }, (_, id) => String(id));
     const counters = await Promise.all(ids.map((id) => system.start('counter', { id })));
@@ -87,7 +87,7 @@ describeShare(2, 'a replicated actor system on threads', () => {
     expect((await Promise.all(done)).map(({ context }) => context.count)).to.deep.equal(ids.map(() => 1));
   });
 
-  it('leaves out an event that ends each leader', async () => {
+  it('fails only the actor whose event ends its executor each time', async () => {
     await using system = await open({ onActorFailed: () => {} });
     const [bad, good] = await Promise.all([
       system.start('counter', { id: 'bad' }),

@@ -66,11 +66,11 @@ describeShare(2, 'a cluster at rest: eventual', () => {
 });
 
 describeShare(2, 'a replicated actor system at rest', () => {
-  it('sends nothing, though its threads are watched', async () => {
+  it('sends nothing, though its executors are checked for hangs', async () => {
     await using system = await createActorSystem<typeof import('../actor-system/machines.ts')>({
       machines: moduleBeside('../actor-system/machines', import.meta.url),
       replicate: { protocol: 'raft', nodes: 3 },
-      // So often that they would not come to rest, did they take part in that.
+      // So short that the cluster would never be idle if the checks used messages.
       hungMs: 2500,
       onNodeEnded: () => {},
     });

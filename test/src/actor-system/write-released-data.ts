@@ -1,5 +1,5 @@
 /*
- * Writes a folder of former-data/: `node write-former-data.js durable|raft FILE`. `synod` must resolve to a build of commit
+ * Writes a folder of released-data/: `node write-released-data.js durable|raft FILE`. `synod` must resolve to a build of commit
  * bbbca7f. A child process fills a data folder and is killed with SIGKILL; this process then packs the folder.
  */
 import { spawn } from 'node:child_process';
@@ -14,14 +14,14 @@ import { type ActorSystem, createActorSystem } from 'synod';
 import { moduleBeside, nodeArguments } from '../../files.ts';
 import { stepWallClock, WALL_CLOCK_ARGUMENTS } from './step-wall-clock.ts';
 
-type Machines = typeof import('./former-data-machines.ts');
+type Machines = typeof import('./released-data-machines.ts');
 
 const [mode, target] = process.argv.slice(2) as ['durable' | 'raft', string];
 const progress = process.env.SYNOD_FORMER_DATA_PROGRESS;
 await (progress === undefined ? packKilledFolder() : fillFolder(progress));
 
 async function packKilledFolder(): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'synod-former-'));
+  const folder = mkdtempSync(join(tmpdir(), 'synod-released-'));
   const file = join(folder, 'progress');
   const dataDir = join(folder, 'data');
   writeFileSync(file, '');
@@ -49,7 +49,7 @@ async function fillFolder(file: string): Promise<void> {
   // Ten years in the past, so that a delay of one hour is overdue wherever the tests run.
   stepWallClock(-10 * 365 * 24);
   const options = {
-    machines: moduleBeside('./former-data-machines', import.meta.url),
+    machines: moduleBeside('./released-data-machines', import.meta.url),
     dataDir: target,
     onActorFailed: () => {},
   };

@@ -12,11 +12,11 @@ import {
 } from 'xstate';
 
 /*
- * The machines of the folders in former-data/. The folders contain their snapshots, so states, child ids and logic names must
+ * The machines of the folders in released-data/. The folders contain their snapshots, so states, child ids and logic names must
  * not change.
  */
 
-/** Set only by write-former-data.ts: the file in which the machines report their progress. */
+/** Set only by write-released-data.ts: the file in which the machines report their progress. */
 const PROGRESS = process.env.SYNOD_FORMER_DATA_PROGRESS;
 /** Recorded with each event, so that a test can tell which release processed it. */
 const RELEASE = PROGRESS === undefined ? 'new' : 'old';

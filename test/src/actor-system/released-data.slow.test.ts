@@ -5,12 +5,12 @@ import { expect } from 'chai';
 import { unpack } from 'msgpackr';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { moduleBeside, ROOT } from '../../files.ts';
-import { richValues } from './former-data-machines.ts';
 import { codeOf, PATIENT, rejectionOf, temporaryPaths, until } from './harness.ts';
+import { richValues } from './released-data-machines.ts';
 
-type Machines = typeof import('./former-data-machines.ts');
+type Machines = typeof import('./released-data-machines.ts');
 
-/** Written by write-former-data.ts. */
+/** Written by write-released-data.ts. */
 interface PackedFolder {
   readonly files: Record<string, Uint8Array>;
   /** The idempotency keys of the promises that were running, by their labels. */
@@ -27,7 +27,7 @@ for (const name of ['durable', 'raft'] as const) {
 
     before(() => {
       dataDir = newPath();
-      const packed = readFileSync(new URL(`test/src/actor-system/former-data/${name}.br`, ROOT));
+      const packed = readFileSync(new URL(`test/src/actor-system/released-data/${name}.br`, ROOT));
       const { files, keys }: PackedFolder = unpack(brotliDecompressSync(packed));
       oldKeys = keys;
       for (const [path, content] of Object.entries(files)) {
@@ -38,7 +38,7 @@ for (const name of ['durable', 'raft'] as const) {
 
     async function open(): Promise<void> {
       const options = {
-        machines: moduleBeside('./former-data-machines', import.meta.url),
+        machines: moduleBeside('./released-data-machines', import.meta.url),
         dataDir,
         onActorFailed: ({ id }: { id: string }, error: unknown) => reports.push(`${id} failed: ${error}`),
         onNodeEnded: (node: number, error: unknown) => reports.push(`node ${node} ended: ${error}`),
