@@ -90,7 +90,7 @@ describe('the example of orders, with the packed package', () => {
     for (;;) {
       const order = (await (await fetch(`${orders}/${id}`)).json()) as { state: string; parcel?: string };
       if (order.state === 'shipped') {
-        expect(order.parcel).to.match(/^book, shipped as order\/.*#1$/);
+        expect(order.parcel).to.match(/^book, shipped as order\/.*#1@[\w.]+$/);
         break;
       }
       await new Promise((resolve) => setTimeout(resolve, 50));
