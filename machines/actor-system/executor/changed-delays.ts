@@ -38,10 +38,10 @@ export function withCurrentDelays(
 /** The delays of the same length whose states have the most similar ids. */
 function ofRenamedState(type: string, unstarted: readonly Delay[]): Delay[] {
   const parts = type.split('.');
-  const similarity = ({ eventType }: Delay) =>
-    String(eventType)
-      .split('.')
-      .filter((part) => parts.includes(part)).length;
+  const similarity = ({ eventType }: Delay) => {
+    const others = String(eventType).split('.');
+    return others.filter((part) => parts.includes(part)).length - Math.abs(others.length - parts.length);
+  };
   const ofSameLength = unstarted.filter(({ delay }) => type.startsWith(`${PREFIX}${delay}.`));
   const highest = Math.max(...ofSameLength.map(similarity));
   return ofSameLength.filter((delay) => similarity(delay) === highest);

@@ -15,6 +15,11 @@ const CASES: Record<string, readonly [config: object, running: string[], expecte
     ['90.m.q.a', '90.m.p.a'],
     ['90.m.q.b', '90.m.p.b'],
   ],
+  'a renamed parent': [
+    { initial: 'y', states: { y: { after: { 90: act }, ...inState('a', { 90: 'end' }) } } },
+    ['90.m.x', '90.m.x.a'],
+    ['90.m.y', '90.m.y.a'],
+  ],
   'a longer delay': [inState('a', { 600: act }), ['90.m.a'], ['600.m.a']],
   'a shorter delay that leaves the state': [inState('a', { 10: 'end' }), ['90.m.a'], ['10.m.a']],
   'a longer delay beside one that has ended': [
