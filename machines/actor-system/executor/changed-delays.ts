@@ -13,6 +13,7 @@ type Delay = AnyStateNode['after'][number];
  */
 export function withCurrentDelays(
   timers: readonly SavedTimer[],
+  isNewVersion: boolean,
   find: (path: readonly string[]) => AnyActorRef | undefined,
   onLost: (type: string) => void,
 ): SavedTimer[] {
@@ -20,6 +21,8 @@ export function withCurrentDelays(
   for (const [index, timer] of timers.entries()) {
     const source = timer.id.startsWith(PREFIX) ? find(timer.source) : undefined;
     if (source === undefined) continue;
+    // XState leaves some timers running after their states have been exited.
+    if (!isNewVersion && hasDelay(source.getSnapshot().machine.root, timer.id)) continue;
     const states = activeStatesOf(source);
     const delays = states.flatMap(({ after }) => after);
     if (delays.some(({ eventType }) => eventType === timer.id)) continue;
@@ -53,6 +56,13 @@ function ofChangedLength(type: string, state: AnyStateNode, unstarted: readonly 
   const leaves = ({ guard, target = [] }: Delay) =>
     guard === undefined && target.some((other) => !isWithin(other, state));
   return unstarted.filter((one) => one.source === state && (Number(one.delay) > previousMs || leaves(one)));
+}
+
+function hasDelay({ after, states }: AnyStateNode, type: string): boolean {
+  return (
+    after.some(({ eventType }) => eventType === type) ||
+    Object.values<AnyStateNode>(states).some((state) => hasDelay(state, type))
+  );
 }
 
 function isWithin(state: AnyStateNode | undefined, ancestor: AnyStateNode): boolean {

@@ -4,11 +4,11 @@ import { describeValue } from '../../../actors/wording.ts';
 import type { Migrate } from '../machines-module.ts';
 import type { StoredSnapshot } from '../stored-snapshot.ts';
 import { describeThrown } from '../thrown.ts';
-import { childrenOf } from './children.ts';
+import { childrenOf, invokes } from './children.ts';
 import type { SavedMachine } from './saved-machine.ts';
 
 /** XState derives such an id from that of the state, so it changes when the state is renamed. */
-const INVOCATION_ID = /^\d+\./;
+const INVOCATION_ID = /^\d+\.(.+)$/;
 
 /** Applies a migration. @throws Error if it returns no snapshot, from which XState would start the machine again. */
 export function migrated({ snapshot, version }: StoredSnapshot, migrate: Migrate): unknown {
@@ -39,12 +39,15 @@ export function checkRestored(actor: AnyActorRef, saved: SavedMachine): void {
 
 /** An invocation is not matched with a new id, as a delay is, because its idempotency key would change. */
 function checkInvocations(actor: AnyActorRef, { children = {} }: SavedMachine): void {
-  const running = Object.keys(children).filter((id) => INVOCATION_ID.test(id));
-  if (running.length === 0 || actor.getSnapshot().status !== 'active') return;
+  const { machine, status } = actor.getSnapshot();
+  if (machine === undefined || status !== 'active') return;
+  const orphan = Object.keys(children).find(
+    (id) => INVOCATION_ID.exec(id)?.[1]?.startsWith(`${machine.id}.`) && !invokes(machine.root, id),
+  );
+  if (orphan === undefined) return;
   const invoked = activeStatesOf(actor).flatMap(({ invoke }) => invoke.map(({ id }) => id));
-  const orphan = running.find((id) => !invoked.includes(id));
   const missing = invoked.find((id) => !Object.hasOwn(children, id));
-  if (orphan !== undefined && missing !== undefined)
+  if (missing !== undefined)
     throw new Error(`its running invocation '${orphan}' is now '${missing}': give it \`id: '${orphan}'\``);
 }
 

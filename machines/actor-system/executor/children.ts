@@ -54,7 +54,8 @@ export function staticPathOf(child: AnyActorRef): string[] {
   return [...staticPathOf(parent), name];
 }
 
-function invokes({ invoke, states }: AnyStateNode, id: string): boolean {
+/** Whether a state or one of its descendants has an invocation with this id. */
+export function invokes({ invoke, states }: AnyStateNode, id: string): boolean {
   return (
     invoke.some((one) => one.id === id) ||
     Object.values<AnyStateNode>(states).some((state) => invokes(state, id))

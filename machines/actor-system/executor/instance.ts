@@ -83,7 +83,9 @@ export interface InstanceOptions {
  */
 export type StepMode = 'normal' | 'early' | 'format4';
 
-export type Beginning = { readonly input: unknown } | { readonly saved: SavedInstance };
+export type Beginning =
+  | { readonly input: unknown }
+  | { readonly saved: SavedInstance & { readonly version?: string | undefined } };
 
 /**
  * A user's machine with all its descendants, as an XState actor that changes only in steps. A step begins with one input and
@@ -136,6 +138,7 @@ export class Instance implements EventGate, KnownChildren {
     if (stored !== undefined) this.#restore(stored, saved?.children ?? []);
     const timers = withCurrentDelays(
       saved?.timers ?? [],
+      saved?.version !== machine.version,
       (path) => this.#addresses.find(path),
       (type) => options.lostDelay(type),
     );

@@ -20,6 +20,11 @@ const CASES: Record<string, readonly [config: object, running: string[], expecte
     ['90.m.x', '90.m.x.a'],
     ['90.m.y', '90.m.y.a'],
   ],
+  'an unchanged state that was exited': [
+    { initial: 'b', states: { a: { after: { 90: act } }, b: { after: { 90: act } } } },
+    ['90.m.a'],
+    ['90.m.a'],
+  ],
   'a longer delay': [inState('a', { 600: act }), ['90.m.a'], ['600.m.a']],
   'a shorter delay that leaves the state': [inState('a', { 10: 'end' }), ['90.m.a'], ['10.m.a']],
   'a longer delay beside one that has ended': [
@@ -52,6 +57,7 @@ describe('the running delays of a changed machine', () => {
       const lost: string[] = [];
       const current = withCurrentDelays(
         timers,
+        false,
         () => actor,
         () => lost.push('lost'),
       );
