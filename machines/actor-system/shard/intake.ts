@@ -15,6 +15,9 @@ import type { Runner } from './runner.ts';
 import type { ShardParts } from './shard-parts.ts';
 import type { Stream } from './streams.ts';
 
+/** Beyond this, a start resolves only when it was processed. Actors cannot be evicted before that, and would pile up in memory. */
+const LOADING_BYTES_MAX = 32 * 1024 * 1024;
+
 export interface IntakeOptions {
   readonly isReplicated: boolean;
   /** Differs between any two runs of any shard. */
@@ -51,7 +54,7 @@ export class Intake {
       return this.#enqueue(
         actor ?? directory.create(key),
         operation,
-        this.#whenInMemory(caller),
+        this.#runner.loadingBytes > LOADING_BYTES_MAX ? caller : this.#whenInMemory(caller),
         incarnation,
       );
     }

@@ -1,8 +1,23 @@
 import { expect } from 'chai';
+import type { Submitted } from '../../../machines/actor-system/messages.ts';
 import { type CodedError, rejectionOf } from '../../src/actor-system/harness.ts';
 import { ShardWorld } from './shard-world.ts';
 
 const EVICTED_MS = 30_000;
+
+describe('a burst of starts', () => {
+  it('waits for the executor when thousands of actors are loading', async () => {
+    await using world = await ShardWorld.start();
+    const results: unknown[] = [];
+    world.drops = ({ message }) => {
+      if (message.type === 'submitted') results.push(...(message as Submitted).results);
+      return false;
+    };
+    const ids = Array.from({ length: 2200 }, (_, id) => String(id));
+    await world.until(Promise.all(ids.map((id) => world.system.start('list', { id }))));
+    expect([results[0], results.at(-1)]).to.deep.equal([null, 'pending']);
+  });
+});
 
 describe('an idle durable actor', () => {
   it('stays in memory if it has a child that could not be restored, which is a warning', async () => {
