@@ -1,5 +1,5 @@
 import type { DataLoss } from './data/data-codec.ts';
-import type { SavedInstance, SavedMachine } from './executor/saved-machine.ts';
+import { isEmpty, type SavedInstance, type SavedMachine } from './executor/saved-machine.ts';
 
 /** An actor as it is packed into a snapshot. */
 export interface StoredSnapshot extends SavedInstance {
@@ -53,9 +53,4 @@ export function snapshotPath([first, ...rest]: DataLoss['path']): DataLoss['path
 
 function isChildWrapper(path: DataLoss['path'], part: string | number, index: number): boolean {
   return part === 'snapshot' && path[index - 2] === 'children';
-}
-
-function isEmpty(object: unknown): boolean {
-  for (const _ in object as object) return false;
-  return true;
 }

@@ -97,8 +97,8 @@ function isOfMachine(snapshot: object): snapshot is AnyMachineSnapshot {
   return 'machine' in snapshot && 'value' in snapshot;
 }
 
-function isEmpty(value: object): boolean {
-  for (const _ in value) return false;
+export function isEmpty(value: unknown): boolean {
+  for (const _ in value as object) return false;
   return true;
 }
 
@@ -146,7 +146,7 @@ function reorder(
  * through every byte of a buffer.
  */
 export function restorable(saved: SavedMachine): SavedMachine {
-  return isEmpty(saved.children ?? {}) ? { ...saved, context: undefined } : saved;
+  return isEmpty(saved.children) ? { ...saved, context: undefined } : saved;
 }
 
 const WITH_REFERENCES = ['context', 'input', 'output', 'error'] as const;
