@@ -103,6 +103,8 @@ describe('a cluster on threads that is inspected', () => {
     });
     const { cluster } = system;
     const actor = await system.start('counter', { id: 'first', input: { from: 5 } });
+    // `start` resolves once the input is stored, which can be before the machine has run.
+    await actor.getSnapshot();
     const charts = await cluster.charts();
     expect([charts.counter?.isHosted, charts.server?.isHosted]).to.deep.equal([true, undefined]);
     const at = async () =>
