@@ -1,4 +1,5 @@
 import type { Envelope } from './address.ts';
+import type { SynodError } from './errors.ts';
 import type { InspectionEvent } from './inspection.ts';
 import { anything, oneOf, optionsOf, type Rule, type Rules, required, text } from './options.ts';
 import type { ProgramReference } from './program.ts';
@@ -39,6 +40,8 @@ export interface HostHandlers {
   ended(node: string, error: Error | undefined): void;
   /** A node of another process can be reached, for the first time or again. */
   started?(node: string): void;
+  /** The cluster was replaced by one that was restored from its backup, and the clients are connected with that now. */
+  restored?(): void;
   /** Something was refused and put right, for the log. */
   warn(error: Error): void;
 }
@@ -63,6 +66,14 @@ export interface Host extends AsyncDisposable {
   readonly clients?: string;
   /** The names of nodes that there were, and are no more; known once it is open. */
   readonly former: readonly string[];
+  /** Identifies a cluster whose nodes run in several processes: its id, and those of its nodes. */
+  readonly roster?:
+    | { readonly cluster: string; readonly nodes: Readonly<Record<string, string>> }
+    | undefined;
+  /** Set while another cluster runs in the place of this one. */
+  readonly replacement?: SynodError | undefined;
+  /** Why a node of another process cannot be reached; undefined if it can, or has not been tried yet. */
+  whyDown?(node: string): string | undefined;
   /** Opens what the nodes keep, so that {@link nodes} is known. {@link start} does so by itself. */
   open(): Promise<void>;
   /**

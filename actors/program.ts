@@ -17,6 +17,8 @@ export interface ProgramContext {
   readonly node: string;
   /** The nodes that there are as it starts, itself among them. */
   readonly nodes: readonly string[];
+  /** The initial members, where the host has stored them. They take precedence over the options of the program. */
+  readonly founders?: readonly string[] | undefined;
   /** What the node knows of its former lives; a program that cannot do without refuses `lost`. */
   readonly memory: Memory;
   /** The node's journal, as the last life of the node left it. */
@@ -77,8 +79,10 @@ export interface Program {
   readonly keepAlives?: readonly string[];
   /** The role that receives {@link PeerDown}. */
   readonly peerWatcher?: string;
-  /** Nodes that were members of the cluster and are none any more, as far as this node knows. */
-  readonly removedNodes?: () => readonly string[];
+  /** The current and the former members, as far as this node has applied their changes; undefined before it has applied any. */
+  readonly members?: () =>
+    | { readonly members: readonly string[]; readonly removed: readonly string[] }
+    | undefined;
   /** Shown to those who look on. */
   readonly hosted?: HostedActors;
   /** Ends what goes on outside of turns, for a node that ends before its thread does. */

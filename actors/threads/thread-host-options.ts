@@ -57,7 +57,7 @@ export interface ThreadHostOptions extends HostOptions {
   /** The name of its clients, where there are others in other processes; {@link CLIENTS} by default. */
   readonly clients?: string;
   /** How nodes and clients of other processes are reached. For one node on disk. */
-  readonly network?: Omit<NetworkSettings, 'folder' | 'peersFile'>;
+  readonly network?: NetworkSettings;
   /** Nodes that have loaded run once this resolves: so they begin together with those of other processes. */
   readonly mayRun?: () => Promise<void>;
   /** Decides what the nodes draw. Not what happens: threads race. */

@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { Address, Envelope } from '../address.ts';
 import { packFrames, unpackFrame } from '../codec.ts';
 import { BadOptionError, ClosedError, NodeDiedError, NoSuchNodeError } from '../errors.ts';
@@ -12,23 +12,32 @@ import type { At, NodeEvent, TraceOptions } from '../trace.ts';
 import type { ActorSelection, ActorView, NodeAnswers, NodeQuestion } from '../views.ts';
 import type { Cancel, Clock } from '../world.ts';
 import { type Random, seededRandom } from '../world.ts';
+import { folderNameOf } from './disk/cluster-file.ts';
 import { DiskStorage } from './disk/disk-storage.ts';
 import type { FlushTimes } from './disk/flush-times.ts';
-import { discard, MemoryStorage, type NodeStorage, type PreparedNode } from './disk/node-storage.ts';
+import {
+  discard,
+  MemoryStorage,
+  type NodeStorage,
+  type PreparedNode,
+  type Repair,
+} from './disk/node-storage.ts';
 import { HostTrace } from './host-trace.ts';
 import { Inbound } from './links/inbound.ts';
 import { createLink } from './links/link.ts';
 import { LinkTable } from './links/link-table.ts';
-import type { NetworkSettings } from './network/node-network.ts';
+import type { ClusterView } from './network/identity/member-record.ts';
+import { startRepairing } from './network/member-threads.ts';
 import { refuseOnNodeThread } from './nodes/nested-host.ts';
 import { NodeLife } from './nodes/node-life.ts';
-import type { NodeDisks, Tracing } from './nodes/node-messages.ts';
+import type { NodeMembership, Tracing } from './nodes/node-messages.ts';
 import { NodeThreads } from './nodes/node-threads.ts';
 import { Rest } from './nodes/rest.ts';
 import type { ThreadTrace } from './nodes/thread-trace.ts';
 import { ProcessHold } from './process-hold.ts';
 import { ensureRoomForThreads } from './process-limits.ts';
 import { freshSeed, realClock } from './real-time.ts';
+import { packError } from './thread-errors.ts';
 import {
   JOURNAL_BYTES_MAX,
   LOADING_MS_MAX,
@@ -134,7 +143,15 @@ export class ThreadHost implements Host {
   }
 
   start(nodes: readonly string[]): Promise<void> {
-    return this.#inTurn(() => this.#start(nodes));
+    return this.#inTurn(() => {
+      if (this.#options.network?.policy.canRejoin !== true) return this.#start(nodes);
+      return startRepairing((repair) => this.#start(nodes, repair));
+    });
+  }
+
+  /** The cluster that a running node was admitted to; undefined where all nodes run in this process. */
+  clusterOf(node: string): ClusterView | undefined {
+    return this.#lives.get(node)?.cluster;
   }
 
   add(node: string): Promise<void> {
@@ -340,7 +357,7 @@ export class ThreadHost implements Host {
     return done;
   }
 
-  async #start(nodes: readonly string[]): Promise<void> {
+  async #start(nodes: readonly string[], repair?: Repair): Promise<void> {
     const storage = await this.#open();
     const stranger = nodes.find((name) => !storage.members.includes(name));
     if (stranger !== undefined) throw new NoSuchNodeError(stranger, storage.members);
@@ -348,7 +365,9 @@ export class ThreadHost implements Host {
       (name) => !this.#lives.has(name) || !this.#lives.get(name)!.isRunning,
     );
     await Promise.all(names.map((name) => this.#lives.get(name)?.ended));
-    const prepared = await storage.prepare(names, (name) => this.#lives.get(name)?.memory);
+    // The files of a failed attempt must be closed before they are opened again.
+    await Promise.all(names.map((name) => this.#released.get(name)));
+    const prepared = await storage.prepare(names, (name) => this.#lives.get(name)?.memory, repair);
     try {
       this.#refuseDisposed();
       ensureRoomForThreads(names.length);
@@ -406,7 +425,7 @@ export class ThreadHost implements Host {
     );
   }
 
-  #launch(name: string, { memory, disks, released }: PreparedNode): NodeLife {
+  #launch(name: string, { memory, disks, damage, released }: PreparedNode): NodeLife {
     const { nodes } = this;
     const links = [...nodes, CLIENTS].map((peer) => this.#links.link(name, peer));
     const {
@@ -431,7 +450,7 @@ export class ThreadHost implements Host {
         memory,
         workerLimits: { memoryMbMax, loadingMsMax },
         clients: this.clients,
-        network: this.#networkOf(disks),
+        network: this.#membershipOf(name, damage),
         disks,
         links,
         inspecting,
@@ -463,11 +482,11 @@ export class ThreadHost implements Host {
     return life;
   }
 
-  #networkOf(disks: NodeDisks | undefined): NetworkSettings | undefined {
-    const { network } = this.#options;
-    if (network === undefined || disks === undefined) return undefined;
-    const peersFile = join(dirname(disks.journalFolder), 'peers.json');
-    return { ...network, folder: this.#storage!.id, peersFile };
+  #membershipOf(name: string, damage: Error | undefined): NodeMembership | undefined {
+    const { network, dataDir } = this.#options;
+    if (network === undefined || dataDir === undefined) return undefined;
+    const nodeFolder = join(resolve(dataDir), folderNameOf(name));
+    return { ...network, folder: this.#storage!.id, nodeFolder, damage: damage && packError(damage) };
   }
 
   #bury(life: NodeLife): void {

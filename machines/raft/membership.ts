@@ -122,6 +122,7 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
   assertEvent(event, 'status');
   const { term, log, commitIndex, pending, transfer } = context;
   const configuration = configurationOf(log);
+  const removed = context.removedNodes?.() ?? [];
   return send<LeaderStatus>(event.from, {
     type: 'leaderStatus',
     id: event.id,
@@ -131,6 +132,7 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
       voters: configuration.voters.map(nodeOfMember),
       learners: configuration.learners.map(nodeOfMember),
       changing: isJoint(configuration) || configurationIndex(log) > commitIndex,
+      ...(removed.length > 0 && { removed }),
     },
     // Until then, entries that follow an earlier order may still be committed.
     order: commitIndex >= context.termStartIndex ? context.order : 0,

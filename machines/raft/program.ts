@@ -1,11 +1,11 @@
 import { withDefaults } from '../../actors/options.ts';
-import type { LoadProgram, ProgramReference } from '../../actors/program.ts';
+import type { LoadProgram, Program, ProgramReference } from '../../actors/program.ts';
 import { type ApplicationReference, loadApplications } from '../replication/load-applications.ts';
 import { programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../replication/small-journal.ts';
 import { snapshotSender } from '../replication/snapshot-sender.ts';
-import { initialConfiguration } from './configuration.ts';
+import { initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
 import { loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
 import { server } from './server.ts';
@@ -28,7 +28,8 @@ export function raftProgram(options: RaftOptions): ProgramReference {
 /** Restores a node of a Raft cluster from its journal and store. */
 export const program: LoadProgram = async (world, options) => {
   const { node, journal, store, random, clock, memory } = world;
-  const { nodes, applications: references, settings: changed } = options as RaftOptions;
+  const { nodes: listed, applications: references, settings: changed } = options as RaftOptions;
+  const nodes = world.founders ?? listed;
   const settings = withDefaults<RaftSettings>(
     defaultsFor(RAFT_DEFAULTS, { logBytesMax: SMALL_LOG_BYTES }, world.journalBytesMax),
     changed,
@@ -39,11 +40,16 @@ export const program: LoadProgram = async (world, options) => {
   const records = loadServerRecords(journal, state, nodes);
   // A node that ran before may have supported a leader that has a lease (section 6.4.1), though its journal is empty.
   const isNew = memory === 'new';
+  const members: Program['members'] = () => {
+    if (state.anchor === null) return undefined;
+    const { configuration, removed = [] } = toAnchor(state.anchor);
+    return { members: membersOf(configuration).map(nodeOfMember), removed };
+  };
   return {
     roles: { server, replica, snapshotSender, ...programs.roles },
     keepAlives: ['heartbeat', 'heartbeatReply'],
     peerWatcher: 'server',
-    removedNodes: () => (state.anchor === null ? [] : (toAnchor(state.anchor).removed ?? [])),
+    members,
     start: [
       {
         role: 'server',
@@ -55,6 +61,7 @@ export const program: LoadProgram = async (world, options) => {
           records,
           readEntry: (position) => readEntry(journal.settled ?? journal, position),
           digests: state.digests,
+          removedNodes: () => members()?.removed ?? [],
           applied: state.applied,
           isFirstLeader: isNew && node === nodes[0],
           isNew,

@@ -23,6 +23,8 @@ export interface ServerInput {
   readonly readEntry?: ReadEntry;
   /** What the replica on the same node changes. */
   readonly digests?: ReplicaDigests;
+  /** The former members, by what the replica on the same node has applied. */
+  readonly removedNodes?: () => readonly string[];
   /** Entries up to this are durably applied by the replica on the same node. */
   readonly applied: number;
   /** In a new cluster one server starts an election at once. */
@@ -43,6 +45,7 @@ export interface ServerContext {
   readonly isFirstLeader: boolean;
   readonly isNew: boolean;
   readonly repairs: ServerRecords['repairs'];
+  readonly removedNodes: ServerInput['removedNodes'];
   readonly readEntry: ReadEntry | undefined;
   readonly digests: ReplicaDigests | undefined;
   /** This server, as configurations name it. */
@@ -141,6 +144,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     repairs,
     readEntry: input.readEntry,
     digests: input.digests,
+    removedNodes: input.removedNodes,
     member: member ?? node,
     hasLostJournal,
     incarnationNonce: random.integer(1, NONCE_MAX),

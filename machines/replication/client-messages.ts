@@ -93,6 +93,8 @@ export interface Members {
   readonly learners: readonly string[];
   /** A change is under way. */
   readonly changing: boolean;
+  /** Former members. Earlier releases do not report them. */
+  readonly removed?: readonly string[];
 }
 
 /** The status of the role that orders commands. */

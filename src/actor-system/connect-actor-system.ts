@@ -1,6 +1,12 @@
 import { callback, checkOptions, flag, optionsOf, required } from '../../actors/options.ts';
 import type { ActorSettings } from '../../machines/actor-system/settings.ts';
-import { type ConnectClusterOptions, connectCluster, connectRules } from '../cluster/connect-cluster.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import {
+  assertProtocol,
+  type ConnectClusterOptions,
+  connectAny,
+  connectRules,
+} from '../cluster/connect-cluster.ts';
 import type { ActorSystemEvents } from './actor-system.ts';
 import { loadMachines, URL_RULE } from './machines-module.ts';
 import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
@@ -35,5 +41,10 @@ export async function connectActorSystem<Module>(
   const { machines: module, onActorFailed, onDeadLetter, strictData, ...place } = options;
   const { machines, codecs } = await loadMachines(module);
   const settings = { codecs, strictData, onActorFailed, onDeadLetter, onWarning: place.onWarning };
-  return openSystem(await connectCluster(place), machines, settings);
+  // References and subscriptions describe actors that a restore would turn back in time.
+  const cluster = await connectAny(place, {
+    check: (found) => assertProtocol(undefined, found),
+    followsRestore: false,
+  });
+  return openSystem(cluster as Cluster, machines, settings);
 }

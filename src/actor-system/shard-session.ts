@@ -153,7 +153,7 @@ export class ShardSession implements GatewayUser {
   }
 
   tick(nowMs: number): boolean {
-    if (this.#nextDeadlineMs <= nowMs) this.#timeOut(nowMs);
+    if (this.#nextDeadlineMs <= nowMs || this.#link.gateway.replacement !== undefined) this.#timeOut(nowMs);
     if (this.#queue.length > 0 && this.#backoff.isDue(nowMs, transitMs(this.#sentBytes))) {
       this.#backoff.retry(nowMs);
       this.#sendAgain();
@@ -288,14 +288,19 @@ export class ShardSession implements GatewayUser {
     this.#link.gateway.requestFlush();
   }
 
+  /** Rejects calls whose time is up, and all calls if another cluster has replaced this one. */
   #timeOut(nowMs: number): void {
+    const { replacement } = this.#link.gateway;
     this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
     const isLate = (submission: Submission): boolean => {
       const { operation, deadlineMs, timeoutMs } = submission;
-      if (deadlineMs > nowMs) this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
-      else if (!submission.hasReply)
-        submission.reject(new TimeoutError(describeOperation(operation), timeoutMs));
-      return deadlineMs <= nowMs;
+      if (deadlineMs > nowMs && replacement === undefined) {
+        this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
+        return false;
+      }
+      if (!submission.hasReply)
+        submission.reject(replacement ?? new TimeoutError(describeOperation(operation), timeoutMs));
+      return true;
     };
     for (const submission of this.#queue) if (isLate(submission)) submission.hasReply = true;
     for (const [number, submission] of this.#awaiting) if (isLate(submission)) this.#awaiting.delete(number);

@@ -4,6 +4,7 @@ import { dirname } from 'node:path';
 import { pack, unpack } from '../../actors/codec.ts';
 import { diskErrorOf } from '../../actors/threads/disk/disk-errors.ts';
 import { flushFolder } from '../../actors/threads/disk/files.ts';
+import type { Roster } from '../../actors/threads/network/identity/roster.ts';
 import type { SnapshotChunk } from '../../machines/replication/snapshot.ts';
 import type { ProtocolName } from '../cluster/protocols.ts';
 import { BadBackupError } from '../errors.ts';
@@ -31,10 +32,15 @@ export interface BackupDescription {
   readonly time: string;
 }
 
+export interface BackupHeader extends BackupDescription {
+  /** The cluster that it was made of, if that ran in several processes. */
+  readonly source?: Roster | undefined;
+}
+
 /** Writes a backup under another name first, so that there is never a part of one. Replaces a file that is there. */
 export async function writeBackup(
   path: string,
-  description: BackupDescription,
+  description: BackupHeader,
   pieces: AsyncIterable<SnapshotChunk>,
 ): Promise<void> {
   const draft = `${path}.part`;
@@ -65,11 +71,15 @@ export async function writeBackup(
   }
 }
 
-/** Reads a backup to its end. @throws BadBackupError unless it is whole. */
-export async function checkBackup(path: string): Promise<BackupDescription> {
-  let description: BackupDescription | undefined;
-  for await (const frame of framesOf(path)) description ??= JSON.parse(Buffer.from(frame).toString());
-  return description!;
+/** Reads a backup to its end, and returns its header and a digest of its content. @throws BadBackupError unless it is whole. */
+export async function checkBackup(path: string): Promise<BackupHeader & { readonly digest: string }> {
+  let header: BackupHeader | undefined;
+  let digest = '';
+  const frames = framesOf(path, (checked) => {
+    digest = checked;
+  });
+  for await (const frame of frames) header ??= JSON.parse(Buffer.from(frame).toString());
+  return { ...header!, digest };
 }
 
 /** The pieces of a backup, in their order. @throws BadBackupError, perhaps after some of them. */
@@ -81,7 +91,7 @@ export async function* piecesOf(path: string): AsyncGenerator<SnapshotChunk> {
   }
 }
 
-async function* framesOf(path: string): AsyncGenerator<Uint8Array> {
+async function* framesOf(path: string, onDigest?: (digest: string) => void): AsyncGenerator<Uint8Array> {
   const file = await opened(path, 'r');
   try {
     const reader = new CheckedReader(path, file);
@@ -94,7 +104,8 @@ async function* framesOf(path: string): AsyncGenerator<Uint8Array> {
       if (length > FRAME_BYTES_MAX) throw new BadBackupError(path, 'it is damaged');
       yield await reader.read(length);
     }
-    await reader.checkDigest();
+    const digest = await reader.checkDigest();
+    onDigest?.(digest);
   } catch (error) {
     throw fileError(path, error);
   } finally {
@@ -132,11 +143,13 @@ class CheckedReader {
     return bytes;
   }
 
-  async checkDigest(): Promise<void> {
-    const isRight = this.#hash.digest().equals(await this.#next(DIGEST_BYTES));
+  async checkDigest(): Promise<string> {
+    const digest = this.#hash.digest();
+    const isRight = digest.equals(await this.#next(DIGEST_BYTES));
     if (!isRight) throw new BadBackupError(this.#path, 'it is damaged: its checksum is another');
     const { bytesRead } = await this.#file.read(Buffer.alloc(1));
     if (bytesRead > 0) throw new BadBackupError(this.#path, 'something follows its end');
+    return digest.toString('hex');
   }
 
   async #next(length: number): Promise<Uint8Array> {

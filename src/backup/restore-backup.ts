@@ -7,6 +7,12 @@ import { BulkWriter } from '../../actors/threads/disk/bulk-writer.ts';
 import { folderNameOf } from '../../actors/threads/disk/cluster-file.ts';
 import { DiskStorage } from '../../actors/threads/disk/disk-storage.ts';
 import { flushNames, makeFolder } from '../../actors/threads/disk/files.ts';
+import {
+  foundingRecord,
+  type MemberRecord,
+  memberFileIn,
+} from '../../actors/threads/network/identity/member-record.ts';
+import { clusterIdOf, type Roster, sortedNames } from '../../actors/threads/network/identity/roster.ts';
 import { JOURNAL_BYTES_MAX } from '../../actors/threads/thread-host-options.ts';
 import { openChunk, type SnapshotChunk } from '../../machines/replication/snapshot.ts';
 import { SnapshotInstall } from '../../machines/replication/snapshot-install.ts';
@@ -62,7 +68,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<BackupDesc
   if (members !== undefined && !all.includes(String(node)))
     throw new BadOptionError('node', node, `one of members (${all})`);
   const own = node === undefined ? all : [String(node)];
-  const description = await checkBackup(file);
+  const { digest, source, ...description } = await checkBackup(file);
   const { protocol = description.protocol } = options;
   const folder = resolve(options.dataDir);
   makeFolder(folder);
@@ -73,6 +79,10 @@ export async function restoreBackup(options: RestoreOptions): Promise<BackupDesc
   await rm(draft, { recursive: true, force: true });
   try {
     await writeNodes(draft, { protocol, nodes: own }, all, file, description.position);
+    if (node !== undefined)
+      memberFileIn(join(draft, folderNameOf(String(node)))).write(
+        restoredRecord(protocol, all, digest, source),
+      );
     // Last what makes it a data folder.
     for (const name of [...own.map(folderNameOf), 'cluster.json'])
       await rename(join(draft, name), join(folder, name));
@@ -101,10 +111,12 @@ async function writeNodes(
     try {
       const stores = disks.map(({ storeDisk }) => new BulkWriter(storeDisk));
       const journals = disks.map(({ journalDisk }) => new BulkWriter(journalDisk));
-      for await (const writes of writesOf(file, position, anchor))
+      for await (const writes of restoredWrites(piecesOf(file), position, anchor))
         for (const store of stores) await store.write(writes);
       if (journal.length > 0) for (const one of journals) await one.write(journal);
       for (const writer of [...stores, ...journals]) await writer.flush();
+      // From now on missing or damaged files are a loss, not a new node.
+      storage.begin(identity.nodes);
     } finally {
       for (const { journalDisk, storeDisk } of disks) {
         journalDisk.close();
@@ -119,15 +131,15 @@ async function writeNodes(
 }
 
 /** The records of the replicated state, without the sessions of former clients; the one that puts them in force comes last. */
-async function* writesOf(
-  file: string,
+export async function* restoredWrites(
+  pieces: AsyncIterable<SnapshotChunk> | Iterable<SnapshotChunk>,
   position: number,
   anchor: unknown,
 ): AsyncGenerator<readonly JournalWrite[]> {
   // Not the first generation: records that no header names are removed.
   const install = new SnapshotInstall(position, 1);
   let first: SnapshotChunk | undefined;
-  for await (const piece of piecesOf(file)) {
+  for await (const piece of pieces) {
     first ??= piece;
     yield install.take(piece).filter((write) => !('key' in write && write.key[0] === SESSION));
   }
@@ -136,4 +148,18 @@ async function* writesOf(
   const nextSession = header.nextSession + SESSIONS_SKIPPED;
   const value = encodeHeader({ ...header, generation: install.generation, nextSession, anchor });
   yield [{ key: HEADER_KEY, value }];
+}
+
+/** The identity of a restored node. Nodes that were restored from different backups get different cluster ids. */
+export function restoredRecord(
+  protocol: ProtocolName,
+  members: readonly string[],
+  digest: string,
+  source: Roster | undefined,
+): MemberRecord {
+  const founders = sortedNames(members);
+  return {
+    ...foundingRecord(clusterIdOf(protocol, founders, digest), founders),
+    ...(source && { restoredFrom: source }),
+  };
 }

@@ -24,7 +24,7 @@ export function connectCommand(ending: (status: number) => void): Command {
 }
 
 /** Connects, and carries out the commands of `input`. */
-export async function connect(
+async function connect(
   members: Members | readonly string[],
   options: NetworkArguments,
   input: Readable,

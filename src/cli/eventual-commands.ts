@@ -109,21 +109,7 @@ export const eventualCommands: Commands<ShellScope, Session> = withHelpAndExit<S
   status: plain({
     arguments: [],
     meaning: 'the servers: which are up, their keys, and which others they reach',
-    async act(session) {
-      const { nodes, cut } = await session.cluster.status();
-      const rows = nodes.map(({ node: id, up, keys, unacknowledged, neighbours, reachable }) => {
-        const state = up ? 'up' : 'down';
-        return [
-          id,
-          id === session.client.node ? `${state}, you` : state,
-          keys ?? '',
-          unacknowledged ?? '',
-          neighbours?.join(' ') ?? '',
-          reachable?.join(' ') ?? '',
-        ];
-      });
-      printStatus(session, ['server', 'state', 'keys', 'unacknowledged', 'neighbours', 'reaches'], rows, cut);
-    },
+    act: (session) => printEventualStatus(session, session.cluster, session.client.node),
   }),
 });
 
@@ -135,4 +121,24 @@ async function* entriesAt(
 ): AsyncGenerator<readonly [string, StoreValue], void, undefined> {
   if (server === undefined) return;
   for await (const entry of cluster.entries(server)) if (entry[0].startsWith(begin)) yield entry;
+}
+
+export async function printEventualStatus(
+  output: Pick<ShellOutput, 'print'>,
+  cluster: Pick<EventualCluster, 'status'>,
+  own?: number,
+): Promise<void> {
+  const { nodes, cut } = await cluster.status();
+  const rows = nodes.map(({ node: id, up, keys, unacknowledged, neighbours, reachable }) => {
+    const state = up ? 'up' : 'down';
+    return [
+      id,
+      id === own ? `${state}, you` : state,
+      keys ?? '',
+      unacknowledged ?? '',
+      neighbours?.join(' ') ?? '',
+      reachable?.join(' ') ?? '',
+    ];
+  });
+  printStatus(output, ['server', 'state', 'keys', 'unacknowledged', 'neighbours', 'reaches'], rows, cut);
 }

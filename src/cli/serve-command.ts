@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Command, Option } from 'commander';
@@ -15,7 +16,7 @@ import type { NodeGroupOptions } from '../cluster/node-group.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../cluster/protocols.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../cluster/transaction-cluster.ts';
 import { withConfigFile } from './config-file.ts';
-import { interruptible, UsageError } from './exit-status.ts';
+import { EXIT_FAILED, interruptible, UsageError } from './exit-status.ts';
 import {
   memberList,
   type NetworkArguments,
@@ -81,6 +82,8 @@ async function serve(options: ServeArguments, signal: AbortSignal): Promise<numb
     'info',
     `node ${node} of ${Object.keys(members).length} starts ${options.nats === undefined ? `at ${members[node]}` : 'by NATS'}; data in ${resolve(data)}`,
   );
+  const changes = new EventTarget();
+  signal.addEventListener('abort', () => changes.dispatchEvent(new Event('change')), { once: true });
   const place = {
     ...networkOptionsOf(options),
     node,
@@ -89,14 +92,19 @@ async function serve(options: ServeArguments, signal: AbortSignal): Promise<numb
     ...(listen !== undefined && { listen }),
     ...(listenMetrics !== undefined && { listenMetrics }),
     signal,
-    onNodeEnded: (other: number, error: Error | undefined) =>
-      log('warn', error?.message ?? `node ${other} has ended`),
+    onNodeEnded: (other: number, error: Error | undefined) => {
+      log('warn', error?.message ?? `node ${other} has ended`, codeOf(error));
+      if (other === node) changes.dispatchEvent(new Event('change'));
+    },
     onNodeRestarted: (other: number) => log('info', `node ${other} runs again`),
-    onWarning: (warning: Error) => log('warn', warning.message),
+    onWarning: (warning: Error) => log('warn', warning.message, codeOf(warning)),
   };
   await using member = await join(options, place);
+  log('info', `the cluster id is ${member.id}`);
   log('info', 'joined');
-  await new Promise<void>((done) => signal.addEventListener('abort', () => done(), { once: true }));
+  while (!signal.aborted && member.finalErrorOf(node) === undefined) await once(changes, 'change');
+  // A service manager must not take a process without its node for a healthy one.
+  if (!signal.aborted) return EXIT_FAILED;
   if (member instanceof Cluster) await handOver(member, node, log);
   log('info', 'ends');
   return 0;
@@ -134,6 +142,10 @@ async function applicationsOf(path: string | undefined): Promise<readonly Applic
   const applications = exported.filter(isApplication);
   if (applications.length === 0) throw new UsageError(`--application: ${path} exports no application`);
   return applications;
+}
+
+function codeOf(error: Error | undefined): string | undefined {
+  return isSynodError(error) ? error.code : undefined;
 }
 
 function isApplication(value: unknown): value is Application {

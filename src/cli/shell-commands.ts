@@ -187,18 +187,23 @@ export const shellCommands: Commands<ShellScope, ShellSession> = withHelpAndExit
   status: plain({
     arguments: [],
     meaning: 'the nodes: which are up, which leads, how much each has applied',
-    async act(session) {
-      const { nodes, cut } = await session.cluster.status();
-      const rows = nodes.map(({ node: id, up, leads, member, applied, durable }) => {
-        const role = leads ? 'leads' : member === 'learner' ? 'learns' : 'up';
-        return [id, up ? role : 'down', applied ?? '', durable ?? ''];
-      });
-      printStatus(session, ['node', 'state', 'applied', 'durable'], rows, cut);
-    },
+    act: (session) => printReplicationStatus(session, session.cluster),
   }),
 });
 
 /** @throws NothingDoneError at once, rather than after the time-out. */
 function needMajority(cluster: Pick<Cluster, 'hasQuorum'>): void {
   if (!cluster.hasQuorum()) throw new NothingDoneError();
+}
+
+export async function printReplicationStatus(
+  output: Pick<ShellOutput, 'print'>,
+  cluster: Pick<Cluster, 'status'>,
+): Promise<void> {
+  const { nodes, cut } = await cluster.status();
+  const rows = nodes.map(({ node: id, up, leads, member, applied, durable }) => {
+    const role = leads ? 'leads' : member === 'learner' ? 'learns' : 'up';
+    return [id, up ? role : 'down', applied ?? '', durable ?? ''];
+  });
+  printStatus(output, ['node', 'state', 'applied', 'durable'], rows, cut);
 }

@@ -72,7 +72,7 @@ export function linkCommand<Session extends ShellOutput>(
 
 /** Prints how nodes stand, a row for each, and which links are cut. */
 export function printStatus(
-  { print }: ShellOutput,
+  { print }: Pick<ShellOutput, 'print'>,
   head: readonly string[],
   rows: readonly (readonly (string | number)[])[],
   cut: readonly (readonly [number, number])[],

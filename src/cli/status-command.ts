@@ -1,21 +1,58 @@
-import { Readable } from 'node:stream';
 import { Command } from 'commander';
+import { Cluster } from '../cluster/cluster.ts';
+import { type AnyCluster, connectAny } from '../cluster/connect-cluster.ts';
+import { EventualCluster } from '../cluster/eventual-cluster.ts';
 import type { Members } from '../cluster/network-options.ts';
-import { connect } from './connect-command.ts';
-import { interruptible } from './exit-status.ts';
-import { addressList, type NetworkArguments, withNetworkOptions } from './network-arguments.ts';
+import { printEventualStatus } from './eventual-commands.ts';
+import { EXIT_FAILED, EXIT_OK } from './exit-status.ts';
+import {
+  addressList,
+  type NetworkArguments,
+  networkOptionsOf,
+  withNetworkOptions,
+} from './network-arguments.ts';
+import { printReplicationStatus } from './shell-commands.ts';
+import { printTransactionStatus } from './transaction-commands.ts';
 
 interface StatusArguments extends NetworkArguments {
   readonly connect: Members | readonly string[];
 }
 
-/** `synod status`: what `status` says at the prompt. */
+/** `synod status`: what `status` says at the prompt, and why nodes are down. It needs only one node, not a quorum. */
 export function statusCommand(ending: (status: number) => void): Command {
   const command = new Command('status')
     .description('Print the nodes of a cluster: which are up, which leads, how far each is.')
     .requiredOption('--connect <addresses>', 'of some of its nodes: host0:7400,host1:7400', addressList);
   return withNetworkOptions(command).action(async ({ connect: members, ...options }: StatusArguments) => {
-    const input = Readable.from([Buffer.from('status\n')]);
-    ending(await interruptible((signal) => connect(members, options, input, signal)));
+    const note = (line: string): void => void process.stderr.write(`${line}\n`);
+    const events = { onNodeEnded: () => {}, onWarning: (warning: Error) => note(warning.message) };
+    await using cluster = await connectAny(
+      { ...networkOptionsOf(options), members, ...events },
+      { isForStatus: true },
+    );
+    const id = cluster.id === undefined ? '' : ` in cluster ${cluster.id}`;
+    note(`synod: ${cluster.nodes.length} nodes agree by ${cluster.protocol}${id}`);
+    const print = (line: string): void => void process.stdout.write(`${line}\n`);
+    const isServing = await printStatusOf(cluster, print);
+    for (const node of cluster.nodes) {
+      const reason = cluster.whyDown(node);
+      if (reason !== undefined) print(`node ${node} is down (${reason})`);
+    }
+    if (!isServing) print('the cluster cannot serve: too few of its nodes are up and connected');
+    ending(isServing ? EXIT_OK : EXIT_FAILED);
   });
+}
+
+/** Returns whether the cluster has the nodes that it needs to serve. */
+async function printStatusOf(cluster: AnyCluster, print: (line: string) => void): Promise<boolean> {
+  if (cluster instanceof EventualCluster) {
+    await printEventualStatus({ print }, cluster);
+    return true;
+  }
+  if (cluster instanceof Cluster) {
+    await printReplicationStatus({ print }, cluster);
+    return cluster.hasQuorum();
+  }
+  await printTransactionStatus({ print }, cluster);
+  return cluster.nodes.every((node) => cluster.isUp(node));
 }

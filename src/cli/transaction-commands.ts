@@ -156,16 +156,7 @@ export const transactionCommands: Commands<ShellScope, Session> = withHelpAndExi
   status: plain({
     arguments: [],
     meaning: 'the nodes: which are up, their undecided groups, and the records in their journals',
-    async act(session) {
-      const { nodes, cut } = await session.cluster.status();
-      const rows = nodes.map(({ node: id, up, role, pending, records }) => [
-        id,
-        up ? stateOf(role) : 'down',
-        pending ?? '',
-        records ?? '',
-      ]);
-      printStatus(session, ['node', 'state', 'pending', 'records'], rows, cut);
-    },
+    act: (session) => printTransactionStatus(session, session.cluster),
   }),
   journal: ofNode({
     arguments: [node],
@@ -235,4 +226,18 @@ function why(reason: AbortReason | undefined): string {
 function stateOf(role: 'leader' | 'follower' | 'learner' | undefined): string {
   if (role === 'leader') return 'leads';
   return role === 'learner' ? 'learns' : 'up';
+}
+
+export async function printTransactionStatus(
+  output: Pick<ShellOutput, 'print'>,
+  cluster: Pick<TransactionCluster, 'status'>,
+): Promise<void> {
+  const { nodes, cut } = await cluster.status();
+  const rows = nodes.map(({ node: id, up, role, pending, records }) => [
+    id,
+    up ? stateOf(role) : 'down',
+    pending ?? '',
+    records ?? '',
+  ]);
+  printStatus(output, ['node', 'state', 'pending', 'records'], rows, cut);
 }

@@ -13,10 +13,13 @@ interface Failure {
 /** Nodes that do not run because of their disks: the reason goes into the errors of calls that they do not answer. */
 export class DiskFailures {
   readonly #clock: Clock;
+  readonly #replacement: () => SynodError | undefined;
   readonly #last = new Map<string, Failure>();
 
-  constructor(clock: Clock) {
+  /** `replacement` takes precedence over any disk: see `Host.replacement`. */
+  constructor(clock: Clock, replacement: () => SynodError | undefined = () => undefined) {
     this.#clock = clock;
+    this.#replacement = replacement;
   }
 
   /** A node has ended by itself, or could not start. */
@@ -44,7 +47,7 @@ export class DiskFailures {
    */
   explain(error: SynodError, ms: number, asked?: string): SynodError {
     const node = this.nodesWithin(ms).find((failed) => asked === undefined || asked === failed);
-    const reason = node === undefined ? undefined : this.#last.get(node)?.reason;
+    const reason = this.#replacement() ?? (node === undefined ? undefined : this.#last.get(node)?.reason);
     if (reason === undefined) return error;
     const code = reason.code as `SYNOD_${string}`;
     const explained = new SynodError(code, `${error.message}. The reason: ${reason.message}`, {

@@ -1,5 +1,6 @@
 import type { Envelope, Message } from '../../actors/address.ts';
 import { type Address, addressOf } from '../../actors/address.ts';
+import type { SynodError } from '../../actors/errors.ts';
 import { CLIENTS, type Host } from '../../actors/host.ts';
 import type { Cancel, Random } from '../../actors/world.ts';
 import { AttentiveClock } from './attentive-clock.ts';
@@ -17,10 +18,12 @@ export interface GatewayUser {
   nodeEnded?(node: string): void;
   /** A node runs again. */
   nodeStarted?(node: string): void;
+  /** The cluster was restored from a backup, and has none of its former sessions. */
+  clusterRestored?(): void;
 }
 
 /** What a gateway needs of a host. */
-type ClientHost = Pick<Host, 'nodes' | 'clients' | 'clock' | 'random' | 'send' | 'hold'>;
+type ClientHost = Pick<Host, 'nodes' | 'clients' | 'clock' | 'random' | 'send' | 'hold' | 'replacement'>;
 
 /** Calls that wait until the current event has been processed, at most. */
 const FLUSH_CALLS = 512;
@@ -72,7 +75,7 @@ export class Gateway {
     this.#target = host.nodes[0]!;
     this.clock = new AttentiveClock(host.clock);
     this.random = host.random;
-    this.diskFailures = new DiskFailures(this.clock);
+    this.diskFailures = new DiskFailures(this.clock, () => host.replacement);
   }
 
   get nodes(): readonly string[] {
@@ -87,6 +90,11 @@ export class Gateway {
   /** The name under which its users stand beside the nodes. */
   get clients(): string {
     return this.#host.clients ?? CLIENTS;
+  }
+
+  /** Set while another cluster runs in the place of this one, so that no call will be answered. */
+  get replacement(): SynodError | undefined {
+    return this.#host.replacement;
   }
 
   /** The node that requests go to: the leader, as far as is known. */
@@ -123,6 +131,10 @@ export class Gateway {
     this.#up.delete(node);
     if (this.#target === node) this.#tryNext();
     for (const user of this.#parts()) user.nodeEnded?.(node);
+  }
+
+  clusterRestored(): void {
+    for (const user of this.#parts()) user.clusterRestored?.();
   }
 
   /** A node has not answered in time: another one is tried, unless it has completed a request lately. */

@@ -44,7 +44,18 @@ export class ProgramLink implements GatewayUser {
     const { clients, clock, random } = cluster;
     const send = (_node: string, envelopes: readonly Envelope[]) => this.#send(envelopes);
     const hold = () => cluster.hold();
-    this.gateway = new Gateway({ nodes: [HOSTED], clients, clock, random, send, hold }, options.clientRole);
+    const host = {
+      nodes: [HOSTED],
+      clients,
+      clock,
+      random,
+      send,
+      hold,
+      get replacement() {
+        return cluster.replacement;
+      },
+    };
+    this.gateway = new Gateway(host, options.clientRole);
     cluster.join(options.name, this);
     this.#askAll();
   }

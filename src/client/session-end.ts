@@ -42,6 +42,10 @@ export class SessionEnd implements GatewayUser {
     return nowMs < this.#untilMs;
   }
 
+  clusterRestored(): void {
+    this.#gateway.leave(this.#name);
+  }
+
   /** What was sent to it may be lost. */
   nodeEnded(): void {
     const chunk = encodeChunk({ kind: 'close', session: this.#session });

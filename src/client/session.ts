@@ -178,6 +178,11 @@ export class Session implements GatewayUser {
     if (this.#isWaiting) this.#sendAllAgain();
   }
 
+  /** Its number may belong to another client of the restored cluster. */
+  clusterRestored(): void {
+    if (this.#session !== undefined) this.#expire();
+  }
+
   /** Fails what is under way, and ends the session in the cluster. */
   close(): void {
     this.#failAll((what) => new ClosedError(what));

@@ -1,6 +1,8 @@
 import type { SynodError } from '../../actors/errors.ts';
 import type { Host } from '../../actors/host.ts';
 import { checkOption, checkOptions, required, text, whole } from '../../actors/options.ts';
+import { WaitingError } from '../../actors/threads/network/identity/errors.ts';
+import { WaitingLog } from '../../actors/threads/network/waiting-log.ts';
 import { timeMs } from '../../actors/threads/real-time.ts';
 import { pause } from '../../actors/world.ts';
 import type { SetMembers, TransferLeadership } from '../../machines/raft/messages.ts';
@@ -57,6 +59,7 @@ export class Cluster extends NodeGroup {
   readonly #quorum: Quorum;
   readonly #observer: Observer;
   readonly #membership: Membership;
+  readonly #waitingLog = new WaitingLog();
   /** The highest number that was given to a node. */
   #highest = 0;
   /** The latest term in which a leader has reported the members. */
@@ -80,6 +83,7 @@ export class Cluster extends NodeGroup {
       clock: host.clock,
       leadership: () => this.#leadership(),
       isUp: (node) => this.topology.isUp(node),
+      isRemovalFinal: host.own !== undefined,
       unanswered: (change, timeoutMs) => {
         const what = `${change.what} (it waits for ${this.#whatFor(change, this.#lastReports)})`;
         return this.#unanswered(what, timeoutMs);
@@ -103,13 +107,11 @@ export class Cluster extends NodeGroup {
     return this.calls.run('a start', async () => {
       await this.#startMajority();
       await this.until(async () => {
+        if (this.host.own !== undefined) return this.#isServing(this.host.own);
         // A node that ends meanwhile is not waited for.
         const up = this.host.nodes.filter((name) => this.topology.isUp(name));
-        if (!this.hasQuorum()) {
-          // Nodes of other processes may still come.
-          if (this.host.own !== undefined) return false;
+        if (!this.hasQuorum())
           throw this.lastFailure ?? new NoQuorumError('starting the cluster', 0, this.#quorum.nonVoting);
-        }
         const reports = await this.#observe(up);
         const leader = leaderOf(reports);
         return (
@@ -258,7 +260,11 @@ export class Cluster extends NodeGroup {
       const leader = leaderOf(reports)?.node;
       const others = reports.map(({ node }) => node).filter((node) => node !== leader);
       const nodes = leader === undefined ? others : [...others, leader];
-      const backup = await backUp(file, this.gateway, this.protocol, nodes, time);
+      const backup = await backUp(file, this.gateway, nodes, {
+        protocol: this.protocol,
+        time,
+        source: this.host.roster,
+      });
       if (backup === undefined) throw this.#unanswered('a backup', this.host.clock.now() - begunMs);
       return backup;
     });
@@ -324,6 +330,28 @@ export class Cluster extends NodeGroup {
     for (const [name, failure] of failures) this.events.onNodeEnded?.(Number(name), failure);
   }
 
+  /** Whether a majority follows a leader, and so do the nodes of this process. Others may be cut off, and are not waited for. */
+  async #isServing(own: readonly string[]): Promise<boolean> {
+    const reason = own.map((name) => this.finalErrorOf(Number(name))).find((error) => error !== undefined);
+    if (reason !== undefined) throw reason;
+    const reports = await this.#observe(this.topology.up);
+    const leader = leaderOf(reports);
+    const { nonVoting } = this.#quorum;
+    const isStuck = own.length > 0 && nonVoting.length > 0 && !this.hasQuorum();
+    const lost = isStuck
+      ? `too few nodes can vote, because these have lost their journals: ${nonVoting.join(', ')}`
+      : undefined;
+    if (this.#waitingLog.isDue(lost, this.host.clock.now()))
+      this.events.onWarning?.(new WaitingError(own[0]!, lost));
+    if (leader === undefined || !this.hasQuorum()) return false;
+    const followers = reports.filter(({ replica }) => replica.leader === leader.node).map(({ node }) => node);
+    const voters = leader.leader.members?.voters ?? this.host.nodes;
+    return (
+      voters.filter((voter) => followers.includes(voter)).length > voters.length / 2 &&
+      own.every((name) => followers.includes(name) || (this.topology.isUp(name) && !isMember(leader, name)))
+    );
+  }
+
   async #observe(names: readonly string[]): Promise<NodeReport[]> {
     const reports = await this.#observer.observe(names);
     const members = leaderOf(reports)?.leader.members;
@@ -337,14 +365,21 @@ export class Cluster extends NodeGroup {
 
   /** Nodes of other processes that were removed, and have ended. */
   async #forgetFormer({ voters, learners }: Members): Promise<void> {
+    // One that has not been tried yet may be waiting to be added.
     const former = this.host.nodes.filter(
-      (name) => ![...voters, ...learners].includes(name) && !this.topology.isUp(name) && !this.isOwn(name),
+      (name) => ![...voters, ...learners].includes(name) && this.host.whyDown?.(name) !== undefined,
     );
     for (const name of former) await this.discard(name);
   }
 
   protected override async restarted(name: string): Promise<void> {
     await Promise.race([this.#watchVote(name), pause(this.host.clock, FIRST_REPORT_MS)]);
+  }
+
+  protected override noteRestored(): void {
+    super.noteRestored();
+    this.#latestTerm = 0;
+    this.#quorum.reset();
   }
 
   protected override async discard(name: string): Promise<void> {
@@ -386,10 +421,11 @@ export class Cluster extends NodeGroup {
     return { ...status, leader, members: status.members };
   }
 
-  /** The first node that runs in another process, and is no member. @throws NoNewNodeError. */
+  /** The first node that runs in another process, and has never been a member. @throws NoNewNodeError. */
   async #waitingNode(): Promise<string> {
     const members = (await this.#leadership())?.members;
-    const known = [...(members?.voters ?? []), ...(members?.learners ?? [])];
+    const { voters = [], learners = [], removed = [] } = members ?? {};
+    const known = [...voters, ...learners, ...removed, ...this.host.former];
     const waiting = this.topology.up.find((name) => !known.includes(name));
     if (members === undefined || waiting === undefined) throw new NoNewNodeError();
     return waiting;

@@ -10,8 +10,9 @@ import {
 } from '../../actors/options.ts';
 import { locate } from '../../actors/threads/network/locate.ts';
 import { clientsOfThisProcess, MemberHost } from '../../actors/threads/network/member-host.ts';
+import { openTransport } from '../../actors/threads/network/open-transport.ts';
 import { freshSeed, realClock } from '../../actors/threads/real-time.ts';
-import { seededRandom } from '../../actors/world.ts';
+import { pause, seededRandom } from '../../actors/world.ts';
 import { BadOptionError } from '../errors.ts';
 import { Cluster } from './cluster.ts';
 import { transactionProtocol } from './create-transaction-cluster.ts';
@@ -29,7 +30,7 @@ import {
 import { GROUP_RULES, type NodeGroupOptions } from './node-group.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from './protocols.ts';
 import { groupOptionsOf } from './start-on-threads.ts';
-import { startWithin } from './start-within.ts';
+import { noQuorumToConnect, startWithin } from './start-within.ts';
 import { COORDINATOR_KINDS, TransactionCluster } from './transaction-cluster.ts';
 
 /** Options of a connection to a cluster none of whose nodes runs here. */
@@ -48,6 +49,7 @@ export interface ConnectClusterOptions extends NetworkOptions, NodeGroupOptions 
 export type AnyCluster = Cluster | TransactionCluster | EventualCluster;
 
 const TIMEOUT_MS = 10_000;
+const POLL_MS = 10;
 
 export const connectRules = (options: NetworkOptions): Rules<ConnectClusterOptions> => ({
   ...NETWORK_RULES,
@@ -67,17 +69,28 @@ export function connectCluster(
 export function connectCluster(options: ConnectClusterOptions): Promise<Cluster>;
 export async function connectCluster(options: ConnectClusterOptions): Promise<AnyCluster> {
   checkOptions(required(optionsOf(connectRules(options))), options);
-  const { protocol } = options;
-  return connectAny(options, (found) => {
-    if (found !== protocol && (protocol !== undefined || !Object.hasOwn(PROTOCOLS, found)))
-      throw new BadOptionError('protocol', protocol, `'${found}', which the nodes of this cluster speak,`);
-  });
+  return connectAny(options, { check: (found) => assertProtocol(options.protocol, found) });
 }
 
-/** The same for whatever its nodes speak. `check` is told before anything else is done. */
+/** `expected` is undefined for any protocol with a replicated log. @throws BadOptionError. */
+export function assertProtocol(expected: string | undefined, found: string): void {
+  if (found !== expected && (expected !== undefined || !Object.hasOwn(PROTOCOLS, found)))
+    throw new BadOptionError('protocol', expected, `'${found}', which the nodes of this cluster speak,`);
+}
+
+interface Purpose {
+  /** Called with the protocol of the nodes before anything else is done. */
+  readonly check?: (protocol: string) => void;
+  /** False for clients that cannot continue with a cluster that is restored from a backup. */
+  readonly followsRestore?: boolean;
+  /** The connection only serves to read the status, so any node that answers will do. */
+  readonly isForStatus?: boolean;
+}
+
+/** Connects with a cluster of any protocol. */
 export async function connectAny(
   options: ConnectClusterOptions,
-  check: (protocol: string) => void = () => {},
+  { check, followsRestore = true, isForStatus = false }: Purpose = {},
 ): Promise<AnyCluster> {
   const { cluster = CLUSTER, timeoutMs = TIMEOUT_MS } = options;
   checkOption(addressesRule(options), options.members, 'members');
@@ -92,17 +105,44 @@ export async function connectAny(
     group.onWarning?.(error);
   };
   const world = { clock: realClock, random: seededRandom(freshSeed()) };
-  const found = await locate({ cluster, addresses: given, transport, clients, timeoutMs, warn }, world);
+  const { found, isReached, failures } = await locate(
+    {
+      cluster,
+      addresses: given,
+      transport: openTransport(transport, world, warn),
+      clients,
+      timeoutMs,
+      check: ({ protocol, addresses }) => {
+        check?.(protocol.split(',')[0]!);
+        // Some of them may be on other machines than those that were named.
+        transportOf(options, Object.values(addresses));
+      },
+      needsQuorum: ({ protocol }) => !isForStatus && protocol !== 'eventual',
+      warn,
+    },
+    world,
+  );
+  const reasons = failures.length === 0 ? undefined : failures.join('; ');
+  if (found === undefined && isReached) throw noQuorumToConnect(timeoutMs, reasons);
   if (found === undefined) {
     const remedy = `see that one of these nodes runs, and that its address is right (waited ${timeoutMs} ms)`;
-    throw new NotReachedError(`cluster '${cluster}' at ${given.join(', ')}`, remedy, lastWarning);
+    const cause = lastWarning ?? (reasons === undefined ? undefined : new Error(reasons));
+    throw new NotReachedError(`cluster '${cluster}' at ${given.join(', ')}`, remedy, cause);
   }
-  const { protocol, addresses } = found;
-  check(protocol.split(',')[0]!);
-  // Some of them may be on other machines than those that were named.
-  transportOf(options, Object.values(addresses));
-  const host = new MemberHost({ cluster, addresses, transport, clients, threads: undefined });
-  return startWithin(clusterOf(protocol, host, group), timeoutMs);
+  const { protocol, addresses, standing: located } = found;
+  const place = { cluster, addresses, clients, world, located, followsRestore };
+  const host = new MemberHost({
+    ...place,
+    threads: undefined,
+    openTransport: (warn) => openTransport(transport, world, warn),
+  });
+  const connected = clusterOf(protocol, host, group);
+  if (!isForStatus) return startWithin(connected, timeoutMs);
+  await host.open();
+  // Every attempt ends by the time limit of the handshake.
+  while (host.nodes.some((name) => !connected.isUp(Number(name)) && host.whyDown(name) === undefined))
+    await pause(realClock, POLL_MS);
+  return connected;
 }
 
 function clusterOf(protocol: string, host: MemberHost, group: NodeGroupOptions): AnyCluster {

@@ -33,6 +33,8 @@ export interface MembershipDependencies {
   /** Undefined while there is no leader. */
   leadership(): Promise<Leadership | undefined>;
   isUp(node: string): boolean;
+  /** Whether a learner that another change displaces stops for good, as a node of another process does. */
+  readonly isRemovalFinal?: boolean;
   setMembers(leader: string, voters: readonly string[], order: Order): void;
   transferLeadership(leader: string, to: string | undefined, order: Order): void;
   readonly unanswered: (change: Change, timeoutMs: number) => ReturnType<Unanswered>;
@@ -159,10 +161,10 @@ export class Membership {
 
   /** The change that may send orders. */
   get #active(): PendingChange | undefined {
-    const { clock, isUp } = this.#dependencies;
+    const { clock, isUp, isRemovalFinal = false } = this.#dependencies;
     const mayGo = (change: PendingChange, place: number) => {
       const { isNew = false, node, beganMs = Number.POSITIVE_INFINITY } = change;
-      const isSlow = isNew && clock.now() - beganMs >= EXCLUSIVE_MS;
+      const isSlow = isNew && clock.now() - beganMs >= EXCLUSIVE_MS && !(isRemovalFinal && isUp(node!));
       const isAboutNew = this.#changes
         .slice(0, place)
         .some((other) => other.isNew === true && other.node === node);

@@ -105,6 +105,7 @@ export abstract class NodeGroup implements AsyncDisposable {
       receive: (envelopes, from) => this.gateway.receive(envelopes, from),
       ended: (node, error) => this.noteFailed(node, error),
       started: (node) => this.#noteReached(node),
+      restored: () => this.noteRestored(),
       warn: (error) => events.onWarning?.(error),
     });
   }
@@ -112,6 +113,21 @@ export abstract class NodeGroup implements AsyncDisposable {
   /** The nodes that there are, by number. */
   get nodes(): readonly number[] {
     return this.host.nodes.map(Number);
+  }
+
+  /** The id of a cluster whose nodes run in several processes; undefined for others. */
+  get id(): string | undefined {
+    return this.host.roster?.cluster;
+  }
+
+  /** Why a node of another process cannot be reached; undefined if it can, or runs in this process. */
+  whyDown(node: number): string | undefined {
+    return this.host.whyDown?.(this.nameOf(node));
+  }
+
+  /** The error with which a node of this process has ended, if it is no longer started again. */
+  finalErrorOf(node: number): Error | undefined {
+    return this.#restarters.get(String(node))?.finalError;
   }
 
   /** Ends a node's thread, at whatever instruction it is. Resolves when it has ended; a node that is down stays down. */
@@ -268,6 +284,7 @@ export abstract class NodeGroup implements AsyncDisposable {
       return new Map();
     } catch (error) {
       if (isSynodError(error) && SAME_ON_ALL.has(error.code)) throw error;
+      if (this.host.own !== undefined) return new Map(names.map((name) => [name, error as Error]));
     }
     const started = await Promise.allSettled(
       names.map((name) => this.host.start([name]).then(() => this.noteStarted(name))),
@@ -333,6 +350,11 @@ export abstract class NodeGroup implements AsyncDisposable {
     const waiting = this.#upWaiters.filter((waiter) => waiter.name === name);
     this.#upWaiters = this.#upWaiters.filter((waiter) => waiter.name !== name);
     for (const { resolve } of waiting) resolve(true);
+  }
+
+  /** What was known about the cluster before its restore no longer holds. */
+  protected noteRestored(): void {
+    this.gateway.clusterRestored();
   }
 
   protected noteAdded(name: string): void {

@@ -25,6 +25,12 @@ export class Quorum {
     return !this.#nonVoting.has(node);
   }
 
+  /** Forgets what the nodes have reported. */
+  reset(): void {
+    this.#voters = undefined;
+    this.#nonVoting.clear();
+  }
+
   /** A node has been removed. */
   remove(node: string): void {
     this.#nonVoting.delete(node);

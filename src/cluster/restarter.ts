@@ -18,6 +18,7 @@ const PERMANENT: ReadonlySet<string> = new Set([
   'SYNOD_CORRUPT_JOURNAL',
   'SYNOD_CORRUPT_RECORD',
   'SYNOD_LEADER_FORGOT',
+  'SYNOD_MEMBERS_DIFFER',
   'SYNOD_NODE_FORGOT',
   'SYNOD_OLD_COPY',
   'SYNOD_UNKNOWN_APPLICATION',
@@ -44,6 +45,7 @@ export class Restarter {
   /** In a row. */
   #failures = 0;
   #isMissing = false;
+  #finalError: Error | undefined;
   /** Set while `noteEnded` runs: what fails then is a run of the node, not a start. */
   #isEnding = false;
 
@@ -60,6 +62,11 @@ export class Restarter {
     });
     this.#watchdog.start();
     this.#watchdog.send({ type: 'runs' });
+  }
+
+  /** Why it no longer starts the node; undefined while it does. */
+  get finalError(): Error | undefined {
+    return this.#finalError;
   }
 
   /** The node has ended by itself. */
@@ -94,9 +101,12 @@ export class Restarter {
     const code = isSynodError(error) ? error.code : undefined;
     if (code !== TEMPORARY) this.#failures += 1;
     const hasFailedTooOften = this.#failures > restartsMax;
-    const isRefused = !this.#isEnding && code !== undefined && PERMANENT.has(code);
+    const isRefused =
+      code === 'SYNOD_NODE_REMOVED' || (!this.#isEnding && code !== undefined && PERMANENT.has(code));
     if (hasFailedTooOften || isRefused) this.#watchdog.send({ type: 'stop' });
-    return hasFailedTooOften ? new StaysDownError(name, this.#failures, error) : error;
+    const reported = hasFailedTooOften ? new StaysDownError(name, this.#failures, error) : error;
+    if (hasFailedTooOften || isRefused) this.#finalError = reported;
+    return reported;
   }
 
   /** Not from within the watchdog: the listener may stop or restart the node. */

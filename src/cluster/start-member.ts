@@ -1,9 +1,12 @@
+import { isSynodError } from '../../actors/errors.ts';
 import type { Host } from '../../actors/host.ts';
 import { abortSignal, flag, milliseconds, type Rules, required, text, whole } from '../../actors/options.ts';
 import type { ProgramReference } from '../../actors/program.ts';
 import { parseAddress } from '../../actors/threads/network/credentials.ts';
+import { type MemberPolicy, OPEN_POLICY } from '../../actors/threads/network/identity/member-list.ts';
 import { clientsOfThisProcess, MemberHost } from '../../actors/threads/network/member-host.ts';
 import { memberThreadOptions } from '../../actors/threads/network/member-threads.ts';
+import { openTransport } from '../../actors/threads/network/open-transport.ts';
 import { ThreadHost } from '../../actors/threads/thread-host.ts';
 import { BadOptionError } from '../errors.ts';
 import { MetricsServer, parseMetricsAddress } from '../metrics/metrics-server.ts';
@@ -20,12 +23,16 @@ import {
   warnOfInsecurity,
 } from './network-options.ts';
 import type { NodeGroupOptions } from './node-group.ts';
+import { PROTOCOLS, type ProtocolName } from './protocols.ts';
 import { type GroupOptions, groupOptionsOf, type ThreadOptions } from './start-on-threads.ts';
 import { startWithin } from './start-within.ts';
 
 /** Where a node is among others that run in processes of their own. */
 export interface MemberPlace extends NetworkOptions {
-  /** The address of each node, `host:port`, by its number; with NATS the numbers of the nodes. */
+  /**
+   * The address of each node, `host:port`, by its number; with NATS the numbers of the nodes. The first start stores them as the
+   * members. Later ones use only the addresses, and reject a list that contradicts the members.
+   */
   readonly members: Members;
   /** The number of the node that runs here, one of `members`. */
   readonly node: number;
@@ -64,7 +71,7 @@ export const memberRules = (options: NetworkOptions): Rules<LogMemberPlace> => (
 
 type Limits = Pick<ThreadOptions, 'journalBytesMax' | 'memoryMbMax' | 'loadingMsMax'>;
 
-type StartOptions = MemberPlace &
+type StartOptions = LogMemberPlace &
   Limits &
   GroupOptions['events'] & {
     /** The folder for its journal. */
@@ -102,14 +109,28 @@ export async function startMember<Group extends AnyCluster>(
   const transport = transportOf(options, [...Object.values(addresses), listen]);
   const clients = clientsOfThisProcess();
   const { protocol, program, flushesItself, make } = memberOf(Object.keys(addresses));
-  const network = { cluster, protocol, listen, addresses, transport };
+  const joins = options.joins === true;
+  const network = { cluster, protocol, policy: policyOf(protocol), joins, listen, addresses, transport };
   const threads = new ThreadHost(
     memberThreadOptions(name, { program, dataDir, flushesItself, clients, network, ...limitsOf(options) }),
   );
-  const host = new MemberHost({ cluster, addresses, transport, clients, threads });
+  const host = new MemberHost({
+    cluster,
+    addresses,
+    clients,
+    threads,
+    world: threads,
+    openTransport: (warn) => openTransport(transport, threads, warn),
+  });
   warnOfInsecurity(options);
   let metrics: MetricsServer | undefined;
-  const member = make(host, groupOptionsOf(options), async () => metrics?.[Symbol.asyncDispose]());
+  const group = groupOptionsOf(options);
+  let lastWait: Error | undefined;
+  const onWarning = (warning: Error): void => {
+    if (isSynodError(warning) && warning.code === 'SYNOD_WAITING') lastWait = warning;
+    group.onWarning?.(warning);
+  };
+  const member = make(host, { ...group, onWarning }, async () => metrics?.[Symbol.asyncDispose]());
   const watched = {
     state: () => stateOf(member, node),
     traffic: () => threads.traffic(name),
@@ -126,7 +147,14 @@ export async function startMember<Group extends AnyCluster>(
     await member[Symbol.asyncDispose]();
     throw error;
   }
-  return startWithin(member, options.timeoutMs ?? Number.POSITIVE_INFINITY, options.signal);
+  return startWithin(member, options.timeoutMs ?? Number.POSITIVE_INFINITY, options.signal, () => lastWait);
+}
+
+export function policyOf(protocol: string): MemberPolicy {
+  if (protocol === 'eventual') return OPEN_POLICY;
+  if (!Object.hasOwn(PROTOCOLS, protocol)) return { membership: 'fixed', needsAll: true, canRejoin: false };
+  const { changesMembers } = PROTOCOLS[protocol as ProtocolName];
+  return { membership: changesMembers ? 'changing' : 'fixed', needsAll: false, canRejoin: true };
 }
 
 function limitsOf({ journalBytesMax, memoryMbMax, loadingMsMax }: Limits): Limits {

@@ -168,11 +168,16 @@ function warnOfEnd(_node: number, error: Error | undefined): void {
 
 /** Most warnings report something that was corrected. These need the attention of the application. */
 const IMPORTANT: ReadonlySet<string> = new Set([
+  'SYNOD_CLUSTER_CHANGED',
+  'SYNOD_CLUSTER_RESTORED',
   'SYNOD_DATA_LOSS',
   'SYNOD_EXECUTOR_ENDED',
   'SYNOD_NOTICES_DROPPED',
+  'SYNOD_OLD_COPY',
+  'SYNOD_REJOINING',
   'SYNOD_REPLICAS_DIFFER',
   'SYNOD_UNCAUGHT',
+  'SYNOD_WAITING',
 ]);
 
 function emitIfImportant(warning: Error): void {

@@ -10,6 +10,7 @@ export async function startWithin<Started extends Startable>(
   cluster: Started,
   timeoutMs: number,
   signal?: AbortSignal,
+  reasonOfDelay: () => Error | undefined = () => undefined,
 ): Promise<Started> {
   let isLate = false;
   const giveUp = () => void cluster[Symbol.asyncDispose]();
@@ -22,10 +23,16 @@ export async function startWithin<Started extends Startable>(
     await cluster.start();
   } catch (error) {
     await cluster[Symbol.asyncDispose]();
-    throw isLate ? new NoQuorumError('connecting with the cluster', timeoutMs, []) : error;
+    throw isLate ? noQuorumToConnect(timeoutMs, reasonOfDelay()?.message) : error;
   } finally {
     cancelLimit();
     signal?.removeEventListener('abort', giveUp);
   }
   return cluster;
+}
+
+export function noQuorumToConnect(timeoutMs: number, reason: string | undefined): NoQuorumError {
+  const error = new NoQuorumError('connecting with the cluster', timeoutMs, []);
+  if (reason !== undefined) error.message += ` (${reason})`;
+  return error;
 }

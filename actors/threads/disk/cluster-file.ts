@@ -1,16 +1,15 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CorruptFolderError, messageOf, WrongFolderError } from '../thread-errors.ts';
-import { diskErrorOf } from './disk-errors.ts';
-import { flushFile, flushNames, isThere } from './files.ts';
+import { CorruptFolderError, WrongFolderError } from '../thread-errors.ts';
+import { checksumError, readCheckedJson, writeCheckedJson } from './checked-json.ts';
+import { isThere } from './files.ts';
 import type { Incarnations } from './incarnation.ts';
 
 /**
  * The layout that this version writes. It reads those before: version 1 knew neither members nor who ran; logs of
  * version 2 have one segment, and those of version 3 two; stores had no tables. Version 5 changed the records of actor
- * systems, which convert those of version 4 themselves.
+ * systems, which convert those of version 4 themselves. Version 6 added the identity of nodes, and checks for lost data.
  */
-const FORMAT_VERSION = 5;
+const FORMAT_VERSION = 6;
 
 const FILE = 'cluster.json';
 
@@ -36,27 +35,15 @@ export interface ClusterFile {
 
 /**
  * Reads what the folder says of its cluster; undefined when it says nothing.
- * @throws CorruptFolderError, WrongFolderError; as {@link diskErrorOf}.
+ * @throws CorruptFolderError, WrongFolderError, or the errors of the disk.
  */
 export function readClusterFile(path: string): ClusterFile | undefined {
-  let text: string;
-  try {
-    text = readFileSync(join(path, FILE), 'utf8');
-  } catch (cause) {
-    if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
-    throw diskErrorOf(join(path, FILE), cause);
-  }
-  let content: unknown;
-  try {
-    content = JSON.parse(text);
-  } catch (cause) {
-    throw new CorruptFolderError(path, `its ${FILE} is no JSON (${messageOf(cause)})`, { cause });
-  }
-  if (typeof content !== 'object' || content === null || !('formatVersion' in content)) {
-    throw new CorruptFolderError(path, `its ${FILE} is not one of ours`);
-  }
+  const file = readCheckedJson(join(path, FILE));
+  if (file === undefined) return undefined;
+  const { content, checksum } = file;
+  if (!('formatVersion' in content)) throw new CorruptFolderError(path, `its ${FILE} is not one of ours`);
   const { formatVersion } = content;
-  if (![1, 2, 3, 4, FORMAT_VERSION].includes(formatVersion as number)) {
+  if (![1, 2, 3, 4, 5, FORMAT_VERSION].includes(formatVersion as number)) {
     throw new WrongFolderError(
       path,
       `its format is ${JSON.stringify(formatVersion)}, this version writes ${FORMAT_VERSION}`,
@@ -69,6 +56,8 @@ export function readClusterFile(path: string): ClusterFile | undefined {
     ...content,
   };
   if (!isClusterFile(completed)) throw new CorruptFolderError(path, `its ${FILE} is incomplete`);
+  if (checksum === 'invalid' || (checksum === 'missing' && formatVersion === FORMAT_VERSION))
+    throw checksumError(join(path, FILE));
   const { protocol, nodes, cluster, members, former, ran, lost, incarnations } = completed;
   return { protocol, nodes, cluster, members, former, ran, lost, incarnations };
 }
@@ -79,17 +68,9 @@ function ofVersion1(path: string, nodes: unknown): Partial<Record<keyof ClusterF
   return { members: nodes, ran: ran ? nodes : [], lost: [] };
 }
 
-/** Writes it: on disk whole, or as it was before. @throws as {@link diskErrorOf}. */
+/** Writes it: on disk whole, or as it was before. @throws the errors of the disk. */
 export function writeClusterFile(path: string, content: ClusterFile): void {
-  const draft = join(path, `${FILE}.draft`);
-  try {
-    writeFileSync(draft, `${JSON.stringify({ formatVersion: FORMAT_VERSION, ...content }, undefined, 2)}\n`);
-    flushFile(draft);
-    renameSync(draft, join(path, FILE));
-    flushNames(path);
-  } catch (cause) {
-    throw diskErrorOf(join(path, FILE), cause);
-  }
+  writeCheckedJson(join(path, FILE), { formatVersion: FORMAT_VERSION, ...content });
 }
 
 function isClusterFile(content: object): content is ClusterFile {

@@ -10,7 +10,7 @@ import { Disk, type OpenedFolder } from './disk.ts';
 import { diskErrorOf } from './disk-errors.ts';
 import { setAside } from './files.ts';
 import type { FlushTimes } from './flush-times.ts';
-import type { NodeStorage, PreparedNode } from './node-storage.ts';
+import type { NodeStorage, PreparedNode, Repair } from './node-storage.ts';
 
 /** Transactions to a busy store wait this long for others: what is behind anyway is written in large pieces. */
 const STORE_COLLECT_MS = 2000;
@@ -99,16 +99,27 @@ export class DiskStorage implements NodeStorage {
   async prepare(
     names: readonly string[],
     running: (name: string) => Memory | undefined,
+    repair?: Repair,
   ): Promise<PreparedNode[]> {
     this.#folder.reserveIncarnations(names);
-    const [journals, stores] = await bothOrNone(this.#look('journal', names), this.#look('store', names));
+    const look = async (kind: Kind): Promise<Looked[]> =>
+      repair === 'all' ? names.map((name) => this.#outdated(kind, name)) : this.#look(kind, names);
+    const [journals, stores] = await bothOrNone(look('journal'), look('store'));
     const open = [...journals, ...stores].map(({ found }) => found).filter(isOpen);
+    const damage = [...journals, ...stores].map(({ found }) => found).find(isDamage);
+    if (repair === 'report' && damage !== undefined) {
+      for (const { port } of open) port.close();
+      const released = Promise.all(open.map(({ closed }) => closed)).then(() => {});
+      return names.map(() => ({ memory: 'lost', disks: undefined, damage, released }));
+    }
     try {
-      await this.#refuseAmnesia('journal', journals, running);
-      // Whoever runs has its store: one that is damaged is replaced when its node starts.
-      await this.#refuseAmnesia('store', stores, (name) =>
-        running(name) === undefined ? undefined : 'kept',
-      );
+      if (repair === undefined) {
+        await this.#refuseAmnesia('journal', journals, running);
+        // Whoever runs has its store: one that is damaged is replaced when its node starts.
+        await this.#refuseAmnesia('store', stores, (name) =>
+          running(name) === undefined ? undefined : 'kept',
+        );
+      }
       // Before there is an empty journal, which would else look like one that was kept.
       this.#folder.noteMemories(journals.map(({ name, memory }) => ({ name, isLost: memory === 'lost' })));
       const prepared: PreparedNode[] = [];
@@ -156,11 +167,15 @@ export class DiskStorage implements NodeStorage {
       const found = await this.#openFiles(kind, name, !ran);
       if (!found.isEmpty) return { name, found, memory: 'kept' };
       const isLost = kind === 'journal' && this.#folder.hasLost(name);
-      return { name, found, memory: !ran ? 'new' : isLost ? 'lost' : 'kept' };
+      return { name, found, memory: isLost ? 'lost' : ran ? 'kept' : 'new' };
     } catch (error) {
       if (!isDamage(error)) throw error;
       return { name, found: error, memory: ran ? 'lost' : 'new' };
     }
+  }
+
+  #outdated(kind: Kind, name: string): Looked {
+    return { name, found: new OldCopyError(this.#pathOf(kind, name)), memory: 'lost' };
   }
 
   async #refuseAmnesia(

@@ -7,9 +7,17 @@ export interface PreparedNode {
   readonly memory: Memory;
   /** Undefined: the memory of its thread. */
   readonly disks: NodeDisks | undefined;
+  /** Why it has no disks, where damage was to be reported. */
+  readonly damage?: Error;
   /** Resolves when the life has ended and its files are closed. */
   readonly released: Promise<void>;
 }
+
+/**
+ * What to do with the files of a node whose peers run in other processes, so that only these can tell whether it can be repaired.
+ * `report`: if they are damaged, touch nothing and prepare the node without disks. `damaged` and `all`: set those files aside.
+ */
+export type Repair = 'report' | 'damaged' | 'all';
 
 /** What the nodes of a host keep, and which nodes there are. */
 export interface NodeStorage extends AsyncDisposable {
@@ -28,7 +36,11 @@ export interface NodeStorage extends AsyncDisposable {
    * Makes ready for a life of each of these nodes, none of which runs; for all or for none.
    * @param running the memory of a node's life, for one that runs.
    */
-  prepare(names: readonly string[], running: (name: string) => Memory | undefined): Promise<PreparedNode[]>;
+  prepare(
+    names: readonly string[],
+    running: (name: string) => Memory | undefined,
+    repair?: Repair,
+  ): Promise<PreparedNode[]>;
   /** Remembers that these have run, before any of them does. */
   begin(names: readonly string[]): void;
 }

@@ -8,20 +8,25 @@ import {
   type Hello,
   isForConnection,
   packHandshake,
+  type Refusal,
   unpackAnswer,
   type Welcome,
 } from './handshake.ts';
 import { Retries } from './retries.ts';
 import type { Transport } from './transport.ts';
 
+export type Objection = Pick<Refusal, 'reason' | 'isTemporary'>;
+
 /** What a connection is for, and who is told about it. */
 export interface DialerHandlers {
-  /** Where the peer may be, the likeliest first; each try takes the next one. */
-  addresses(): readonly string[];
+  /** Where the peer may be, the likeliest first; each try takes the next one that is defined. */
+  addresses(): readonly (string | undefined)[];
   /** What to say first. */
   hello(): Hello;
-  /** Why the peer is not the one that is meant; undefined when it is. */
-  objection(welcome: Welcome): string | undefined;
+  /** Why this side rejects the peer; undefined if it does not. */
+  objection(welcome: Welcome): Objection | undefined;
+  /** An attempt has failed, and {@link Dialer.failure} says why. `answer` is the peer's, if it was the intended one. */
+  failed?(answer: Welcome | Refusal | undefined): void;
   frame(frame: Uint8Array<ArrayBuffer>): void;
   up(welcome: Welcome): void;
   /** The peer knows of other nodes, or other addresses, than before. */
@@ -46,6 +51,9 @@ export class Dialer {
   #address = '';
   /** What was warned of last: a refusal is repeated with each try. */
   #warned: string | undefined;
+  #failure: string | undefined;
+  /** Why the current attempt was rejected, and the peer's answer. */
+  #rejected: { readonly reason: string; readonly answer: Welcome | Refusal | undefined } | undefined;
 
   constructor(
     peer: string,
@@ -63,6 +71,16 @@ export class Dialer {
 
   get isUp(): boolean {
     return this.#isUp;
+  }
+
+  /** Why there is no connection; undefined while there is one, and until the first attempt has failed. */
+  get failure(): string | undefined {
+    return this.#failure;
+  }
+
+  /** The address of the latest attempt. */
+  get address(): string {
+    return this.#address;
   }
 
   /** False when too much waits, and the frame is lost. */
@@ -93,15 +111,15 @@ export class Dialer {
   }
 
   #dial(): void {
-    const addresses = this.#handlers.addresses();
+    const addresses = [...new Set(this.#handlers.addresses())].filter((address) => address !== undefined);
     this.#address = addresses[this.#tries++ % addresses.length] ?? '';
-    const hello = this.#handlers.hello();
-    const socket = this.#transport.dial(this.#address, hello.from, (isNode) => {
-      if (isNode) connection.send(packHandshake(hello));
-      else this.#refuse(connection, 'its certificate is one of a client');
+    this.#rejected = undefined;
+    const socket = this.#transport.dial(this.#address, this.#handlers.hello().from, (isNode) => {
+      if (isNode) connection.send(packHandshake(this.#handlers.hello()));
+      else this.#refuse(connection, { reason: 'its certificate is one of a client' });
     });
     if (socket === undefined) {
-      this.#retries.later();
+      this.#clock.soon(() => this.#ended(new Error('there is no way to reach it')));
       return;
     }
     let isWelcome = false;
@@ -134,27 +152,29 @@ export class Dialer {
   #takeAnswer(frame: Uint8Array, connection: FrameSocket): boolean {
     const answer = unpackAnswer(frame);
     if (answer?.synod !== 'welcome') {
-      this.#refuse(connection, answer?.reason ?? 'it does not speak this protocol');
+      this.#refuse(connection, answer ?? { reason: 'it does not speak this protocol' }, answer);
       return false;
     }
     const isMeant = this.#peer === ANY_NODE || this.#peer === answer.node;
-    const objection = isMeant ? this.#handlers.objection(answer) : `it is node ${answer.node}`;
+    const objection = isMeant ? this.#handlers.objection(answer) : { reason: `it is node ${answer.node}` };
     if (objection !== undefined) {
-      this.#refuse(connection, objection);
+      this.#refuse(connection, objection, isMeant ? answer : undefined);
       return false;
     }
     connection.trust(answer.version);
     this.#isUp = true;
     this.#retries.succeeded();
     this.#warned = undefined;
+    this.#failure = undefined;
     this.#tries = 0;
     this.#handlers.up(answer);
     return true;
   }
 
-  #refuse(connection: FrameSocket, reason: string): void {
-    this.#retries.refused();
-    if (this.#warned !== reason) {
+  #refuse(connection: FrameSocket, { reason, isTemporary }: Objection, answer?: Welcome | Refusal): void {
+    this.#rejected = { reason, answer };
+    if (isTemporary !== true) this.#retries.refused();
+    if (isTemporary !== true && this.#warned !== reason) {
       this.#warned = reason;
       this.#handlers.warn(new PeerRefusedError(`node ${this.#peer}`, this.#address, reason));
     }
@@ -166,7 +186,9 @@ export class Dialer {
     const wasUp = this.#isUp;
     this.#isUp = false;
     if (this.#isClosed) return;
+    this.#failure = this.#rejected?.reason ?? reason?.message ?? 'the connection was closed';
     this.#retries.later();
     if (wasUp) this.#handlers.down(reason);
+    else this.#handlers.failed?.(this.#rejected?.answer);
   }
 }

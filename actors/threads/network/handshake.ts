@@ -1,5 +1,7 @@
 import { pack, unpack } from '../../codec.ts';
 import { isClients } from '../../host.ts';
+import type { Addresses } from './identity/member-record.ts';
+import { areTexts, isStanding, isText, type Standing } from './identity/standing.ts';
 
 /** A handshake is small: a stranger cannot make anybody keep more than this. */
 export const HANDSHAKE_BYTES_MAX = 64 * 1024;
@@ -9,8 +11,7 @@ export const HANDSHAKE_MS_MAX = 5000;
 /** No node is called so. */
 export const ANY_NODE = '*';
 
-/** Where each node is reached, by name: `host:port`. */
-export type Addresses = Readonly<Record<string, string>>;
+export type { Addresses };
 
 /** The first frame of the one who connects. */
 export interface Hello {
@@ -23,10 +24,12 @@ export interface Hello {
   readonly from: string;
   /** The node that it means to speak to; {@link ANY_NODE}: whichever this is. */
   readonly to: string;
-  /** The id of a node's data folder, so that one that has lost its data is known. */
+  /** The id of a node. Releases without standings use it to recognize one that has lost its data. */
   readonly folder?: string;
   /** Where a node is reached. */
   readonly address?: string;
+  /** Undefined for clients, and for releases up to data format 5. */
+  readonly standing?: Standing;
 }
 
 /** The answer to a {@link Hello} that fits. */
@@ -40,15 +43,25 @@ export interface Welcome {
   readonly addresses: Addresses;
   /** Nodes that were removed from the cluster: nobody is to look for them. */
   readonly removed?: readonly string[];
+  readonly standing?: Standing;
 }
 
 /** The answer to one that does not fit; the connection ends with it. */
 export interface Refusal {
   readonly synod: 'refusal';
   readonly reason: string;
+  /** One side is still starting. That is no fault, so nobody is warned, and the next attempt comes soon. */
+  readonly isTemporary?: boolean;
+  readonly standing?: Standing;
 }
 
-export function packHandshake(message: Hello | Welcome | Refusal): Uint8Array<ArrayBuffer> {
+/** Precedes a node's frames whenever its number of flushed journal transactions has changed. */
+export interface Progress {
+  readonly synod: 'progress';
+  readonly writes: number;
+}
+
+export function packHandshake(message: Hello | Welcome | Refusal | Progress): Uint8Array<ArrayBuffer> {
   return pack(message);
 }
 
@@ -67,12 +80,13 @@ export function unpackHello(frame: Uint8Array): Hello | undefined {
   const areVersions = Number.isSafeInteger(versions?.min) && Number.isSafeInteger(versions?.max);
   const isWhole = areVersions && [cluster, from, to].every(isText);
   const isNodeWhole = isWhole && (isClients(from!) || [protocol, folder, address].every(isText));
-  return isNodeWhole ? (hello as Hello) : undefined;
+  return isNodeWhole && hasValidStanding(hello) ? (hello as Hello) : undefined;
 }
 
 /** Undefined for anything but an answer to a {@link Hello}. */
 export function unpackAnswer(frame: Uint8Array): Welcome | Refusal | undefined {
   const answer = unpackObject(frame) as Partial<Welcome> & Partial<Refusal>;
+  if (!hasValidStanding(answer)) return undefined;
   if ((answer as Refusal)?.synod === 'refusal')
     return isText(answer.reason) ? (answer as Refusal) : undefined;
   if (answer?.synod !== 'welcome') return undefined;
@@ -80,10 +94,24 @@ export function unpackAnswer(frame: Uint8Array): Welcome | Refusal | undefined {
   const isWhole =
     Number.isSafeInteger(version) &&
     [protocol, node, folder].every(isText) &&
-    areAddresses(addresses) &&
+    areTexts(addresses) &&
     Array.isArray(removed) &&
     removed.every(isText);
   return isWhole ? (answer as Welcome) : undefined;
+}
+
+/** Undefined for any other frame. */
+export function unpackProgress(frame: Uint8Array): Progress | undefined {
+  const progress = isForConnection(frame)
+    ? (unpackObject(frame) as Partial<Progress> | undefined)
+    : undefined;
+  return progress?.synod === 'progress' && Number.isSafeInteger(progress.writes)
+    ? (progress as Progress)
+    : undefined;
+}
+
+function hasValidStanding(message: { readonly standing?: unknown } | undefined): boolean {
+  return message?.standing === undefined || isStanding(message.standing);
 }
 
 function unpackObject(frame: Uint8Array): object | undefined {
@@ -93,12 +121,4 @@ function unpackObject(frame: Uint8Array): object | undefined {
   } catch {
     return undefined;
   }
-}
-
-function areAddresses(value: unknown): value is Addresses {
-  return typeof value === 'object' && value !== null && Object.values(value).every(isText);
-}
-
-function isText(value: unknown): value is string {
-  return typeof value === 'string' && value !== '';
 }

@@ -24,7 +24,7 @@ export interface ListenerHandlers {
   /** It is let in. */
   opened(hello: Hello, connection: FrameSocket): void;
   closed(hello: Hello, connection: FrameSocket): void;
-  frame(frame: Uint8Array<ArrayBuffer>, from: string): void;
+  frame(frame: Uint8Array<ArrayBuffer>, hello: Hello): void;
   /** A connection was refused; one line of log. */
   refused(from: string, reason: string): void;
 }
@@ -63,13 +63,22 @@ export class Listener {
     }
     this.#strangers += 1;
     let hello: Hello | undefined;
+    let isAnswered = false;
     const connection = new FrameSocket(socket, this.#clock, HANDSHAKE_BYTES_MAX, {
       frame: (frame) => {
         if (hello !== undefined) {
-          this.#handlers.frame(frame, hello.from);
+          this.#handlers.frame(frame, hello);
           return;
         }
-        hello = this.#greet(frame, mayBeNode, connection, from);
+        // A connection that was refused gets no second handshake.
+        if (isAnswered) return;
+        const received = unpackHello(frame);
+        if (received === undefined) {
+          connection.destroy(new Error('it does not speak this protocol'));
+          return;
+        }
+        isAnswered = true;
+        hello = this.#greet(received, mayBeNode, connection, from);
         if (hello === undefined) return;
         this.#strangers -= 1;
         this.#handlers.opened(hello, connection);
@@ -82,7 +91,7 @@ export class Listener {
           return;
         }
         this.#strangers -= 1;
-        if (reason !== undefined) this.#handlers.refused(from, reason.message);
+        if (reason !== undefined && !isAnswered) this.#handlers.refused(from, reason.message);
       },
     });
     this.#connections.add(connection);
@@ -92,12 +101,7 @@ export class Listener {
   }
 
   /** The handshake of who is let in. */
-  #greet(frame: Uint8Array, mayBeNode: boolean, connection: FrameSocket, from: string): Hello | undefined {
-    const hello = unpackHello(frame);
-    if (hello === undefined) {
-      connection.destroy(new Error('it does not speak this protocol'));
-      return undefined;
-    }
+  #greet(hello: Hello, mayBeNode: boolean, connection: FrameSocket, from: string): Hello | undefined {
     const answer = this.#handlers.answer(hello, mayBeNode);
     connection.send(packHandshake(answer));
     if (answer.synod === 'welcome') {
@@ -105,7 +109,7 @@ export class Listener {
       this.#toldRefusals.clear();
       return hello;
     }
-    this.#noteRefusal(hello.from, from, answer.reason);
+    if (answer.isTemporary !== true) this.#noteRefusal(hello.from, from, answer.reason);
     connection.end();
     return undefined;
   }

@@ -1,25 +1,30 @@
 import type { Envelope } from '../../address.ts';
-import { NoSuchNodeError, NotHereError } from '../../errors.ts';
+import { NoSuchNodeError, NotHereError, type SynodError } from '../../errors.ts';
 import { CLIENTS, type Host, type HostHandlers, type LinkDirection } from '../../host.ts';
 import type { InspectionEvent } from '../../inspection.ts';
 import type { NodeTally } from '../../tally.ts';
 import type { TraceOptions, TraceRecord } from '../../trace.ts';
 import type { ActorSelection, ActorView, NodeAnswers } from '../../views.ts';
-import { type Clock, type Random, seededRandom } from '../../world.ts';
-import { freshId, freshSeed, realClock } from '../real-time.ts';
+import type { Clock, Random } from '../../world.ts';
+import { freshId } from '../real-time.ts';
 import type { ThreadHost } from '../thread-host.ts';
 import type { Addresses } from './handshake.ts';
-import type { TransportSettings } from './open-transport.ts';
+import type { ClusterView } from './identity/member-record.ts';
 import { RemoteNodes } from './remote-nodes.ts';
+import type { Transport } from './transport.ts';
 
 export interface MemberHostOptions {
   readonly cluster: string;
   /** All nodes, the own one among them. */
   readonly addresses: Addresses;
-  readonly transport: TransportSettings;
+  readonly world: { readonly clock: Clock; readonly random: Random };
+  readonly openTransport: (warn: (error: Error) => void) => Transport;
   readonly clients: string;
   /** Runs the node of this process; undefined where there are only clients. */
   readonly threads: ThreadHost | undefined;
+  /** The cluster that a process without a node has found. */
+  readonly located?: ClusterView | undefined;
+  readonly followsRestore?: boolean;
 }
 
 /** A name for the clients of this process that no other process has. */
@@ -31,21 +36,41 @@ const NOBODY: HostHandlers = { receive: () => {}, ended: () => {}, warn: () => {
 
 /** A host of one node, or none, of a cluster whose others run in processes of their own: on this machine or on others. */
 export class MemberHost implements Host {
-  readonly clock: Clock = realClock;
+  readonly clock: Clock;
   readonly random: Random;
   readonly clients: string;
   readonly own: readonly string[];
-  readonly former: readonly string[] = [];
+  readonly #openTransport: MemberHostOptions['openTransport'];
   readonly #threads: ThreadHost | undefined;
   readonly #remote: RemoteNodes;
   #handlers = NOBODY;
+  #isDisposed = false;
 
-  constructor({ threads, ...options }: MemberHostOptions) {
+  constructor({ threads, world, openTransport, located, ...options }: MemberHostOptions) {
     this.clients = options.clients;
     this.own = threads?.nodes ?? [];
-    this.random = threads?.random ?? seededRandom(freshSeed());
+    this.clock = world.clock;
+    this.random = world.random;
     this.#threads = threads;
     this.#remote = new RemoteNodes({ ...options, own: this.own[0] }, this, () => this.#handlers);
+    this.#openTransport = openTransport;
+    if (located !== undefined) this.#remote.pin.pin(located);
+  }
+
+  get former(): readonly string[] {
+    return this.#remote.removed;
+  }
+
+  get roster(): ClusterView['roster'] | undefined {
+    return this.#remote.pin.roster;
+  }
+
+  get replacement(): SynodError | undefined {
+    return this.#remote.replacement;
+  }
+
+  whyDown(node: string): string | undefined {
+    return this.#remote.whyDown(node);
   }
 
   get nodes(): readonly string[] {
@@ -58,14 +83,19 @@ export class MemberHost implements Host {
   }
 
   async open(): Promise<void> {
-    await this.#threads?.open();
-    this.#remote.open();
+    if (this.#threads === undefined) this.#openRemote();
+    else await this.#threads.open();
   }
 
   /** Starts the own node. The others are started where they are. */
   async start(nodes: readonly string[]): Promise<void> {
     for (const node of nodes) this.#assertOwn(node, 'start it');
     await this.#threads?.start(nodes);
+    // Only now is it known which cluster the clients of this process belong to.
+    const view = this.#threads?.clusterOf(this.own[0]!);
+    if (view === undefined) return;
+    this.#remote.pin.pin(view);
+    this.#openRemote();
   }
 
   /** The node must run already, in a process of its own. */
@@ -123,8 +153,14 @@ export class MemberHost implements Host {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#isDisposed = true;
     this.#remote.close();
     await this.#threads?.[Symbol.asyncDispose]();
+  }
+
+  #openRemote(): void {
+    if (this.#remote.isOpen || this.#isDisposed) return;
+    this.#remote.open(this.#openTransport((error) => this.#handlers.warn(error)));
   }
 
   #threadsOf(node: string): ThreadHost | undefined {

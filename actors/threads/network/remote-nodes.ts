@@ -1,31 +1,39 @@
 import type { Envelope } from '../../address.ts';
 import { packFrames, unpackFrame } from '../../codec.ts';
-import { NotReachedError } from '../../errors.ts';
+import { NotReachedError, type SynodError } from '../../errors.ts';
 import type { HostHandlers } from '../../host.ts';
 import type { Clock, Random } from '../../world.ts';
-import { Dialer } from './dialer.ts';
+import { ClusterPin } from './cluster-pin.ts';
+import { Dialer, type Objection } from './dialer.ts';
 import type { Addresses, Hello, Welcome } from './handshake.ts';
-import { openTransport, type TransportSettings } from './open-transport.ts';
+import { ClusterChangedError, ClusterRestoredError } from './identity/errors.ts';
+import { sortedNames } from './identity/roster.ts';
 import type { Transport } from './transport.ts';
 import { WIRE } from './wire.ts';
 
 export interface RemoteNodesOptions {
   readonly cluster: string;
   readonly addresses: Addresses;
-  readonly transport: TransportSettings;
   /** The name of the clients of this process. */
   readonly clients: string;
   /** A node that runs here, if there is one. */
   readonly own: string | undefined;
+  /** Whether the clients continue with a cluster that is restored from a backup of theirs. */
+  readonly followsRestore?: boolean;
 }
 
 /** Connects the clients of this process with the nodes of others. */
 export class RemoteNodes {
+  readonly pin = new ClusterPin();
   readonly #options: RemoteNodesOptions;
   readonly #world: { readonly clock: Clock; readonly random: Random };
   readonly #handlers: () => HostHandlers;
   readonly #addresses: Map<string, string>;
   readonly #dialers = new Map<string, Dialer>();
+  readonly #removed = new Set<string>();
+  /** Connected nodes that are themselves connected with a majority. */
+  readonly #withQuorum = new Set<string>();
+  #replacement: SynodError | undefined;
   #transport: Transport | undefined;
 
   constructor(
@@ -41,16 +49,35 @@ export class RemoteNodes {
 
   /** The nodes that are known, in the order of their numbers; the own one among them. */
   get names(): string[] {
-    return [...this.#addresses.keys()].sort((a, b) => Number(a) - Number(b));
+    return sortedNames(this.#addresses.keys());
+  }
+
+  get removed(): string[] {
+    return [...this.#removed];
+  }
+
+  /** Set while another cluster has a majority at these addresses, and the pinned one has none. */
+  get replacement(): SynodError | undefined {
+    return this.#replacement;
+  }
+
+  get isOpen(): boolean {
+    return this.#transport !== undefined;
   }
 
   isUp(node: string): boolean {
     return this.#dialers.get(node)?.isUp === true;
   }
 
-  open(): void {
-    const { transport } = this.#options;
-    this.#transport = openTransport(transport, this.#world, (error) => this.#handlers().warn(error));
+  /** Why a node is not connected; undefined if it is, or has not been tried yet. */
+  whyDown(node: string): string | undefined {
+    const dialer = this.#dialers.get(node);
+    if (dialer === undefined) return this.#removed.has(node) ? 'it was removed' : undefined;
+    return dialer.failure && `${dialer.address}: ${dialer.failure}`;
+  }
+
+  open(transport: Transport): void {
+    this.#transport = transport;
     for (const node of this.#addresses.keys()) this.#connect(node);
   }
 
@@ -70,8 +97,7 @@ export class RemoteNodes {
 
   /** It is not asked for any more. */
   forget(node: string): void {
-    this.#dialers.get(node)?.close();
-    this.#dialers.delete(node);
+    this.#disconnect(node);
     this.#addresses.delete(node);
   }
 
@@ -82,20 +108,33 @@ export class RemoteNodes {
 
   #connect(node: string): void {
     if (node === this.#options.own || this.#dialers.has(node)) return;
-    const dialer = new Dialer(node, this.#world, this.#transport!, {
-      addresses: () => [this.#addresses.get(node)].filter((address) => address !== undefined),
+    const dialer: Dialer = new Dialer(node, this.#world, this.#transport!, {
+      addresses: () => [this.#addresses.get(node), this.#options.addresses[node]],
       hello: () => this.#hello(node),
-      objection: () => undefined,
-      frame: (frame) => this.#receive(frame, node),
+      objection: (welcome) => this.#judge(welcome, dialer.address),
+      frame: (frame) => {
+        if (this.#dialers.get(node) === dialer) this.#receive(frame, node);
+      },
       up: (welcome) => {
         this.#learn(welcome);
         this.#handlers().started?.(node);
       },
-      news: (welcome) => this.#learn(welcome),
-      down: (reason) => this.#handlers().ended(node, new NotReachedError(`node ${node}`, undefined, reason)),
+      news: (welcome) => {
+        if (this.#dialers.get(node) === dialer) this.#learn(welcome);
+      },
+      down: (reason) => {
+        this.#withQuorum.delete(node);
+        this.#handlers().ended(node, new NotReachedError(`node ${node}`, undefined, reason));
+      },
       warn: (error) => this.#handlers().warn(error),
     });
     this.#dialers.set(node, dialer);
+  }
+
+  #disconnect(node: string): void {
+    this.#dialers.get(node)?.close();
+    this.#dialers.delete(node);
+    this.#withQuorum.delete(node);
   }
 
   #hello(to: string): Hello {
@@ -103,18 +142,46 @@ export class RemoteNodes {
     return { synod: 'hello', versions: { min: WIRE.min, max: WIRE.max }, cluster, from: clients, to };
   }
 
-  /** Nodes know where others are, also those that were added or have moved since this process began. */
-  #learn({ node, addresses, removed = [] }: Welcome): void {
-    // They stay among the names until whoever knows the members forgets them.
-    for (const name of removed) {
-      if (this.isUp(name)) continue;
-      this.#dialers.get(name)?.close();
-      this.#dialers.delete(name);
+  #judge({ node, standing }: Welcome, address: string): Objection | undefined {
+    const difference = standing && this.pin.differenceTo(standing);
+    if (standing === undefined || difference === undefined) return undefined;
+    const objection = { reason: `it belongs to another cluster: ${difference}` };
+    // A single node of another cluster says nothing about the pinned one.
+    if (!standing.hasQuorum || this.#withQuorum.size > 0) return objection;
+    if (this.#options.followsRestore !== true || !this.pin.isSuccessor(standing)) {
+      const isNews = this.#replacement === undefined;
+      this.#replacement ??= new ClusterChangedError(address, difference);
+      if (isNews) this.#handlers().warn(this.#replacement);
+      return objection;
     }
+    this.pin.follow(standing);
+    this.#removed.clear();
+    for (const other of [...this.#dialers.keys()].filter((name) => name !== node)) {
+      const wasUp = this.isUp(other);
+      this.forget(other);
+      if (wasUp)
+        this.#handlers().ended(other, new NotReachedError(`node ${other}`, 'its cluster was replaced'));
+    }
+    this.#handlers().warn(new ClusterRestoredError(address, standing.roster.cluster));
+    this.#handlers().restored?.();
+    return undefined;
+  }
+
+  /** Nodes know where others are, also those that were added or have moved since this process began. */
+  #learn({ node, addresses, removed = [], standing }: Welcome): void {
+    if (standing !== undefined) this.pin.pin(standing);
+    if (standing?.hasQuorum === false) this.#withQuorum.delete(node);
+    else this.#withQuorum.add(node);
+    if (this.#withQuorum.size > 0) this.#replacement = undefined;
+    for (const name of removed) this.#removed.add(name);
+    // They stay among the names until whoever knows the members forgets them.
+    for (const name of this.#removed) if (!this.isUp(name)) this.#disconnect(name);
     for (const [name, address] of Object.entries(addresses)) {
-      if (name === node || this.#dialers.get(name)?.isUp === true) continue;
+      if (name === node || this.isUp(name) || this.#removed.has(name)) continue;
       this.#addresses.set(name, address);
       this.#connect(name);
+      // The node has just connected with one more peer, perhaps this one.
+      this.#dialers.get(name)?.hurry();
     }
   }
 

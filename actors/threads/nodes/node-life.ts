@@ -7,6 +7,7 @@ import type { NodeAnswers, NodeQuestion } from '../../views.ts';
 import type { Cancel } from '../../world.ts';
 import { createLink, Link } from '../links/link.ts';
 import type { PeerLink } from '../links/link-table.ts';
+import type { ClusterView } from '../network/identity/member-record.ts';
 import { realClock } from '../real-time.ts';
 import { packError, unpackError } from '../thread-errors.ts';
 import { deferred } from '../worker-threads.ts';
@@ -56,6 +57,7 @@ export class NodeLife {
   readonly #drained = deferred();
   readonly #linked = new Map<number, () => void>();
   readonly #asked = new Map<number, (answer: unknown) => void>();
+  #cluster: ClusterView | undefined;
   #requests = 0;
   #wasRunning = false;
   #wasTold = false;
@@ -95,6 +97,11 @@ export class NodeLife {
   /** Whether the actors run. */
   get isRunning(): boolean {
     return this.#wasRunning && !this.#abort.signal.aborted && !this.#isOver;
+  }
+
+  /** The cluster that it was admitted to; undefined where all nodes run in one process. */
+  get cluster(): ClusterView | undefined {
+    return this.#cluster;
   }
 
   /** How it ended. */
@@ -215,7 +222,11 @@ export class NodeLife {
       case 'opened':
         this.#mayAbort = true;
         if (this.#endsWhenOpen) this.#abort.abort();
-        else this.#limitLoading();
+        else if (!message.awaitsAdmission) this.#limitLoading();
+        return;
+      case 'admitted':
+        this.#cluster = message.cluster;
+        this.#limitLoading();
         return;
       case 'startingWorkers':
         this.#startingWorkers = message.count;

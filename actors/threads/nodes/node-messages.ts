@@ -7,6 +7,7 @@ import type { NodeAnswers, NodeQuestion } from '../../views.ts';
 import type { FlushTimes } from '../disk/flush-times.ts';
 import type { LinkEnd } from '../links/link.ts';
 import type { PeerLink } from '../links/link-table.ts';
+import type { ClusterView } from '../network/identity/member-record.ts';
 import type { NetworkSettings } from '../network/node-network.ts';
 import type { PackedError } from '../thread-errors.ts';
 import type { WorkerLimits } from '../workers/worker-messages.ts';
@@ -19,6 +20,16 @@ export interface NodeDisks {
   readonly storeDisk: MessagePort;
   /** Where the times of flushes go. */
   readonly flushTimes: FlushTimes;
+}
+
+/** How a node takes part in a cluster of several processes. */
+export interface NodeMembership extends NetworkSettings {
+  /** The id of its data folder. */
+  readonly folder: string;
+  /** Where it stores its identity. */
+  readonly nodeFolder: string;
+  /** Set if its files cannot be opened. Then it only finds out whether its peers can repair it. */
+  readonly damage: PackedError | undefined;
 }
 
 /** How much is traced: nothing, what somebody watches, or all. */
@@ -40,7 +51,7 @@ export interface NodeThreadTask {
   /** The name of this process's clients. */
   readonly clients: string;
   /** How nodes and clients of other processes are reached; undefined: there are none. */
-  readonly network: NetworkSettings | undefined;
+  readonly network: NodeMembership | undefined;
   readonly seed: number;
   /** The time of all nodes: see {@link PausableTime}. */
   readonly time: SharedArrayBuffer;
@@ -76,7 +87,9 @@ export type HostMessage =
 /** What a node's thread tells the host. */
 export type NodeMessage =
   /** Its files are open, or it has none: from now on its thread may end at any instruction. */
-  | { readonly type: 'opened' }
+  | { readonly type: 'opened'; readonly awaitsAdmission: boolean }
+  /** Its peers have admitted it to this cluster, and it loads its program. */
+  | { readonly type: 'admitted'; readonly cluster: ClusterView }
   /** The number of workers that the node is waiting for. */
   | { readonly type: 'startingWorkers'; readonly count: number }
   /** `graceMs` is undefined if the program does not drain. */

@@ -13,12 +13,16 @@ import { flushOutput } from '../flush-output.ts';
 import { Inbound } from '../links/inbound.ts';
 import { Link, type LinkEnd } from '../links/link.ts';
 import type { PeerLink } from '../links/link-table.ts';
+import type { Admission } from '../network/identity/local-member.ts';
+import { MarkedJournal } from '../network/identity/marked-journal.ts';
+import { memberFileIn } from '../network/identity/member-record.ts';
 import { NodeNetwork } from '../network/node-network.ts';
+import { openTransport } from '../network/open-transport.ts';
 import { realClock, timeMs } from '../real-time.ts';
-import { packError } from '../thread-errors.ts';
+import { packError, unpackError } from '../thread-errors.ts';
 import { NodeWorkers } from '../workers/node-workers.ts';
 import { NodeClock } from './node-clock.ts';
-import type { HostMessage, NodeMessage, NodeThreadTask, Tracing } from './node-messages.ts';
+import type { HostMessage, NodeMembership, NodeMessage, NodeThreadTask, Tracing } from './node-messages.ts';
 import { PausableTime } from './pausable-time.ts';
 import { ThreadTrace, TraceBatch, TracedJournal } from './thread-trace.ts';
 
@@ -93,7 +97,7 @@ export class ThreadWorld implements World {
 
   /** Opens the journal and the store, and loads the program; the host says when to run it. @throws what either throws. */
   async load(): Promise<void> {
-    const { name, nodes, disks, memory, program, flushesItself, journalBytesMax } = this.#task;
+    const { name, nodes, disks, network, program, flushesItself, journalBytesMax } = this.#task;
     const { clock, random } = this;
     if (disks === undefined) {
       // A flush that ends inside of its turn would let go of what it holds before what goes early.
@@ -108,32 +112,53 @@ export class ThreadWorld implements World {
       const store = new LmdbJournal(storeFolder, storeDisk, { flushesItself: false, failed });
       this.#store = this.#traced('store', store);
     }
-    this.tell({ type: 'opened' });
+    this.tell({ type: 'opened', awaitsAdmission: network !== undefined });
+    const { memory, founders } = (network && (await this.#awaitAdmission(network))) ?? {
+      memory: this.#task.memory,
+    };
     const { journal, store } = this;
     const inject = this.#node.inject.bind(this.#node);
     const tracer = () => this.traceState;
     const context = { node: name, nodes, memory, journal, store, random, clock, timeMs, inject, tracer };
     const alarm = clock.alarm.bind(clock);
     const startWorker = this.#workers.start.bind(this.#workers);
-    const loaded = await loadProgram(program, { ...context, journalBytesMax, alarm, startWorker });
+    const loaded = await loadProgram(program, { ...context, founders, journalBytesMax, alarm, startWorker });
     this.#program = loaded;
     this.#node.load(loaded);
-    await this.#openNetwork(loaded);
     this.tell({ type: 'loaded', graceMs: loaded.drain?.graceMs });
   }
 
-  async #openNetwork({ removedNodes }: Program): Promise<void> {
-    const { name, network } = this.#task;
-    if (network === undefined) return;
-    this.#network = new NodeNetwork(name, network, this, {
-      receive: (frame, from) => {
-        if (this.#isRunning) this.#inboundFrom(from).take(frame);
-      },
-      down: (peer) => this.#notePeerDown(peer),
-      warn: (error) => this.warn(error),
-      ...(removedNodes && { removedNodes }),
+  /** Resolves when the peers have admitted the node. If they never will, the node fails. */
+  #awaitAdmission({ nodeFolder, damage, ...settings }: NodeMembership): Promise<Admission> {
+    const { name, memory } = this.#task;
+    const warn = (error: Error): void => this.warn(error);
+    const journal =
+      damage === undefined ? new MarkedJournal(this.journal, this.clock, memory === 'kept') : undefined;
+    this.#journal = journal ?? this.journal;
+    const own = {
+      name,
+      memory,
+      journal,
+      store: memberFileIn(nodeFolder),
+      damage: damage && unpackError(damage),
+    };
+    const transport = openTransport(settings.transport, this, warn);
+    return new Promise((resolve, reject) => {
+      const network: NodeNetwork = new NodeNetwork({ ...settings, ...own, transport }, this, {
+        admitted: (admission) => {
+          this.tell({ type: 'admitted', cluster: network.member.view });
+          resolve(admission);
+        },
+        failed: (error) => this.#fail(error),
+        receive: (frame, from) => {
+          if (this.#isRunning) this.#inboundFrom(from).take(frame);
+        },
+        down: (peer) => this.#notePeerDown(peer),
+        warn,
+      });
+      this.#network = network;
+      network.open().catch(reject);
     });
-    await this.#network.open();
   }
 
   /** Tells the host. */
@@ -299,6 +324,7 @@ export class ThreadWorld implements World {
     for (const [peer, end] of this.#unlinked ?? []) this.#connect(peer, end);
     this.#unlinked = undefined;
     try {
+      this.#network?.serve(this.#program!);
       this.#node.begin();
     } catch (error) {
       this.failed(error);

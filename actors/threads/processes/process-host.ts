@@ -8,8 +8,10 @@ import type { NodeTally } from '../../tally.ts';
 import type { ActorSelection, ActorView, NodeAnswers } from '../../views.ts';
 import { type Clock, type Random, seededRandom } from '../../world.ts';
 import { LinkTable } from '../links/link-table.ts';
+import { OPEN_POLICY } from '../network/identity/member-list.ts';
 import { clientsOfThisProcess } from '../network/member-host.ts';
 import { memberThreadOptions } from '../network/member-threads.ts';
+import { openTransport } from '../network/open-transport.ts';
 import { RemoteNodes } from '../network/remote-nodes.ts';
 import { freshSeed, realClock } from '../real-time.ts';
 import type { ThreadHostOptions } from '../thread-host-options.ts';
@@ -69,7 +71,7 @@ export class ProcessHost implements Host {
   constructor(options: ProcessHostOptions) {
     this.#options = options;
     this.#members = options.nodes;
-    const network = { cluster: CLUSTER, addresses: {}, transport: TCP, clients: this.clients };
+    const network = { cluster: CLUSTER, addresses: {}, clients: this.clients };
     this.#remote = new RemoteNodes({ ...network, own: undefined }, this, () => ({
       receive: (envelopes, from) => this.#handlers.receive(envelopes, from),
       started: (node) => this.#places.get(node)?.connected.resolve(),
@@ -91,7 +93,7 @@ export class ProcessHost implements Host {
   }
 
   async open(): Promise<void> {
-    if (!this.#isOpen) this.#remote.open();
+    if (!this.#isOpen) this.#remote.open(openTransport(TCP, this, (error) => this.#handlers.warn(error)));
     this.#isOpen = true;
   }
 
@@ -229,6 +231,9 @@ export class ProcessHost implements Host {
     const network = {
       cluster: CLUSTER,
       protocol,
+      // This host manages the members itself.
+      policy: OPEN_POLICY,
+      joins: false,
       listen: addresses[name]!,
       addresses,
       transport: TCP,

@@ -102,8 +102,8 @@ export class Processes implements AsyncDisposable {
 
   /** The nodes that a node looks for. */
   peersOf(node: number): readonly string[] {
-    const file = join(this.#folder, String(node), String(node), 'peers.json');
-    return Object.keys(JSON.parse(readFileSync(file, 'utf8')));
+    const file = join(this.#folder, String(node), String(node), 'member.json');
+    return Object.keys(JSON.parse(readFileSync(file, 'utf8')).addresses);
   }
 
   async end(node: number, signal: NodeJS.Signals): Promise<void> {

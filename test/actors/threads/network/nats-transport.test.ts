@@ -5,12 +5,13 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { loadNats } from '../../../../actors/threads/network/nats-library.ts';
 import type { NatsSettings } from '../../../../actors/threads/network/nats-transport.ts';
-import { type NetworkSettings, NodeNetwork } from '../../../../actors/threads/network/node-network.ts';
+import type { NodeNetwork } from '../../../../actors/threads/network/node-network.ts';
 import { realClock } from '../../../../actors/threads/real-time.ts';
-import { pause, seededRandom } from '../../../../actors/world.ts';
+import { pause } from '../../../../actors/world.ts';
 import { ROOT } from '../../../files.ts';
 import { natsAccount } from '../../../nats-account.ts';
 import { NatsServer, needsNatsServer } from '../../../nats-server.ts';
+import { type StationOptions, stationNetwork } from './station.ts';
 
 interface Station {
   readonly network: NodeNetwork;
@@ -41,23 +42,22 @@ describe('the network of a node, by way of NATS', function () {
 
   async function station(
     name: '0' | '1',
-    changes: Partial<NetworkSettings> = {},
+    changes: Partial<StationOptions> = {},
     account: Partial<NatsSettings> = {},
   ): Promise<Station> {
     const received: Buffer[] = [];
     const warnings: string[] = [];
-    const settings: NetworkSettings = {
+    const settings: StationOptions = {
       cluster: 'test',
       protocol: 'raft',
       listen: addresses[name],
       addresses,
       transport: { kind: 'nats', servers: [server.address], ...account },
       folder: `folder of ${name}`,
-      peersFile: join(folder, `${name}.json`),
+      nodeFolder: join(folder, name),
       ...changes,
     };
-    const world = { clock: realClock, random: seededRandom(1) };
-    const network = new NodeNetwork(name, settings, world, {
+    const network = stationNetwork(name, settings, {
       receive: (frame) => received.push(Buffer.from(frame)),
       down: () => {},
       warn: (error) => warnings.push(error.message),

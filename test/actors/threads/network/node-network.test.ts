@@ -5,12 +5,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { pack } from '../../../../actors/codec.ts';
-import { type NetworkSettings, NodeNetwork } from '../../../../actors/threads/network/node-network.ts';
+import type { NodeNetwork } from '../../../../actors/threads/network/node-network.ts';
 import type { TransportSettings } from '../../../../actors/threads/network/open-transport.ts';
 import { freeAddress } from '../../../../actors/threads/processes/free-address.ts';
 import { realClock } from '../../../../actors/threads/real-time.ts';
 import { pause, seededRandom } from '../../../../actors/world.ts';
 import { ROOT } from '../../../files.ts';
+import { type StationOptions, stationNetwork } from './station.ts';
 
 interface Station {
   readonly network: NodeNetwork;
@@ -46,28 +47,27 @@ describe('the network of a node', () => {
 
   async function station(
     name: string,
-    changes: Partial<NetworkSettings> = {},
+    changes: Partial<StationOptions> = {},
     removedNodes: () => readonly string[] = () => [],
   ): Promise<Station> {
     const received: string[] = [];
     const warnings: string[] = [];
     const down: string[] = [];
-    const settings: NetworkSettings = {
+    const settings: StationOptions = {
       cluster: 'test',
       protocol: 'raft',
       listen: addresses[name]!,
       addresses,
       transport: { kind: 'tcp' },
       folder: `folder of ${name}`,
-      peersFile: join(folder, `${name}.json`),
+      nodeFolder: join(folder, name),
+      removed: removedNodes,
       ...changes,
     };
-    const world = { clock: realClock, random: seededRandom(1) };
-    const network = new NodeNetwork(name, settings, world, {
+    const network = stationNetwork(name, settings, {
       receive: (frame, from) => received.push(`${from}: ${Buffer.from(frame)}`),
       down: (peer) => down.push(peer),
       warn: (error) => warnings.push(error.message),
-      removedNodes,
     });
     open.push(network);
     await network.open();
@@ -75,10 +75,7 @@ describe('the network of a node', () => {
   }
 
   /** The reason why two do not talk to each other. */
-  async function refusalOf(
-    first: Partial<NetworkSettings>,
-    second: Partial<NetworkSettings>,
-  ): Promise<string> {
+  async function refusalOf(first: Partial<StationOptions>, second: Partial<StationOptions>): Promise<string> {
     const one = await station('0', first);
     const other = await station('1', second);
     await until(() => one.warnings.length > 0 && other.warnings.length > 0);
@@ -136,21 +133,23 @@ describe('the network of a node', () => {
     await until(() => one.network.reaches('1') && other.network.reaches('0'));
     removed.push('1');
     other.network.close();
-    const peers = () => Object.keys(JSON.parse(readFileSync(join(folder, '0.json'), 'utf8')));
+    const peers = () =>
+      Object.keys(JSON.parse(readFileSync(join(folder, '0', 'member.json'), 'utf8')).addresses);
     await until(() => peers().length === 0);
     const back = await station('1');
     await until(() => back.warnings.length > 0);
     expect(back.warnings[0]).to.match(/node 1 was removed from the cluster/);
-    back.network.close();
+    one.network.close();
     const again = await station('1');
     await until(() => again.warnings.length > 0);
-    // It would go on for as long as somebody starts that node again.
-    expect(one.warnings.filter((warning) => /removed/.test(warning))).to.have.length(1);
+    expect(again.warnings[0], 'it remembers that without a peer').to.match(
+      /node 1 was removed from the cluster/,
+    );
     expect(one.network.reaches('1')).to.equal(false);
     expect(peers()).to.deep.equal([]);
   });
 
-  const REFUSED: readonly (readonly [string, Partial<NetworkSettings>, RegExp])[] = [
+  const REFUSED: readonly (readonly [string, Partial<StationOptions>, RegExp])[] = [
     ['of another cluster', { cluster: 'other' }, /it is of cluster 'other', and node 0 of 'test'/],
     ['that speaks another protocol', { protocol: 'paxos' }, /it speaks paxos, and node 0 raft/],
   ];
@@ -166,9 +165,13 @@ describe('the network of a node', () => {
     await until(() => one.network.reaches('1') && other.network.reaches('0'));
     for (const network of open.splice(0)) network.close();
     await until(() => !one.network.reaches('1') && !other.network.reaches('0'));
-    expect(await refusalOf({}, { folder: 'an empty one' })).to.contain(
-      'node 1 comes with another data folder than before',
+    const again = await station('0');
+    const wiped = await station('1', { folder: 'an empty one', nodeFolder: join(folder, 'empty') });
+    await until(() => wiped.warnings.length > 0);
+    expect(wiped.warnings[0]).to.contain(
+      'the data folder of node 1 is empty, but the node has run in cluster',
     );
+    expect(again.network.reaches('1')).to.equal(false);
   });
 
   it('lets nobody speak as a node who has the certificate of a client, or of a stranger', async () => {

@@ -1,0 +1,220 @@
+import { NodeRemovedError, OutdatedNodeError, RejoinRequest } from './errors.ts';
+import { contradictionOf, type MemberList } from './member-list.ts';
+import type { ClusterView, MemberRecord } from './member-record.ts';
+import { differenceOf, isSameCluster } from './roster.ts';
+import { isEstablished, type NodeStatus, type Standing } from './standing.ts';
+
+/*
+ * Before a node takes part in its protocol, it asks its peers what they know about it. This file decides what follows. Unlike
+ * etcd's `--initial-cluster-state` and TigerBeetle's `format` and `recover`, it needs no flag that an operator could leave set.
+ */
+
+/** The outcome of the latest attempt to reach a peer. */
+export interface PeerReport {
+  readonly name: string;
+  readonly address: string;
+  /** Undefined if the peer is unreachable or has not been tried yet. */
+  readonly standing?: Standing;
+  /** Why the attempt failed. */
+  readonly failure?: string;
+  /** The peer runs a release without standings, and remembers another data folder of this node. */
+  readonly knowsOtherFolder?: boolean;
+}
+
+/** A node that wants to start. */
+export interface Candidate extends MemberList {
+  readonly record: MemberRecord;
+  /** `empty`: nothing is stored, and the record is a proposal. `unused`: it has data from a backup, and has never been admitted. */
+  readonly state: 'empty' | 'unused' | 'established';
+  /** It is to be added to a running cluster. */
+  readonly joins: boolean;
+  /** Its journal is known to be lost, and is empty now. */
+  readonly isLost: boolean;
+  /** Its files cannot be opened. */
+  readonly damage: Error | undefined;
+  readonly waitedMs: number;
+}
+
+export type Verdict =
+  | { readonly kind: 'wait'; readonly status: Exclude<NodeStatus, 'serving'>; readonly reason: string }
+  | { readonly kind: 'fail'; readonly error: Error }
+  /** `cluster`: what a peer knows about the cluster that the node enters. `lostAfterRun`: it starts over. */
+  | { readonly kind: 'start'; readonly cluster?: ClusterView; readonly lostAfterRun?: number };
+
+type Answered = PeerReport & { readonly standing: Standing };
+
+/** A node with data waits this long for a peer that neither answers nor refuses the connection. */
+const CHECK_MS_MAX = 2000;
+
+export function admit(candidate: Candidate, peers: readonly PeerReport[]): Verdict {
+  const { name, record, state, policy, waitedMs } = candidate;
+  if (record.removed.includes(name)) return fail(new NodeRemovedError(name));
+  const contradiction = state === 'empty' ? undefined : contradictionOf(candidate, record);
+  if (contradiction !== undefined && policy.membership === 'fixed') return fail(contradiction);
+  const untried = peers.filter(({ standing, failure }) => standing === undefined && failure === undefined);
+  if (untried.length > 0 && (state !== 'established' || waitedMs < CHECK_MS_MAX))
+    return wait('checking', `it has no answer yet from ${describePeers(untried)}`);
+  const answered = peers.filter((peer): peer is Answered => peer.standing !== undefined);
+  const established = answered.filter((peer) => isEstablished(peer.name, peer.standing));
+  const cluster = clusterOf(candidate, established);
+  if (state === 'empty' && cluster.length < established.length && !established.some(hasQuorum))
+    return wait('waiting', `${describePeers(established)} do not belong to one cluster`);
+  // The members may have changed while this node was down.
+  if (contradiction !== undefined && cluster.every(({ standing }) => contradictionOf(candidate, standing)))
+    return fail(contradiction);
+  if (cluster.some(({ standing }) => standing.removed.includes(name)))
+    return fail(new NodeRemovedError(name));
+  const witness = cluster.find(({ standing }) => standing.connectedRun !== undefined);
+  if (witness !== undefined)
+    return wait(
+      'waiting',
+      `node ${witness.name} is connected with another process that runs node ${name}. Stop one of the two`,
+    );
+  if (state === 'established') return resume(candidate, cluster, peers);
+  const former = peers.find(({ knowsOtherFolder }) => knowsOtherFolder);
+  if (
+    cluster.length > 0 &&
+    (former === undefined || cluster.some(({ standing }) => isEstablished(name, standing)))
+  )
+    return enter(candidate, cluster, peers);
+  if (former !== undefined)
+    return wait('waiting', `node ${former.name} runs an earlier release, and refuses it: ${former.failure}`);
+  return found(candidate, answered, peers);
+}
+
+/** The peers that belong to the node's cluster. */
+function clusterOf({ name, state, record }: Candidate, established: readonly Answered[]): Answered[] {
+  // A node without data belongs to whichever cluster it finds.
+  const own = state === 'empty' ? (established.find(hasQuorum) ?? established[0])?.standing : record;
+  const peers = established.filter(({ standing }) => isSameCluster(own!.roster, standing.roster));
+  if (state !== 'unused' || peers.some(hasQuorum)) return peers;
+  // A restore founds a new cluster. Nodes that already know this one are left over from an earlier restore of the same backup.
+  return peers.filter(({ standing }) => !isEstablished(name, standing));
+}
+
+/** The node has run in its cluster before. */
+function resume(candidate: Candidate, cluster: readonly Answered[], peers: readonly PeerReport[]): Verdict {
+  const { name, record, isLost, damage } = candidate;
+  if (damage !== undefined) return rejoin(candidate, damage.message, record, cluster, peers);
+  if (!isLost && record.outdated === undefined) return { kind: 'start' };
+  return rejoin(
+    candidate,
+    record.outdated?.reason ?? `node ${name} has lost its journal`,
+    record,
+    cluster,
+    peers,
+  );
+}
+
+/** The node has no identity, and has found its cluster. */
+function enter(candidate: Candidate, cluster: readonly Answered[], peers: readonly PeerReport[]): Verdict {
+  const { name, state, joins, policy, isLost, damage } = candidate;
+  const witness = cluster.find(({ standing }) => isEstablished(name, standing));
+  const { standing: view } = witness ?? cluster.find(hasQuorum) ?? cluster[0]!;
+  if (state === 'empty' && !(joins && policy.membership === 'changing')) {
+    const contradictions = cluster.map(({ standing }) => contradictionOf(candidate, standing));
+    if (contradictions.every((one) => one !== undefined)) return fail(contradictions[0]!);
+  }
+  if (witness === undefined && !isLost && damage === undefined) return { kind: 'start', cluster: view };
+  const reason =
+    damage?.message ??
+    `the data folder of node ${name} ${state === 'empty' ? 'is empty' : 'holds a backup'}, but the node has run in cluster ${view.roster.cluster}`;
+  return rejoin(candidate, reason, view, cluster, peers);
+}
+
+/** The node has lost its journal. Its files stay untouched until enough other nodes are there to repair it. */
+function rejoin(
+  { name, state, record, policy, isLost, damage }: Candidate,
+  reason: string,
+  view: ClusterView,
+  cluster: readonly Answered[],
+  peers: readonly PeerReport[],
+): Verdict {
+  const { members } = cluster.find(hasQuorum)?.standing ?? view;
+  const others = members.filter((member) => member !== name);
+  if (!policy.canRejoin || others.length <= members.length / 2) {
+    const remedy =
+      'The other nodes cannot repair it: put back the latest copy of its folder, or restore all nodes together';
+    return fail(damage ?? new OutdatedNodeError(reason, remedy));
+  }
+  const serving = cluster.filter((peer) => peer.standing.status === 'serving' && others.includes(peer.name));
+  if (serving.length <= members.length / 2) {
+    const missing = peers.filter((peer) => others.includes(peer.name) && !serving.includes(peer as Answered));
+    const remedy = 'If these have lost their data too, stop all nodes and restore a backup';
+    return wait(
+      'waiting',
+      `${reason}. To rejoin it needs a majority with data, and lacks ${describePeers(missing, view)}. ${remedy}`,
+    );
+  }
+  if (damage !== undefined || !(isLost || state === 'empty')) return fail(new RejoinRequest(reason));
+  const runs = [
+    record.runs.at(-1)?.number,
+    record.outdated?.run,
+    ...cluster.map(({ standing }) => standing.remembered?.run),
+  ];
+  return { kind: 'start', cluster: view, lostAfterRun: Math.max(...runs.map((run) => run ?? 0)) };
+}
+
+/** The node has no identity, and has found no cluster. */
+function found(candidate: Candidate, answered: readonly Answered[], peers: readonly PeerReport[]): Verdict {
+  const { name, state, record, joins, policy, isLost, damage } = candidate;
+  if (damage !== undefined && (peers.length === 0 || !policy.canRejoin)) return fail(damage);
+  if (joins || isLost || damage !== undefined)
+    return wait(
+      'waiting',
+      `it needs a running member of its cluster, and has tried ${describePeers(peers, record)}`,
+    );
+  const holder = state === 'empty' ? answered.find(({ standing }) => standing.hasData) : undefined;
+  if (holder !== undefined)
+    return wait(
+      'waiting',
+      `its data folder is empty, and node ${holder.name} has data. Restore the same backup on a majority`,
+    );
+  if (policy.membership === 'open') return { kind: 'start' };
+  const partners = answered.filter(
+    ({ standing }) => standing.status === 'founding' && standing.roster.cluster === record.roster.cluster,
+  );
+  const founders = [name, ...partners.map((peer) => peer.name)];
+  const { length } = record.founders;
+  if (policy.needsAll ? founders.length >= length : founders.length > length / 2) return { kind: 'start' };
+  const missing = describePeers(
+    peers.filter((peer) => !founders.includes(peer.name)),
+    record,
+  );
+  return wait(
+    'founding',
+    `a new cluster needs ${policy.needsAll ? 'all' : 'a majority'} of its members, and it lacks ${missing}`,
+  );
+}
+
+/** Names peers with their addresses, and says why each is not available to the cluster `own`. */
+export function describePeers(
+  peers: readonly PeerReport[],
+  own?: ClusterView & Partial<Pick<MemberRecord, 'runs'>>,
+): string {
+  const why = ({ standing, failure }: PeerReport): string | undefined => {
+    if (standing === undefined) return failure;
+    if (own === undefined) return `cluster ${standing.roster.cluster}`;
+    if (standing.hasData && !isSameCluster(own.roster, standing.roster))
+      return differenceOf(own.roster, standing.roster);
+    if (standing.status === 'founding' && standing.roster.cluster !== own.roster.cluster)
+      return `it is empty, and lists the members ${standing.founders.join(', ')}`;
+    if (standing.status !== 'serving') return 'it is waiting too';
+    return own.runs?.length === 0 && standing.hasData ? 'it still runs the previous cluster' : failure;
+  };
+  return peers
+    .map((peer) => `node ${peer.name} at ${peer.address} (${why(peer) ?? 'connecting'})`)
+    .join(', ');
+}
+
+function hasQuorum({ standing }: Answered): boolean {
+  return standing.hasQuorum;
+}
+
+function wait(status: Exclude<NodeStatus, 'serving'>, reason: string): Verdict {
+  return { kind: 'wait', status, reason };
+}
+
+function fail(error: Error): Verdict {
+  return { kind: 'fail', error };
+}

@@ -1,0 +1,45 @@
+import { createHash } from 'node:crypto';
+
+/**
+ * Identifies a cluster. The cluster id follows from how the cluster was founded, so the founders agree on it without consensus.
+ * Two clusters that were founded alike, one after the other, differ in the random ids of their nodes.
+ */
+export interface Roster {
+  readonly cluster: string;
+  /** The id of each node that is known to have run, by name. A node keeps its id when it loses its data. */
+  readonly nodes: Readonly<Record<string, string>>;
+}
+
+/** Derives a cluster id from plain data. */
+export function clusterIdOf(...origin: readonly unknown[]): string {
+  return createHash('sha256').update(JSON.stringify(origin)).digest('hex').slice(0, 16);
+}
+
+/** The id of a cluster that an earlier release founded: its nodes have only each other's ids in common. */
+export function upgradedClusterId(nodes: Roster['nodes']): string {
+  return clusterIdOf(nodes[sortedNames(Object.keys(nodes))[0]!]);
+}
+
+/** Node ids take precedence, because they are random and are only recorded after a successful handshake. */
+export function isSameCluster(one: Roster, other: Roster): boolean {
+  const shared = Object.keys(one.nodes).filter((name) => Object.hasOwn(other.nodes, name));
+  if (shared.length === 0) return one.cluster === other.cluster;
+  return shared.every((name) => one.nodes[name] === other.nodes[name]);
+}
+
+/** Explains why `other` is not the cluster `own`. */
+export function differenceOf(own: Roster, other: Roster): string {
+  if (own.cluster !== other.cluster)
+    return `its cluster id is ${other.cluster}, not ${own.cluster}: it was founded with other members, or restored from another backup`;
+  return `its cluster ${other.cluster} was founded separately, with empty or restored data folders`;
+}
+
+/** Adds the nodes that only `other` knows. */
+export function mergeRosters(own: Roster, other: Pick<Roster, 'nodes'>): Roster {
+  return { cluster: own.cluster, nodes: { ...other.nodes, ...own.nodes } };
+}
+
+/** Returns the distinct names in the order of their numbers. */
+export function sortedNames(names: Iterable<string>): string[] {
+  return [...new Set(names)].sort((a, b) => Number(a) - Number(b));
+}

@@ -1,0 +1,96 @@
+import type { Addresses, ClusterView } from './member-record.ts';
+import { upgradedClusterId } from './roster.ts';
+import type { Mark, Run } from './runs.ts';
+
+const STATUSES = ['checking', 'founding', 'waiting', 'serving'] as const;
+
+/**
+ * - `checking`: the node has not tried all of its peers yet.
+ * - `founding`: it has never run, has found no cluster to join, and will found one with enough others.
+ * - `waiting`: it waits for something else, or is loading its program.
+ * - `serving`: it exchanges messages.
+ */
+export type NodeStatus = (typeof STATUSES)[number];
+
+/** What a node says about itself in every handshake, whether or not that succeeds. */
+export interface Standing extends ClusterView {
+  readonly status: NodeStatus;
+  /** It has run, or was restored from a backup. */
+  readonly hasData: boolean;
+  /** It is connected with a majority of the members. */
+  readonly hasQuorum: boolean;
+  readonly runs: readonly Run[];
+  readonly writes: number;
+  /** How far it has seen the receiver get. */
+  readonly remembered?: Mark;
+  /** The id of the receiver's run that it is connected with. */
+  readonly connectedRun?: number;
+}
+
+/** Whether the node has been admitted to its cluster before. */
+export function isEstablished(name: string, { roster }: ClusterView): boolean {
+  return Object.hasOwn(roster.nodes, name);
+}
+
+/** Stands in for the standing of a node of an earlier release, which only tells its id. It is taken to share the receiver's view. */
+export function standingOfFormerRelease(
+  welcome: {
+    readonly node: string;
+    readonly folder: string;
+    readonly addresses: Addresses;
+    readonly removed?: readonly string[];
+  },
+  { founders, members }: ClusterView,
+): Standing {
+  const { node, folder, addresses, removed = [] } = welcome;
+  const nodes = { [node]: folder };
+  const view = {
+    roster: { cluster: upgradedClusterId(nodes), nodes },
+    founders,
+    members,
+    removed,
+    addresses,
+  };
+  return { ...view, status: 'serving', hasData: true, hasQuorum: true, runs: [], writes: 0 };
+}
+
+/** Checks the shape of a standing that came over the network. */
+export function isStanding(value: unknown): value is Standing {
+  if (!isObject(value)) return false;
+  const { status, roster, founders, members, removed, addresses, restoredFrom } = value;
+  const { hasData, hasQuorum, runs, writes, remembered, connectedRun } = value;
+  return (
+    STATUSES.includes(status as NodeStatus) &&
+    isRoster(roster) &&
+    (restoredFrom === undefined || isRoster(restoredFrom)) &&
+    [founders, members, removed].every((names) => Array.isArray(names) && names.every(isText)) &&
+    areTexts(addresses) &&
+    [hasData, hasQuorum].every((flag) => typeof flag === 'boolean') &&
+    Array.isArray(runs) &&
+    runs.every((run) => hasCounts(run, 'number', 'id', 'writesBefore')) &&
+    (status !== 'serving' || runs.length > 0) &&
+    Number.isSafeInteger(writes) &&
+    (remembered === undefined || hasCounts(remembered, 'run', 'id', 'writes')) &&
+    (connectedRun === undefined || Number.isSafeInteger(connectedRun))
+  );
+}
+
+export function isText(value: unknown): value is string {
+  return typeof value === 'string' && value !== '';
+}
+
+export function areTexts(value: unknown): value is Readonly<Record<string, string>> {
+  return isObject(value) && Object.values(value).every(isText);
+}
+
+function isRoster(value: unknown): boolean {
+  return isObject(value) && isText(value.cluster) && areTexts(value.nodes);
+}
+
+function hasCounts(value: unknown, ...names: readonly string[]): boolean {
+  return isObject(value) && names.every((name) => Number.isSafeInteger(value[name]));
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}

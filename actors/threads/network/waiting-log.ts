@@ -1,0 +1,28 @@
+/** Shorter waits are part of every start. */
+const FIRST_MS = 3000;
+const CHANGED_MS = 5000;
+const REPEATED_MS = 60_000;
+
+/** Decides when a node that waits says so: soon after the reason has changed, and otherwise once a minute. */
+export class WaitingLog {
+  #sinceMs: number | undefined;
+  #told: { readonly reason: string; readonly atMs: number } | undefined;
+
+  /** `reason` is undefined while the node does not wait. Returns whether to log it now. */
+  isDue(reason: string | undefined, nowMs: number): reason is string {
+    if (reason === undefined) {
+      this.#sinceMs = undefined;
+      this.#told = undefined;
+      return false;
+    }
+    this.#sinceMs ??= nowMs;
+    const told = this.#told;
+    const dueMs =
+      told === undefined
+        ? this.#sinceMs + FIRST_MS
+        : told.atMs + (told.reason === reason ? REPEATED_MS : CHANGED_MS);
+    if (nowMs < dueMs) return false;
+    this.#told = { reason, atMs: nowMs };
+    return true;
+  }
+}

@@ -1,0 +1,124 @@
+import { expect } from 'chai';
+import { ClusterPin } from '../../actors/threads/network/cluster-pin.ts';
+import { LocalMember } from '../../actors/threads/network/identity/local-member.ts';
+import { MarkedJournal } from '../../actors/threads/network/identity/marked-journal.ts';
+import { seededRandom } from '../../actors/world.ts';
+import type { ProtocolName } from '../../src/cluster/protocols.ts';
+import { Violation } from '../../src/simulation/violation.ts';
+import { isLong, itWhere } from '../long.ts';
+import { Operator } from './support/operator/operator.ts';
+import { ProcessSite } from './support/operator/process-site.ts';
+import { SimulatedSite } from './support/operator/simulated-site.ts';
+
+const ROUNDS = 3;
+const SEEDS = isLong ? 500 : 8;
+
+async function simulate(protocol: ProtocolName, seed: number): Promise<string[]> {
+  const site = new SimulatedSite(protocol, seed);
+  const operator = new Operator(site, seededRandom(seed));
+  await site.run(() => operator.run(ROUNDS));
+  return operator.log;
+}
+
+type Plant = readonly [prototype: object, replacements: object];
+
+const { decide, begin } = LocalMember.prototype;
+
+/** Faults of earlier releases, with the invariant that each breaks and a seed that shows it. */
+const FAULTS: readonly (readonly [string, string, number, ...Plant[]])[] = [
+  [
+    'a node takes its members from its list',
+    'no acknowledged write is lost',
+    1,
+    [
+      LocalMember.prototype,
+      {
+        decide(this: LocalMember, ...args: Parameters<LocalMember['decide']>) {
+          const verdict = decide.apply(this, args);
+          return verdict.kind === 'fail' && /list of members/.test(verdict.error.message)
+            ? { kind: 'start' }
+            : verdict;
+        },
+        begin(this: LocalMember, verdict: Parameters<LocalMember['begin']>[0]) {
+          return { ...begin.call(this, verdict), founders: undefined };
+        },
+      },
+    ],
+  ],
+  [
+    'nodes do not remember how far their peers were',
+    'no acknowledged write is lost',
+    1,
+    [MarkedJournal.prototype, { markOf: () => undefined }],
+  ],
+  [
+    'empty nodes found a cluster beside a member with data',
+    'no acknowledged write is lost',
+    1,
+    [
+      LocalMember.prototype,
+      {
+        decide(this: LocalMember, ...[peers, waitedMs]: Parameters<LocalMember['decide']>) {
+          const blind = peers.map(({ name, address, standing }) =>
+            standing?.hasData
+              ? { name, address, failure: 'ignored' }
+              : { name, address, standing, failure: 'ignored' },
+          );
+          return this.view.roster.nodes[0] === undefined && this.writes === 0 && waitedMs > 1000
+            ? decide.call(this, blind as typeof peers, waitedMs)
+            : decide.call(this, peers, waitedMs);
+        },
+      },
+    ],
+    [ClusterPin.prototype, { differenceTo: () => undefined }],
+  ],
+  [
+    'the cluster id does not depend on the backup',
+    'nodes of different backups refuse each other',
+    1,
+    [SimulatedSite.prototype, { digestOf: () => '' }],
+  ],
+];
+
+describe('an operator who makes random mistakes', function () {
+  this.timeout(isLong ? 3_600_000 : 600_000);
+
+  for (const protocol of ['raft', 'paxos'] as const) {
+    it(`loses no write of ${protocol} without an error that names the cause, in the simulator`, async () => {
+      for (let seed = 1; seed <= SEEDS; seed++) await simulate(protocol, seed);
+    });
+
+    for (const seed of [1, 2, 3, 4])
+      itWhere(seed === 1)(
+        `loses no write of ${protocol} without an error that names the cause, on processes: seed ${seed}`,
+        async () => {
+          await using site = new ProcessSite(protocol);
+          await new Operator(site, seededRandom(seed)).run(isLong ? ROUNDS : 1);
+        },
+      );
+  }
+
+  it('repeats a simulated run exactly', async () => {
+    expect(await simulate('raft', 1)).to.deep.equal(await simulate('raft', 1));
+  });
+
+  for (const [fault, invariant, firstSeed, ...plants] of FAULTS) {
+    it(`finds the planted fault that ${fault}`, async () => {
+      const originals = plants.map(([prototype]) => Object.getOwnPropertyDescriptors(prototype));
+      for (const [prototype, replacements] of plants) Object.assign(prototype, replacements);
+      let found: unknown;
+      try {
+        for (let seed = firstSeed; seed < firstSeed + 60 && found === undefined; seed++)
+          await simulate('raft', seed).catch((error: unknown) => {
+            if (process.env.DBG) console.log(fault, seed, (error as Error).message.split('\n')[0]);
+            if (!(error instanceof Violation)) throw error;
+            if (error.message.startsWith(invariant)) found = error;
+          });
+      } finally {
+        for (const [index, [prototype]] of plants.entries())
+          Object.defineProperties(prototype, originals[index]!);
+      }
+      expect(found).to.be.instanceOf(Violation);
+    });
+  }
+});

@@ -1,0 +1,416 @@
+import { isSynodError } from '../../../../actors/errors.ts';
+import type { Random } from '../../../../actors/world.ts';
+import { openKeyValueStore } from '../../../../src/applications/key-value-store/client.ts';
+import type { Cluster } from '../../../../src/cluster/cluster.ts';
+import { Violation } from '../../../../src/simulation/violation.ts';
+import type { Launch, List, Site } from './site.ts';
+
+/** The time limit of a call that may well fail. */
+const ATTEMPT_MS = 2000;
+/** The time for what must happen. It is generous, because real processes share a busy machine. */
+const PATIENCE_MS = 90_000;
+
+const NAMES_LOST_DATA =
+  /older copy|has run in cluster|does not belong to the cluster|another cluster|founded separately/;
+const NAMES_OTHER_CLUSTER = /another cluster|restored from a backup/;
+
+interface Connection {
+  readonly cluster: Cluster;
+  readonly warnings: string[];
+}
+
+/**
+ * Makes random mistakes with a cluster of three hosts, in rounds, and repairs it as the manual says. One node of each round, the
+ * witness, keeps its data. While the witness runs, no read may lack an acknowledged write. Once it has been stopped, the others may
+ * have no way to notice a mistake; then a loss must be named as soon as the witness is back.
+ */
+export class Operator<Copy, Backup> {
+  /** What it has done, for the message of a violation. */
+  readonly log: string[] = [];
+  readonly #site: Site<Copy, Backup>;
+  readonly #random: Random;
+  #list: List = {};
+  #highest = 2;
+  #acknowledged = new Set<string>();
+  #writes = 0;
+  #pinned: Connection | undefined;
+  readonly #copies = new Map<string, Copy[]>();
+  #backups: { readonly backup: Backup; readonly keys: ReadonlySet<string> }[] = [];
+
+  #witness = '';
+  #isBlind = false;
+  #hasLoss = false;
+  #reportsBefore = 0;
+  /** Nodes that lack data, or whose data belongs to another cluster. */
+  readonly #harmed = new Set<string>();
+  /** Nodes that may have started with the wrong list or folder, so that they cannot repair themselves. */
+  readonly #misled = new Set<string>();
+  readonly #strays = new Set<string>();
+
+  constructor(site: Site<Copy, Backup>, random: Random) {
+    this.#site = site;
+    this.#random = random;
+  }
+
+  async run(rounds: number): Promise<void> {
+    const site = this.#site;
+    this.#list = { 0: await site.newHost(), 1: await site.newHost(), 2: await site.newHost() };
+    try {
+      for (const node of this.#nodes) this.#start(node);
+      await this.#expectHealth();
+      await this.#backUp();
+      for (let round = 0; round < rounds; round++) await this.#round();
+    } finally {
+      await this.#pinned?.cluster[Symbol.asyncDispose]();
+    }
+  }
+
+  async #round(): Promise<void> {
+    const random = this.#random;
+    for (const node of this.#nodes) if (random.next() < 0.7) await this.#takeCopy(node);
+    if (random.next() < 0.5) await this.#backUp();
+    if (this.#site.protocol === 'raft' && random.next() < 0.25) await this.#replace();
+    await this.#expectHealth();
+    this.#witness = this.#pick(this.#nodes);
+    this.#isBlind = false;
+    this.#hasLoss = false;
+    this.#reportsBefore = this.#site.reports.length;
+    this.#note(`round: node ${this.#witness} keeps its data`);
+    for (let steps = random.integer(2, 6); steps > 0; steps--) {
+      await this.#act();
+      if (random.next() < 0.7) await this.#probe();
+    }
+    await this.#repair();
+  }
+
+  async #act(): Promise<void> {
+    const node = this.#pick(this.#nodes.filter((other) => other !== this.#witness));
+    const mistakes = [
+      () => this.#stop(node),
+      () => this.#stop(this.#witness),
+      () => this.#restart(node),
+      () => this.#takeCopy(node),
+      () => this.#editList(node),
+      () => this.#putBack(node, undefined),
+      () => this.#rollBack(node),
+      () => this.#rollBack(node),
+      () => this.#copyToAnotherHost(node),
+      () => this.#restoreOne(node),
+      () => this.#forgetWrite(node),
+      () => this.#wipeBoth(),
+    ];
+    await this.#pick(mistakes)();
+  }
+
+  async #stop(node: string): Promise<void> {
+    this.#note(`stop node ${node}`);
+    if (node === this.#witness) this.#isBlind = true;
+    await this.#site.stop(this.#list[node]!);
+  }
+
+  async #restart(node: string, list = this.#list): Promise<void> {
+    await this.#stop(node);
+    this.#start(node, list);
+  }
+
+  #start(node: string, list = this.#list): void {
+    this.#note(`start node ${node} with the members ${Object.keys(list)}`);
+    this.#site.start(list[node]!, { node, list });
+  }
+
+  /** The copy is followed by a write that the witness sees, so that it is noticeably older. */
+  async #takeCopy(node: string): Promise<void> {
+    if (this.#isBlind || this.#harmed.size > 0 || !this.#site.isRunning(this.#list[node]!)) return;
+    this.#note(`copy the folder of node ${node}`);
+    this.#copies.set(node, [...(this.#copies.get(node) ?? []), this.#site.copy(this.#list[node]!)].slice(-2));
+    await this.#probe();
+    await this.#site.pause(500);
+  }
+
+  async #editList(node: string): Promise<void> {
+    const entries = Object.entries(this.#list);
+    const dropped = this.#pick(this.#nodes.filter((other) => other !== node));
+    const lists = [
+      entries.filter(([name]) => name === node),
+      entries.filter(([name]) => name !== dropped),
+      [...entries, ['99', await this.#site.newHost()]],
+    ];
+    this.#misled.add(node);
+    await this.#restart(node, Object.fromEntries(this.#pick(lists)));
+  }
+
+  async #putBack(node: string, copy: Copy | undefined): Promise<void> {
+    await this.#stop(node);
+    this.#note(`${copy === undefined ? 'wipe' : 'roll back'} node ${node}`);
+    this.#harmed.add(node);
+    this.#site.putBack(this.#list[node]!, copy);
+    this.#start(node);
+  }
+
+  async #rollBack(node: string): Promise<void> {
+    const copies = this.#copies.get(node) ?? [];
+    if (copies.length > 0) await this.#putBack(node, this.#pick(copies));
+  }
+
+  /** The worst case of a rollback: a write that only this node and the witness have. */
+  async #forgetWrite(node: string): Promise<void> {
+    const other = this.#nodes.find((name) => name !== node && name !== this.#witness)!;
+    await this.#stop(other);
+    await this.#takeCopy(node);
+    if (this.#random.next() < 0.5) await this.#stop(this.#witness);
+    await this.#rollBack(node);
+    this.#start(other);
+  }
+
+  async #wipeBoth(): Promise<void> {
+    const nodes = this.#nodes.filter((node) => node !== this.#witness);
+    for (const node of nodes) await this.#stop(node);
+    for (const node of nodes) await this.#putBack(node, undefined);
+  }
+
+  async #copyToAnotherHost(node: string): Promise<void> {
+    if (this.#harmed.has(node)) return;
+    const host = await this.#site.newHost();
+    this.#note(`run a copy of node ${node} on another host`);
+    this.#site.putBack(host, this.#site.copy(this.#list[node]!));
+    this.#site.start(host, { node, list: { ...this.#list, [node]: host } });
+    this.#strays.add(host);
+    this.#harmed.add(node);
+  }
+
+  async #restoreOne(node: string): Promise<void> {
+    await this.#stop(node);
+    const index = this.#random.integer(0, this.#backups.length - 1);
+    this.#note(`restore backup ${index} on node ${node}`);
+    this.#harmed.add(node);
+    this.#misled.add(node);
+    await this.#site.restore(this.#list[node]!, this.#backups[index]!.backup, this.#launchOf(node));
+    this.#start(node);
+  }
+
+  /** The old node keeps running, and must find out by itself. */
+  async #replace(): Promise<void> {
+    const site = this.#site;
+    const [old, node] = [this.#pick(this.#nodes), String(++this.#highest)];
+    const { [old]: oldHost, ...kept } = this.#list;
+    const list = { ...kept, [node]: await site.newHost() };
+    this.#note(`replace node ${old} by node ${node}`);
+    const before = site.reports.length;
+    site.start(list[node]!, { node, list, joins: true });
+    const { cluster } = this.#pinned!;
+    await this.#eventually(
+      'a new node is seen',
+      async () => cluster.nodes.includes(Number(node)) && cluster.isUp(Number(node)),
+    );
+    const chosen = await cluster.replaceNode(Number(old), { timeoutMs: PATIENCE_MS });
+    if (String(chosen) !== node)
+      throw this.#violation('a removed node is never a replacement', `node ${chosen}`);
+    this.#list = list;
+    const hasLearned = ({ host, message }: Site['reports'][number]): boolean =>
+      host === oldHost && /was removed/.test(message);
+    await this.#eventually(
+      'a removed node stops',
+      async () => !site.isRunning(oldHost!) && site.reports.slice(before).some(hasLearned),
+    );
+  }
+
+  async #backUp(): Promise<void> {
+    this.#note('back up');
+    // So that no two backups are the same.
+    await this.#eventually('the cluster serves', () => this.#use(this.#pinned!));
+    const keys = new Set(this.#acknowledged);
+    this.#backups = [
+      ...this.#backups,
+      { backup: await this.#site.backUp(this.#pinned!.cluster), keys },
+    ].slice(-2);
+  }
+
+  /** Reads and writes through the long-lived connection and through a new one. Either may fail, but neither may lie. */
+  async #probe(): Promise<void> {
+    await this.#use(this.#pinned!);
+    const isHealthy = (node: string): boolean =>
+      !this.#harmed.has(node) && !this.#misled.has(node) && this.#site.isRunning(this.#list[node]!);
+    if (!this.#isBlind && this.#nodes.filter(isHealthy).length >= 2)
+      await this.#eventually('a healthy majority serves', () => this.#useNewConnection());
+    else await this.#useNewConnection();
+  }
+
+  async #useNewConnection(): Promise<boolean> {
+    const connection = await this.#connect();
+    await using _ = connection?.cluster;
+    return connection !== undefined && (await this.#use(connection));
+  }
+
+  #connect(): Promise<Connection | undefined> {
+    const warnings: string[] = [];
+    const connected = this.#site.connect(Object.values(this.#list), ATTEMPT_MS, ({ message }) =>
+      warnings.push(message),
+    );
+    return unlessFailed(connected.then((cluster) => ({ cluster, warnings })));
+  }
+
+  /** Returns whether the cluster has served, and has every acknowledged write. */
+  async #use({ cluster, warnings }: Connection): Promise<boolean> {
+    await using client = await unlessFailed(cluster.client({ timeoutMs: ATTEMPT_MS }));
+    if (client === undefined) return false;
+    const store = openKeyValueStore(client);
+    const keys = await unlessFailed(keysOf(store.scan()));
+    if (keys === undefined) return false;
+    const missing = [...this.#acknowledged].filter((key) => !keys.includes(key));
+    // An empty node that lists only itself, or two that were restored, are a cluster that the operator has asked for.
+    if (
+      this.#misled.size > 0 &&
+      warnings.some((warning) => NAMES_OTHER_CLUSTER.test(warning)) &&
+      missing.length > 0
+    )
+      return false;
+    if (missing.length > 0) {
+      this.#note(`a read lacks ${missing}`);
+      if (!this.#isBlind) throw this.#violation('no acknowledged write is lost', `${missing}`);
+      this.#hasLoss = true;
+      return false;
+    }
+    const key = `key ${this.#writes++}`;
+    const isWritten = await unlessFailed(store.put(key, 'value').then(() => true));
+    if (isWritten) this.#acknowledged.add(key);
+    return isWritten === true;
+  }
+
+  async #repair(): Promise<void> {
+    const site = this.#site;
+    this.#note('repair');
+    if (!site.isRunning(this.#list[this.#witness]!)) this.#start(this.#witness);
+    const isNamed = (): boolean =>
+      site.reports.slice(this.#reportsBefore).some(({ message }) => NAMES_LOST_DATA.test(message));
+    for (const host of this.#strays) await site.stop(host);
+    this.#strays.clear();
+    const isBeyondRepair = this.#harmed.size > 1 || this.#hasLoss;
+    for (const node of this.#nodes) {
+      const isForeign = this.#misled.has(node) && this.#harmed.has(node);
+      if (isForeign && !isBeyondRepair) await this.#putBack(node, undefined);
+      else if (this.#misled.has(node) || !site.isRunning(this.#list[node]!)) await this.#restart(node);
+    }
+    if (!isBeyondRepair) {
+      const mayHaveForked = (): boolean =>
+        this.#isBlind &&
+        this.#harmed.size > 0 &&
+        site.reports.slice(this.#reportsBefore).some(({ message }) => /may be lost/.test(message));
+      await this.#eventually(
+        'the cluster repairs a minority',
+        async () => this.#hasLoss || mayHaveForked() || this.#isHealthy(),
+      );
+      if (!this.#hasLoss && !mayHaveForked()) {
+        this.#harmed.clear();
+        this.#misled.clear();
+        return;
+      }
+    }
+    if (this.#hasLoss)
+      await this.#eventually('a loss is named', async () => isNamed() || this.#misled.size > 0);
+    await this.#restoreAll();
+  }
+
+  /** One host may get the other backup by mistake, or keep running its old node for a while. */
+  async #restoreAll(): Promise<void> {
+    const site = this.#site;
+    const index = this.#random.integer(0, this.#backups.length - 1);
+    const { backup, keys } = this.#backups[index]!;
+    const other = this.#backups[1 - index]?.backup;
+    const late = this.#pick(this.#nodes);
+    const early = this.#nodes.filter((node) => node !== late);
+    this.#note(`restore backup ${index} on the nodes ${early}`);
+    const restore = async (node: string, from: Backup): Promise<void> => {
+      await site.restore(this.#list[node]!, from, this.#launchOf(node));
+      this.#start(node);
+    };
+    for (const node of early) await this.#stop(node);
+    const isMixedUp = other !== undefined && this.#random.next() < 0.5;
+    // A node that was restored by mistake may never have met the others, and then cannot be told from a new one.
+    if (isMixedUp || this.#misled.has(late)) await this.#stop(late);
+    for (const node of early) await restore(node, backup);
+    const before = site.reports.length;
+    if (isMixedUp) await restore(late, other);
+    await site.pause(1000);
+    const isRefused = async (): Promise<boolean> =>
+      site.reports.slice(before).some(({ message }) => /another backup/.test(message));
+    if (isMixedUp) await this.#eventually('nodes of different backups refuse each other', isRefused);
+    await this.#stop(late);
+    await restore(late, backup);
+    this.#acknowledged = new Set(keys);
+    this.#copies.clear();
+    this.#harmed.clear();
+    this.#misled.clear();
+    this.#isBlind = false;
+    await this.#pinned!.cluster[Symbol.asyncDispose]();
+    this.#pinned = undefined;
+    await this.#expectHealth();
+  }
+
+  #expectHealth(): Promise<void> {
+    return this.#eventually('the cluster serves, and all nodes have its data', () => this.#isHealthy());
+  }
+
+  /** Whether every node votes and has every acknowledged write. */
+  async #isHealthy(): Promise<boolean> {
+    this.#pinned ??= await this.#connect();
+    if (this.#pinned === undefined || !(await this.#use(this.#pinned))) return false;
+    const { cluster } = this.#pinned;
+    await using client = await unlessFailed(cluster.client({ timeoutMs: ATTEMPT_MS }));
+    if (client === undefined) return false;
+    for (const node of this.#nodes.map(Number)) {
+      if ((await unlessFailed(cluster.report(node)))?.leader.hasVote !== true) return false;
+      // Long enough for a follower to apply the last write, and to tell its peers how far it is.
+      await this.#site.pause(200);
+      const keys = await unlessFailed(
+        keysOf(openKeyValueStore(client).scan('', { consistency: 'stale', node })),
+      );
+      if (![...this.#acknowledged].every((key) => keys?.includes(key))) return false;
+    }
+    return true;
+  }
+
+  async #eventually(invariant: string, holds: () => Promise<boolean>): Promise<void> {
+    const deadlineMs = this.#site.now() + PATIENCE_MS;
+    while (!(await holds())) {
+      if (this.#site.now() > deadlineMs) throw this.#violation(invariant, `not within ${PATIENCE_MS} ms`);
+      await this.#site.pause(200);
+    }
+  }
+
+  #violation(invariant: string, what: string): Violation {
+    const reports = this.#site.reports
+      .slice(this.#reportsBefore)
+      .map(({ host, message }) => `${host}: ${message}`);
+    return new Violation(invariant, [what, ...this.log.slice(-40), ...new Set(reports)].join('\n'));
+  }
+
+  get #nodes(): string[] {
+    return Object.keys(this.#list);
+  }
+
+  #launchOf(node: string): Launch {
+    return { node, list: this.#list };
+  }
+
+  #note(line: string): void {
+    this.log.push(`${Math.round(this.#site.now())} ms: ${line}`);
+  }
+
+  #pick<Item>(items: readonly Item[]): Item {
+    return items[this.#random.integer(0, items.length - 1)]!;
+  }
+}
+
+/** Undefined if the call fails with one of Synod's errors. */
+function unlessFailed<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return call.catch((error: unknown) => {
+    if (!isSynodError(error)) throw error;
+    return undefined;
+  });
+}
+
+async function keysOf(entries: AsyncIterable<readonly [string, unknown]>): Promise<string[]> {
+  const keys: string[] = [];
+  for await (const [key] of entries) keys.push(key);
+  return keys;
+}

@@ -1,0 +1,97 @@
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { expect } from 'chai';
+import { itWhere } from '../../long.ts';
+import { expectRepaired, Hosts } from './hosts.ts';
+
+describe('a node on a host of its own', () => {
+  for (const protocol of ['raft', 'paxos'] as const) {
+    itWhere(protocol === 'paxos')(
+      `sets damaged files aside only when a majority of ${protocol} can repair it`,
+      async () => {
+        await using hosts = await Hosts.open(protocol);
+        const [, one, two] = await hosts.found();
+        await Promise.all([one.stop(), two.stop()]);
+        writeFileSync(hosts.path(1, 1, 'journal', 'data.mdb'), Buffer.alloc(65_536, 7));
+        const damaged = hosts.start(1);
+        expect(await damaged.reported(/SYNOD_WAITING/))
+          .to.contain('cannot be read')
+          .and.contain(`node 2 at ${hosts.members[2]}`);
+        expect(existsSync(hosts.path(1, 1, 'journal.damaged-1'))).to.equal(false);
+        hosts.start(2);
+        await expectRepaired(damaged, 1, 'red');
+        expect(existsSync(hosts.path(1, 1, 'journal.damaged-1'))).to.equal(true);
+      },
+    );
+
+    itWhere(protocol === 'raft')(
+      `is repaired by ${protocol} after a wipe and after a rollback, in the same cluster`,
+      async () => {
+        await using hosts = await Hosts.open(protocol);
+        const [zero, one] = await hosts.found();
+        await one.stop();
+        cpSync(hosts.path(1), hosts.path('copy'), { recursive: true });
+        for (const [copy, colour] of [
+          [undefined, 'green'],
+          [hosts.path('copy'), 'blue'],
+        ] as const) {
+          await (await zero.store()).put('colour', colour);
+          hosts.putBack(1, copy);
+          const again = hosts.start(1);
+          await again.reported(/SYNOD_REJOINING/);
+          await expectRepaired(again, 1, colour);
+          expect((await again.joined).id).to.equal((await zero.joined).id);
+          await again.stop();
+        }
+      },
+    );
+  }
+
+  it('rejects an edited list, and starts again with the original one', async () => {
+    await using hosts = await Hosts.open('raft');
+    const [zero] = await hosts.found();
+    await zero.stop();
+    const edited = hosts.start(0, { members: { 0: hosts.members[0] } });
+    expect(await edited.reported(/SYNOD_MEMBERS_DIFFER/)).to.contain('`remove 1`');
+    await expectRepaired(hosts.start(0), 0, 'red');
+  });
+
+  it('founds no cluster beside a running one that does not have it as a member', async () => {
+    await using hosts = await Hosts.open('raft');
+    await hosts.start(0, { members: { 0: hosts.members[0] } }).joined;
+    for (const added of [hosts.start(1), hosts.start(2)])
+      expect(await added.reported(/SYNOD_MEMBERS_DIFFER/)).to.contain('synod serve --join');
+  });
+
+  it('says whom it waits for, also in the error of its time limit', async () => {
+    await using hosts = await Hosts.open('paxos');
+    const alone = hosts.start(0, { timeoutMs: 10_000 });
+    expect(await alone.reported(/SYNOD_NO_QUORUM/)).to.contain(
+      `node 1 at ${hosts.members[1]} (connect ECONNREFUSED`,
+    );
+  });
+
+  it('stops when it is removed, and does not start again', async () => {
+    await using hosts = await Hosts.open('raft');
+    const [zero, one, two] = await hosts.found();
+    await (await one.joined).removeNode(0);
+    await zero.reported(/SYNOD_NODE_REMOVED/);
+    await Promise.all([zero, one, two].map((member) => member.stop()));
+    await hosts.start(0).reported(/SYNOD_NODE_REMOVED/);
+  });
+
+  it('rejects a member.json or a cluster.json that was changed or removed', async () => {
+    await using hosts = await Hosts.open('raft', 1);
+    const first = hosts.start(0);
+    await (await first.store()).put('colour', 'red');
+    await first.stop();
+    for (const file of [hosts.path(0, 0, 'member.json'), hosts.path(0, 'cluster.json')]) {
+      const text = readFileSync(file, 'utf8');
+      writeFileSync(file, text.replace(/"(members|ran)": \[\s*"0"/, '"$1": ["1"'));
+      await hosts.start(0).reported(/SYNOD_CORRUPT_FOLDER.*damaged or was edited/);
+      rmSync(file);
+      await hosts.start(0).reported(/SYNOD_CORRUPT_FOLDER/);
+      writeFileSync(file, text);
+    }
+    await expectRepaired(hosts.start(0), 0, 'red');
+  });
+});
