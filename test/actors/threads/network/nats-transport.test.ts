@@ -7,7 +7,7 @@ import { loadNats } from '../../../../actors/threads/network/nats-library.ts';
 import type { NatsSettings } from '../../../../actors/threads/network/nats-transport.ts';
 import type { NodeNetwork } from '../../../../actors/threads/network/node-network.ts';
 import { realClock } from '../../../../actors/threads/real-time.ts';
-import { pause } from '../../../../actors/world.ts';
+import { pause, seededRandom } from '../../../../actors/world.ts';
 import { ROOT } from '../../../files.ts';
 import { natsAccount } from '../../../nats-account.ts';
 import { NatsServer, needsNatsServer } from '../../../nats-server.ts';
