@@ -17,7 +17,8 @@ const IMPURE = [
   /\bsetTimeout\b(?!:)/,
   /\bsetInterval\b/,
   /\bsetImmediate\b/,
-  /node:crypto/,
+  // Parsing keys and certificates involves no randomness.
+  /(?<!import \{ createPrivateKey, X509Certificate \} from ')node:crypto/,
   /node:timers/,
 ];
 /** The world of threads, and the one turn of the real event loop that the simulated world lets through. */

@@ -2,6 +2,7 @@
 /** The command line: reads arguments, hands over to one file for each command, and turns the outcome into an exit status. */
 import { Command, CommanderError } from 'commander';
 import { SynodError } from '../../actors/errors.ts';
+import { CertificateError } from '../../actors/threads/network/tls-errors.ts';
 import { BadHistoryError } from '../checks/history.ts';
 import { BadBackupError, BadOptionError, UnreadableTextError } from '../errors.ts';
 import { BadScenarioError } from '../scenario/errors.ts';
@@ -32,7 +33,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<(ending: (status: number) 
 function statusOf(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_OK : EXIT_BAD_INPUT;
   process.stderr.write(`${messageOf(error)}\n`);
-  const isUsage = [UsageError, BadOptionError, NotReplayableError, BadBackupError].some(
+  const isUsage = [UsageError, BadOptionError, NotReplayableError, BadBackupError, CertificateError].some(
     (kind) => error instanceof kind,
   );
   return isBadInput(error) || isUsage ? EXIT_BAD_INPUT : EXIT_FAILED;

@@ -1,6 +1,7 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import { optionsOf, type Rule, type Rules, text } from '../../actors/options.ts';
+import { checkCredentials } from '../../actors/threads/network/certificate-checks.ts';
+import { readCredentials } from '../../actors/threads/network/certificate-store.ts';
 import type { Credentials } from '../../actors/threads/network/credentials.ts';
 import { BadOptionError } from '../errors.ts';
 
@@ -16,20 +17,29 @@ export function tlsRule(rules: Rules<Credentials>): Rule {
   };
 }
 
-/** @throws BadOptionError when a file cannot be read that must be there. */
-export function readCertificates<Name extends keyof Credentials>(
-  folder: string,
-  needed: readonly Name[],
-): Pick<Credentials, Name> & Partial<Credentials> {
-  const read = (name: keyof Credentials): Partial<Credentials> => {
-    const file = join(folder, `${name}.pem`);
-    if (!(needed as readonly string[]).includes(name) && !existsSync(file)) return {};
-    try {
-      return { [name]: readFileSync(file, 'utf8') };
-    } catch (cause) {
-      const files = needed.map((one) => `${one}.pem`).join(', ');
-      throw new BadOptionError('tls', folder, `a folder with ${files} (${(cause as Error).message})`);
-    }
+/**
+ * Loads and checks the `tls` option. For a folder it also returns the absolute path, so that renewed files are found even if the
+ * working directory changes.
+ * @param required The files that a folder must contain.
+ * @throws BadOptionError if a file cannot be read; CertificateError if the contents cannot be used.
+ */
+export function loadCertificates<Name extends keyof Credentials>(
+  tls: string | Partial<Credentials>,
+  required: readonly Name[],
+): { readonly credentials: Pick<Credentials, Name> & Partial<Credentials>; readonly tlsFolder?: string } {
+  const tlsFolder = typeof tls === 'string' ? resolve(tls) : undefined;
+  const credentials = typeof tls === 'string' ? readFolder(tls, required) : tls;
+  checkCredentials(credentials, tlsFolder);
+  return {
+    credentials: credentials as Pick<Credentials, Name> & Partial<Credentials>,
+    ...(tlsFolder !== undefined && { tlsFolder }),
   };
-  return { ...read('ca'), ...read('cert'), ...read('key') } as Pick<Credentials, Name> & Partial<Credentials>;
+}
+
+function readFolder(folder: string, required: readonly (keyof Credentials)[]): Partial<Credentials> {
+  try {
+    return readCredentials(folder, required);
+  } catch (cause) {
+    throw new BadOptionError('tls', folder, '', `tls: ${(cause as Error).message}`);
+  }
 }

@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { checkOptions, optionsOf, type Rule, required, text } from '../../actors/options.ts';
 import type { Credentials } from '../../actors/threads/network/credentials.ts';
 import type { TransportSettings } from '../../actors/threads/network/open-transport.ts';
 import { BadOptionError } from '../errors.ts';
-import { readCertificates, tlsRule } from './certificates.ts';
+import { loadCertificates, tlsRule } from './certificates.ts';
 
 /** The NATS servers that carry what the nodes and clients of a cluster send each other. */
 export interface NatsOptions {
@@ -46,7 +47,7 @@ const OPTIONS = required(
   }),
 );
 
-/** For `transport`: the processes of a cluster reach each other by way of NATS servers. @throws BadOptionError. */
+/** For `transport`: the processes of a cluster reach each other by way of NATS servers. @throws BadOptionError, CertificateError. */
 export function nats(options: NatsOptions): NatsTransport {
   checkOptions(OPTIONS, options);
   const { servers, credentials, tls, ...account } = options;
@@ -59,10 +60,18 @@ export function nats(options: NatsOptions): NatsTransport {
     ...(username !== '' && password === '' && { token: decodeURIComponent(username) }),
     ...(password !== '' && { user: decodeURIComponent(username), password: decodeURIComponent(password) }),
     ...account,
-    ...(credentials !== undefined && { credentials: read(credentials) }),
+    ...(credentials !== undefined && {
+      credentials: read(credentials),
+      credentialsFile: resolve(credentials),
+    }),
     ...(tls === undefined && urls.some(({ protocol }) => protocol === 'tls:') && { tls: {} }),
-    ...(tls !== undefined && { tls: typeof tls === 'string' ? readCertificates(tls, ['ca']) : tls }),
+    ...(tls !== undefined && tlsSettingsOf(tls)),
   };
+}
+
+function tlsSettingsOf(tls: string | Partial<Credentials>): Pick<NatsTransport, 'tls' | 'tlsFolder'> {
+  const { credentials, ...folder } = loadCertificates(tls, ['ca']);
+  return { tls: credentials, ...folder };
 }
 
 function parseServer(server: unknown): URL | undefined {

@@ -3,7 +3,7 @@ import { type Credentials, parseAddress } from '../../actors/threads/network/cre
 import type { Addresses } from '../../actors/threads/network/handshake.ts';
 import type { TransportSettings } from '../../actors/threads/network/open-transport.ts';
 import { BadOptionError } from '../errors.ts';
-import { readCertificates, tlsRule } from './certificates.ts';
+import { loadCertificates, tlsRule } from './certificates.ts';
 import type { NatsTransport } from './nats.ts';
 
 /** How the processes of a cluster find and trust each other. */
@@ -13,8 +13,8 @@ export interface NetworkOptions {
   /** `nats({ servers })`: by way of NATS servers; then `members` are the numbers of the nodes. By default directly. */
   readonly transport?: NatsTransport;
   /**
-   * Certificates in PEM, signed by the same authority; or a folder with `ca.pem`, `cert.pem` and `key.pem`. Without it only
-   * addresses of this machine are allowed.
+   * Certificates in PEM, signed by the same authority; or a folder with `ca.pem`, `cert.pem` and `key.pem`, which is read again
+   * for each new connection. Without it only addresses of this machine are allowed.
    */
   readonly tls?: Credentials | string;
   /** Lets nodes and clients of other machines in without certificates: whoever reaches a port can read and change all data. */
@@ -110,11 +110,7 @@ export function transportOf(
     const needsTls = !insecure && distantOf(transport.servers) !== undefined;
     return needsTls ? { tls: {}, ...transport } : transport;
   }
-  if (tls !== undefined)
-    return {
-      kind: 'tcp',
-      credentials: typeof tls === 'string' ? readCertificates(tls, ['ca', 'cert', 'key']) : tls,
-    };
+  if (tls !== undefined) return { kind: 'tcp', ...loadCertificates(tls, ['ca', 'cert', 'key']) };
   const distant = distantOf(addresses);
   if (distant !== undefined && !insecure)
     throw new BadOptionError(

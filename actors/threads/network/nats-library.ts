@@ -6,7 +6,13 @@ interface NatsLibrary {
     readonly pass?: string;
     readonly token?: string;
     readonly authenticator?: unknown;
-    readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string };
+    /** Passed on to `tls.connect`. */
+    readonly tls?: {
+      readonly ca?: string;
+      readonly cert?: string;
+      readonly key?: string;
+      readonly host?: string;
+    };
     readonly timeout: number;
     readonly pingInterval: number;
     readonly reconnect: boolean;
@@ -35,7 +41,11 @@ export interface NatsConnection {
       readonly callback: (error: Error | null, message: NatsMessage) => void;
     },
   ): NatsSubscription;
-  request(subject: string, data: Uint8Array, options: { readonly timeout: number }): Promise<NatsMessage>;
+  request(
+    subject: string,
+    data: Uint8Array,
+    options: { readonly timeout: number; readonly noMux: true; readonly reply: string },
+  ): Promise<NatsMessage>;
   flush(): Promise<void>;
   closed(): Promise<Error | undefined>;
   isClosed(): boolean;

@@ -1,30 +1,15 @@
 import type { Duplex } from 'node:stream';
-import { AddressError, NotReachedError } from '../../errors.ts';
+import { AddressError, isSynodError, NotReachedError } from '../../errors.ts';
 import { isClients } from '../../host.ts';
 import type { Clock, Random } from '../../world.ts';
 import { freshId } from '../real-time.ts';
-import type { Credentials } from './credentials.ts';
+import { DistinctWarnings } from './distinct-warnings.ts';
 import { isFirst, MessageSocket } from './message-socket.ts';
-import { loadNats, type NatsConnection, type NatsMessage, type NatsSubscription } from './nats-library.ts';
+import { NatsConnector, type NatsSettings } from './nats-connector.ts';
+import type { NatsConnection, NatsMessage, NatsSubscription } from './nats-library.ts';
 import { Retries } from './retries.ts';
 import type { Transport, TransportHandlers } from './transport.ts';
 
-/** How NATS servers are reached. Plain data: it goes to the node's thread. */
-export interface NatsSettings {
-  /** `host:port`; any of them will do. */
-  readonly servers: readonly string[];
-  readonly user?: string;
-  readonly password?: string;
-  readonly token?: string;
-  /** What is in a credentials file: a signed user, and its key. */
-  readonly credentials?: string;
-  /** Connections must be encrypted then. Otherwise they are if the server can do it. */
-  readonly tls?: Partial<Credentials>;
-}
-
-/** A server that says nothing for so long is given up: it is asked twice. */
-const PING_MS = 2000;
-const CONNECT_MS_MAX = 3000;
 /** Where another process is already what this one is to be, it says so within this time. */
 const CLAIM_MS = 1000;
 /** The library's names for the errors of a server that does not let somebody in. */
@@ -44,13 +29,14 @@ const NOTHING = new Uint8Array(0);
  */
 export class NatsTransport implements Transport {
   readonly #settings: NatsSettings;
-  readonly #warn: (error: Error) => void;
+  readonly #world: { readonly clock: Clock; readonly random: Random };
+  readonly #warnings: DistinctWarnings;
+  readonly #connector: NatsConnector;
   readonly #retries: Retries;
   /** Resolves with the reason when the server does not let this process in. */
   readonly #firstTry: Promise<Error | undefined>;
   #connection: NatsConnection | undefined;
   #isClosed = false;
-  #warned: string | undefined;
   /** What waits for a connection with a server. */
   readonly #waiting = new Set<(connection: NatsConnection) => void>();
   /** The sockets of both sides, by the subject of what they receive. */
@@ -63,7 +49,9 @@ export class NatsTransport implements Transport {
     warn: (error: Error) => void,
   ) {
     this.#settings = settings;
-    this.#warn = warn;
+    this.#world = world;
+    this.#warnings = new DistinctWarnings(world.clock, warn);
+    this.#connector = new NatsConnector(settings, (error) => this.#report(error));
     this.#retries = new Retries(world, () => void this.#connect());
     this.#firstTry = this.#connect();
   }
@@ -103,7 +91,9 @@ export class NatsTransport implements Transport {
     const refusal = await this.#firstTry;
     if (refusal !== undefined) throw refusal;
     const claim = `${address}.claim`;
-    const claimed = this.#connection?.request(claim, NOTHING, { timeout: CLAIM_MS });
+    // The library's default reply subject, `_INBOX.*`, is outside of what a node's account needs to allow.
+    const reply = `${address}.reply.${freshId()}`;
+    const claimed = this.#connection?.request(claim, NOTHING, { timeout: CLAIM_MS, noMux: true, reply });
     const isTaken = await claimed?.then(
       () => true,
       () => false,
@@ -124,11 +114,13 @@ export class NatsTransport implements Transport {
         });
     };
     if (this.#connection !== undefined) this.#serve(this.#connection);
+    if (!this.#isClosed) this.#connector.certificates?.watch(this.#world.clock);
   }
 
   close(): void {
     this.#isClosed = true;
     this.#retries.cancel();
+    this.#connector.certificates?.close();
     this.#closeWhenIdle();
   }
 
@@ -204,33 +196,36 @@ export class NatsTransport implements Transport {
     }
   }
 
-  /** Gives the error when the server has refused this process. */
+  /** Tries each server, starting at a random one. Returns the error if none accepts this process and one has refused its account. */
   async #connect(): Promise<Error | undefined> {
-    const { servers, credentials, password, tls, ...account } = this.#settings;
-    let connection: NatsConnection;
-    try {
-      const { connect, credsAuthenticator } = await loadNats();
-      connection = await connect({
-        servers,
-        ...account,
-        ...(password !== undefined && { pass: password }),
-        ...(credentials !== undefined && { authenticator: credsAuthenticator(Buffer.from(credentials)) }),
-        ...(tls !== undefined && { tls }),
-        timeout: CONNECT_MS_MAX,
-        pingInterval: PING_MS,
-        // What was sent meanwhile is lost, and so are the sockets: all begins anew with the next connection.
-        reconnect: false,
-      });
-    } catch (error) {
-      const notReached = this.#failed(error as Error);
-      return REFUSALS.has((error as Error).name) ? notReached : undefined;
+    const { servers } = this.#settings;
+    const first = this.#world.random.integer(0, servers.length - 1);
+    const failures: Error[] = [];
+    const tlsFailures: Error[] = [];
+    let connection: NatsConnection | undefined;
+    for (const server of [...servers.slice(first), ...servers.slice(0, first)]) {
+      try {
+        connection = await this.#connector.connect(server);
+        break;
+      } catch (error) {
+        (isSynodError(error) ? tlsFailures : failures).push(error as Error);
+      }
+      if (this.#isClosed) break;
+    }
+    const refusal = failures.find(({ name }) => REFUSALS.has(name));
+    const reason = refusal ?? failures.at(-1);
+    if (connection === undefined && reason !== undefined) this.#report(this.#notReached(reason));
+    // Reported last, because the last warning becomes the cause of a failed `connectCluster`.
+    for (const failure of tlsFailures) this.#report(failure);
+    if (connection === undefined) {
+      if (!this.#isClosed) this.#retries.later();
+      return refusal && this.#notReached(refusal);
     }
     if (this.#isClosed && this.#sockets.size === 0) {
       await connection.close();
       return undefined;
     }
     this.#connection = connection;
-    this.#warned = undefined;
     this.#retries.succeeded();
     void connection.closed().then((reason) => this.#lost(reason));
     void this.#reportErrors(connection);
@@ -239,14 +234,12 @@ export class NatsTransport implements Transport {
     return undefined;
   }
 
-  /** What the accounts of the server do not allow, once. */
+  /** Reports operations that the account's permissions do not allow. */
   async #reportErrors(connection: NatsConnection): Promise<void> {
-    const reported = new Set<string>();
     for await (const { type, error } of connection.status()) {
       const message = error?.message.replace(ID, '*');
-      if (type !== 'error' || message === undefined || reported.has(message)) continue;
-      reported.add(message);
-      this.#warn(new NotReachedError('a subject of NATS', 'allow it to this user', new Error(message)));
+      if (type !== 'error' || message === undefined) continue;
+      this.#report(new NotReachedError('a subject of NATS', 'allow it to this user', new Error(message)));
     }
   }
 
@@ -254,22 +247,19 @@ export class NatsTransport implements Transport {
     this.#connection = undefined;
     const error = reason ?? new Error('the connection with the NATS server has ended');
     for (const socket of this.#sockets.values()) socket.destroy(error);
-    this.#failed(error);
+    if (this.#isClosed) return;
+    // Each outage is reported anew.
+    this.#warnings.reset();
+    this.#report(this.#notReached(error));
+    this.#retries.later();
   }
 
-  #failed(reason: Error): Error {
-    const error = new NotReachedError(
-      `the NATS server at ${this.#settings.servers.join(', ')}`,
-      undefined,
-      reason,
-    );
-    if (this.#isClosed) return error;
-    if (this.#warned !== reason.message) {
-      this.#warned = reason.message;
-      this.#warn(error);
-    }
-    this.#retries.later();
-    return error;
+  #notReached(reason: Error): Error {
+    return new NotReachedError(`the NATS server at ${this.#settings.servers.join(', ')}`, undefined, reason);
+  }
+
+  #report(error: Error): void {
+    if (!this.#isClosed) this.#warnings.report(error);
   }
 }
 

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
+import type { NatsSettings } from '../../../../actors/threads/network/nats-connector.ts';
 import { loadNats } from '../../../../actors/threads/network/nats-library.ts';
-import type { NatsSettings } from '../../../../actors/threads/network/nats-transport.ts';
 import type { NodeNetwork } from '../../../../actors/threads/network/node-network.ts';
 import { realClock } from '../../../../actors/threads/real-time.ts';
 import { pause, seededRandom } from '../../../../actors/world.ts';
@@ -139,6 +139,9 @@ describe('the network of a node, by way of NATS', function () {
       { user: client, password: c, permissions: { publish: "synod.*.*.client.*", subscribe: "synod.*.*.reply.*" } }
     ] }`);
     const one = await station('0', {}, { user: 'node', password: 'n' });
+    const second = await station('0', {}, { user: 'node', password: 'n' }).catch((error: unknown) => error);
+    expect(second).to.have.property('code', 'SYNOD_ADDRESS');
+    expect(one.warnings).to.deep.equal([]);
     const wrong = await station('1', {}, { user: 'node', password: 'x' }).catch((error: unknown) => error);
     expect(wrong).to.have.property('code', 'SYNOD_NOT_REACHED');
     expect(wrong)
