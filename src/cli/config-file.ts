@@ -1,21 +1,24 @@
 import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { dirname, resolve } from 'node:path';
 import type { Command, Option } from 'commander';
-import { checkOptions, flag, optionsOf, type Rule } from '../../actors/options.ts';
-import { UsageError } from './exit-status.ts';
+import { checkOption, checkOptions, flag, optionsOf, type Rule } from '../../actors/options.ts';
+import { BadOptionError } from '../errors.ts';
+import { decodeText, whyUnreadable } from '../text-file.ts';
+import { parseJsonWithComments } from './json-with-comments.ts';
 
-/** What is used of `jsonc-parser`, which is loaded only where there is a file. */
-interface JsonLibrary {
-  parse(text: string, errors: object[], options: { readonly allowTrailingComma: boolean }): unknown;
-  printParseErrorCode(code: number): string;
-}
-
-/** What a flag with an argument may be: a list for `a,b`, an object for `0=a,1=b`. */
-const ARGUMENT: Rule = {
-  expected: 'a text, a number, a list or an object',
-  accepts: (value) => typeof value === 'string' || typeof value === 'number' || isGroup(value),
+/** The types that a flag's value may have besides a string, by the name of its argument. */
+const RULE_BY_ARGUMENT: Readonly<Record<string, Rule>> = {
+  number: textOr('a number', isNumber),
+  // A port.
+  address: textOr('a port number', isNumber),
+  servers: textOr('a list of addresses', (value) => Array.isArray(value) && isGroupOf(value, isText)),
+  // A list stands for `0,1`, an object for `0=a,1=b`.
+  list: textOr('a list of numbers, an object of addresses', (value) =>
+    isGroupOf(value, (part) => isText(part) || (Array.isArray(value) && isNumber(part))),
+  ),
 };
+
+const TEXT: Rule = { expected: 'a string that is not empty', accepts: isText };
 
 /**
  * Adds `--config FILE`: a JSON file, perhaps with comments, whose keys are the flags of the command. Those on the command line
@@ -26,6 +29,12 @@ export function withConfigFile(
   paths: readonly string[],
   others: readonly Option[] = [],
 ): Command {
+  // An empty path, as from a shell variable that is not set, would resolve to the working directory.
+  command.hook('preAction', () => {
+    for (const option of command.options)
+      if (paths.includes(option.attributeName()))
+        checkOption(TEXT, command.getOptionValue(option.attributeName()), option.long!);
+  });
   return command.option(
     '--config <file>',
     'a JSON file with these flags as its keys; the command line wins',
@@ -43,27 +52,34 @@ export function withConfigFile(
   );
 }
 
-/** @throws UsageError for a file that cannot be read, or has a key that is not a flag. */
+/** @throws UnreadableTextError if the file is not text; BadOptionError if it cannot be read, or a key or a value is wrong. */
 function readConfig(file: string, flags: readonly Option[]): Readonly<Record<string, unknown>> {
-  const rules = flags.map((option) => [option.attributeName(), takesArgument(option) ? ARGUMENT : flag]);
+  const rules = flags.map((option) => [option.attributeName(), ruleOf(option)]);
+  const text = decodeText(file, readBytes(file));
   try {
-    const config = parseWithComments(readFileSync(file, 'utf8'));
+    const config = parseJsonWithComments(text);
     checkOptions({ ...optionsOf(Object.fromEntries(rules)), isRequired: true }, config);
     return config as Readonly<Record<string, unknown>>;
   } catch (error) {
-    throw new UsageError(`${file}: ${(error as Error).message}`);
+    throw badConfig(file, (error as Error).message);
   }
 }
 
-/** JSON, with comments and commas before the end of a list or an object. @throws Error that names the line. */
-function parseWithComments(text: string): unknown {
-  const { parse, printParseErrorCode }: JsonLibrary = createRequire(import.meta.url)('jsonc-parser');
-  const errors: { readonly error: number; readonly offset: number }[] = [];
-  const value = parse(text, errors, { allowTrailingComma: true });
-  const [first] = errors;
-  if (first === undefined) return value;
-  const line = text.slice(0, first.offset).split('\n').length;
-  throw new Error(`line ${line} is not JSON (${printParseErrorCode(first.error)})`);
+function readBytes(file: string): Buffer {
+  try {
+    return readFileSync(file);
+  } catch (error) {
+    throw badConfig(file, `--config cannot be read: ${whyUnreadable(error)}`);
+  }
+}
+
+function badConfig(file: string, problem: string): BadOptionError {
+  return new BadOptionError('config', file, '', `${file}: ${problem}`);
+}
+
+function ruleOf(option: Option): Rule {
+  if (!takesArgument(option)) return flag;
+  return RULE_BY_ARGUMENT[/[<[](\w+)/.exec(option.flags)?.[1] ?? ''] ?? TEXT;
 }
 
 /** The value as the command line would give it. */
@@ -73,7 +89,7 @@ function parsed(file: string, option: Option, value: unknown): unknown {
   try {
     return option.parseArg === undefined ? text : option.parseArg(text, undefined);
   } catch (error) {
-    throw new UsageError(`${file}: ${option.attributeName()}: ${(error as Error).message}`);
+    throw badConfig(file, `${option.attributeName()}: ${(error as Error).message}`);
   }
 }
 
@@ -91,4 +107,24 @@ function takesArgument({ required, optional }: Option): boolean {
 
 function isGroup(value: unknown): boolean {
   return typeof value === 'object' && value !== null;
+}
+
+function textOr(expected: string, accepts: (value: unknown) => boolean): Rule {
+  return {
+    expected: `${expected} or a string that is not empty`,
+    accepts: (value) => isText(value) || accepts(value),
+  };
+}
+
+function isGroupOf(value: unknown, accepts: (part: unknown) => boolean): boolean {
+  const parts = isGroup(value) ? Object.values(value as object) : [];
+  return parts.length > 0 && parts.every(accepts);
+}
+
+function isText(value: unknown): boolean {
+  return typeof value === 'string' && value.trim() !== '';
+}
+
+function isNumber(value: unknown): boolean {
+  return typeof value === 'number';
 }

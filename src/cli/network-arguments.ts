@@ -1,7 +1,8 @@
 import type { Command } from 'commander';
 import { parseAddress } from '../../actors/threads/network/credentials.ts';
 import { nats } from '../cluster/nats.ts';
-import type { Members, NetworkOptions } from '../cluster/network-options.ts';
+import { checkDistinct, type Members, type NetworkOptions } from '../cluster/network-options.ts';
+import { BadOptionError } from '../errors.ts';
 import { UsageError } from './exit-status.ts';
 
 /** What all commands take that talk to other machines. */
@@ -29,6 +30,8 @@ export function networkOptionsOf({
   nats: servers,
   natsCredentials: credentials,
 }: NetworkArguments): NetworkOptions {
+  if (credentials !== undefined && servers === undefined)
+    throw new BadOptionError('--nats', servers, 'the servers that --nats-credentials is for');
   const certificates = tls !== undefined && { tls };
   const account = credentials !== undefined && { credentials };
   return {
@@ -42,11 +45,18 @@ export function networkOptionsOf({
 
 /** `0=host0:7400,1=host1:7400`, or for NATS `0,1`. */
 export function memberList(text: string): Members {
-  if (isNumbers(text)) return numbersIn(text);
+  if (isNumbers(text)) {
+    checkDistinct(numbersIn(text), '--members');
+    return numbersIn(text);
+  }
   const entries = text.split(',').map((part) => /^\s*(\d{1,9})=(\S+)\s*$/.exec(part)?.slice(1) ?? []);
   if (entries.some(([, address]) => parseAddress(address ?? '') === undefined))
     throw new UsageError(`--members must be like 0=host0:7400,1=host1:7400, not "${text}"`);
-  return Object.fromEntries(entries);
+  checkDistinct(
+    entries.map(([node]) => node!),
+    '--members',
+  );
+  return Object.fromEntries(entries.map(([node, address]) => [Number(node), address!]));
 }
 
 /** `host0:7400,host1:7400`, or for NATS `0,1`. */

@@ -24,10 +24,23 @@ export interface NetworkOptions {
 /** The nodes of a cluster: their addresses, `host:port`, by their numbers; or with NATS their numbers. */
 export type Members = Readonly<Record<number, string>> | readonly number[];
 
+/** @throws BadOptionError if a node's number occurs twice, also as `1` and `01`. */
+export function checkDistinct(nodes: readonly (number | string)[], option: string): void {
+  const numbers = nodes.map(Number);
+  const repeated = numbers.find((node, index) => numbers.indexOf(node) !== index);
+  if (repeated === undefined) return;
+  const message = `${option} lists node ${repeated} twice: give each node a number of its own`;
+  throw new BadOptionError(option, nodes, '', message);
+}
+
+const checkMembers = (members: object, option: string): void =>
+  checkDistinct(namesOf(members as Members), option);
+
 const NUMBERS: Rule = required({
   expected: 'the numbers of the nodes, such as [0, 1, 2], since NATS needs no addresses,',
   accepts: (value) =>
     Array.isArray(value) && value.length > 0 && value.every((node) => /^\d{1,9}$/.test(node)),
+  checkInside: checkMembers,
 });
 
 /** The addresses of nodes by their numbers. */
@@ -40,6 +53,7 @@ const MEMBERS: Rule = required({
     Object.keys(value).length > 0 &&
     Object.keys(value).every((node) => /^\d{1,9}$/.test(node)) &&
     Object.values(value).every(isAddress),
+  checkInside: checkMembers,
 });
 
 /** The same, or a list of some addresses. */
@@ -57,6 +71,7 @@ export const addressesRule = (options: NetworkOptions) => (options?.transport ? 
 export const ANY_MEMBERS: Rule = {
   expected: MEMBERS.expected,
   accepts: (value) => MEMBERS.accepts(value) || NUMBERS.accepts(value),
+  checkInside: checkMembers,
 };
 
 /** The names of the nodes. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { joinCluster, kv } from 'synod';
+import { joinCluster, kv, nats } from 'synod';
 
 describe('a node that joins without certificates', () => {
   const options = { protocol: 'raft', node: 0, application: kv, dataDir: 'nowhere' } as const;
@@ -17,4 +17,13 @@ describe('a node that joins without certificates', () => {
       expect(refused).to.have.property('message').that.contains('tls').and.contains('insecure: true');
     });
   }
+});
+
+describe('the members of a node', () => {
+  it('are rejected if a number occurs twice', async () => {
+    const transport = nats({ servers: '127.0.0.1:0' });
+    const options = { protocol: 'raft', node: 0, application: kv, dataDir: 'nowhere', transport } as const;
+    const error = await joinCluster({ ...options, members: [0, 1, 1] }).catch((error: unknown) => error);
+    expect(error).to.have.property('message').that.contains('members lists node 1 twice');
+  });
 });
