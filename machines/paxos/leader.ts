@@ -123,7 +123,8 @@ function report(context: LeaderContext, event: LeaderEvent, leads: boolean): Eff
     type: 'leaderStatus',
     id: event.id,
     leads,
-    term: context.ballot.round,
+    // A follower's own ballot is that of its last candidacy, if it ever had one.
+    term: (leads ? context.ballot : context.highestSeen).round,
     open: open.size + adopted.length,
     pending: pending.chunks.length,
     hasVote: !context.hasLostJournal,
