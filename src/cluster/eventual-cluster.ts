@@ -1,6 +1,7 @@
 import { NodeDiedError } from '../../actors/errors.ts';
 import type { Host } from '../../actors/host.ts';
 import { checkOption, checkOptions, optionsOf, required, whole } from '../../actors/options.ts';
+import type { EventualStatus } from '../../machines/eventual/client-messages.ts';
 import { SERVER_ID_LIMIT } from '../../machines/eventual/origin.ts';
 import type { ClientOptions } from '../client/client-options.ts';
 import { CLIENT_RULES, WAIT_OPTIONS } from '../client/client-options.ts';
@@ -144,6 +145,14 @@ export class EventualCluster extends NodeGroup {
         }),
         cut: this.topology.cut.map(([a, b]) => [Number(a), Number(b)]),
       };
+    });
+  }
+
+  /** Returns what one server reports, without asking the others; undefined if it is down or does not respond. */
+  report(node: number): Promise<EventualStatus | undefined> {
+    return this.calls.run('a report', async () => {
+      const name = this.nameOf(node);
+      return (await this.#servers.observe([name])).get(name);
     });
   }
 

@@ -12,7 +12,7 @@ import { BadOptionError, GivenUpError, NoLeaderError, TimeoutError } from '../er
 import { ABORTED, CHANGE_MS_MAX, CHANGE_OPTIONS, type ChangeOptions } from './membership.ts';
 import { NodeGroup, type NodeGroupOptions } from './node-group.ts';
 import { QuiescenceCheck, quiescenceOf, replicatedQuiescenceOf } from './quiescence.ts';
-import { TransactionObserver } from './transaction-observer.ts';
+import { type TransactionNodeReport, TransactionObserver } from './transaction-observer.ts';
 import { type TransactionClusterStatus, transactionStatusOf } from './transaction-status.ts';
 
 /** The types of the messages between nodes of two-phase commit. */
@@ -183,6 +183,11 @@ export class TransactionCluster extends NodeGroup {
       const reports = await this.#observer.observe(this.host.nodes);
       return transactionStatusOf(reports, reports.leader ?? this.#leader, this.topology);
     });
+  }
+
+  /** Returns what one node reports, without asking the others; undefined if it is down or does not respond. */
+  report(node: number): Promise<TransactionNodeReport | undefined> {
+    return this.calls.run('a report', () => this.#observer.report(this.nameOf(node)));
   }
 
   /**

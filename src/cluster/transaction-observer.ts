@@ -24,6 +24,13 @@ export interface TransactionReports {
   readonly participants: ReadonlyMap<string, ParticipantStatus>;
 }
 
+/** What one node knows about who leads. */
+export interface TransactionNodeReport {
+  readonly leader: string | undefined;
+  /** Only if this node leads. */
+  readonly coordinator: CoordinatorStatus | undefined;
+}
+
 const NAME = 'observer';
 /** A node that has not reported its state by then counts as silent. */
 const STATUS_MS_MAX = 1000;
@@ -57,6 +64,17 @@ export class TransactionObserver {
       if (status !== undefined) participants.set(node, status);
     });
     return { ...leading, participants };
+  }
+
+  /** Asks only this node. Returns undefined if it does not respond. */
+  async report(node: string): Promise<TransactionNodeReport | undefined> {
+    if (!this.#isReplicated && node !== this.#leader)
+      return (await this.#participantStatus(node)) && { leader: this.#leader, coordinator: undefined };
+    const status: (CoordinatorStatus & { readonly leads?: boolean; readonly leader?: string }) | undefined =
+      await this.#statusOf(node);
+    if (status === undefined) return undefined;
+    if (status.leads !== false) return { leader: node, coordinator: status };
+    return { leader: status.leader === node ? undefined : status.leader, coordinator: undefined };
   }
 
   /** The node that leads, and its report. */
