@@ -10,7 +10,7 @@ import { openTransport } from '../../actors/threads/network/open-transport.ts';
 import { ThreadHost } from '../../actors/threads/thread-host.ts';
 import { BadOptionError } from '../errors.ts';
 import { MetricsServer, parseMetricsAddress } from '../metrics/metrics-server.ts';
-import { stateOf } from '../metrics/node-state.ts';
+import { behindOf, stateOf } from '../metrics/node-state.ts';
 import type { AnyCluster } from './connect-cluster.ts';
 import {
   addressesOf,
@@ -133,6 +133,8 @@ export async function startMember<Group extends AnyCluster>(
   const member = make(host, { ...group, onWarning }, async () => metrics?.[Symbol.asyncDispose]());
   const watched = {
     state: () => stateOf(member, node),
+    behind: behindOf(member, node),
+    transport,
     traffic: () => threads.traffic(name),
     get flushTimes() {
       return threads.flushTimes;

@@ -31,11 +31,17 @@ export class MetricsServer implements AsyncDisposable {
   /** @throws AddressError. */
   static async open(address: string, node: WatchedNode): Promise<MetricsServer> {
     const metrics = new MetricsServer(node, new NodeMetrics(await loadPrometheus(), node));
-    await listenAt(metrics.#server, address, parseMetricsAddress(address));
+    try {
+      await listenAt(metrics.#server, address, parseMetricsAddress(address));
+    } catch (error) {
+      metrics.#metrics[Symbol.dispose]();
+      throw error;
+    }
     return metrics;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#metrics[Symbol.dispose]();
     this.#server.closeAllConnections();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }

@@ -1,30 +1,44 @@
-import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { NodeTraffic } from '../../actors/tally.ts';
 import { FLUSH_BOUNDS_MS, type FlushTimes } from '../../actors/threads/disk/flush-times.ts';
+import { expiryOf } from '../../actors/threads/network/certificate-checks.ts';
+import { CertificateStore } from '../../actors/threads/network/certificate-store.ts';
+import type { TransportSettings } from '../../actors/threads/network/open-transport.ts';
+import { realClock } from '../../actors/threads/real-time.ts';
+import { pause } from '../../actors/world.ts';
+import { folderSize } from './folder-size.ts';
 import type { NodeState } from './node-state.ts';
 import type { Counter, Gauge, MetricValues, PrometheusLibrary, Registry } from './prometheus.ts';
+import { Sampler } from './sampler.ts';
 
 /** A node that runs in this process. */
 export interface WatchedNode {
   state(): Promise<NodeState>;
+  /** Measures how far the node is behind its leader, which may wait for another host. Absent if there is no log. */
+  readonly behind?: (() => Promise<number | undefined>) | undefined;
   traffic(): Promise<NodeTraffic | undefined>;
   readonly flushTimes: FlushTimes | undefined;
   readonly dataDir: string;
+  readonly transport: TransportSettings;
 }
 
 const FLUSH_SECONDS = 'synod_flush_seconds';
 
+/** A node whose thread is blocked does not report its traffic; the other metrics are served without it. */
+const TRAFFIC_MS_MAX = 1000;
+
 /** Those of the process are the same for all nodes in it. */
 let processMetrics: Registry | undefined;
 
-/** The metrics of a node, in the form of Prometheus. They are gathered when they are asked for. */
-export class NodeMetrics {
+/** The metrics of a node, in the form of Prometheus. A scrape reads only local state, and omits what is unknown. */
+export class NodeMetrics implements Disposable {
   readonly #node: WatchedNode;
   readonly #all: Registry;
   readonly #own: Registry;
   readonly #gauges: Readonly<Record<keyof ReturnType<typeof gaugesOf>, Gauge>>;
   readonly #members: Gauge;
+  readonly #expiry: Gauge;
+  readonly #certificates: CertificateStore | undefined;
+  readonly #behind: Sampler | undefined;
   readonly #answers: Counter;
   readonly #framesLost: Counter;
 
@@ -45,6 +59,14 @@ export class NodeMetrics {
       labelNames: ['kind'],
       registers,
     });
+    this.#expiry = new Gauge({
+      name: 'synod_certificate_expiry_timestamp_seconds',
+      help: "When the node's certificate (cert) and its authority (ca) expire, in seconds since 1970",
+      labelNames: ['file'],
+      registers,
+    });
+    this.#certificates = certificatesOf(node.transport);
+    this.#behind = node.behind && new Sampler(realClock, node.behind);
     this.#answers = new Counter({
       name: 'synod_client_messages_total',
       help: 'Messages to clients; one may answer many requests',
@@ -66,17 +88,17 @@ export class NodeMetrics {
   async text(): Promise<string> {
     const [state, traffic, dataBytes] = await Promise.all([
       this.#node.state(),
-      this.#node.traffic(),
-      bytesBelow(this.#node.dataDir),
+      Promise.race([this.#node.traffic(), pause(realClock, TRAFFIC_MS_MAX, false).then(() => undefined)]),
+      folderSize(this.#node.dataDir),
     ]);
-    const { problem, leads, term, applied, durable, behind, voters, learners } = state;
+    const { problem, leads, term, applied, durable, voters, learners } = state;
     const values = {
       serving: Number(problem === undefined),
       leader: leads === undefined ? undefined : Number(leads),
       term,
       applied,
       durable,
-      behind,
+      behind: this.#behind && problem === undefined ? (leads ? 0 : this.#behind.latest) : undefined,
       peers: traffic?.peers,
       dataBytes,
     };
@@ -84,13 +106,22 @@ export class NodeMetrics {
     this.#members.reset();
     if (voters !== undefined) this.#members.set({ kind: 'voter' }, voters);
     if (learners !== undefined) this.#members.set({ kind: 'learner' }, learners);
-    // They begin anew with the node, as counters may.
-    this.#answers.reset();
-    this.#answers.inc(traffic?.answers ?? 0);
-    this.#framesLost.reset();
-    this.#framesLost.inc(traffic?.framesLost ?? 0);
+    for (const [file, expiryMs] of Object.entries(expiryOf(this.#certificates?.current() ?? {})))
+      this.#expiry.set({ file }, expiryMs / 1000);
+    setTotal(this.#answers, traffic?.answers);
+    setTotal(this.#framesLost, traffic?.framesLost);
     return this.#all.metrics();
   }
+
+  [Symbol.dispose](): void {
+    this.#behind?.[Symbol.dispose]();
+  }
+}
+
+/** Follows renewals by the same rules as the node's transport, which is the one that warns of failed ones. */
+function certificatesOf(transport: TransportSettings): CertificateStore | undefined {
+  const credentials = transport.kind === 'tcp' ? transport.credentials : transport.tls;
+  return credentials && new CertificateStore(credentials, transport.tlsFolder, () => {});
 }
 
 function gaugesOf(gauge: (name: string, help: string) => Gauge) {
@@ -100,7 +131,10 @@ function gaugesOf(gauge: (name: string, help: string) => Gauge) {
     term: gauge('term', 'The term, or the round of the ballot, that the node is in'),
     applied: gauge('log_applied', 'The position of the log up to which the node has applied commands'),
     durable: gauge('log_durable', 'The position up to which what was applied is in the store on disk'),
-    behind: gauge('log_behind', 'Positions that the leader has applied and the node has not'),
+    behind: gauge(
+      'log_behind',
+      'Positions that the leader has applied and the node has not, sampled every second',
+    ),
     peers: gauge('peers_connected', 'Other nodes that the node is connected with'),
     dataBytes: gauge('data_bytes', 'The size of the files in the data folder'),
   };
@@ -112,30 +146,28 @@ function set(gauge: Gauge, value: number | undefined): void {
   else gauge.set(value);
 }
 
+/** An unknown total is omitted: Prometheus would take 0 for a restart, and then count the whole total again. */
+function setTotal(counter: Counter, total: number | undefined): void {
+  counter.remove();
+  if (total !== undefined) counter.inc(total);
+}
+
 function flushesOf(times: FlushTimes | undefined): MetricValues {
+  const metric = {
+    name: FLUSH_SECONDS,
+    help: 'How long flushes of the journal take',
+    type: 'histogram',
+  } as const;
+  if (times === undefined) return { ...metric, values: [] };
   const bucket = `${FLUSH_SECONDS}_bucket`;
   const values: MetricValues['values'][number][] = [];
   let count = 0;
   for (const [place, boundMs] of [...FLUSH_BOUNDS_MS, Number.POSITIVE_INFINITY].entries()) {
-    count += times?.[place] ?? 0;
+    count += times[place] ?? 0;
     const le = boundMs === Number.POSITIVE_INFINITY ? '+Inf' : boundMs / 1000;
     values.push({ metricName: bucket, labels: { le }, value: count });
   }
-  values.push({ metricName: `${FLUSH_SECONDS}_sum`, labels: {}, value: (times?.at(-1) ?? 0) / 1000 });
+  values.push({ metricName: `${FLUSH_SECONDS}_sum`, labels: {}, value: (times.at(-1) ?? 0) / 1000 });
   values.push({ metricName: `${FLUSH_SECONDS}_count`, labels: {}, value: count });
-  return { name: FLUSH_SECONDS, help: 'How long flushes of the journal take', type: 'histogram', values };
-}
-
-async function bytesBelow(folder: string): Promise<number> {
-  const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => []);
-  const sizes = entries
-    .filter((entry) => entry.isFile())
-    // It may be gone by now.
-    .map((entry) =>
-      stat(join(entry.parentPath, entry.name)).then(
-        ({ size }) => size,
-        () => 0,
-      ),
-    );
-  return (await Promise.all(sizes)).reduce((sum, size) => sum + size, 0);
+  return { ...metric, values };
 }

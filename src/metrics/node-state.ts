@@ -12,15 +12,14 @@ export interface NodeState {
   /** The position of the log up to which it has applied commands; and the same on disk. */
   readonly applied?: number;
   readonly durable?: number;
-  /** How many positions the leader has applied that this node has not. */
-  readonly behind?: number;
   readonly voters?: number;
   readonly learners?: number;
 }
 
+const NO_LEADER = 'no leader is known: see that a majority is up and connected';
 const SILENT: NodeState = { problem: 'the node is down, or does not answer' };
 
-/** The state of a node that runs in this process. */
+/** Returns the state of a node that runs in this process. No other node is asked, so a frozen host cannot delay it. */
 export async function stateOf(cluster: AnyCluster, node: number): Promise<NodeState> {
   try {
     if (cluster instanceof Cluster) return await stateInLog(cluster, node);
@@ -32,40 +31,49 @@ export async function stateOf(cluster: AnyCluster, node: number): Promise<NodeSt
   }
 }
 
+/** Returns a function that asks the leader how many positions it has applied that the node has not; undefined if there is no log. */
+export function behindOf(cluster: AnyCluster, node: number): (() => Promise<number | undefined>) | undefined {
+  if (!(cluster instanceof Cluster)) return undefined;
+  return async () => {
+    const own = (await cluster.report(node))?.replica;
+    if (own?.leader === undefined) return undefined;
+    if (Number(own.leader) === node) return 0;
+    const leader = await cluster.report(Number(own.leader));
+    return leader && Math.max(0, leader.replica.applied - own.applied);
+  };
+}
+
 async function stateInLog(cluster: Cluster, node: number): Promise<NodeState> {
   const own = await cluster.report(node);
   if (own === undefined) return SILENT;
   const { replica, leader } = own;
-  const { applied, durable } = replica;
-  const leading = replica.leader === undefined ? undefined : Number(replica.leader);
-  const first = leading === undefined || leading === node ? own : await cluster.report(leading);
   return {
-    problem:
-      leading === undefined ? 'no leader is known: see that a majority is up and connected' : undefined,
+    problem: replica.leader === undefined ? NO_LEADER : undefined,
     leads: leader.leads,
     term: leader.term,
-    applied,
-    durable,
-    ...(first !== undefined && { behind: Math.max(0, first.replica.applied - applied) }),
+    applied: replica.applied,
+    durable: replica.durable,
     voters: leader.members?.voters.length ?? cluster.nodes.length,
     learners: leader.members?.learners.length ?? 0,
   };
 }
 
 async function stateInTransactions(cluster: TransactionCluster, node: number): Promise<NodeState> {
-  const { nodes, leader } = await cluster.status();
-  const own = nodes.find((one) => one.node === node);
-  if (own?.up !== true || own.pending === undefined) return SILENT;
-  const isLeaderUp = nodes.some((one) => one.node === leader && one.up);
-  return {
-    problem: isLeaderUp ? undefined : `node ${leader}, the leader, is down or not reached`,
-    leads: leader === node,
-    voters: nodes.filter(({ role }) => role === 'follower').length,
-    learners: nodes.filter(({ role }) => role === 'learner').length,
-  };
+  const own = await cluster.report(node);
+  if (own === undefined) return SILENT;
+  const { leader, coordinator } = own;
+  if (coordinator !== undefined) {
+    const learners = coordinator.learner === undefined ? 0 : 1;
+    return { problem: undefined, leads: true, voters: coordinator.followers.length, learners };
+  }
+  // Only the leader knows the members.
+  if (leader === undefined) return { problem: NO_LEADER, leads: false };
+  const problem = cluster.isUp(Number(leader))
+    ? undefined
+    : `node ${leader}, the leader, is down or not reached`;
+  return { problem, leads: false };
 }
 
 async function stateOfServer(cluster: EventualCluster, node: number): Promise<NodeState> {
-  const own = (await cluster.status()).nodes.find((one) => one.node === node);
-  return own?.keys === undefined ? SILENT : { problem: undefined };
+  return (await cluster.report(node)) === undefined ? SILENT : { problem: undefined };
 }

@@ -33,7 +33,8 @@ export interface Gauge {
 
 export interface Counter {
   inc(value: number): void;
-  reset(): void;
+  /** The counter has no value until it is incremented again, from 0. */
+  remove(): void;
 }
 
 export interface MetricValues {

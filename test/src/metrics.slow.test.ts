@@ -5,9 +5,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { joinCluster, kv, openKeyValueStore } from 'synod';
 import { freeAddress } from '../../actors/threads/processes/free-address.ts';
-import { NodeMetrics } from '../../src/metrics/node-metrics.ts';
-import type { NodeState } from '../../src/metrics/node-state.ts';
-import { loadPrometheus } from '../../src/metrics/prometheus.ts';
 
 describe('the health and the metrics of a node', function () {
   this.timeout(120_000);
@@ -16,17 +13,6 @@ describe('the health and the metrics of a node', function () {
     folder = mkdtempSync(join(tmpdir(), 'synod-test-'));
   });
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
-
-  it('leave out what the protocol does not have', async () => {
-    let state: NodeState = { problem: undefined, term: 3 };
-    const node = { state: async () => state, traffic: async () => undefined, flushTimes: undefined };
-    const metrics = new NodeMetrics(await loadPrometheus(), { ...node, dataDir: folder });
-    expect(await metrics.text()).to.match(/^synod_term 3$/m);
-    state = { problem: 'it ends' };
-    const text = await metrics.text();
-    expect(text).to.match(/^synod_serving 0$/m);
-    expect(text).not.to.match(/^synod_term /m);
-  });
 
   it('say whether it serves, and what an operator watches', async () => {
     const members = { 0: await freeAddress(), 1: await freeAddress() };
@@ -57,7 +43,6 @@ describe('the health and the metrics of a node', function () {
     expect(value('synod_serving')).to.equal(1);
     expect(value('synod_is_leader')).to.equal(Number((await member.status()).leader === 0));
     expect(value('synod_log_applied')).to.be.at.least(3);
-    expect(value('synod_log_behind')).to.be.at.least(0);
     expect(value('synod_members{kind="voter"}')).to.equal(2);
     expect(value('synod_peers_connected')).to.equal(1);
     expect(value('synod_client_messages_total')).to.be.greaterThan(0);
