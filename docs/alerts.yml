@@ -1,0 +1,98 @@
+# Prometheus alerting rules for Synod. The section "What to watch" of operations.md explains the metrics.
+# The rules assume one scrape job for each cluster, with one target for each node.
+groups:
+  - name: synod
+    rules:
+      - alert: SynodNodeDown
+        # Matches only targets that have reported Synod's metrics within the last day.
+        expr: up == 0 and on (job, instance) last_over_time(synod_serving[1d])
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: The node cannot be scraped. Check that its process runs.
+
+      - alert: SynodNotServing
+        expr: synod_serving == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The node has no leader. Check that a majority is up and that this node can reach it.
+
+      - alert: SynodNoSingleLeader
+        expr: sum by (job) (synod_is_leader) != 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No node reports that it leads, or several do.
+
+      - alert: SynodFrequentElections
+        expr: max by (job) (changes(synod_term[1h])) > 5
+        labels:
+          severity: warning
+        annotations:
+          summary: More than five elections in an hour. Look for hosts that pause and connections that break.
+
+      - alert: SynodNodeFallingBehind
+        expr: synod_log_behind > 1000 and deriv(synod_log_behind[5m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The node falls further behind its leader. It is too slow, or is receiving a snapshot.
+
+      - alert: SynodStoreFallingBehind
+        expr: synod_log_applied - synod_log_durable > 1000 and deriv(synod_log_applied[5m]) > deriv(synod_log_durable[5m])
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The node applies commands faster than its disk stores them.
+
+      - alert: SynodPeerDisconnected
+        expr: synod_peers_connected < sum without (kind) (synod_members) - 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The node is not connected to every other member. Check its log for rejected connections.
+
+      - alert: SynodLearnerStuck
+        expr: max by (job) (synod_members{kind="learner"}) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: A new node has not caught up within 30 minutes.
+
+      - alert: SynodSlowFlushes
+        expr: histogram_quantile(0.99, rate(synod_flush_seconds_bucket[5m])) > 0.1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Flushes to disk take more than 100 ms. Elections begin after 500 ms.
+
+      - alert: SynodFramesLost
+        expr: rate(synod_frames_lost_total[5m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The node drops messages, because a peer or a client does not read them fast enough.
+
+      - alert: SynodCertificateExpiresSoon
+        expr: synod_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.file }}.pem expires within 14 days. Renew it; no restart is needed."
+
+      - alert: SynodCertificateExpired
+        expr: synod_certificate_expiry_timestamp_seconds < time()
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.file }}.pem has expired, so new connections fail. Renew it; no restart is needed."
