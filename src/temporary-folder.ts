@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { diskErrorOf } from '../actors/threads/disk/disk-errors.ts';
+import { raiseSignal } from './raise-signal.ts';
 
 /** A new folder that is removed when it is disposed, or when the process ends before. */
 export interface TemporaryFolder extends AsyncDisposable {
@@ -61,7 +62,7 @@ function endBy(signal: NodeJS.Signals): void {
     return;
   }
   removeAll();
-  process.kill(process.pid, signal);
+  raiseSignal(signal);
 }
 
 function removeAll(): void {

@@ -1,3 +1,5 @@
+import { raiseSignal } from '../raise-signal.ts';
+
 /** Exit status of commands. */
 export const EXIT_OK = 0;
 /** The output differs from the expected one, the history is violated, or the system failed. */
@@ -40,6 +42,6 @@ export async function interruptible(work: (signal: AbortSignal) => Promise<numbe
   } finally {
     for (const name of signals) process.off(name, interrupt);
     // Node.js crashes when it exits without its terminal; it can still be ended.
-    if (interruption === 'SIGHUP') process.kill(process.pid, interruption);
+    if (interruption === 'SIGHUP') raiseSignal(interruption);
   }
 }

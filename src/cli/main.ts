@@ -5,6 +5,7 @@ import { SynodError } from '../../actors/errors.ts';
 import { CertificateError } from '../../actors/threads/network/tls-errors.ts';
 import { BadHistoryError } from '../checks/history.ts';
 import { BadBackupError, BadOptionError, UnreadableTextError } from '../errors.ts';
+import { raiseSignal } from '../raise-signal.ts';
 import { BadScenarioError } from '../scenario/errors.ts';
 import { BadTraceError, NotReplayableError } from '../traces/errors.ts';
 import { versionOfPackage } from '../version.ts';
@@ -62,7 +63,7 @@ function exit(status: number): void {
 
 // The reader of the output has ended (`synod run … | head`), or the terminal was closed: nothing can be printed any more.
 for (const stream of [process.stdout, process.stderr])
-  stream.on('error', () => (stream.isTTY ? process.kill(process.pid, 'SIGHUP') : process.exit(EXIT_FAILED)));
+  stream.on('error', () => (stream.isTTY ? raiseSignal('SIGHUP') : process.exit(EXIT_FAILED)));
 
 let status = EXIT_OK;
 const ending = (outcome: number) => {
