@@ -48,7 +48,6 @@ export class Listener {
   async listen(address: string): Promise<void> {
     await this.#transport.listen(address, {
       accept: (socket, caller) => this.#accept(socket, caller),
-      refused: (error) => this.#handlers.refused('a stranger', error.message),
     });
   }
 

@@ -13,8 +13,6 @@ export interface Caller {
 
 export interface TransportHandlers {
   accept(socket: Duplex, caller: Caller): void;
-  /** A connection did not come about; one line of log. */
-  refused(error: Error): void;
 }
 
 /** How the processes of a cluster reach each other. */

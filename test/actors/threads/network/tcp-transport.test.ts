@@ -74,7 +74,6 @@ describe('direct connections', () => {
           listener.received.push(String(bytes));
           socket.end(bytes);
         }),
-      refused: () => {},
     });
     return listener;
   }
