@@ -10,6 +10,7 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from './network-arguments.ts';
+import { messageWithCode } from './service-log.ts';
 
 /** `synod connect`: a prompt for a cluster that runs elsewhere. */
 export function connectCommand(ending: (status: number) => void): Command {
@@ -34,7 +35,7 @@ async function connect(
     ...networkOptionsOf(options),
     members,
     onNodeEnded: () => {},
-    onWarning: (warning) => void process.stderr.write(`${warning.message}\n`),
+    onWarning: (warning) => void process.stderr.write(`${messageWithCode(warning)}\n`),
   });
   return await runClusterShell(cluster, {
     input,

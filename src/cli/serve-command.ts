@@ -23,7 +23,7 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from './network-arguments.ts';
-import { type Log, openLog } from './service-log.ts';
+import { type Log, messageWithCode, openLog } from './service-log.ts';
 
 interface ServeArguments extends NetworkArguments {
   readonly node: number;
@@ -93,11 +93,11 @@ async function serve(options: ServeArguments, signal: AbortSignal): Promise<numb
     ...(listenMetrics !== undefined && { listenMetrics }),
     signal,
     onNodeEnded: (other: number, error: Error | undefined) => {
-      log('warn', error?.message ?? `node ${other} has ended`, codeOf(error));
+      log('warn', error === undefined ? `node ${other} has ended` : messageWithCode(error));
       if (other === node) changes.dispatchEvent(new Event('change'));
     },
     onNodeRestarted: (other: number) => log('info', `node ${other} runs again`),
-    onWarning: (warning: Error) => log('warn', warning.message, codeOf(warning)),
+    onWarning: (warning: Error) => log('warn', messageWithCode(warning)),
   };
   await using member = await join(options, place);
   log('info', `the cluster id is ${member.id}`);
@@ -142,10 +142,6 @@ async function applicationsOf(path: string | undefined): Promise<readonly Applic
   const applications = exported.filter(isApplication);
   if (applications.length === 0) throw new UsageError(`--application: ${path} exports no application`);
   return applications;
-}
-
-function codeOf(error: Error | undefined): string | undefined {
-  return isSynodError(error) ? error.code : undefined;
 }
 
 function isApplication(value: unknown): value is Application {

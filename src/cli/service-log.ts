@@ -1,18 +1,24 @@
+import { isSynodError } from '../../actors/errors.ts';
 import { timeMs } from '../../actors/threads/real-time.ts';
 
 export type Level = 'info' | 'warn';
 
 /** Writes a line of a service's log. */
-export type Log = (level: Level, message: string, code?: string) => void;
+export type Log = (level: Level, message: string) => void;
 
-/** Lines for people (`2026-01-31T12:00:00.000Z info joined`), or as JSON, which also has the code of an error. */
+/** Returns the message of an error, followed by the code under which it is documented. */
+export function messageWithCode(error: Error): string {
+  return isSynodError(error) ? `${error.message} (${error.code})` : error.message;
+}
+
+/** Lines for people (`2026-01-31T12:00:00.000Z info joined`), or as JSON. */
 export function openLog(form: 'plain' | 'json', output: NodeJS.WritableStream): Log {
-  return (level, message, code) => {
+  return (level, message) => {
     const time = new Date(timeMs()).toISOString();
     // One line each, whatever an error says.
     const text = message.replaceAll(/\s*\n\s*/g, ' | ');
     output.write(
-      `${form === 'json' ? JSON.stringify({ time, level, message, code }) : `${time} ${level} ${text}`}\n`,
+      `${form === 'json' ? JSON.stringify({ time, level, message }) : `${time} ${level} ${text}`}\n`,
     );
   };
 }

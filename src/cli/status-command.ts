@@ -11,6 +11,7 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from './network-arguments.ts';
+import { messageWithCode } from './service-log.ts';
 import { printReplicationStatus } from './shell-commands.ts';
 import { printTransactionStatus } from './transaction-commands.ts';
 
@@ -25,7 +26,7 @@ export function statusCommand(ending: (status: number) => void): Command {
     .requiredOption('--connect <addresses>', 'of some of its nodes: host0:7400,host1:7400', addressList);
   return withNetworkOptions(command).action(async ({ connect: members, ...options }: StatusArguments) => {
     const note = (line: string): void => void process.stderr.write(`${line}\n`);
-    const events = { onNodeEnded: () => {}, onWarning: (warning: Error) => note(warning.message) };
+    const events = { onNodeEnded: () => {}, onWarning: (warning: Error) => note(messageWithCode(warning)) };
     await using cluster = await connectAny(
       { ...networkOptionsOf(options), members, ...events },
       { isForStatus: true },

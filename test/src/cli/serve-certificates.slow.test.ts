@@ -1,0 +1,51 @@
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { connectCluster } from 'synod';
+import { freeAddress } from '../../../actors/threads/processes/free-address.ts';
+import { credentialsOf, writeCredentials } from '../../certificate-files.ts';
+import { ended, Workplace } from './synod-process.ts';
+
+describe('synod serve with certificates', function () {
+  this.timeout(120_000);
+
+  const serveIn = (place: Workplace, address: string, tls: string): string[] => [
+    ...['serve', '--node', '0', '--members', `0=${address}`],
+    ...['--data', join(place.path, 'data'), '--tls', tls],
+  ];
+
+  it('logs the code of an expired certificate, and serves once the files are renewed', async () => {
+    using place = new Workplace();
+    const address = await freeAddress();
+    const tls = writeCredentials(join(place.path, 'tls'), credentialsOf('expired'));
+    const node = place.start(serveIn(place, address, tls));
+    const output = ended(node);
+    try {
+      for (let log = ''; !log.includes('(SYNOD_CERTIFICATE_EXPIRED)'); )
+        log += await once(node.stdout!, 'data');
+      const options = { members: [address], tls: credentialsOf('client'), timeoutMs: 60_000 };
+      const warnings: Error[] = [];
+      await using cluster = await connectCluster({
+        ...options,
+        onWarning: (warning) => {
+          warnings.push(warning);
+          writeCredentials(tls, credentialsOf('node'));
+        },
+      });
+      expect(warnings[0]).to.have.property('code', 'SYNOD_CERTIFICATE_EXPIRED');
+      expect(cluster.nodes).to.deep.equal([0]);
+    } finally {
+      node.kill('SIGKILL');
+      await output;
+    }
+  });
+
+  it('exits with status 2 if the key does not match', async () => {
+    using place = new Workplace();
+    const files = { ...credentialsOf('node'), key: credentialsOf('client').key };
+    const tls = writeCredentials(join(place.path, 'tls'), files);
+    const { status, stderr } = await place.run(serveIn(place, await freeAddress(), tls));
+    expect(stderr).to.contain('(SYNOD_CERTIFICATE_KEY_MISMATCH)');
+    expect(status).to.equal(2);
+  });
+});
