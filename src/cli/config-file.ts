@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Command, Option } from 'commander';
-import { checkOption, checkOptions, flag, optionsOf, type Rule } from '../../actors/options.ts';
+import { checkOptions, flag, optionsOf, type Rule } from '../../actors/options.ts';
 import { BadOptionError } from '../errors.ts';
 import { decodeText, whyUnreadable } from '../text-file.ts';
 import { parseJsonWithComments } from './json-with-comments.ts';
@@ -29,12 +29,6 @@ export function withConfigFile(
   paths: readonly string[],
   others: readonly Option[] = [],
 ): Command {
-  // An empty path, as from a shell variable that is not set, would resolve to the working directory.
-  command.hook('preAction', () => {
-    for (const option of command.options)
-      if (paths.includes(option.attributeName()))
-        checkOption(TEXT, command.getOptionValue(option.attributeName()), option.long!);
-  });
   return command.option(
     '--config <file>',
     'a JSON file with these flags as its keys; the command line wins',

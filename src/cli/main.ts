@@ -9,7 +9,9 @@ import { raiseSignal } from '../raise-signal.ts';
 import { BadScenarioError } from '../scenario/errors.ts';
 import { BadTraceError, NotReplayableError } from '../traces/errors.ts';
 import { versionOfPackage } from '../version.ts';
+import { rejectEmptyPaths } from './empty-paths.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from './exit-status.ts';
+import { messageWithCode } from './service-log.ts';
 
 /** Only the one that is asked for is loaded: all of them take several times as long. In the order of `synod --help`. */
 const COMMANDS: Readonly<Record<string, () => Promise<(ending: (status: number) => void) => Command>>> = {
@@ -43,7 +45,7 @@ function statusOf(error: unknown): number {
 function messageOf(error: unknown): string {
   if (isBadInput(error)) return error.message;
   if (error instanceof UsageError) return `synod: ${error.message}`;
-  if (error instanceof SynodError) return `synod: ${error.message} (${error.code})`;
+  if (error instanceof SynodError) return `synod: ${messageWithCode(error)}`;
   return `synod: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`;
 }
 
@@ -72,6 +74,7 @@ const ending = (outcome: number) => {
 const program = new Command('synod')
   .description('Replicated systems made of statecharts: run them, break them, measure them.')
   .version(versionOfPackage())
+  .hook('preAction', (_, command) => rejectEmptyPaths(command))
   .exitOverride()
   .showHelpAfterError('(synod --help and synod COMMAND --help say more)');
 const [asked = ''] = process.argv.slice(2);

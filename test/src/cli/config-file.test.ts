@@ -20,8 +20,7 @@ describe('a configuration file', () => {
       .requiredOption('--members <list>', '', memberList)
       .requiredOption('--data <folder>')
       .option('--listen-metrics <address>')
-      .option('--join', '', false)
-      .action(() => {});
+      .option('--join', '', false);
     withConfigFile(withNetworkOptions(command), ['data', 'tls']);
     const file = join(place.path, 'synod.json');
     writeFileSync(file, config);
@@ -63,9 +62,8 @@ describe('a configuration file', () => {
     expect(() => parse(Buffer.from(WINDOWS, 'latin1'))).to.throw('synod.json:3: this line is not in UTF-8');
   });
 
-  it('does not hide an empty path or a repeated member on the command line', () => {
+  it('does not hide a repeated member on the command line', () => {
     const config = '{ "members": [0], "data": "node" }';
-    expect(() => parse(config, '--data', '')).to.throw('--data: ');
     expect(() => parse(config, '--members', '0=a:1,1=b:1,1=c:1')).to.throw('--members lists node 1 twice');
   });
 
