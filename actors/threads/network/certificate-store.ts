@@ -7,7 +7,7 @@ import type { Credentials } from './credentials.ts';
 
 const NAMES = ['ca', 'cert', 'key'] as const;
 
-/** How often a node checks its files even though nobody connects. */
+/** How often a node checks its files when there are no new connections. */
 const WATCH_MS = 10_000;
 
 /**

@@ -83,6 +83,8 @@ export class NatsConnector {
     const serverFault = faultOfVerification(code);
     if (serverFault !== undefined)
       return new CertificateError(serverFault, `the certificate of ${server}`, error.message);
+    // A server resets the connection after its alert, and the reset may be noticed first.
+    if (code === 'ECONNRESET' || code === 'EPIPE') return this.certificates?.validityError();
     const ownFault = faultOfAlert(code);
     if (ownFault === undefined)
       return code.startsWith('ERR_SSL_')

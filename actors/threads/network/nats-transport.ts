@@ -248,7 +248,7 @@ export class NatsTransport implements Transport {
     const error = reason ?? new Error('the connection with the NATS server has ended');
     for (const socket of this.#sockets.values()) socket.destroy(error);
     if (this.#isClosed) return;
-    // Each outage is reported anew.
+    // A new outage is reported even if its cause is the same as that of the last one.
     this.#warnings.reset();
     this.#report(this.#notReached(error));
     this.#retries.later();

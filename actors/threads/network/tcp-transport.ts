@@ -25,7 +25,7 @@ export interface TcpSettings {
   readonly tlsFolder?: string;
 }
 
-/** `#authenticate` rejects unauthorized peers instead of Node.js, in order to tell them why. */
+/** `#authenticate` rejects unauthorized peers instead of Node.js, so that it can send them the reason. */
 const TLS_OPTIONS = { minVersion: 'TLSv1.3', rejectUnauthorized: false } as const;
 
 /** The first byte of a TLS handshake. The first byte of a plain connection is 0, because the first frame is small. */

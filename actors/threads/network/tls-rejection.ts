@@ -15,7 +15,7 @@ export type Rejection = CertificateFault | 'mismatch';
 const HEADER_BYTES = 4;
 const REJECTION_BYTES_MAX = 256;
 
-/** Returns the bytes that tell a peer why it is rejected. */
+/** Returns the frame that gives a peer the reason for its rejection. */
 export function packRejection(rejection: Rejection): Buffer {
   const reason = rejection === 'mismatch' ? 'only one side uses TLS' : `certificate rejected: ${rejection}`;
   const frame = pack({ synod: 'refusal', reason, tls: rejection });

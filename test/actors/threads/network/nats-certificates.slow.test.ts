@@ -104,10 +104,13 @@ describe('connections to NATS servers', function () {
   for (const [what, server, tls, code] of FAULTS)
     it(`warn once when ${what}`, async () => {
       const client = clientOf({ servers: await serverWith(server), tls });
-      await until(() => client.retries >= 4 || client.isConnected);
-      const warnings = client.warnings.filter(({ code }) => code.startsWith('SYNOD_CERTIFICATE_'));
-      expect(warnings, client.warnings.join()).to.have.length(1);
-      expect(warnings[0]!.code).to.match(code);
+      // An attempt in which the server's reset overtakes its alert fails without a reason.
+      const named = (): SynodError[] => client.warnings.filter(({ code }) => code !== 'SYNOD_NOT_REACHED');
+      await until(() => named().length > 0 || client.isConnected);
+      client.retries = 0;
+      await until(() => client.retries >= 3 || client.isConnected);
+      expect(named()).to.have.length(1);
+      expect(named()[0]!.code).to.match(code);
     });
 
   it('warn once of each server, and use the one that works', async () => {
@@ -132,9 +135,9 @@ describe('connections to NATS servers', function () {
   });
 
   it('use a renewed credentials file', async () => {
-    const [former, account] = [await natsAccount(), await natsAccount()];
+    const [previous, account] = [await natsAccount(), await natsAccount()];
     const credentials = join(folder, 'node.creds');
-    writeFileSync(credentials, former.credentials);
+    writeFileSync(credentials, previous.credentials);
     const client = clientOf({ servers: await start(account.config), credentials });
     await until(() => client.warnings.length > 0);
     writeFileSync(credentials, account.credentials);
