@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { ClusterPin } from '../../actors/threads/network/cluster-pin.ts';
 import { LocalMember } from '../../actors/threads/network/identity/local-member.ts';
 import { MarkedJournal } from '../../actors/threads/network/identity/marked-journal.ts';
 import { seededRandom } from '../../actors/world.ts';
@@ -9,6 +8,7 @@ import { isLong, itWhere } from '../long.ts';
 import { Operator } from './support/operator/operator.ts';
 import { ProcessSite } from './support/operator/process-site.ts';
 import { SimulatedSite } from './support/operator/simulated-site.ts';
+import type { Launch } from './support/operator/site.ts';
 
 const ROUNDS = 3;
 const SEEDS = isLong ? 500 : 8;
@@ -22,60 +22,55 @@ async function simulate(protocol: ProtocolName, seed: number): Promise<string[]>
 
 type Plant = readonly [prototype: object, replacements: object];
 
-const { decide, begin } = LocalMember.prototype;
+const { decide } = LocalMember.prototype;
+const { start } = SimulatedSite.prototype;
 
 /** Faults of earlier releases, with the invariant that each breaks and a seed that shows it. */
 const FAULTS: readonly (readonly [string, string, number, ...Plant[]])[] = [
   [
     'a node takes its members from its list',
-    'no acknowledged write is lost',
-    1,
+    'a loss is named',
+    14,
     [
-      LocalMember.prototype,
+      SimulatedSite.prototype,
       {
-        decide(this: LocalMember, ...args: Parameters<LocalMember['decide']>) {
-          const verdict = decide.apply(this, args);
-          return verdict.kind === 'fail' && /list of members/.test(verdict.error.message)
-            ? { kind: 'start' }
-            : verdict;
-        },
-        begin(this: LocalMember, verdict: Parameters<LocalMember['begin']>[0]) {
-          return { ...begin.call(this, verdict), founders: undefined };
+        start(this: SimulatedSite, host: string, launch: Launch) {
+          const folder = this.copy(host);
+          const listed = Object.keys(launch.list);
+          const record = folder.record && { ...folder.record, founders: listed, members: listed, listed };
+          this.putBack(host, { ...folder, record });
+          start.call(this, host, launch);
         },
       },
     ],
   ],
   [
     'nodes do not remember how far their peers were',
-    'no acknowledged write is lost',
-    1,
+    'a loss is named',
+    31,
     [MarkedJournal.prototype, { markOf: () => undefined }],
   ],
   [
     'empty nodes found a cluster beside a member with data',
     'no acknowledged write is lost',
-    1,
+    18,
     [
       LocalMember.prototype,
       {
-        decide(this: LocalMember, ...[peers, waitedMs]: Parameters<LocalMember['decide']>) {
-          const blind = peers.map(({ name, address, standing }) =>
-            standing?.hasData
-              ? { name, address, failure: 'ignored' }
-              : { name, address, standing, failure: 'ignored' },
-          );
-          return this.view.roster.nodes[0] === undefined && this.writes === 0 && waitedMs > 1000
-            ? decide.call(this, blind as typeof peers, waitedMs)
-            : decide.call(this, peers, waitedMs);
+        decide(this: LocalMember, ...args: Parameters<LocalMember['decide']>) {
+          const verdict = decide.apply(this, args);
+          const isEmpty = !this.standingFor('').hasData;
+          return isEmpty && verdict.kind === 'wait' && verdict.status === 'waiting'
+            ? { kind: 'start' }
+            : verdict;
         },
       },
     ],
-    [ClusterPin.prototype, { differenceTo: () => undefined }],
   ],
   [
     'the cluster id does not depend on the backup',
     'nodes of different backups refuse each other',
-    1,
+    3,
     [SimulatedSite.prototype, { digestOf: () => '' }],
   ],
 ];
@@ -110,7 +105,6 @@ describe('an operator who makes random mistakes', function () {
       try {
         for (let seed = firstSeed; seed < firstSeed + 60 && found === undefined; seed++)
           await simulate('raft', seed).catch((error: unknown) => {
-            if (process.env.DBG) console.log(fault, seed, (error as Error).message.split('\n')[0]);
             if (!(error instanceof Violation)) throw error;
             if (error.message.startsWith(invariant)) found = error;
           });

@@ -36,7 +36,12 @@ export function differenceOf(own: Roster, other: Roster): string {
 
 /** Adds the nodes that only `other` knows. */
 export function mergeRosters(own: Roster, other: Pick<Roster, 'nodes'>): Roster {
-  return { cluster: own.cluster, nodes: { ...other.nodes, ...own.nodes } };
+  const nodes = { ...other.nodes, ...own.nodes };
+  // Upgraded nodes may each have met only some of the others. Their ids agree once their rosters do.
+  return {
+    cluster: own.cluster === upgradedClusterId(own.nodes) ? upgradedClusterId(nodes) : own.cluster,
+    nodes,
+  };
 }
 
 /** Returns the distinct names in the order of their numbers. */

@@ -98,6 +98,7 @@ export class Operator<Copy, Backup> {
       () => this.#restoreOne(node),
       () => this.#forgetWrite(node),
       () => this.#wipeBoth(),
+      () => this.#runAlone(node),
     ];
     await this.#pick(mistakes)();
   }
@@ -160,6 +161,18 @@ export class Operator<Copy, Backup> {
     if (this.#random.next() < 0.5) await this.#stop(this.#witness);
     await this.#rollBack(node);
     this.#start(other);
+  }
+
+  /** An attempt to get a cluster without a majority back into service. */
+  async #runAlone(node: string): Promise<void> {
+    for (const other of this.#nodes) await this.#stop(other);
+    this.#misled.add(node);
+    this.#start(node, { [node]: this.#list[node]! });
+    await this.#site.pause(2000);
+    await this.#probe();
+    await this.#stop(node);
+    for (const other of this.#nodes) if (other !== node) this.#start(other);
+    await this.#probe();
   }
 
   async #wipeBoth(): Promise<void> {
@@ -259,7 +272,7 @@ export class Operator<Copy, Backup> {
     const missing = [...this.#acknowledged].filter((key) => !keys.includes(key));
     // An empty node that lists only itself, or two that were restored, are a cluster that the operator has asked for.
     if (
-      this.#misled.size > 0 &&
+      this.#hasOtherCluster &&
       warnings.some((warning) => NAMES_OTHER_CLUSTER.test(warning)) &&
       missing.length > 0
     )
@@ -295,10 +308,11 @@ export class Operator<Copy, Backup> {
         this.#isBlind &&
         this.#harmed.size > 0 &&
         site.reports.slice(this.#reportsBefore).some(({ message }) => /may be lost/.test(message));
-      await this.#eventually(
-        'the cluster repairs a minority',
-        async () => this.#hasLoss || mayHaveForked() || this.#isHealthy(),
-      );
+      await this.#eventually('the cluster repairs a minority', async () => {
+        // As a service manager does. A node that has missed a replacement rejects the new list until a peer confirms it.
+        for (const node of this.#nodes) if (!site.isRunning(this.#list[node]!)) this.#start(node);
+        return this.#hasLoss || mayHaveForked() || this.#isHealthy();
+      });
       if (!this.#hasLoss && !mayHaveForked()) {
         this.#harmed.clear();
         this.#misled.clear();
@@ -306,7 +320,7 @@ export class Operator<Copy, Backup> {
       }
     }
     if (this.#hasLoss)
-      await this.#eventually('a loss is named', async () => isNamed() || this.#misled.size > 0);
+      await this.#eventually('a loss is named', async () => isNamed() || this.#hasOtherCluster);
     await this.#restoreAll();
   }
 
@@ -382,6 +396,11 @@ export class Operator<Copy, Backup> {
       .slice(this.#reportsBefore)
       .map(({ host, message }) => `${host}: ${message}`);
     return new Violation(invariant, [what, ...this.log.slice(-40), ...new Set(reports)].join('\n'));
+  }
+
+  /** Whether the operator may have asked for a new cluster: by a restore, or by an edited list on an empty node. */
+  get #hasOtherCluster(): boolean {
+    return [...this.#misled].some((node) => this.#harmed.has(node));
   }
 
   get #nodes(): string[] {

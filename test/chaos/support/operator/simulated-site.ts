@@ -83,6 +83,8 @@ export class SimulatedSite implements Site<Folder, SimulatedBackup> {
       isDone = true;
     });
     result.catch(() => {});
+    // The loop waits for promise jobs by `process.nextTick`, which comes after them only when it is called from one.
+    await Promise.resolve();
     await this.#loop.runUntil(() => isDone, 3_600_000);
     return result;
   }
@@ -188,7 +190,7 @@ export class SimulatedSite implements Site<Folder, SimulatedBackup> {
   }
 
   copy(host: string): Folder {
-    return copyOf(this.#folders.get(host)!);
+    return copyOf(this.#folders.get(host) ?? this.#newFolder(host));
   }
 
   putBack(host: string, copy: Folder | undefined): void {
