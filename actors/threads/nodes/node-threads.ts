@@ -1,4 +1,3 @@
-import { setFlagsFromString } from 'node:v8';
 import type { MessagePort } from 'node:worker_threads';
 import type { Cancel } from '../../world.ts';
 import { LastingThread } from '../lasting-thread.ts';
@@ -8,15 +7,8 @@ import { threadFile } from '../worker-threads.ts';
 import { type LoadingOptions, limitLoading } from './loading-limit.ts';
 import type { NodeThreadTask } from './node-messages.ts';
 
-/**
- * `youngMbMax` is below V8's default: the buffers of frames are freed only when the young objects are collected. Old ones are not
- * collected while they take less than `collectedMbMin`: under load V8 would look through a small heap twice a second, with a sixth
- * of the processor.
- */
-const HEAPS = {
-  usual: { youngMbMax: 24, collectedMbMin: 96 },
-  small: { youngMbMax: 6, collectedMbMin: 28 },
-} as const;
+/** Limits of the young generation, below V8's default: the buffers of frames are freed only when that generation is collected. */
+const YOUNG_MB_MAX = { usual: 24, small: 6 } as const;
 
 /** What threads of nodes are to be. */
 export interface NodeThreadsOptions {
@@ -86,11 +78,8 @@ export class NodeThread {
     hasSmallHeaps,
   }: Pick<NodeThreadsOptions, 'hasSmallHeaps' | 'memoryMbMax' | 'loadingMsMax'>) {
     this.#loadingMsMax = loadingMsMax;
-    const { youngMbMax, collectedMbMin } = HEAPS[hasSmallHeaps ? 'small' : 'usual'];
-    // V8 reads it when a thread starts, whoever starts it in this process, and keeps to half of `memoryMbMax`.
-    setFlagsFromString(`--initial-old-space-size=${collectedMbMin}`);
     this.#thread = new LastingThread(threadFile('node-thread', import.meta.url), {
-      maxYoungGenerationSizeMb: youngMbMax,
+      maxYoungGenerationSizeMb: YOUNG_MB_MAX[hasSmallHeaps ? 'small' : 'usual'],
       ...(memoryMbMax !== undefined && { maxOldGenerationSizeMb: memoryMbMax }),
     });
   }
