@@ -7,7 +7,7 @@ import type { ScannedChunk } from './command.ts';
 import { DirectAccess } from './direct-access.ts';
 import { UnknownApplicationError } from './errors.ts';
 import { packedBytesOver, RESULT_BYTES_MAX } from './limits.ts';
-import { failureOf, type Refusal, tooLargeResult } from './refusal.ts';
+import { FailedOperation, failureOf, type Refusal, tooLargeResult } from './refusal.ts';
 import { ReplicaDigests } from './replica-digests.ts';
 import type { StateHeader } from './state-records.ts';
 
@@ -66,8 +66,8 @@ export class Applications {
   }
 
   /** Continues with the records of a generation. */
-  load({ generation, versions, applied }: Pick<StateHeader, 'generation' | 'versions' | 'applied'>): void {
-    this.digests.start(applied);
+  load({ generation, versions, applied, digests }: StateHeader): void {
+    this.digests.start(applied, digests);
     const known = new Map(versions);
     for (const application of this.#applications) {
       const { name } = application;
@@ -109,14 +109,15 @@ export class Applications {
       result = store.operations.run(application, operation, digest);
       running.version += 1;
     } catch (error) {
-      const failure = failureOf(name, error, 'SYNOD_OPERATION_FAILED');
-      digest.noteResult(failure.code);
-      result = failure;
+      result = failureOf(name, error, 'SYNOD_OPERATION_FAILED');
     }
     // The application may have caught the error of a journal that cannot be read.
     if (store.failure !== undefined) throw store.failure.error;
     const bytes = packedBytesOver(RESULT_BYTES_MAX, result);
-    return bytes === undefined ? result : tooLargeResult(bytes);
+    if (bytes !== undefined) result = tooLargeResult(bytes);
+    // The message of an error may name a path, or depend on the version of Node.js.
+    digest.noteResult(result instanceof FailedOperation ? { refused: result.code } : result);
+    return result;
   }
 
   /** As {@link DirectAccess.putFrom}, where the application has such puts. Each has the result true. */

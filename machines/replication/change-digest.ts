@@ -1,106 +1,78 @@
+import { crc32 } from 'node:zlib';
+import { checksumOf } from '../../actors/checksum.ts';
+import { pack } from '../../actors/codec.ts';
 import type { Span } from '../../actors/span.ts';
 import type { Packable } from './record-payload.ts';
 
-/** Slots whose digests a replica keeps: as many as another one may be behind. */
+/** Slots whose totals a replica keeps, so that it can compare itself with a replica that is this far behind. */
 export const SLOTS_KEPT = 1024;
-/** Bytes of each slot that are read; of the rest only the sizes count. So a digest costs next to nothing, however large a slot is. */
-const BYTES_READ_MAX = 512;
 
-const PRIME = 0x01000193;
+/** Each item is hashed with its kind, so that a text never passes for packed data with the same bytes. */
+const TEXT = 1;
+const PACKED = 2;
+const DELETED = 3;
+const TRUE = 4;
+const FALSE = 5;
 
-/** Digests of what the operations of one application write and answer, slot by slot. */
+/**
+ * A running digest of every byte that the operations of one application write and return.
+ *
+ * Totals are stored, and compared between processes. A change of the hash therefore needs new fields in `StateHeader` and
+ * `ChangeReport`.
+ */
 export class ChangeDigest {
-  /** For each of the last slots the sum of all digests up to it, from the start of the replica on. */
-  readonly #sums = new Uint32Array(SLOTS_KEPT);
-  #sum = 0;
-  /** Of the slot under way. */
+  /** The total after each of the last slots. */
+  readonly #totals = new Uint32Array(SLOTS_KEPT);
+  /** The sum of the hashes of all slots, modulo 2^32. Because it is a sum, no later slot hides a difference. */
+  #total: number;
+  /** The hash of the current slot; 0 until something is noted. */
   #hash = 0;
-  #bytesLeft = BYTES_READ_MAX;
-  /** Where to begin in values of which only every so many bytes are read: elsewhere in each slot. */
-  #offset: number;
 
-  /** `applied` is the last slot before. */
-  constructor(applied: number) {
-    this.#offset = applied;
+  /** Continues from the `total` that the application had after slot `applied`. */
+  constructor(applied: number, total: number) {
+    this.#total = total;
+    this.#totals[applied % SLOTS_KEPT] = total;
   }
 
-  /** An operation has written a value; null: has deleted the key. */
+  /** Notes that an operation wrote a value, or deleted the key (null). */
   noteWrite(key: string, value: Packable | null): void {
-    this.#noteText(key);
-    if (typeof value === 'string') this.#noteText(value);
-    else if (value === null) this.#noteNumber(0);
-    else this.#noteBytes(value);
+    this.#note(TEXT, crc32(key));
+    if (value === null) this.#note(DELETED, 0);
+    else this.#note(typeof value === 'string' ? TEXT : PACKED, crc32(value));
   }
 
-  /** The same as {@link noteWrite} and the result true, of ASCII texts and packed values that are given as bytes. */
-  noteDirectPut(key: Span, value: Span): void {
-    if (this.#bytesLeft > 0 || this.#offset < Math.max(key.length, value.length)) {
-      this.#noteBytes(key.bytes, key.start, key.length);
-      this.#noteBytes(value.bytes, value.start, value.length);
-    } else {
-      this.#hash = Math.imul(Math.imul(this.#hash ^ key.length, PRIME) ^ value.length, PRIME);
-    }
-    this.#noteNumber(1);
+  /** Does the same as {@link noteWrite} followed by the result `true`, for a key and a value that are given as bytes. */
+  noteDirectPut(key: Span, value: Span, isText: boolean): void {
+    this.#note(TEXT, checksumOf(key, key.start, key.end));
+    this.#note(isText ? TEXT : PACKED, checksumOf(value, value.start, value.end));
+    this.#note(TRUE, 0);
   }
 
-  /** An operation has this result, which is plain data. */
+  /** Notes the result of an operation, which must be plain data. */
   noteResult(result: unknown): void {
-    if (typeof result === 'string') this.#noteText(result);
-    else if (typeof result === 'number') this.#noteNumber(result);
-    else if (typeof result === 'boolean') this.#noteNumber(result ? 1 : 2);
-    else if (result instanceof Uint8Array) this.#noteBytes(result);
-    else if (typeof result === 'object' && result !== null && this.#bytesLeft > 0)
-      for (const key in result) {
-        this.#noteText(key);
-        this.noteResult((result as Record<string, unknown>)[key]);
-      }
+    if (typeof result === 'boolean') this.#note(result ? TRUE : FALSE, 0);
+    else this.#note(PACKED, crc32(pack(result)));
   }
 
   endSlot(index: number): void {
-    if (this.#hash !== 0) this.#sum = (this.#sum + Math.imul(this.#hash ^ index, PRIME)) >>> 0;
-    this.#sums[index % SLOTS_KEPT] = this.#sum;
+    if (this.#hash !== 0) this.#total = (this.#total + mix(this.#hash ^ index)) >>> 0;
+    this.#totals[index % SLOTS_KEPT] = this.#total;
     this.#hash = 0;
-    this.#bytesLeft = BYTES_READ_MAX;
-    this.#offset = index;
   }
 
-  /** What the slots behind `from` have changed, up to `to`. */
-  between(from: number, to: number): number {
-    return (this.#sums[to % SLOTS_KEPT]! - this.#sums[from % SLOTS_KEPT]!) >>> 0;
+  /** Returns the total after one of the last {@link SLOTS_KEPT} slots. */
+  totalAt(index: number): number {
+    return this.#totals[index % SLOTS_KEPT]!;
   }
 
-  #noteNumber(number: number): void {
-    // Each takes 32 bits of it.
-    const parts = number >>> 0 === number ? number : number ^ (number / 2 ** 32) ^ ((number % 1) * 2 ** 32);
-    this.#hash = Math.imul(this.#hash ^ parts, PRIME) ^ 1;
+  #note(kind: number, checksum: number): void {
+    this.#hash = mix(mix(this.#hash + kind) ^ checksum);
   }
+}
 
-  #noteText(text: string): void {
-    const { length } = text;
-    let hash = Math.imul(this.#hash ^ length, PRIME);
-    const step = this.#stepThrough(length);
-    for (let place = this.#firstBy(step); place < length; place += step)
-      hash = Math.imul(hash ^ text.charCodeAt(place), PRIME);
-    this.#hash = hash;
-  }
-
-  #noteBytes(bytes: Uint8Array, start = 0, length = bytes.length): void {
-    let hash = Math.imul(this.#hash ^ length, PRIME);
-    const step = this.#stepThrough(length);
-    for (let place = this.#firstBy(step); place < length; place += step)
-      hash = Math.imul(hash ^ bytes[start + place]!, PRIME);
-    this.#hash = hash;
-  }
-
-  #firstBy(step: number): number {
-    return this.#offset < step ? this.#offset : this.#offset % step;
-  }
-
-  /** How many bytes to go on by, so that no more are read than are left. */
-  #stepThrough(length: number): number {
-    if (this.#bytesLeft <= 0) return this.#offset + length + 1; // beyond the end
-    const step = Math.ceil(length / this.#bytesLeft) || 1;
-    this.#bytesLeft -= length / step;
-    return step;
-  }
+/** Spreads each bit over the whole word. It is a bijection, so one differing checksum always gives a different hash. */
+function mix(word: number): number {
+  const once = Math.imul(word ^ (word >>> 16), 0x9e3779b1);
+  const twice = Math.imul(once ^ (once >>> 15), 0x9e3779b1);
+  return twice ^ (twice >>> 16);
 }

@@ -98,7 +98,7 @@ export class DirectAccess {
     const payloadBytes = value.length + (isShortText ? TEXT_HEADER_BYTES : 0);
     const payload = this.#records.resizeBytes(key, payloadBytes, this.#hashes[ahead]);
     value.copyTo(payload, isShortText ? writeTextHeader(payload, bytes) : payload.start);
-    this.#digest.noteDirectPut(key, value);
+    this.#digest.noteDirectPut(key, value, isShortText);
     return true;
   }
 

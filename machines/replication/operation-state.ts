@@ -39,7 +39,7 @@ export class OperationState implements ApplicationState {
   }
 
   /**
-   * Applies an operation, writes its changes to the store, and returns a copy of its result. `digest` notes both.
+   * Applies an operation, writes its changes to the store, and returns a copy of its result. `digest` notes the changes.
    * @throws the operation's error, or TypeError for a result that is not plain data; then nothing is written.
    */
   run(application: Pick<Application, 'apply'>, operation: unknown, digest?: ChangeDigest): unknown {
@@ -52,7 +52,6 @@ export class OperationState implements ApplicationState {
         digest?.noteWrite(key, value);
         this.#store.write(key, value, this.#sizes[place]!);
       }
-      digest?.noteResult(result);
       return result;
     } finally {
       this.#isRunning = false;

@@ -3,19 +3,20 @@ import { type Effect, warn } from '../../actors/effects.ts';
 import type { Application } from './application.ts';
 import { ChangeDigest, SLOTS_KEPT } from './change-digest.ts';
 import { ReplicasDifferError } from './errors.ts';
+import type { DigestTotals } from './state-records.ts';
 
-/** A replica tells what so many of its last slots have changed: of these the other one takes the first that it has applied, too. */
-const WINDOWS = [512, 64, 8, 1];
-
-/** What the last slots have changed, by the replica that has applied them. */
+/** The digests of a replica, for another replica to compare with its own. */
 export interface ChangeReport {
-  /** The last one. */
+  /** The last slot that the replica has applied. */
   readonly index: number;
-  readonly applications: readonly (readonly [
-    name: string,
-    version: string | undefined,
-    windows: readonly (readonly [slots: number, digest: number])[],
-  ])[];
+  /** The previous release compares the sampled digests in this list. It is sent empty, and ignored on arrival. */
+  readonly applications: readonly unknown[];
+  /** Absent from the reports of the previous release. */
+  readonly digests?: {
+    /** As in {@link DigestTotals}. */
+    readonly since: number;
+    readonly totals: readonly (readonly [application: string, version: string | undefined, total: number])[];
+  };
 }
 
 /** Two nodes have come to different data, though their replicas have applied the same operations. */
@@ -27,26 +28,37 @@ export interface Difference {
 }
 
 /**
- * Finds applications that are not deterministic, or of which nodes run different versions: replicas compare what their last
- * slots have changed.
+ * Finds applications that are not deterministic, or that nodes run in different versions. Replicas compare running totals,
+ * which are stored with the state and sent with its snapshots: a lost report or a restart only delays the warning.
  */
 export class ReplicaDigests {
   readonly #applications: readonly Application[];
   readonly #digests = new Map<string, ChangeDigest>();
   readonly #differences: Difference[] = [];
-  /** Slots up to this were not applied by this run of the replica. */
-  #from = 0;
+  /** The stored totals of applications that this replica does not have. */
+  #otherTotals: DigestTotals['totals'] = [];
+  /** For replicas whose totals begin at another slot than {@link #since}: by how much they differed in the first report. */
+  readonly #offsets = new Map<string, number>();
+  /** The totals cover the slots after this one. */
+  #since = 0;
+  /** The slot at which the state was loaded; totals of earlier slots are unknown. */
+  #loaded = 0;
   #applied = 0;
 
   constructor(applications: readonly Application[]) {
     this.#applications = applications;
   }
 
-  /** Begins anew behind a slot. */
-  start(applied: number): void {
-    this.#from = applied;
+  /** Continues from a stored state. A state from the previous release has no totals, so they begin at `applied`. */
+  start(applied: number, { since, totals }: DigestTotals = { since: applied, totals: [] }): void {
+    this.#since = since;
+    this.#loaded = applied;
     this.#applied = applied;
-    for (const { name } of this.#applications) this.#digests.set(name, new ChangeDigest(applied));
+    this.#offsets.clear();
+    const stored = new Map(totals);
+    for (const { name } of this.#applications)
+      this.#digests.set(name, new ChangeDigest(applied, stored.get(name) ?? 0));
+    this.#otherTotals = totals.filter(([name]) => !this.#digests.has(name));
   }
 
   /** What operations of the application do to it is noted here. */
@@ -59,19 +71,20 @@ export class ReplicaDigests {
     for (const digest of this.#digests.values()) digest.endSlot(index);
   }
 
-  /** For another replica to compare; undefined while there is nothing. */
+  /** The totals after the last applied slot, to be stored with the state. */
+  get totals(): DigestTotals {
+    const own = Array.from(this.#digests, ([name, digest]) => [name, digest.totalAt(this.#applied)] as const);
+    return { since: this.#since, totals: [...this.#otherTotals, ...own.filter(([, total]) => total !== 0)] };
+  }
+
+  /** The report for another replica; undefined before the first slot. */
   get report(): ChangeReport | undefined {
     const index = this.#applied;
-    const windows = WINDOWS.filter((slots) => index - slots >= this.#from);
-    if (windows.length === 0) return undefined;
-    return {
-      index,
-      applications: this.#applications.map(({ name, version }) => [
-        name,
-        version,
-        windows.map((slots) => [slots, this.#digests.get(name)!.between(index - slots, index)]),
-      ]),
-    };
+    if (index === 0) return undefined;
+    const totals = this.#applications.map(
+      ({ name, version }) => [name, version, this.of(name).totalAt(index)] as const,
+    );
+    return { index, applications: [], digests: { since: this.#since, totals } };
   }
 
   /** Differences that were found since this replica started. */
@@ -79,22 +92,36 @@ export class ReplicaDigests {
     return this.#differences;
   }
 
-  /** Gives the errors for what is different on another node, each once. */
-  compare(node: string, other: string, { index, applications }: ChangeReport): ReplicasDifferError[] {
-    const isKept = (slot: number) => slot >= this.#from && slot > this.#applied - SLOTS_KEPT;
-    if (index > this.#applied) return [];
-    return applications.flatMap(([application, otherVersion, windows]) => {
-      const window = windows.find(([slots]) => isKept(index - slots));
+  /** Returns an error for each application that differs on another node, once for each such pair. */
+  compare(node: string, other: string, { index, digests }: ChangeReport): ReplicasDifferError[] {
+    if (digests === undefined || !this.#isKept(index)) return [];
+    return digests.totals.flatMap(([application, otherVersion, total]) => {
       const digest = this.#digests.get(application);
-      if (window === undefined || digest === undefined) return [];
-      const [slots, changed] = window;
-      if (digest.between(index - slots, index) === changed) return [];
+      if (digest === undefined) return [];
+      const offset = (digest.totalAt(index) - total) >>> 0;
+      if (offset === this.#expectedOffset(other, application, digests.since, offset)) return [];
       if (this.#differences.some((known) => known.application === application && known.nodes[1] === other))
         return [];
       this.#differences.push({ application, nodes: [node, other], index });
       const version = this.#applications.find(({ name }) => name === application)?.version;
       return [new ReplicasDifferError(application, [node, version], [other, otherVersion], index)];
     });
+  }
+
+  /**
+   * Returns by how much the total of this replica exceeds that of an equal one whose totals begin at `since`. Replicas that
+   * were upgraded at different slots have such an offset. If it cannot be computed, the first one that is seen counts.
+   */
+  #expectedOffset(other: string, application: string, since: number, seen: number): number {
+    if (since === this.#since) return 0;
+    const key = `${other} ${application} ${since}`;
+    if (!this.#offsets.has(key))
+      this.#offsets.set(key, this.#isKept(since) ? this.of(application).totalAt(since) : seen);
+    return this.#offsets.get(key)!;
+  }
+
+  #isKept(slot: number): boolean {
+    return slot >= this.#loaded && slot <= this.#applied && slot > this.#applied - SLOTS_KEPT;
   }
 }
 

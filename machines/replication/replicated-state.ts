@@ -382,6 +382,7 @@ export class ReplicatedState {
       sessionUses,
       versions: this.#applications.versions,
       anchor: this.#anchor,
+      digests: this.digests.totals,
     });
   }
 }

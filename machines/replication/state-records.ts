@@ -14,6 +14,14 @@ export const SESSION = 'session';
 export const DATA = 'data';
 export const HEADER_KEY: JournalKey = ['state'];
 
+/** The digests of all that the applications have written and returned. */
+export interface DigestTotals {
+  /** The totals cover the slots after this one: 0, unless the state comes from a release that stored no digests. */
+  readonly since: number;
+  /** An application that is not listed has the total 0. */
+  readonly totals: readonly (readonly [application: string, total: number])[];
+}
+
 /** Counters of the state, and the current generation of its records. */
 export interface StateHeader {
   readonly generation: number;
@@ -24,6 +32,8 @@ export interface StateHeader {
   readonly versions: readonly (readonly [application: string, count: number])[];
   /** The protocol's metadata of the applied index. Plain data. */
   readonly anchor: unknown;
+  /** The previous release ignores this field, and leaves it out when it writes the header. */
+  readonly digests?: DigestTotals | undefined;
 }
 
 /** The header of a new state. */
@@ -53,25 +63,32 @@ export function dataKey(generation: number, application: string, key: string): J
 }
 
 export function encodeHeader(header: StateHeader): Uint8Array<ArrayBuffer> {
-  const { generation, applied, nextSession, sessionUses, versions, anchor } = header;
-  return pack([generation, applied, nextSession, sessionUses, versions, anchor]);
+  const { generation, applied, nextSession, sessionUses, versions, anchor, digests } = header;
+  const fields = [generation, applied, nextSession, sessionUses, versions, anchor];
+  return pack(digests === undefined ? fields : [...fields, digests.since, digests.totals]);
 }
 
 /** @throws TypeError for a damaged record. */
 export function decodeHeader(record: Uint8Array): StateHeader {
   const decoded = unpack(record);
   if (Array.isArray(decoded)) {
-    const [generation, applied, nextSession, sessionUses, versions, anchor = null] = decoded as unknown[];
-    if (isCount(generation) && isCount(applied) && isCount(nextSession) && isCount(sessionUses)) {
-      if (Array.isArray(versions) && versions.every(isVersion)) {
-        return { generation, applied, nextSession, sessionUses, versions, anchor };
-      }
+    const [generation, applied, nextSession, sessionUses, versions, anchor = null, since, totals] =
+      decoded as unknown[];
+    const hasCounts = isCount(generation) && isCount(applied) && isCount(nextSession) && isCount(sessionUses);
+    if (hasCounts && areNamedCounts(versions)) {
+      const header = { generation, applied, nextSession, sessionUses, versions, anchor };
+      if (since === undefined) return header;
+      if (isCount(since) && areNamedCounts(totals)) return { ...header, digests: { since, totals } };
     }
   }
   throw new TypeError('the header of the replicated state is broken');
 }
 
-function isVersion(value: unknown): value is [string, number] {
+function areNamedCounts(value: unknown): value is [string, number][] {
+  return Array.isArray(value) && value.every(isNamedCount);
+}
+
+function isNamedCount(value: unknown): value is [string, number] {
   return Array.isArray(value) && value.length === 2 && typeof value[0] === 'string' && isCount(value[1]);
 }
 

@@ -1,8 +1,10 @@
 import { expect } from 'chai';
+import { pack, unpack } from '../../../actors/codec.ts';
 import { MemoryJournal } from '../../../actors/memory-journal.ts';
 import type { Application } from '../../../machines/replication/application.ts';
 import { encodeChunk } from '../../../machines/replication/command.ts';
 import { ReplicatedState } from '../../../machines/replication/replicated-state.ts';
+import { HEADER_KEY } from '../../../machines/replication/state-records.ts';
 
 type Written = { readonly key: string; readonly value: unknown; readonly result?: unknown };
 
@@ -46,6 +48,32 @@ const compare = (one: ReplicatedState, other: ReplicatedState) =>
 const notes = (count: number): Written[] =>
   Array.from({ length: count }, (_, number) => ({ key: `note ${number}`, value: { number } }));
 
+const changing = (key: string) => (written: Written) =>
+  written.key === key ? { ...written, value: 'changed' } : written;
+
+function journalAfter(writes: readonly Written[], changed?: (written: Written) => Written): MemoryJournal {
+  const journal = new MemoryJournal();
+  const former = replica(changed, undefined, journal);
+  apply(former, writes);
+  journal.commit(former.takeDirty()!, () => {});
+  return journal;
+}
+
+function restartedAfter(
+  writes: readonly Written[],
+  changed?: (written: Written) => Written,
+): ReplicatedState {
+  return replica(undefined, undefined, journalAfter(writes, changed));
+}
+
+/** A replica that starts from a header in the format of the previous release. */
+function upgradedAfter(writes: readonly Written[], changed?: (written: Written) => Written): ReplicatedState {
+  const journal = journalAfter(writes);
+  const fields = unpack(journal.get(HEADER_KEY)!) as unknown[];
+  journal.commit([{ key: HEADER_KEY, value: pack(fields.slice(0, 6)) }], () => {});
+  return replica(changed, undefined, journal);
+}
+
 describe('replicas that compare what they have changed', () => {
   it('are the same by the same operations, however far one of them is behind', () => {
     const [one, other] = [replica(), replica()];
@@ -71,25 +99,69 @@ describe('replicas that compare what they have changed', () => {
       expect(compare(one, other)).to.deep.equal([]);
     });
 
-  it('find a difference anywhere in large values after some operations', () => {
-    const text = 'a'.repeat(10_000);
-    const change = (written: Written) => ({ ...written, value: `${text}b${text}` });
-    const [one, other] = [replica(), replica(change)];
-    const large = Array.from({ length: 200 }, () => ({ key: 'large', value: `${text}c${text}` }));
-    apply(one, large);
-    apply(other, large);
+  it('differ by any single byte of a large value, written once', () => {
+    const text = 'a'.repeat(3000);
+    for (let at = 0; at < text.length; at += 101) {
+      const value = `${text.slice(0, at)}b${text.slice(at + 1)}`;
+      const [one, other] = [replica(), replica((written) => ({ ...written, value }))];
+      for (const state of [one, other]) apply(state, [{ key: 'large', value: text }]);
+      expect(compare(one, other), `byte ${at}`).to.have.length(1);
+    }
+  });
+
+  it('tell similar values and results apart', () => {
+    const texts = ['', '1', '\x01', 'ā'];
+    const numbers = [0, 1, 2, 49, -1, 2 ** 32, 2 ** 32 + 1, 2 ** 64, 2 ** 65, 1e-20, 2e-20, Number.NaN];
+    const objects = [[], {}, [1], { 0: 1 }, [[]], [null], [undefined], new Uint8Array(), Uint8Array.of(49)];
+    const values: unknown[] = [null, false, ...texts, ...numbers, ...objects];
+    const writes = values.flatMap((value): Written[] => [
+      { key: 'a', value },
+      { key: 'a', value: undefined, result: value },
+    ]);
+    const totals = writes.map((write) => {
+      const state = replica((written) => ({ ...written, ...write }));
+      apply(state, notes(1));
+      return state.digests.totals.totals[0]![1];
+    });
+    expect(new Set(totals).size).to.equal(writes.length);
+  });
+
+  it('notice a difference thousands of slots before the first report', () => {
+    const [one, other] = [replica(), replica(changing('note 0'))];
+    for (const state of [one, other]) apply(state, notes(3000));
     expect(compare(one, other)).to.have.length(1);
   });
 
-  it('compare what both have applied since they started', () => {
-    const journal = new MemoryJournal();
-    const former = replica((written) => ({ ...written, value: 'former' }), undefined, journal);
-    apply(former, notes(30));
-    journal.commit(former.takeDirty()!, () => {});
-    const [one, restarted] = [replica(), replica(undefined, undefined, journal)];
-    apply(one, notes(31));
-    apply(restarted, notes(31).slice(30));
-    expect(compare(one, restarted)).to.deep.equal([]);
+  it('notice a difference that arose before a restart, and report none otherwise', () => {
+    const one = replica();
+    apply(one, notes(30));
+    expect(compare(one, restartedAfter(notes(30)))).to.deep.equal([]);
+    expect(compare(one, restartedAfter(notes(30), changing('note 3')))).to.have.length(1);
+  });
+
+  for (const [first, second] of [
+    [10, 20],
+    [20, 10],
+  ] as const) {
+    it(`compare later slots if their states were stored without digests, after ${first} and ${second} operations`, () => {
+      const one = upgradedAfter(notes(first));
+      const other = upgradedAfter(notes(second), changing('note 35'));
+      apply(one, notes(30).slice(first));
+      apply(other, notes(30).slice(second));
+      expect(compare(one, other)).to.deep.equal([]);
+      for (const state of [one, other]) apply(state, notes(33).slice(30));
+      expect(compare(one, other)).to.deep.equal([]);
+      for (const state of [one, other]) apply(state, notes(40).slice(33));
+      expect(compare(one, other)).to.have.length(1);
+    });
+  }
+
+  it('do not compare their digests with the sampled ones of the previous release', () => {
+    const one = replica();
+    apply(one, notes(10));
+    const sampled = { index: 11, applications: [['notes', undefined, [[8, 12345]]]] };
+    expect(one.digests.compare('0', '1', sampled)).to.deep.equal([]);
+    expect(one.digests.report!.applications).to.deep.equal([]);
   });
 
   it('name the versions of the application where these are not the same', () => {
