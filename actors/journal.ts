@@ -19,9 +19,16 @@ export interface JournalView {
   /**
    * The records whose keys begin with `prefix` (and have more parts), in order of their keys: strings by
    * their UTF-8 bytes, numbers by value. `from` starts at that key (included), itself below the prefix.
+   *
+   * With `withDeletes`, a journal that still holds the deletes of records yields these too, with empty values. It then never
+   * steps over many of them in search of the next record, which may lie beyond where the caller stops.
    * @throws CorruptRecordError when a record fails its checksum.
    */
-  range(prefix: JournalKey, from?: JournalKey): IterableIterator<readonly [JournalKey, Uint8Array]>;
+  range(
+    prefix: JournalKey,
+    from?: JournalKey,
+    withDeletes?: boolean,
+  ): IterableIterator<readonly [JournalKey, Uint8Array]>;
 }
 
 /**

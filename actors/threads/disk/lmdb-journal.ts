@@ -107,9 +107,13 @@ export class LmdbJournal implements Journal {
     return this.#view.get(key);
   }
 
-  range(prefix: JournalKey, from?: JournalKey): IterableIterator<readonly [JournalKey, Uint8Array]> {
+  range(
+    prefix: JournalKey,
+    from?: JournalKey,
+    withDeletes?: boolean,
+  ): IterableIterator<readonly [JournalKey, Uint8Array]> {
     this.#settle();
-    return this.#view.range(prefix, from);
+    return this.#view.range(prefix, from, withDeletes);
   }
 
   /** @throws RecordTooLargeError, or RangeError for a key that is none; then nothing is written. */

@@ -62,14 +62,20 @@ export class LmdbView implements JournalView, Disposable {
     }
   }
 
-  *range(prefix: JournalKey, from?: JournalKey): IterableIterator<readonly [JournalKey, Uint8Array]> {
+  *range(
+    prefix: JournalKey,
+    from?: JournalKey,
+    withDeletes = false,
+  ): IterableIterator<readonly [JournalKey, Uint8Array]> {
     const { start: first, end } = boundsBelow(prefix, from);
     if (end.byteLength > KEY_BYTES_MAX) return;
     try {
       for (let start: Buffer | undefined = first; start !== undefined; ) {
         const tables = this.#tables;
         const hasTables = !tables.isEmpty;
-        const entries: Entries = hasTables ? this.#withTables(start, end) : this.#inLmdb(start, end);
+        const entries: Entries = hasTables
+          ? this.#withTables(start, end, withDeletes)
+          : this.#inLmdb(start, end);
         start = undefined;
         for (const [key, payload] of entries) {
           yield [keyOf(key), payload];
@@ -116,7 +122,7 @@ export class LmdbView implements JournalView, Disposable {
     }
   }
 
-  *#withTables(start: Buffer, end: Buffer): Entries {
+  *#withTables(start: Buffer, end: Buffer, withDeletes: boolean): Entries {
     const writes = this.#tables.writes(new Span(start));
     const bound = new Span(end);
     const stored = this.#inLmdb(start, end);
@@ -131,6 +137,7 @@ export class LmdbView implements JournalView, Disposable {
         }
         const payload = payloadIn(writes.write);
         if (payload !== undefined) yield [key, payload];
+        else if (withDeletes) yield [key, new Uint8Array()];
       }
       for (; older.done !== true; older = stored.next()) yield older.value;
     } finally {

@@ -157,8 +157,12 @@ export class TracedJournal implements Journal {
     return this.#journal.get(key);
   }
 
-  range(prefix: JournalKey, from?: JournalKey): IterableIterator<readonly [JournalKey, Uint8Array]> {
-    return this.#journal.range(prefix, from);
+  range(
+    prefix: JournalKey,
+    from?: JournalKey,
+    withDeletes?: boolean,
+  ): IterableIterator<readonly [JournalKey, Uint8Array]> {
+    return this.#journal.range(prefix, from, withDeletes);
   }
 
   snapshot(): JournalView & Disposable {
