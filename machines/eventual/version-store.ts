@@ -226,9 +226,7 @@ export class VersionStore {
       const shown = shownOf(readSiblings(bytes, start, end));
       return shown === undefined ? undefined : valueIn(bytes, shown);
     };
-    for (const [key, value] of this.records.scan('', from, read)) {
-      if (value !== undefined) yield [key, value];
-    }
+    yield* this.records.scan('', from, read);
   }
 
   /** Finds it by the dot in its record: to decode a key and look it up in a large map takes several times as long. */

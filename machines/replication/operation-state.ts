@@ -1,8 +1,12 @@
+import { pack } from '../../actors/codec.ts';
+import { encodeKey } from '../../actors/key-bytes.ts';
+import { SortedRecord, SortedRecords } from '../../actors/sorted-records.ts';
 import type { Application, ApplicationState, ReadableState } from './application.ts';
 import type { ChangeDigest } from './change-digest.ts';
+import { mergeEntries } from './key-order.ts';
 import { plainCopy } from './plain-data.ts';
 import { type Packable, payloadBytes, unpacked } from './record-payload.ts';
-import { checkedWrite, compareKeys, mergeEntries } from './record-store.ts';
+import { checkedWrite, startOfScan } from './record-store.ts';
 import { notAsync } from './refusal.ts';
 
 /** Bytes of packed values that one operation may write. */
@@ -15,6 +19,10 @@ interface Store extends ReadableState {
 
 /** Up to this many writes are searched one by one; most operations have one or two. */
 const FEW_WRITES = 8;
+
+const DELETED = new Uint8Array();
+
+type Entries = IterableIterator<readonly [key: string, value: unknown]>;
 
 /**
  * The data of an application during one operation. Its writes are kept here until it returns, so that an operation that
@@ -31,6 +39,8 @@ export class OperationState implements ApplicationState {
   #count = 0;
   /** The place of each key, if there are more than a few. */
   #places: Map<string, number> | undefined;
+  /** The same writes in the order of their keys, once the operation has scanned them. */
+  #sorted: SortedRecords | undefined;
   #writtenBytes = 0;
   #isRunning = false;
 
@@ -78,12 +88,14 @@ export class OperationState implements ApplicationState {
     this.#checkRunning();
     const stored = this.#store.scan(prefix, from);
     if (this.#count === 0) return stored;
-    const written = this.#keys
-      .slice(0, this.#count)
-      .map((key, place) => [key, valueIn(this.#values[place]!)] as const)
-      .filter(([key]) => key.startsWith(prefix) && compareKeys(key, from) >= 0)
-      .sort(([a], [b]) => compareKeys(a, b));
-    return mergeEntries(written, stored, (value) => value);
+    if (this.#sorted === undefined) {
+      this.#sorted = new SortedRecords();
+      for (let index = 0; index < this.#count; index++)
+        this.#sorted.put(recordOf(this.#keys[index]!, this.#values[index]!));
+    }
+    // A copy, so that the operation may write while it iterates.
+    const written = this.#sorted.copy().from(encodeKey([startOfScan(prefix, from)]));
+    return withoutDeleted(mergeEntries(entriesOf(written, prefix), stored));
   }
 
   #write(key: string, value: Packable | null): void {
@@ -96,6 +108,7 @@ export class OperationState implements ApplicationState {
     this.#keys[place] = key;
     this.#values[place] = value;
     this.#sizes[place] = size;
+    this.#sorted?.put(recordOf(key, value));
     if (known >= 0) return;
     this.#count += 1;
     this.#places?.set(key, place);
@@ -116,6 +129,7 @@ export class OperationState implements ApplicationState {
       this.#places = undefined;
     }
     for (let place = 0; place < this.#values.length; place++) this.#values[place] = null;
+    this.#sorted = undefined;
     this.#count = 0;
     this.#writtenBytes = 0;
   }
@@ -129,4 +143,22 @@ export class OperationState implements ApplicationState {
 
 function valueIn(written: Packable | null): unknown {
   return written === null ? undefined : unpacked(written);
+}
+
+function recordOf(key: string, value: Packable | null): SortedRecord {
+  const packed = typeof value === 'string' ? pack(value) : (value ?? DELETED);
+  return new SortedRecord(encodeKey([key]), packed, [key]);
+}
+
+/** Decodes records up to the end of a prefix; the value of a deleted key is undefined. */
+function* entriesOf(records: Iterable<SortedRecord>, prefix: string): Entries {
+  for (const { key: parts, value } of records) {
+    const key = String(parts[0]);
+    if (!key.startsWith(prefix)) return;
+    yield [key, value === DELETED ? undefined : unpacked(value)];
+  }
+}
+
+function* withoutDeleted(entries: Entries): Entries {
+  for (const entry of entries) if (entry[1] !== undefined) yield entry;
 }

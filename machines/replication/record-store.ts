@@ -9,13 +9,31 @@ import {
 } from '../../actors/packed-writes.ts';
 import { PRIVATE_STATE } from '../../actors/private-state.ts';
 import { asBuffer, Span } from '../../actors/span.ts';
+import { EmptyRanges } from './empty-ranges.ts';
+import { compareKeys, keyAfter, mergeEntries } from './key-order.ts';
 import { plainCopy, wellFormed } from './plain-data.ts';
 import { hashOf } from './record-index.ts';
 import { RECORD_KEY_BYTES_MAX, RecordMemory } from './record-memory.ts';
 import { type Packable, packable } from './record-payload.ts';
+import { SortedKeys } from './sorted-keys.ts';
 
-/** Reads a value from a payload. It must copy the bytes, which are reused. */
-export type ReadRecord<Value> = (bytes: Buffer, start: number, end: number) => Value;
+/**
+ * Reads a value from a payload. It must copy the bytes, which are reused. Scans skip a record for which it returns undefined,
+ * and remember that: all scans of a store must agree on these records.
+ */
+export type ReadRecord<Value> = (bytes: Buffer, start: number, end: number) => Value | undefined;
+
+/** A key that a scan visits, with its record on disk (empty if deleted), or null if the record is not written yet. */
+type Visited = readonly [key: string, stored: Uint8Array | null];
+
+/** A transaction that is being written. */
+interface Flushing {
+  readonly transaction: number;
+  /** The change after its last one. */
+  readonly end: number;
+  readonly bytes: number;
+  readonly keys: SortedKeys;
+}
 
 /** What {@link RecordStore.packTaken} has packed. */
 export interface PackedPart {
@@ -35,6 +53,9 @@ interface Taking {
 
 /** When a transaction is on disk, the cache makes room for this much at once; for the rest, as records are added. */
 const FREED_BYTES_MAX = 1024 * 1024;
+
+/** A scan remembers a run of this many deleted records. Stepping over fewer costs about as much as a new seek on disk. */
+const REMEMBERED_DELETES_MIN = 16;
 
 /**
  * Records that are written behind: a write-back cache over the journal. Reads do not depend on where a record is.
@@ -61,8 +82,12 @@ export class RecordStore {
   #firstDirty = 1;
   #dirtyBytes = 0;
   #changedBytes = 0;
-  /** The transactions that are being written, the oldest first, each with the change after its last one. */
-  readonly #flushing: { readonly transaction: number; readonly end: number; readonly bytes: number }[] = [];
+  #dirtyKeys = new SortedKeys();
+  /** The oldest first. */
+  readonly #flushing: Flushing[] = [];
+  readonly #emptyRanges = new EmptyRanges();
+  /** The number of writes so far, by which a scan notices that it is out of date. */
+  #writes = 0;
   #taking: Taking | undefined;
   #failure: { readonly error: unknown } | undefined;
 
@@ -132,6 +157,8 @@ export class RecordStore {
     const memory = this.#memory;
     let addedBytes = this.#framingBytes + key.length + payloadBytes;
     this.#changedBytes += addedBytes;
+    this.#writes += 1;
+    if (payloadBytes > 0 && this.#emptyRanges.size > 0) this.#emptyRanges.exclude(readKeyText(key));
     memory.makeRoom(key.length + payloadBytes);
     if (memory.find(key, hash)) {
       const { change } = memory;
@@ -142,7 +169,10 @@ export class RecordStore {
     } else {
       memory.add(key, hash, payloadBytes);
     }
-    if (memory.change < this.#firstDirty) memory.noteChange();
+    if (memory.change < this.#firstDirty) {
+      memory.noteChange();
+      this.#dirtyKeys.add(key);
+    }
     this.#dirtyBytes += addedBytes;
     memory.unwrittenBytes += addedBytes;
     return memory.payload;
@@ -151,17 +181,15 @@ export class RecordStore {
   /**
    * The records whose keys begin with `prefix`, from `from` on, in the order of the journal. The iterator is invalid
    * after the next write.
+   *
+   * A scan reads no record outside of its range. Within it, only the first scan steps over a long run of deleted records.
    */
   scan<Value>(
     prefix: string,
     from: string,
     read: ReadRecord<Value>,
   ): IterableIterator<readonly [key: string, value: Value]> {
-    const start = compareKeys(from, prefix) < 0 ? prefix : from;
-    checkKey(start);
-    return mergeEntries(this.#unwritten(prefix, start, read), this.#stored(prefix, start), (record) =>
-      read(asBuffer(record), 0, record.byteLength),
-    );
+    return this.#entries(prefix, startOfScan(prefix, from), read);
   }
 
   /** Begins a transaction with all records that are dirty now. Transaction numbers must rise; {@link persisted} ends the flush. */
@@ -170,7 +198,13 @@ export class RecordStore {
     run.end = 0;
     this.#taking = { next: this.#firstDirty, run };
     this.#firstDirty = this.#memory.changes.next;
-    this.#flushing.push({ transaction, end: this.#firstDirty, bytes: this.#dirtyBytes });
+    this.#flushing.push({
+      transaction,
+      end: this.#firstDirty,
+      bytes: this.#dirtyBytes,
+      keys: this.#dirtyKeys,
+    });
+    this.#dirtyKeys = new SortedKeys();
     this.#dirtyBytes = 0;
     this.#changedBytes = 0;
   }
@@ -239,41 +273,68 @@ export class RecordStore {
     }
   }
 
-  /** The records of a scan that are not on disk, in order; the value of a deleted one is undefined. */
-  #unwritten<Value>(prefix: string, start: string, read: ReadRecord<Value>): [string, Value | undefined][] {
-    const entries: [string, Value | undefined][] = [];
-    if (!fits(prefix)) return entries;
-    const memory = this.#memory;
-    // Half of a surrogate pair has no bytes to compare.
-    const wanted = bytesOfKey(prefix.isWellFormed() ? prefix : '');
-    for (let change = memory.changes.first; change < memory.changes.next; change++) {
-      if (!memory.findChanged(change)) continue;
-      const { key } = memory;
-      if (key.length < wanted.length || !wanted.isAt(key, key.start)) continue;
-      const text = readKeyText(key);
-      if (!text.startsWith(prefix) || compareKeys(text, start) < 0) continue;
-      const { payload } = memory;
-      entries.push([
-        text,
-        payload.length === 0 ? undefined : read(payload.bytes, payload.start, payload.end),
-      ]);
+  *#entries<Value>(
+    prefix: string,
+    start: string,
+    read: ReadRecord<Value>,
+  ): IterableIterator<readonly [key: string, value: Value]> {
+    const writes = this.#writes;
+    /** The deleted records since the last entry: the first key, the key after the last one, and how many were visited. */
+    let deleted: { readonly from: string; to: string; count: number } | undefined;
+    const endRun = (): void => {
+      if (deleted !== undefined && deleted.count >= REMEMBERED_DELETES_MIN && writes === this.#writes)
+        this.#emptyRanges.add(deleted.from, deleted.to);
+      deleted = undefined;
+    };
+    for (let seek: string | undefined = start; seek !== undefined; ) {
+      const visited = this.#visit(seek);
+      seek = undefined;
+      for (const [key, stored] of visited) {
+        if (!key.startsWith(prefix)) break;
+        const payload = stored === null ? this.find(key) : spanOf(stored);
+        const value = payload && read(payload.bytes, payload.start, payload.end);
+        if (value !== undefined) {
+          endRun();
+          yield [key, value];
+          continue;
+        }
+        seek = this.#emptyRanges.endOf(key);
+        deleted ??= { from: key, to: key, count: 0 };
+        deleted.to = seek ?? keyAfter(key);
+        deleted.count += 1;
+        if (seek !== undefined) break;
+      }
     }
-    return entries.sort(([a], [b]) => compareKeys(a, b));
+    endRun();
   }
 
-  *#stored(prefix: string, start: string): IterableIterator<[key: string, record: Uint8Array]> {
+  /** Yields each key from `start` on that is on disk or has an unwritten change. */
+  #visit(start: string): IterableIterator<Visited> {
+    const bytes = new Span(keyBytes([start]).subarray(1, -1));
+    let visited = this.#stored(start);
+    for (const keys of [...this.#flushing.map(({ keys }) => keys), this.#dirtyKeys])
+      visited = mergeEntries(unwritten(keys.from(bytes)), visited);
+    return visited;
+  }
+
+  *#stored(start: string): IterableIterator<Visited> {
     const depth = this.#prefix.length;
     try {
-      for (const [parts, record] of this.#journal.range(this.#prefix, [...this.#prefix, start])) {
-        const key = String(parts[depth]);
-        if (!key.startsWith(prefix)) return;
-        yield [key, record];
-      }
+      for (const [parts, record] of this.#journal.range(this.#prefix, [...this.#prefix, start], true))
+        yield [String(parts[depth]), record];
     } catch (error) {
       this.#failure ??= { error };
       throw error;
     }
   }
+}
+
+function* unwritten(keys: Iterable<string>): IterableIterator<Visited> {
+  for (const key of keys) yield [key, null];
+}
+
+function spanOf(stored: Uint8Array): Pick<Span, 'bytes' | 'start' | 'end'> | undefined {
+  return stored.length === 0 ? undefined : { bytes: asBuffer(stored), start: 0, end: stored.length };
 }
 
 /** An escaped character takes two bytes. */
@@ -285,27 +346,13 @@ function bytesOfKey(key: string): Span {
   return keyBuffer;
 }
 
-/** The entries of both lists in order. An entry of `newer` replaces one of `older`, or deletes it if undefined. */
-export function* mergeEntries<Older, Value>(
-  newer: readonly (readonly [key: string, value: Value | undefined])[],
-  older: Iterable<readonly [key: string, value: Older]>,
-  read: (value: Older) => Value,
-): IterableIterator<readonly [key: string, value: Value]> {
-  let next = 0;
-  for (const [key, olderValue] of older) {
-    let shadowed = false;
-    for (; next < newer.length; next += 1) {
-      const [newerKey, value] = newer[next]!;
-      const order = compareKeys(newerKey, key);
-      if (order > 0) break;
-      if (order === 0) shadowed = true;
-      if (value !== undefined) yield [newerKey, value];
-    }
-    if (!shadowed) yield [key, read(olderValue)];
-  }
-  for (const [key, value] of newer.slice(next)) {
-    if (value !== undefined) yield [key, value];
-  }
+/** Returns the first key that a scan may yield. @throws as {@link checkKey}. */
+export function startOfScan(prefix: string, from: string): string {
+  if (typeof prefix !== 'string' || typeof from !== 'string')
+    throw new TypeError('the prefix and the start of a scan must be strings');
+  const start = compareKeys(from, prefix) < 0 ? prefix : from;
+  checkKey(start);
+  return start;
 }
 
 /** @throws RangeError for a key that is too long. */
@@ -331,21 +378,4 @@ export function checkedWrite(key: string, value: unknown): Packable | null {
   throw new RangeError(
     `the value of "${key}" has ${packed.byteLength} bytes packed, over ${RECORD_BYTES_MAX}`,
   );
-}
-
-/** Compares two well-formed strings by their UTF-8 bytes, which is the order of journal keys. */
-export function compareKeys(a: string, b: string): number {
-  const length = Math.min(a.length, b.length);
-  for (let i = 0; i < length; i += 1) {
-    const x = a.charCodeAt(i);
-    const y = b.charCodeAt(i);
-    if (x !== y) return rank(x) - rank(y);
-  }
-  return a.length - b.length;
-}
-
-/** In UTF-8 the characters beyond U+FFFF come last; in UTF-16 their surrogates come before U+E000. */
-function rank(unit: number): number {
-  if (unit < 0xd800) return unit;
-  return unit >= 0xe000 ? unit - 0x800 : unit + 0x2000;
 }

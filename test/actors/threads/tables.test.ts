@@ -13,8 +13,11 @@ import { LmdbView, type Reader } from '../../../actors/threads/disk/lmdb-view.ts
 import { packTransaction } from '../../../actors/threads/disk/packed-transaction.ts';
 import { appendFilter, filterHashOf, mayHave } from '../../../actors/threads/disk/tables/bloom-filter.ts';
 import { tableBytesOf, tableFilesIn, tablePath } from '../../../actors/threads/disk/tables/manifest.ts';
+import { TableCursor } from '../../../actors/threads/disk/tables/table-cursor.ts';
 import { CALM_MS, HEAVY_WRITES, TableStack } from '../../../actors/threads/disk/tables/table-stack.ts';
 import { type Clock, type Random, seededRandom } from '../../../actors/world.ts';
+import { RecordStore } from '../../../machines/replication/record-store.ts';
+import { callsDuring } from '../../calls-during.ts';
 import { isLong } from '../../long.ts';
 import { withFs } from './changed-fs.ts';
 import { useTemporaryFolder } from './temporary-folder.ts';
@@ -142,6 +145,25 @@ describe('the tables of a store', () => {
       expectSame(store.view, store.model);
     });
   }
+
+  it('do not make a scan step over deletes beyond its prefix, or twice over those within it', async () => {
+    await using store = new Store(folder());
+    const jobs = Array.from({ length: HEAVY_WRITES }, (_, number) => `job/${number}`);
+    const records = new RecordStore(store.view, ['k']);
+    const scan = (prefix: string) =>
+      Array.from(
+        records.scan(prefix, '', () => true),
+        ([key]) => key,
+      );
+    store.commit(['config', ...jobs, 'job/last'].map((key) => put(['k', key], 'a')));
+    store.commit(jobs.map((key) => ({ key: ['k', key], value: undefined })));
+    expect(store.tables).to.equal(2);
+    const stepsOf = (prefix: string, keys: readonly string[]) =>
+      callsDuring([[TableCursor.prototype, 'next']], () => expect(scan(prefix)).to.deep.equal(keys));
+    expect(stepsOf('config', ['config'])).to.be.below(20);
+    expect(stepsOf('job/', ['job/last'])).to.be.above(HEAVY_WRITES);
+    expect(stepsOf('job/', ['job/last'])).to.be.below(20);
+  });
 
   it('are there from a heavy transaction on, until the load has passed', async () => {
     await using store = new Store(folder());

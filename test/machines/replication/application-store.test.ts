@@ -223,17 +223,20 @@ describe('the store of an application', () => {
     expect(reads).to.deep.equal(['a', 'b', 'c', 'a']);
   });
 
-  it('shows a scan as it stood when it began, so that a range can be deleted while it is read', () => {
+  it('shows an operation its scan as it stood when it began, so that a range can be deleted while it is read', () => {
     const { store } = new Harness();
-    for (const name of ['a', 'b', 'c']) store.put(name, name);
-    const seen: string[] = [];
-    for (const [name] of store.scan('')) {
-      seen.push(name);
-      store.delete('b');
-      store.put('bb', 'new');
-    }
-    expect(seen).to.deep.equal(['a', 'b', 'c']);
-    expect([...store.scan('')].map(([name]) => name)).to.deep.equal(['a', 'bb', 'c']);
+    for (const name of ['a', 'b']) store.put(name, name);
+    const apply = (_: unknown, state: ApplicationState) => {
+      state.put('c', 'c');
+      return Array.from(state.scan(''), ([name]) => {
+        state.delete('b');
+        state.delete('c');
+        state.put('bb', 1);
+        return name;
+      });
+    };
+    expect(store.operations.run({ apply }, null)).to.deep.equal(['a', 'b', 'c']);
+    expect(Array.from(store.scan(''), ([name]) => name)).to.deep.equal(['a', 'bb']);
   });
 
   it('shares nothing with what was put or what was got', () => {

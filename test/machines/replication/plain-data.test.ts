@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { pack, unpack } from '../../../actors/codec.ts';
+import { compareKeys } from '../../../machines/replication/key-order.ts';
 import { estimateBytes, plainCopy } from '../../../machines/replication/plain-data.ts';
 import {
   packable,
@@ -8,7 +9,6 @@ import {
   readPayload,
   writePayload,
 } from '../../../machines/replication/record-payload.ts';
-import { compareKeys } from '../../../machines/replication/record-store.ts';
 
 const text = fc.string({ unit: 'binary', maxLength: 40 });
 
