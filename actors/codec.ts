@@ -6,17 +6,25 @@ import { PackedReader } from './packed-reader.ts';
 /** Frames above this are neither sent nor decoded. */
 export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
 
-const packr = new Packr({
-  useRecords: false,
-  mapsAsObjects: true,
-  encodeUndefinedAsNil: false,
-});
+const OPTIONS = { useRecords: false, mapsAsObjects: true, encodeUndefinedAsNil: false } as const;
+
+const packr = new Packr(OPTIONS);
+
+/**
+ * For the plain objects that {@link packr} throws on: one with over 65,535 fields, and one with fields named `constructor` and
+ * `toJSON`, which it takes for an instance of a class. All other data keeps the bytes that it has in earlier releases.
+ */
+const anyObjectPackr = new Packr({ ...OPTIONS, variableMapSize: true, useToJSON: false });
 
 /** Packs plain data (numbers, strings, binaries, arrays, objects) into bytes of their own. */
 export function pack(value: unknown): Uint8Array<ArrayBuffer> {
   // msgpackr answers with a view into its own buffer, which it writes over the next time; a copy is exact, and can be
   // transferred.
-  return new Uint8Array(packr.pack(value, RESET_BUFFER_MODE));
+  try {
+    return new Uint8Array(packr.pack(value, RESET_BUFFER_MODE));
+  } catch {
+    return new Uint8Array(anyObjectPackr.pack(value, RESET_BUFFER_MODE));
+  }
 }
 
 /** Unpacks what {@link pack} packed. Binaries in it are views into `bytes`. @throws Error when it does not decode. */

@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
-import { isText, plainCopy } from '../replication/plain-data.ts';
+import { excessOf } from '../replication/limits.ts';
+import { CopyTooLargeError, isText, plainCopy } from '../replication/plain-data.ts';
 import { RECORD_KEY_BYTES_MAX } from '../replication/record-memory.ts';
 import {
   isPayload,
@@ -8,6 +9,7 @@ import {
   payloadBytes,
   writePayload,
 } from '../replication/record-payload.ts';
+import { isInstanceOf, textOf } from '../replication/refusal.ts';
 import { BadOperationError } from './errors.ts';
 import { VarintReader, varintBytes, writeVarint } from './varint.ts';
 
@@ -66,7 +68,9 @@ function packableValue(value: unknown): Packable {
   try {
     return packable(plainCopy(value));
   } catch (cause) {
-    const what = `a value is not plain data (${String(cause)})`;
+    if (isInstanceOf(cause, CopyTooLargeError))
+      throw new BadOperationError(`a value ${excessOf(VALUE_BYTES_MAX, undefined)}`, 'SYNOD_VALUE_TOO_LARGE');
+    const what = `a value is not plain data (${textOf(cause)})`;
     throw new BadOperationError(what, 'SYNOD_BAD_OPERATION', { cause });
   }
 }

@@ -1,7 +1,7 @@
 import type { Received } from '../../actors/address.ts';
 import { type Effect, persist, send, sendEarly } from '../../actors/effects.ts';
 import { SynodError } from '../../actors/errors.ts';
-import { ANSWERS_BYTES_MAX } from '../replication/limits.ts';
+import { MESSAGE_BYTES_MAX } from '../replication/limits.ts';
 import { estimateBytes, isText } from '../replication/plain-data.ts';
 import type {
   Attached,
@@ -136,7 +136,8 @@ function read({ context, event }: Arguments): Effect[] {
   for (const key of keys) {
     const { value, ...shown } = versions.read(key);
     bytes += estimateBytes(value);
-    if (bytes > ANSWERS_BYTES_MAX && values.length > 0) break;
+    // The values travel in one frame, where a text takes up to three times its estimate. The client asks for the rest.
+    if (bytes > MESSAGE_BYTES_MAX && values.length > 0) break;
     session = mergeSessions(session, shown);
     values.push(value);
   }

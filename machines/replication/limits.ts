@@ -1,5 +1,5 @@
 import { pack } from '../../actors/codec.ts';
-import { estimateBytes } from './plain-data.ts';
+import { COPY_BYTES_MAX, estimateBytes } from './plain-data.ts';
 
 /** Largest operation, and largest query, as packed. An entry of the log is one record of the journal: 16 MiB. */
 export const OPERATION_BYTES_MAX = 15 * 1024 * 1024;
@@ -23,6 +23,13 @@ export function packedBytesOver(
   if (sumBytes(value, HEADER_BYTES_MAX) <= bytesMax) return undefined;
   const { byteLength } = pack(value);
   return byteLength > bytesMax ? byteLength : undefined;
+}
+
+/** Says which limit data exceeds: `bytesMax` if it has this many packed bytes, or else that of a copy. */
+export function excessOf(bytesMax: number, bytes: number | undefined): string {
+  return bytes === undefined
+    ? `takes more than ${COPY_BYTES_MAX / 1024 ** 2} MiB in memory`
+    : `of ${bytes} bytes is over ${bytesMax / 1024 ** 2} MiB`;
 }
 
 /** The packed overhead of a value is 1 to this many bytes. */
@@ -49,7 +56,7 @@ function sumBytes(value: unknown, headerBytes: number): number {
 export const ANSWERS_BYTES_MAX = 32 * 1024 * 1024;
 
 /** The approximate size of the data in one message. */
-const MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
+export const MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 
 /** A message of this size has a frame of its own. */
 const LARGE_BYTES_MIN = 1024 * 1024;

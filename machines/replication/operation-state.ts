@@ -4,10 +4,10 @@ import { SortedRecord, SortedRecords } from '../../actors/sorted-records.ts';
 import type { Application, ApplicationState, ReadableState } from './application.ts';
 import type { ChangeDigest } from './change-digest.ts';
 import { mergeEntries } from './key-order.ts';
-import { plainCopy } from './plain-data.ts';
+import { CopyTooLargeError, plainCopy } from './plain-data.ts';
 import { type Packable, payloadBytes, unpacked } from './record-payload.ts';
 import { checkedWrite, startOfScan } from './record-store.ts';
-import { notAsync } from './refusal.ts';
+import { isInstanceOf, notAsync, tooLargeResult } from './refusal.ts';
 
 /** Bytes of packed values that one operation may write. */
 export const OPERATION_WRITES_BYTES_MAX = 64 * 1024 * 1024;
@@ -55,7 +55,7 @@ export class OperationState implements ApplicationState {
   run(application: Pick<Application, 'apply'>, operation: unknown, digest?: ChangeDigest): unknown {
     this.#isRunning = true;
     try {
-      const result = plainCopy(notAsync(application.apply(operation, this)));
+      const result = copyResult(notAsync(application.apply(operation, this)));
       for (let place = 0; place < this.#count; place++) {
         const key = this.#keys[place]!;
         const value = this.#values[place]!;
@@ -138,6 +138,15 @@ export class OperationState implements ApplicationState {
   #checkRunning(): void {
     if (!this.#isRunning)
       throw new Error('the state can be used only until `apply` returns: it must not be async');
+  }
+}
+
+function copyResult(result: unknown): unknown {
+  try {
+    return plainCopy(result);
+  } catch (error) {
+    if (isInstanceOf(error, CopyTooLargeError)) return tooLargeResult();
+    throw error;
   }
 }
 

@@ -2,9 +2,16 @@ import type { Address } from '../../actors/address.ts';
 import { unpack } from '../../actors/codec.ts';
 import { CorruptJournalError, CorruptRecordError } from '../../actors/errors.ts';
 import type { Answer, Answers, Followed, Query, Question } from './client-messages.ts';
-import { ANSWERS_BYTES_MAX, packedBytesOver, partsBySize, RESULT_BYTES_MAX, sizeMark } from './limits.ts';
-import { answerCopy, estimateBytes } from './plain-data.ts';
-import { failureOf, notAsync } from './refusal.ts';
+import {
+  ANSWERS_BYTES_MAX,
+  excessOf,
+  packedBytesOver,
+  partsBySize,
+  RESULT_BYTES_MAX,
+  sizeMark,
+} from './limits.ts';
+import { answerCopy, CopyTooLargeError, estimateBytes } from './plain-data.ts';
+import { failureOf, isInstanceOf, notAsync } from './refusal.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
 /** Queries of one client that wait to be answered. */
@@ -89,16 +96,20 @@ function answerTo(name: string, query: unknown, state: ReplicatedState): Answer 
   try {
     const answer = answerCopy(notAsync(state.query(name, query)));
     const bytes = packedBytesOver(RESULT_BYTES_MAX, answer);
-    if (bytes === undefined) return [answer];
-    const message = `${name} has an answer of ${bytes} bytes, over ${RESULT_BYTES_MAX}: ask for less at a time`;
-    return [undefined, 'SYNOD_RESULT_TOO_LARGE', message];
+    return bytes === undefined ? [answer] : tooLargeAnswer(name, bytes);
   } catch (error) {
     if (isDamage(error)) throw error;
+    if (isInstanceOf(error, CopyTooLargeError)) return tooLargeAnswer(name);
     const { code, message } = failureOf(name, error, 'SYNOD_QUERY_FAILED');
     return [undefined, code, message];
   }
 }
 
+function tooLargeAnswer(name: string, bytes?: number): Answer {
+  const message = `an answer ${excessOf(RESULT_BYTES_MAX, bytes)}: ask ${name} for less at a time`;
+  return [undefined, 'SYNOD_RESULT_TOO_LARGE', message];
+}
+
 function isDamage(error: unknown): boolean {
-  return error instanceof CorruptRecordError || error instanceof CorruptJournalError;
+  return isInstanceOf(error, CorruptRecordError) || isInstanceOf(error, CorruptJournalError);
 }

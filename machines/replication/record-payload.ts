@@ -65,6 +65,6 @@ export function readPayload(bytes: Buffer, start: number, end: number): unknown 
 export function unpacked(packed: Packable): unknown {
   if (typeof packed === 'string') return packed;
   const value = unpack(packed);
-  // A binary in it would be a view.
-  return typeof value === 'object' ? plainCopy(value) : value;
+  // A binary in it would be a view. Whatever was stored must be readable, however large.
+  return typeof value === 'object' ? plainCopy(value, Number.POSITIVE_INFINITY) : value;
 }

@@ -355,8 +355,10 @@ export function startOfScan(prefix: string, from: string): string {
   return start;
 }
 
-/** @throws RangeError for a key that is too long. */
+/** @throws TypeError for a key that is not a well-formed string; RangeError for one that is too long. */
 export function checkKey(key: string): void {
+  if (typeof key !== 'string')
+    throw new TypeError(`a record's key must be a string, but its type is ${typeof key}`);
   if (fits(wellFormed(key))) return;
   throw new RangeError(`a record's key of ${Buffer.byteLength(key)} bytes is over ${RECORD_KEY_BYTES_MAX}`);
 }

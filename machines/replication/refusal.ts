@@ -1,4 +1,4 @@
-import { type Part, partsBySize, RESULT_BYTES_MAX } from './limits.ts';
+import { excessOf, type Part, partsBySize, RESULT_BYTES_MAX } from './limits.ts';
 import { estimateBytes } from './plain-data.ts';
 
 /** Returned by an application in place of a result or an answer: an error code. */
@@ -87,22 +87,32 @@ export function isRefusal(value: unknown): value is Refusal {
  */
 export function failureOf(application: string, thrown: unknown, code: string): FailedOperation {
   const ownCode = textIn(thrown, 'code');
-  const message = textIn(thrown, 'message') ?? textOf(thrown);
-  if (ownCode !== undefined && CODE.test(ownCode)) return new FailedOperation(ownCode, shortened(message));
+  const message = shortened(textIn(thrown, 'message') ?? textOf(thrown));
+  if (ownCode !== undefined && CODE.test(ownCode)) return new FailedOperation(ownCode, message);
   const name = textIn(thrown, 'name');
-  const what = name === undefined ? message : `${name}: ${message}`;
+  const what = name === undefined ? message : `${shortened(name)}: ${message}`;
   return new FailedOperation(code, shortened(`application "${application}" failed: ${what}`));
 }
 
 /**
- * Replaces a result that is too large for a frame. The operation stays applied, as in earlier versions.
+ * Replaces a result that is too large for a frame, or to be copied; then its size is unknown. The operation stays applied, as in
+ * earlier versions.
  */
-export function tooLargeResult(bytes: number): FailedOperation {
+export function tooLargeResult(bytes?: number): FailedOperation {
   return new FailedOperation(
     'SYNOD_RESULT_TOO_LARGE',
-    `the operation was applied, but its result of ${bytes} bytes is over ${RESULT_BYTES_MAX} and cannot be sent. ` +
+    `the operation was applied, but its result ${excessOf(RESULT_BYTES_MAX, bytes)} and cannot be sent. ` +
       'Let the application answer with less',
   );
+}
+
+/** `instanceof` for whatever user code throws. It does not throw itself, as the operator does for some proxies. */
+export function isInstanceOf(thrown: unknown, type: abstract new (...args: never) => Error): boolean {
+  try {
+    return thrown instanceof type;
+  } catch {
+    return false;
+  }
 }
 
 /**
@@ -130,9 +140,10 @@ function textIn(thrown: unknown, name: 'code' | 'message' | 'name'): string | un
   }
 }
 
-function textOf(thrown: unknown): string {
+/** Describes whatever user code throws, briefly. Never throws. */
+export function textOf(thrown: unknown): string {
   try {
-    return String(thrown);
+    return shortened(String(thrown));
   } catch {
     return 'it threw something that has no text';
   }

@@ -1,4 +1,5 @@
 import { SynodError } from '../../actors/errors.ts';
+import { excessOf } from '../../machines/replication/limits.ts';
 
 /** A key is longer than the limit. */
 export class KeyTooLargeError extends SynodError {
@@ -27,13 +28,13 @@ export class BadOperationError extends SynodError {
   }
 }
 
-/** an operation or a query is larger than the cluster can carry. Nothing was done. */
+/** An operation or a query is larger than the cluster can carry. Nothing was done. */
 export class OperationTooLargeError extends SynodError {
-  constructor(application: string, what: string, bytes: number, bytesMax: number) {
+  constructor(application: string, what: string, bytes: number | undefined, bytesMax: number) {
     super(
       'SYNOD_OPERATION_TOO_LARGE',
-      `${what} of ${bytes} bytes for application "${application}" is over ${bytesMax / 1024 ** 2} MiB, so nothing was ` +
-        'done. Split it, or keep the data elsewhere and hand in where',
+      `${what} ${excessOf(bytesMax, bytes)}, so application "${application}" does nothing. ` +
+        'Split it, or keep the data elsewhere and hand in where',
     );
   }
 }

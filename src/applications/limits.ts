@@ -1,5 +1,5 @@
 import type { SynodError } from '../../actors/errors.ts';
-import { isText } from '../../machines/replication/plain-data.ts';
+import { isBinary, isText } from '../../machines/replication/plain-data.ts';
 import { BadOperationError, KeyTooLargeError, ValueTooLargeError } from './errors.ts';
 
 // Limits of what applications take. `keyProblemOf` and its like give the error, or undefined; `store` is named in it.
@@ -22,7 +22,7 @@ export function boundProblemOf(store: string, key: unknown): SynodError | undefi
 }
 
 export function valueProblemOf(store: string, value: unknown): SynodError | undefined {
-  if (value instanceof Uint8Array) {
+  if (typeof value === 'object' && isBinary(value)) {
     return value.byteLength <= VALUE_BYTES_MAX
       ? undefined
       : new ValueTooLargeError('a value', value.byteLength, VALUE_BYTES_MAX);

@@ -1,10 +1,16 @@
 import { OPERATION_BYTES_MAX, packedBytesOver } from '../../machines/replication/limits.ts';
-import { estimateBytes, isText, plainCopy } from '../../machines/replication/plain-data.ts';
-import { isRefusal } from '../../machines/replication/refusal.ts';
+import {
+  CopyTooLargeError,
+  estimateBytes,
+  isText,
+  plainCopy,
+} from '../../machines/replication/plain-data.ts';
+import { isInstanceOf, isRefusal, textOf } from '../../machines/replication/refusal.ts';
 import { BadOperationError, OperationTooLargeError } from '../applications/errors.ts';
 import { RefusedError } from '../errors.ts';
 
 const EMPTY_LIST_BYTES = estimateBytes([]);
+const SMALL_ITEMS_MAX = 64;
 const SMALL_BYTES_MAX = 1024 * 1024;
 
 export type InputKind = 'an operation' | 'a query';
@@ -19,13 +25,15 @@ export interface PlainInput {
 
 /** Checks what a caller hands in for an application. @throws BadOperationError, OperationTooLargeError. */
 export function plainInput(application: string, kind: InputKind, value: unknown): PlainInput {
-  const tuple = Array.isArray(value) ? smallTuple(value) : undefined;
-  if (tuple !== undefined) return tuple;
   let copy: unknown;
   try {
+    const tuple = Array.isArray(value) ? smallTuple(value) : undefined;
+    if (tuple !== undefined) return tuple;
     copy = plainCopy(value);
   } catch (error) {
-    throw new BadOperationError(application, `${kind} is not plain data (${String(error)})`);
+    if (isInstanceOf(error, CopyTooLargeError))
+      throw new OperationTooLargeError(application, kind, undefined, OPERATION_BYTES_MAX);
+    throw new BadOperationError(application, `${kind} is not plain data (${textOf(error)})`);
   }
   const bytes = estimateBytes(copy);
   const tooManyBytes = packedBytesOver(OPERATION_BYTES_MAX, copy, bytes);
@@ -35,9 +43,11 @@ export function plainInput(application: string, kind: InputKind, value: unknown)
 
 /** The same in one pass, for a short list of texts and numbers; undefined for anything else. */
 function smallTuple(items: readonly unknown[]): PlainInput | undefined {
-  const copy = new Array<unknown>(items.length);
+  const { length } = items;
+  if (length >>> 0 !== length || length > SMALL_ITEMS_MAX) return undefined;
+  const copy = new Array<unknown>(length);
   let bytes = EMPTY_LIST_BYTES;
-  for (let place = 0; place < items.length; place++) {
+  for (let place = 0; place < length; place++) {
     const item = items[place];
     if (typeof item === 'number') copy[place] = item + 0;
     else if (isText(item)) copy[place] = item;

@@ -30,3 +30,15 @@ describe('the envelopes of a turn', () => {
       .with.property('code', 'SYNOD_BAD_FRAME');
   });
 });
+
+describe('plain objects that msgpackr cannot pack by default', () => {
+  it('are packed if they have fields named constructor and toJSON', () => {
+    const value = [{ inner: { constructor: 'Ferrari', toJSON: true } }];
+    expect(unpack(pack(value))).to.deep.equal(value);
+  });
+
+  it('are packed if they have more than 65,535 fields', () => {
+    const value = { ...new Array(65_536).fill(0) };
+    expect(Object.keys(unpack(pack(value)) as object)).to.have.length(65_536);
+  });
+});

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { EventualStatus } from '../../../machines/eventual/client-messages.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../machines/eventual/operations.ts';
-import { ANSWERS_BYTES_MAX } from '../../../machines/replication/limits.ts';
+import { MESSAGE_BYTES_MAX } from '../../../machines/replication/limits.ts';
 import { persisted, sent } from '../role-driver.ts';
 import { answered, CLIENT, posted, ReplicaDriver, SETTINGS } from './replica-driver.ts';
 
@@ -162,7 +162,7 @@ describe('a replica and its clients', () => {
     const driver = new ReplicaDriver();
     const value = new Uint8Array(VALUE_BYTES_MAX - 100);
     driver.write(put('k', value));
-    const count = Math.floor(ANSWERS_BYTES_MAX / VALUE_BYTES_MAX);
+    const count = Math.floor(MESSAGE_BYTES_MAX / VALUE_BYTES_MAX);
     const keys = new Array<string>(2 * count).fill('k');
     const [answer] = answered(driver.receive({ type: 'read', id: 7, past: [1, 1], keys }, CLIENT));
     expect(answer).to.have.property('values').with.length(count);
