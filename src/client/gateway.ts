@@ -20,6 +20,8 @@ export interface GatewayUser {
   nodeStarted?(node: string): void;
   /** The cluster was restored from a backup, and has none of its former sessions. */
   clusterRestored?(): void;
+  /** The gateway is closed: nothing will be answered, and no time will pass. */
+  gatewayClosed?(): void;
 }
 
 /** What a gateway needs of a host. */
@@ -239,6 +241,8 @@ export class Gateway {
     this.#post();
     this.#cancelTick?.();
     this.#cancelGathering?.();
+    this.#up.clear();
+    for (const user of this.#parts()) user.gatewayClosed?.();
     this.#users.clear();
   }
 

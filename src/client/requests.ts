@@ -91,6 +91,10 @@ export class Requests<Answer extends Message> implements GatewayUser {
     for (const request of this.#requests.values()) if (request.node === undefined) this.#post(request);
   }
 
+  gatewayClosed(): void {
+    this.close();
+  }
+
   /** Nothing will be answered any more. */
   close(): void {
     for (const request of this.#requests.values()) this.#settle(request, undefined);

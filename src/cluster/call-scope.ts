@@ -31,14 +31,20 @@ export class CallScope {
     this.#underWay.add(fail);
     const release = this.#hold();
     try {
-      return await Promise.race([work(), failed]);
+      const result = await Promise.race([work(), failed]);
+      this.assertOpen(what);
+      return result;
+    } catch (error) {
+      // Closing makes the nodes silent, which the work may have taken for a timeout.
+      this.assertOpen(what);
+      throw error;
     } finally {
       release();
       this.#underWay.delete(fail);
     }
   }
 
-  /** New calls fail from now on. Those under way may end by themselves. */
+  /** New calls fail from now on. Those under way fail when their work ends, or with {@link failAll}. */
   close(): void {
     this.#isClosed = true;
   }

@@ -262,7 +262,8 @@ export abstract class NodeGroup implements AsyncDisposable {
     this.calls.close();
     for (const restarter of this.#restarters.values()) restarter.stop();
     for (const { resolve } of this.#upWaiters.splice(0)) resolve(false);
-    for (const client of [...this.#clients]) await client[Symbol.asyncDispose]();
+    // All at once: whoever waited for a node must find its client closed.
+    await Promise.all([...this.#clients].map((client) => client[Symbol.asyncDispose]()));
     this.gateway.close();
     try {
       await this.host[Symbol.asyncDispose]();
