@@ -151,10 +151,8 @@ export class TransactionClient implements AsyncDisposable {
   #makeTransaction(ended: () => void): Transaction {
     return new Transaction({
       read: (key, options) => this.#read(key, options),
-      commit: async (transaction, { timeoutMs = this.#timeoutMs }) => {
-        this.#assertOpen('a commit');
-        return this.#commits.commit(transaction, timeoutMs);
-      },
+      commit: (transaction, { timeoutMs = this.#timeoutMs }) => this.#commits.commit(transaction, timeoutMs),
+      assertOpen: (what) => this.#assertOpen(what),
       ended,
     });
   }

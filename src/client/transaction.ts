@@ -25,6 +25,8 @@ export type { AbortReason };
 export interface TransactionDependencies {
   read(key: string, options: TransactionOptions): Promise<VersionedValue>;
   commit(transaction: Uint8Array, options: TransactionOptions): Promise<Committed>;
+  /** @throws ClosedError if the client or its cluster is closed. */
+  assertOpen(what: string): void;
   /** It has been committed or aborted. */
   ended(): void;
 }
@@ -123,9 +125,9 @@ export class Transaction {
     return committed.outcome;
   }
 
-  /** Discards all changes. */
+  /** Discards all changes. This needs no node, so it also works after the client is closed. */
   abort(): void {
-    this.#assertOpen('an abort');
+    if (!this.#isOpen) throw new UnknownTransactionError('an abort');
     this.#end();
   }
 
@@ -152,6 +154,7 @@ export class Transaction {
 
   #assertOpen(what: string): void {
     if (!this.#isOpen) throw new UnknownTransactionError(what);
+    this.#dependencies.assertOpen(what);
   }
 }
 

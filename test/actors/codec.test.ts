@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { Envelope } from '../../actors/address.ts';
-import { FRAME_BYTES_MAX, packFrames, unpackFrame } from '../../actors/codec.ts';
+import { FRAME_BYTES_MAX, pack, packFrames, unpack, unpackFrame } from '../../actors/codec.ts';
 
 const envelope = (number: number, more: object = {}): Envelope => ({
   to: '1/role',

@@ -3,6 +3,7 @@ import { CONVERT } from '../../client/call-group.ts';
 import { Client } from '../../client/client.ts';
 import type { QueryOptions } from '../../client/client-options.ts';
 import { CLIENT, QUERY_RULES } from '../../client/client-options.ts';
+import { ClosedError } from '../../errors.ts';
 import { type KvOperation, type KvPage, type KvValue, kv, kvOperation, kvQuery } from './application.ts';
 
 /** How long to wait for an answer. */
@@ -65,7 +66,10 @@ export function openKeyValueStore(client: Client): KeyValueStore {
       for (let from: string | null = prefix; from !== null && left > 0; ) {
         const query = kvQuery.scan(prefix, from, ...(left < 1000 ? [left] : []));
         const page: KvPage = pageFrom(await client.query(kv, query, options));
-        for (const [key, value] of page.entries) yield [key, value];
+        for (const [key, value] of page.entries) {
+          if (client.isClosed) throw new ClosedError('a scan');
+          yield [key, value];
+        }
         left -= page.entries.length;
         from = page.next;
       }

@@ -1,10 +1,17 @@
 import { expect } from 'chai';
-import { createCluster, kv, openChatroom, openKeyValueStore, type SynodError } from 'synod';
+import {
+  createCluster,
+  kv,
+  openChatroom,
+  openKeyValueStore,
+  type SynodError,
+  type TransactionClient,
+} from 'synod';
 import { chatroom } from '../../../src/applications/chatroom/application.ts';
 import { publicMethodsOf } from '../public-methods.ts';
 
 /** What only tells what is known already: it has no need of the nodes. */
-const STILL_ANSWERED = ['isUp', 'whenUp', 'hasQuorum', 'canDecide', 'idle', 'log'];
+const STILL_ANSWERED = ['isUp', 'whenUp', 'hasQuorum', 'canDecide', 'idle', 'log', 'abort'];
 /** What is to be given to methods that take no node and no key. */
 const GIVEN: Readonly<Record<string, readonly unknown[]>> = {
   inspect: [() => {}],
@@ -38,6 +45,7 @@ describe('a cluster that is closed', () => {
       const client = await cluster.client({ node: 0 } as object);
       const store = isLog ? [openKeyValueStore(client as never)] : [];
       const room = isLog ? [openChatroom(cluster as never, client as never, 'anna')] : [];
+      const transactions = protocol === '2pc' ? [(client as unknown as TransactionClient).begin()] : [];
       const underWay = Promise.all([
         outcomeOf(cluster, 'status'),
         outcomeOf(cluster, 'tally'),
@@ -49,7 +57,7 @@ describe('a cluster that is closed', () => {
       expect((await underWay).slice(2)).to.deep.equal(room.map(() => 'SYNOD_CLOSED'));
 
       const wrong: string[] = [];
-      for (const receiver of [cluster, client, ...store, ...room]) {
+      for (const receiver of [cluster, client, ...store, ...room, ...transactions]) {
         for (const method of publicMethodsOf(receiver)) {
           if (STILL_ANSWERED.includes(method)) continue;
           const given = GIVEN[method] ?? [0, 1, {}];
