@@ -333,9 +333,10 @@ describe('the replica, catching up', () => {
 
     it('answers who asks', () => {
       const { receive } = replicaOn(diskWith(3));
-      expect(sent(receive({ type: 'askProgress' }, 'c/replica'))).to.deep.equal([
-        ['c/replica', { type: 'progress', applied: 3, durable: 3 }],
-      ]);
+      const answers = sent(receive({ type: 'askProgress' }, 'c/replica'));
+      expect(answers.map(([to]) => to)).to.deep.equal(['c/replica']);
+      expect(answers[0]![1]).to.include({ type: 'progress', applied: 3, durable: 3 });
+      expect(answers[0]![1]).to.have.nested.property('changes.index', 3);
     });
 
     it('lets acceptor and leader forget what a majority has on disk (PMMC, section 4.2), and no more', () => {

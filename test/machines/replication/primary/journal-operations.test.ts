@@ -4,6 +4,7 @@ import type { JournalKey, JournalWrite } from '../../../../actors/journal.ts';
 import { encodeKey } from '../../../../actors/key-bytes.ts';
 import { MemoryJournal } from '../../../../actors/memory-journal.ts';
 import { ApplicationStore } from '../../../../machines/replication/application-store.ts';
+import { compareKeys } from '../../../../machines/replication/key-order.ts';
 import {
   applyToJournal,
   type JournalOperation,
@@ -11,7 +12,6 @@ import {
   ReplicatedRecords,
 } from '../../../../machines/replication/primary/journal-operations.ts';
 import { journalKeyOf, recordKeyOf } from '../../../../machines/replication/primary/record-keys.ts';
-import { compareKeys } from '../../../../machines/replication/record-store.ts';
 
 function openJournal() {
   const store = new ApplicationStore(new MemoryJournal(), 0, 'journal');
