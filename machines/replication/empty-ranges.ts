@@ -12,7 +12,7 @@ interface Range {
 
 /**
  * Ranges of keys in which a scan found only deleted records. Later scans jump over them; otherwise a queue that deletes from
- * its head would step over all of its former entries each time it reads the next one.
+ * its head would step over all of its deleted entries each time it reads the next one.
  */
 export class EmptyRanges {
   /** Sorted, and without overlaps. */

@@ -31,7 +31,7 @@ export class SortedKeys {
     if (block.length > BLOCK_KEYS_MAX) this.#blocks.splice(number + 1, 0, block.splice(BLOCK_KEYS_MAX / 2));
   }
 
-  /** Yields the keys from `start` on, as texts. The iterator is invalid after the next {@link add}. */
+  /** Yields the keys from `start` on, as strings. The iterator is invalid after the next {@link add}. */
   *from(start: Span): IterableIterator<string> {
     let number = this.#blockOf(start);
     let index = this.#firstAtOrAfter(this.#blocks[number]!, start);

@@ -44,7 +44,7 @@ export class CallScope {
     }
   }
 
-  /** New calls fail from now on. Those under way fail when their work ends, or with {@link failAll}. */
+  /** New calls fail from now on. Those in progress fail when their work ends, or with {@link failAll}. */
   close(): void {
     this.#isClosed = true;
   }

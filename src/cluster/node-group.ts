@@ -262,7 +262,7 @@ export abstract class NodeGroup implements AsyncDisposable {
     this.calls.close();
     for (const restarter of this.#restarters.values()) restarter.stop();
     for (const { resolve } of this.#upWaiters.splice(0)) resolve(false);
-    // All at once: whoever waited for a node must find its client closed.
+    // In one step: a caller that waited for a node must find its client closed.
     await Promise.all([...this.#clients].map((client) => client[Symbol.asyncDispose]()));
     this.gateway.close();
     try {
