@@ -30,6 +30,8 @@ export class RemoteNodes {
   readonly #handlers: () => HostHandlers;
   readonly #addresses: Map<string, string>;
   readonly #dialers = new Map<string, Dialer>();
+  /** Where each node has last said that the others are. They can disagree for a while after a move. */
+  readonly #announced = new Map<string, Addresses>();
   readonly #removed = new Set<string>();
   /** Connected nodes that are themselves connected with a majority. */
   readonly #withQuorum = new Set<string>();
@@ -109,7 +111,11 @@ export class RemoteNodes {
   #connect(node: string): void {
     if (node === this.#options.own || this.#dialers.has(node)) return;
     const dialer: Dialer = new Dialer(node, this.#world, this.#transport!, {
-      addresses: () => [this.#addresses.get(node), this.#options.addresses[node]],
+      addresses: () => [
+        this.#addresses.get(node),
+        ...Array.from(this.#announced.values(), (addresses) => addresses[node]),
+        this.#options.addresses[node],
+      ],
       hello: () => this.#hello(node),
       objection: (welcome) => this.#judge(welcome, dialer.address),
       frame: (frame) => {
@@ -135,6 +141,7 @@ export class RemoteNodes {
     this.#dialers.get(node)?.close();
     this.#dialers.delete(node);
     this.#withQuorum.delete(node);
+    this.#announced.delete(node);
   }
 
   #hello(to: string): Hello {
@@ -173,6 +180,7 @@ export class RemoteNodes {
     if (standing?.hasQuorum === false) this.#withQuorum.delete(node);
     else this.#withQuorum.add(node);
     if (this.#withQuorum.size > 0) this.#replacement = undefined;
+    this.#announced.set(node, addresses);
     for (const name of removed) this.#removed.add(name);
     // They stay among the names until whoever knows the members forgets them.
     for (const name of this.#removed) if (!this.isUp(name)) this.#disconnect(name);
