@@ -17,8 +17,8 @@ const IMPURE = [
   /\bsetTimeout\b(?!:)/,
   /\bsetInterval\b/,
   /\bsetImmediate\b/,
-  // Parsing keys and certificates involves no randomness.
-  /(?<!import \{ createPrivateKey, X509Certificate \} from ')node:crypto/,
+  // Hashing and parsing certificates involve no randomness.
+  /(?<!import \{ (?:createPrivateKey, X509Certificate|createHash) \} from ')node:crypto/,
   /node:timers/,
 ];
 /** The world of threads, and the one turn of the real event loop that the simulated world lets through. */

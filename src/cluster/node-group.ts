@@ -127,7 +127,7 @@ export abstract class NodeGroup implements AsyncDisposable {
 
   /** The error with which a node of this process has ended, if it is no longer started again. */
   finalErrorOf(node: number): Error | undefined {
-    return this.#restarters.get(String(node))?.finalError;
+    return this.#restarters.get(this.nameOf(node))?.finalError;
   }
 
   /** Ends a node's thread, at whatever instruction it is. Resolves when it has ended; a node that is down stays down. */

@@ -31,8 +31,10 @@ describe('a data folder', () => {
       await using opened = await openDataFolder(path, IDENTITY);
       cluster = opened.identity.cluster;
       expect(opened.nodeFolder('a')).to.equal(join(path, 'a'));
-      expect(JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8'))).to.deep.equal({
-        formatVersion: 5,
+      const { checksum, ...content } = JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8'));
+      expect(checksum).to.be.a('number');
+      expect(content).to.deep.equal({
+        formatVersion: 6,
         cluster,
         ...IDENTITY,
         members: IDENTITY.nodes,

@@ -11,7 +11,17 @@ import { chatroom } from '../../../src/applications/chatroom/application.ts';
 import { publicMethodsOf } from '../public-methods.ts';
 
 /** What only tells what is known already: it has no need of the nodes. */
-const STILL_ANSWERED = ['isUp', 'whenUp', 'hasQuorum', 'canDecide', 'idle', 'log', 'abort'];
+const STILL_ANSWERED = [
+  'isUp',
+  'whyDown',
+  'finalErrorOf',
+  'whenUp',
+  'hasQuorum',
+  'canDecide',
+  'idle',
+  'log',
+  'abort',
+];
 /** What is to be given to methods that take no node and no key. */
 const GIVEN: Readonly<Record<string, readonly unknown[]>> = {
   inspect: [() => {}],
