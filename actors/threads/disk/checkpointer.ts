@@ -6,7 +6,14 @@ import { diskErrorOf, freeBytesOf } from './disk-errors.ts';
 import type { Environment } from './environment.ts';
 import type { LogMark } from './log-mark.ts';
 import { type Checkpoint, LogSegments } from './log-segments.ts';
-import { damagedLog, HEADER_BYTES, type LogEntry, SEGMENT_BYTES, WriteAheadLog } from './write-ahead-log.ts';
+import {
+  damagedLog,
+  HEADER_BYTES,
+  LOG_VERSION,
+  type LogEntry,
+  SEGMENT_BYTES,
+  WriteAheadLog,
+} from './write-ahead-log.ts';
 
 /** While one segment is brought to LMDB, the other takes what comes. */
 const LOG_BYTES_MIN = 2 * SEGMENT_BYTES;
@@ -47,7 +54,7 @@ export class Checkpointer {
       salt: freshSeed(),
       bytes: LOG_BYTES_MIN,
       logged: sequence,
-      version: 4,
+      version: LOG_VERSION,
     };
     let log: WriteAheadLog | undefined;
     try {
@@ -108,6 +115,16 @@ export class Checkpointer {
     if (sequence > this.#mark.sequence) this.#commit([], { sequence, logged });
   }
 
+  /** Verifies the entries that LMDB does not have yet. Yields the number of bytes read. @throws CorruptJournalError */
+  *scrub(): Generator<number, void> {
+    const { sequence } = this.#mark;
+    for (const bytes of this.log.scrub(this.#mark)) {
+      yield bytes;
+      // After a checkpoint the node reuses segments that the remaining steps expect to be unchanged.
+      if (this.#mark.sequence !== sequence) return;
+    }
+  }
+
   /**
    * Brings to LMDB all that is in the log, whoever has written it, and removes the file. If that fails the file is for the next
    * life to find. Other journals of this thread have their turns meanwhile.
@@ -115,6 +132,8 @@ export class Checkpointer {
    */
   async close(isLast: boolean): Promise<void> {
     try {
+      // Its writer may have stopped before a flush.
+      this.log.append([]);
       const segments = new LogSegments(this.#mark);
       for (const entries of this.log.recover(this.#mark)) {
         for (const entry of entries) segments.add(entry);

@@ -1,7 +1,7 @@
 import { statfsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { dirname } from 'node:path';
-import { CorruptJournalError, DiskFullError, SynodError } from '../../errors.ts';
+import { CorruptJournalError, CorruptRecordError, DiskFullError, SynodError } from '../../errors.ts';
 import { DiskFailedError, FolderNotWritableError, ProcessLimitError } from '../thread-errors.ts';
 
 /** Errors of LMDB are numbers: those of the system, and these of its own. */
@@ -44,6 +44,11 @@ export function diskErrorOf(path: string, cause: unknown, bytes = 0): Error {
   if (DAMAGED.includes(name)) return new CorruptJournalError(dirname(path), cause);
   if (REFUSED.includes(name)) return new FolderNotWritableError(path, cause);
   return new DiskFailedError(path, cause);
+}
+
+/** Whether an error says that the contents of a file are wrong, as opposed to a failure to access it. */
+export function isDamage(error: unknown): error is CorruptJournalError | CorruptRecordError {
+  return error instanceof CorruptJournalError || error instanceof CorruptRecordError;
 }
 
 /** Of the disk of a path; Infinity where the system does not tell. */

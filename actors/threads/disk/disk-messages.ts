@@ -49,8 +49,8 @@ export type DiskPost =
   | { readonly settle: Checkpoint; readonly flag: Int32Array }
   /** It knows that these tables were replaced. `areOpen`: a snapshot may go on reading them. */
   | { readonly released: readonly number[]; readonly areOpen: boolean }
-  /** It has read something damaged. */
-  | { readonly isDamaged: true };
+  /** It has read something damaged: nothing more may be written. */
+  | { readonly damage: PackedError };
 
 export const SETTLED = 1;
 export const UNSETTLED = 2;

@@ -1,8 +1,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import { CorruptJournalError } from '../../errors.ts';
 import { realClock } from '../real-time.ts';
-import { packError } from '../thread-errors.ts';
-import { forgetClosed, isAsClosed, noteClosed } from './closed-files.ts';
+import { packError, unpackError } from '../thread-errors.ts';
 import {
   type DiskNews,
   type DiskPost,
@@ -11,8 +10,8 @@ import {
   SETTLED,
   UNSETTLED,
 } from './disk-messages.ts';
+import { verifyEnvironment } from './integrity/verify-environment.ts';
 import { TransactionWriter, type WriterSettings } from './transaction-writer.ts';
-import { verifyEnvironment } from './verify-environment.ts';
 
 /*
  * The disk is an actor too: this one thread, never killed while its host lives, is the only one that writes to
@@ -98,25 +97,17 @@ async function succeed(
   checking: (part: number) => void,
 ): Promise<Tenancy> {
   await endOf(former);
-  const isUnchanged = isAsClosed(folder);
-  const hasFiles = isUnchanged || (await verifyEnvironment(folder, checking));
+  const hasFiles = await verifyEnvironment(folder, checking);
   if (!mayCreate && !hasFiles) throw new CorruptJournalError(folder, new Error('its files are gone'));
-  const writer = await TransactionWriter.open(
-    folder,
-    owner,
-    settings,
-    incarnations,
-    isUnchanged ? undefined : checking,
-  );
+  const writer = await TransactionWriter.open(folder, owner, settings, incarnations);
   const { isEmpty } = writer;
   // Nobody holds the files of a node that does not run: they may be looked at, copied or put back.
-  return { isEmpty, ended: serve(writer, folder, port) };
+  return { isEmpty, ended: serve(writer, port) };
 }
 
 /** Writes what the node at the other end of the port posts, until that is closed; then closes the files. */
-async function serve(writer: TransactionWriter, folder: string, port: MessagePort): Promise<Closed> {
+async function serve(writer: TransactionWriter, port: MessagePort): Promise<Closed> {
   let hasGone = false;
-  let isDamaged = false;
   let unheard: unknown;
   const tell = (news: DiskNews) => port.postMessage(news);
   writer.attach({
@@ -137,8 +128,8 @@ async function serve(writer: TransactionWriter, folder: string, port: MessagePor
       tell({ landed: 0, log: writer.logState, upkeep });
     } else if ('released' in post) {
       writer.removeTables(post.released, post.areOpen);
-    } else if ('isDamaged' in post) {
-      isDamaged = true;
+    } else if ('damage' in post) {
+      writer.stop(unpackError(post.damage));
     } else {
       writer.write(post);
     }
@@ -149,8 +140,6 @@ async function serve(writer: TransactionWriter, folder: string, port: MessagePor
   hasGone = true;
   try {
     const isSound = await writer.close();
-    if (isDamaged) forgetClosed(folder);
-    else if (isSound) await noteClosed(folder);
     return { isSound, error: unheard };
   } catch (error) {
     return { isSound: false, error };

@@ -1,24 +1,28 @@
-import { closeSync, fstatSync, openSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RootDatabase } from 'lmdb';
 import { boundsBelowBytes } from '../../key-bytes.ts';
-import { payloadOf, putsAnything, recordOf, WriteCursor } from '../../packed-writes.ts';
+import { putsAnything, WriteCursor } from '../../packed-writes.ts';
 import { BorrowedArrays, Span } from '../../span.ts';
 import { ensureAddressSpace, freeAddressBytes, hasAmpleAddresses } from '../process-limits.ts';
-import { OldCopyError, WrongFolderError } from '../thread-errors.ts';
 import { diskErrorOf } from './disk-errors.ts';
 import { withinGate } from './exit-gate.ts';
 import { fileBytesOf, flushFile, flushNames, hasFiles, reserveFiles } from './files.ts';
+import { closedIncarnation, INCARNATION_KEY, type Incarnations, incarnationRecord } from './incarnation.ts';
 import {
-  areLastFiles,
-  closedIncarnation,
-  INCARNATION_KEY,
-  type Incarnations,
-  incarnationRecord,
-  readIncarnation,
-} from './incarnation.ts';
+  DIGEST_KEY,
+  Digest,
+  digestRecord,
+  readDigest,
+  type Scan,
+  storedChecksumOf,
+} from './integrity/digest.ts';
+import { LmdbFile } from './integrity/lmdb-file.ts';
+import { DATA_RECEIPT, Receipt } from './integrity/receipt.ts';
+import { dataFileErrorOf, scanRecords } from './integrity/verify-records.ts';
 import { ENVIRONMENT, open } from './lmdb.ts';
 import { LOG_KEY, type LogMark, logMarkRecord, readLogMark } from './log-mark.ts';
+import { ensureOwnFiles, OWNER_KEY, ownerRecord } from './ownership.ts';
 import { bytesOf } from './packed-transaction.ts';
 import { MANIFEST_KEY, type Manifest, manifestOf, manifestRecord } from './tables/manifest.ts';
 import { PREFETCHED_WRITES, prefetchWrites, writeOrderOf } from './write-order.ts';
@@ -26,8 +30,8 @@ import { PREFETCHED_WRITES, prefetchWrites, writeOrderOf } from './write-order.t
 /** Keys that a clear holds in memory at a time. */
 const CLEAR_KEYS_MAX = 512;
 
-/** Where an environment remembers whose it is: before all keys of records, which no reader of these comes to see. */
-const OWNER_KEY = Buffer.of(0);
+/** The size of one step of a scrub, during which the thread writes nothing. */
+const SCRUB_STEP_BYTES = 128 * 1024;
 
 /** What is mapped beyond twice the file; the binding maps more when the file outgrows that. */
 const MAP_BYTES = 64 * 1024 * 1024;
@@ -42,13 +46,23 @@ export interface EnvironmentSettings {
   readonly exitGate: Int32Array;
 }
 
-/** One node's LMDB environment, as its only writer sees it. Every commit waits until it is on disk. */
+/** What a transaction does to the digest of all records, and to that of the records that a scrub has passed. */
+interface DigestChange {
+  readonly all: Digest;
+  readonly scanned: Digest;
+}
+
+/**
+ * One node's LMDB environment, as its only writer sees it. Every commit waits until it is on disk, and includes the digest of all
+ * records.
+ */
 export class Environment {
   readonly #folder: string;
   readonly #journalBytesMax: number;
   readonly #exitGate: Int32Array;
   readonly #db: RootDatabase<Uint8Array, Uint8Array>;
   readonly #file: number;
+  readonly #receipt: Receipt;
   readonly #isNew: boolean;
   readonly #keys = new BorrowedArrays();
   readonly #records = new BorrowedArrays();
@@ -56,25 +70,38 @@ export class Environment {
   #incarnation: string | undefined;
   /** The size of the file. */
   #fileBytes = 0;
+  #digest: Digest;
+  /** Undefined until the current transaction changes a record. */
+  #change: DigestChange | undefined;
+  #scan: Scan | undefined;
 
   /** @throws CorruptJournalError when LMDB will not have it. Verify the folder before: it believes what it finds. */
   constructor(folder: string, { journalBytesMax, exitGate }: EnvironmentSettings) {
     this.#folder = folder;
     this.#journalBytesMax = journalBytesMax;
     this.#exitGate = exitGate;
+    let receipt: Receipt | undefined;
     try {
       this.#isNew = !hasFiles(folder);
       reserveFiles(folder);
+      const receiptPath = join(folder, DATA_RECEIPT.name);
+      if (this.#isNew) rmSync(receiptPath, { force: true });
+      receipt = new Receipt(receiptPath, DATA_RECEIPT.salt);
+      this.#receipt = receipt;
+      // Formats up to 5 skipped verification if this file said that nothing had changed.
+      rmSync(join(folder, 'closed'), { force: true });
       const mapSize = 2 * fileBytesOf(folder) + (hasAmpleAddresses() ? AMPLE_MAP_BYTES : MAP_BYTES);
       ensureAddressSpace(folder, mapSize);
       const options = { ...ENVIRONMENT, mapSize };
       this.#db = withinGate(exitGate, () => open<Uint8Array, Uint8Array>(folder, options));
       this.#file = openSync(join(folder, 'data.mdb'), 'r');
+      this.#digest = readDigest(this.#db)?.digest ?? this.#computeDigest();
       if (this.#isNew) {
         flushFile(join(folder, 'data.mdb'));
         flushNames(folder);
       }
     } catch (cause) {
+      receipt?.close();
       throw diskErrorOf(join(folder, 'data.mdb'), cause);
     }
     this.#fileBytes = fstatSync(this.#file).size;
@@ -85,7 +112,8 @@ export class Environment {
     const { entryCount } = this.#db.getStats() as { readonly entryCount: number };
     return (
       entryCount ===
-      [OWNER_KEY, LOG_KEY, INCARNATION_KEY].filter((key) => this.#db.get(key) !== undefined).length
+      [OWNER_KEY, LOG_KEY, INCARNATION_KEY, DIGEST_KEY].filter((key) => this.#db.get(key) !== undefined)
+        .length
     );
   }
 
@@ -95,19 +123,12 @@ export class Environment {
    * @throws WrongFolderError, OldCopyError when that is not so; nothing was written then.
    */
   claim(owner: string, incarnations: Incarnations): void {
-    const record = this.#db.get(OWNER_KEY);
-    const payload = record && payloadOf(OWNER_KEY, record);
-    const known = payload && Buffer.from(payload).toString();
-    if (known !== undefined && known !== owner)
-      throw new WrongFolderError(this.#folder, `it is the ${known}, not the ${owner}`);
-    if (!this.#isNew && !areLastFiles(readIncarnation(this.#db), incarnations))
-      throw new OldCopyError(this.#folder);
+    ensureOwnFiles(this.#folder, this.#db, owner, this.#isNew ? {} : incarnations);
     const { next } = incarnations;
     this.#incarnation = next;
-    if (known !== undefined && next === undefined) return;
     this.#transact(() => {
-      if (known === undefined) this.#db.putSync(OWNER_KEY, recordOf(OWNER_KEY, Buffer.from(owner)));
-      if (next !== undefined) this.#db.putSync(INCARNATION_KEY, incarnationRecord(next));
+      if (this.#db.get(OWNER_KEY) === undefined) this.#write(OWNER_KEY, ownerRecord(owner));
+      if (next !== undefined) this.#write(INCARNATION_KEY, incarnationRecord(next));
     });
   }
 
@@ -126,9 +147,9 @@ export class Environment {
     this.#ensureRoomToMap(bytesOf(runs));
     this.#transact(() => {
       for (const run of runs) this.#put(run);
-      if (log !== undefined) this.#db.putSync(LOG_KEY, logMarkRecord(log));
+      if (log !== undefined) this.#write(LOG_KEY, logMarkRecord(log));
       if (isLast && incarnation !== undefined)
-        this.#db.putSync(INCARNATION_KEY, incarnationRecord(closedIncarnation(incarnation)));
+        this.#write(INCARNATION_KEY, incarnationRecord(closedIncarnation(incarnation)));
     });
   }
 
@@ -141,8 +162,7 @@ export class Environment {
     this.#ensureRoomToMap(0);
     this.#transact(() => {
       for (const prefix of cleared) this.#clear(prefix);
-      if (manifest.length === 0) this.#db.removeSync(MANIFEST_KEY);
-      else this.#db.putSync(MANIFEST_KEY, manifestRecord(manifest));
+      this.#write(MANIFEST_KEY, manifest.length === 0 ? undefined : manifestRecord(manifest));
     });
   }
 
@@ -151,9 +171,28 @@ export class Environment {
     return this.#db.getBinaryFast(this.#keys.of(key)) !== undefined;
   }
 
+  /**
+   * Verifies all records and their digest. Commits may happen between the steps, each of which yields the number of bytes read.
+   * @throws CorruptJournalError or CorruptRecordError if the file is damaged; as {@link diskErrorOf}.
+   */
+  *scrub(): Generator<number, void> {
+    const scan: Scan = { lastKey: undefined, digest: new Digest() };
+    this.#scan = scan;
+    try {
+      while (!scanRecords(this.#folder, new LmdbFile(this.#file), scan, SCRUB_STEP_BYTES))
+        yield SCRUB_STEP_BYTES;
+      scan.digest.ensureEquals(this.#digest);
+    } catch (cause) {
+      throw dataFileErrorOf(this.#folder, cause);
+    } finally {
+      this.#scan = undefined;
+    }
+  }
+
   async close(): Promise<void> {
     await this.#db.close();
     closeSync(this.#file);
+    this.#receipt.close();
   }
 
   /**
@@ -185,9 +224,54 @@ export class Environment {
   }
 
   #transact(write: () => void): void {
-    withinGate(this.#exitGate, () => this.#db.transactionSync(write));
-    this.#db.resetReadTxn();
+    let transaction = 0;
+    try {
+      withinGate(this.#exitGate, () =>
+        this.#db.transactionSync(() => {
+          write();
+          if (this.#change === undefined) return;
+          transaction = this.#db.getWriteTxnId();
+          this.#db.putSync(DIGEST_KEY, digestRecord(this.#digest.plus(this.#change.all), transaction));
+        }),
+      );
+      this.#db.resetReadTxn();
+      if (this.#change === undefined) return;
+      this.#digest = this.#digest.plus(this.#change.all);
+      if (this.#scan !== undefined) this.#scan.digest = this.#scan.digest.plus(this.#change.scanned);
+    } finally {
+      this.#change = undefined;
+    }
     this.#fileBytes = fstatSync(this.#file).size;
+    this.#receipt.write(transaction);
+  }
+
+  /** Puts a record, or deletes it if `record` is undefined. Every write goes through here, to keep the digest up to date. */
+  #write(key: Uint8Array, record: Uint8Array | undefined): void {
+    const stored = this.#db.getBinaryFast(key);
+    if (stored === undefined && record === undefined) return;
+    if (stored !== undefined) this.#count(key, stored, -1);
+    if (record === undefined) {
+      this.#db.removeSync(key);
+    } else {
+      this.#count(key, record, 1);
+      this.#db.putSync(key, record);
+    }
+  }
+
+  #count(key: Uint8Array, record: Uint8Array, sign: 1 | -1): void {
+    const checksum = storedChecksumOf(record);
+    this.#change ??= { all: new Digest(), scanned: new Digest() };
+    this.#change.all.add(checksum, sign);
+    const last = this.#scan?.lastKey;
+    if (last !== undefined && last.bytes.compare(key, 0, key.length, last.start, last.end) >= 0)
+      this.#change.scanned.add(checksum, sign);
+  }
+
+  /** For files of format 5 and earlier. The next commit stores the result. */
+  #computeDigest(): Digest {
+    const digest = new Digest();
+    for (const { value } of this.#db.getRange({ start: OWNER_KEY })) digest.add(storedChecksumOf(value));
+    return digest;
   }
 
   #put(run: Uint8Array): void {
@@ -199,8 +283,8 @@ export class Environment {
       const { operation } = write.moveTo(starts[place]!);
       // Within a synchronous transaction LMDB has copied them when it returns.
       const key = this.#keys.of(write.key);
-      if (operation === 'put') this.#db.putSync(key, this.#records.of(write.record));
-      else if (operation === 'delete') this.#db.removeSync(key);
+      if (operation === 'put') this.#write(key, this.#records.of(write.record));
+      else if (operation === 'delete') this.#write(key, undefined);
       else this.#clear(key);
     }
   }
@@ -209,7 +293,7 @@ export class Environment {
     const bounds = boundsBelowBytes(prefix);
     for (;;) {
       const keys = [...this.#db.getKeys({ ...bounds, limit: CLEAR_KEYS_MAX })];
-      for (const key of keys) this.#db.removeSync(key);
+      for (const key of keys) this.#write(key, undefined);
       if (keys.length < CLEAR_KEYS_MAX) return;
     }
   }

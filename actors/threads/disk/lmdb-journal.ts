@@ -5,8 +5,8 @@ import type { Journal, JournalKey, JournalView, JournalWrite } from '../../journ
 import { keyBytes } from '../../key-bytes.ts';
 import { payloadOf, WRITE_HEADER_BYTES } from '../../packed-writes.ts';
 import { realClock } from '../real-time.ts';
-import { DiskFailedError, type PackedError, unpackError } from '../thread-errors.ts';
-import { diskErrorOf } from './disk-errors.ts';
+import { DiskFailedError, type PackedError, packError, unpackError } from '../thread-errors.ts';
+import { diskErrorOf, isDamage } from './disk-errors.ts';
 import { type DiskNews, type DiskPost, SETTLED } from './disk-messages.ts';
 import { type FlushTimes, noteFlush } from './flush-times.ts';
 import { ENVIRONMENT, open } from './lmdb.ts';
@@ -92,7 +92,7 @@ export class LmdbJournal implements Journal {
     } catch (cause) {
       throw diskErrorOf(join(folder, 'data.mdb'), cause);
     }
-    this.#view = new LmdbView(folder, db, () => disk.postMessage({ isDamaged: true } satisfies DiskPost));
+    this.#view = new LmdbView(folder, db, (damage) => this.#failDamaged(damage));
     this.#view.refresh();
     this.#log = openLog(folder, db);
     disk.on('message', (news: DiskNews) => {
@@ -222,10 +222,15 @@ export class LmdbJournal implements Journal {
       return undefined;
     if (this.#failure !== undefined) throw this.#failure;
     const bytes = keyBytes(key);
-    const write = this.#log!.file.read(place.position, place.bytes);
-    const payload = payloadOf(bytes, write.subarray(WRITE_HEADER_BYTES + bytes.length));
-    if (payload === undefined) throw new CorruptRecordError(this.#folder, JSON.stringify(key));
-    return payload;
+    try {
+      const write = this.#log!.file.read(place.position, place.bytes);
+      const payload = payloadOf(bytes, write.subarray(WRITE_HEADER_BYTES + bytes.length));
+      if (payload === undefined) throw new CorruptRecordError(this.#folder, JSON.stringify(key));
+      return payload;
+    } catch (error) {
+      if (isDamage(error)) this.#failDamaged(error);
+      throw error;
+    }
   }
 
   /** Blocks until LMDB shows all that is durable: a journal is read where a node starts, and hardly ever later. */
@@ -253,6 +258,12 @@ export class LmdbJournal implements Journal {
         return new DiskFailedError(this.#folder, new Error('what is durable cannot be read'));
       if (!('landed' in news)) return unpackError(news);
     }
+  }
+
+  /** Stops the node even if the caller of the read catches the error. */
+  #failDamaged(damage: Error): void {
+    this.#disk.postMessage({ damage: packError(damage) } satisfies DiskPost);
+    this.#fail(damage);
   }
 
   #fail(error: Error): void {

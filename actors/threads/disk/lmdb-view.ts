@@ -5,7 +5,7 @@ import type { JournalKey, JournalView } from '../../journal.ts';
 import { boundsBelow, KEY_BYTES_MAX, keyBytes, keyOf } from '../../key-bytes.ts';
 import { CHECKSUM_BYTES, payloadOf, type WriteCursor } from '../../packed-writes.ts';
 import { Span } from '../../span.ts';
-import { diskErrorOf } from './disk-errors.ts';
+import { diskErrorOf, isDamage } from './disk-errors.ts';
 import { MANIFEST_KEY, manifestOf } from './tables/manifest.ts';
 import { TableSet } from './tables/table-set.ts';
 
@@ -18,14 +18,14 @@ type Entries = IterableIterator<readonly [key: Uint8Array, payload: Uint8Array]>
 export class LmdbView implements JournalView, Disposable {
   readonly #folder: string;
   readonly #db: Reader;
-  readonly #damaged: () => void;
+  readonly #damaged: (damage: Error) => void;
   #transaction: Transaction | undefined;
   #tables: TableSet;
   #snapshots: LmdbView[] = [];
   #disposed = false;
 
-  /** `damaged` is called before a read fails. It shows no tables before {@link refresh}. */
-  constructor(folder: string, db: Reader, damaged: () => void) {
+  /** `damaged` is called before a read throws because of damage. It shows no tables before {@link refresh}. */
+  constructor(folder: string, db: Reader, damaged: (damage: Error) => void) {
     this.#damaged = damaged;
     this.#folder = folder;
     this.#db = db;
@@ -157,8 +157,9 @@ export class LmdbView implements JournalView, Disposable {
   }
 
   #errorOf(cause: unknown): Error {
-    this.#damaged();
-    return diskErrorOf(join(this.#folder, 'data.mdb'), cause);
+    const error = diskErrorOf(join(this.#folder, 'data.mdb'), cause);
+    if (isDamage(error)) this.#damaged(error);
+    return error;
   }
 }
 

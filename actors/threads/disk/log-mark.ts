@@ -19,7 +19,7 @@ export interface LogMark {
   readonly bytes: number;
   /** The log must have the entries up to this one: records that they replace were left out of the environment. */
   readonly logged: number;
-  /** The version of data folders whose checksums its entries have. */
+  /** The version of data folders whose format the log has. */
   readonly version: number;
 }
 

@@ -1,17 +1,17 @@
 import { join } from 'node:path';
 import { DiskFullError } from '../../errors.ts';
 import type { Cancel } from '../../world.ts';
-import { nextTurn, realClock } from '../real-time.ts';
+import { realClock } from '../real-time.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { diskErrorOf } from './disk-errors.ts';
 import type { DiskWrite, LogState } from './disk-messages.ts';
 import { Environment, type EnvironmentSettings } from './environment.ts';
 import { type FlushTimes, noteFlush } from './flush-times.ts';
 import type { Incarnations } from './incarnation.ts';
+import { Scrubber } from './integrity/scrubber.ts';
 import type { Upkeep } from './log-segments.ts';
 import { bytesOf, type PackedTransaction } from './packed-transaction.ts';
 import { releaseBytes } from './release-bytes.ts';
-import { TableSet } from './tables/table-set.ts';
 import { TableStack } from './tables/table-stack.ts';
 
 /** Who waits for company waits no longer when none has come for this long. */
@@ -60,6 +60,7 @@ export class TransactionWriter {
   readonly #settings: WriterSettings;
   readonly #checkpointer: Checkpointer | undefined;
   readonly #tables: TableStack | undefined;
+  readonly #scrubber: Scrubber;
   #listener: TransactionListener | undefined;
   #waiting: DiskWrite[] = [];
   #waitingBytes = 0;
@@ -79,17 +80,22 @@ export class TransactionWriter {
     this.#environment = environment;
     this.#checkpointer = checkpointer;
     this.#settings = settings;
-    if (settings.collectMs === 0) return;
-    this.#tables = new TableStack(folder, environment, realClock, {
-      replaced: (tables) => this.#listener?.replaced?.(tables),
-      failed: (cause) => this.#fail(cause),
-    });
+    if (settings.collectMs > 0) {
+      this.#tables = new TableStack(folder, environment, realClock, {
+        replaced: (tables) => this.#listener?.replaced?.(tables),
+        failed: (cause) => this.#fail(cause),
+      });
+    }
+    this.#scrubber = new Scrubber(
+      realClock,
+      () => this.#scrub(),
+      (cause) => this.#fail(cause),
+    );
   }
 
   /**
    * Opens a folder, with all that its last life has made durable. Verify it before.
    * @param incarnations those of the node that writes.
-   * @param checking if given, the tables are verified, and it is told how much of that is done.
    * @throws CorruptJournalError when it cannot be read; WrongFolderError when it is another owner's; OldCopyError when it is
    * not the last incarnation's; DiskFullError.
    */
@@ -98,11 +104,9 @@ export class TransactionWriter {
     owner: string,
     settings: WriterSettings,
     incarnations: Incarnations = {},
-    checking?: (part: number) => void,
   ): Promise<TransactionWriter> {
     const environment = new Environment(folder, settings);
     try {
-      if (checking !== undefined) await verifyTables(folder, environment, checking);
       environment.claim(owner, incarnations);
       const checkpointer =
         settings.collectMs === 0 ? await Checkpointer.open(folder, environment) : undefined;
@@ -162,8 +166,14 @@ export class TransactionWriter {
     }
   }
 
+  /** Stops writing because a reader has found damage. A write could crash on a damaged page, or hide the damage from the next start. */
+  stop(damage: Error): void {
+    if (this.#failure === undefined) this.#fail(damage);
+  }
+
   /** Writes what waits, and lets go of the files. @returns whether all was written. */
   async close(): Promise<boolean> {
+    this.#scrubber.stop();
     while (this.#waiting.length > 0) this.#flush();
     try {
       this.#tables?.close();
@@ -176,6 +186,12 @@ export class TransactionWriter {
     }
     await this.#environment.close();
     return this.#failure === undefined;
+  }
+
+  *#scrub(): Generator<number, void> {
+    yield* this.#environment.scrub();
+    if (this.#tables !== undefined) yield* this.#tables.scrub();
+    if (this.#checkpointer !== undefined) yield* this.#checkpointer.scrub();
   }
 
   /** Waits for company: what else this turn of the event loop brings, or, where that was asked, what the next moments do. */
@@ -250,18 +266,7 @@ export class TransactionWriter {
     this.#waiting = [];
     this.#listener?.failed(this.#failure);
     this.#tables?.halt();
-  }
-}
-
-async function verifyTables(
-  folder: string,
-  { manifest }: Environment,
-  tell: (part: number) => void,
-): Promise<void> {
-  using tables = new TableSet(folder, manifest);
-  for (const part of tables.verify()) {
-    tell(part);
-    await nextTurn();
+    this.#scrubber.stop();
   }
 }
 

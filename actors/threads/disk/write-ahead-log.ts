@@ -5,11 +5,16 @@ import { nextTurn } from '../real-time.ts';
 import { diskErrorOf } from './disk-errors.ts';
 import { entryChecksumOf, formerChecksumOf, isSoundRun } from './entry-checksum.ts';
 import { flushNames, isThere, removeInParts, writeAll } from './files.ts';
+import { Receipt, readReceipt } from './integrity/receipt.ts';
 import type { LogMark } from './log-mark.ts';
 import { bytesOf } from './packed-transaction.ts';
 
 export const SEGMENT_BYTES = 1024 * 1024;
 export const HEADER_BYTES = 14;
+/** The format of new logs. From version 6 on, a log has a receipt. */
+export const LOG_VERSION = 6;
+export const LOG_FILE = 'ahead.log';
+export const LOG_RECEIPT_FILE = 'ahead.receipt';
 
 const SEQUENCE_BYTES = 6;
 /** Added to the size of an entry that shares its flush with the one before: it does not prove that one durable. */
@@ -42,13 +47,17 @@ export function segmentsFor(entryBytes: number): number {
  *
  *   | sequence 6 | bytes 4 | checksum 4 | runs of writes ... | next entry ... | what is left of the round before ...
  *
- * Sequences rise by one from entry to entry. All methods throw as {@link diskErrorOf}.
+ * Sequences rise by one from entry to entry. A {@link Receipt} holds the last sequence that was flushed, which distinguishes a torn
+ * write from damage to acknowledged entries. All methods throw as {@link diskErrorOf}.
  */
 export class WriteAheadLog {
   readonly #folder: string;
   readonly #file: number;
+  readonly #salt: number;
   readonly #checksumOf: (header: Buffer, runs: readonly Uint8Array[]) => number;
   #bytes: number;
+  /** Opened by the first append. */
+  #receipt: Receipt | undefined;
   /** What segments are read into. */
   #segment: Buffer | undefined;
 
@@ -58,6 +67,7 @@ export class WriteAheadLog {
     const checksumOf = version < 4 ? formerChecksumOf : entryChecksumOf;
     this.#checksumOf = (header, runs) => checksumOf(header.subarray(0, HEADER_BYTES - 4), runs, salt);
     this.#bytes = bytes;
+    this.#salt = salt;
   }
 
   /** Makes an empty one, in the place of any that is there. */
@@ -65,7 +75,10 @@ export class WriteAheadLog {
     const log = new WriteAheadLog(folder, 'w+', mark, 0);
     try {
       log.growTo(mark.bytes);
-      explaining(folder, () => flushNames(folder));
+      explaining(folder, () => {
+        log.#acknowledge(mark.sequence).flush();
+        flushNames(folder);
+      });
       return log;
     } catch (error) {
       log.close();
@@ -75,9 +88,9 @@ export class WriteAheadLog {
   }
 
   /** Opens one that there must be. @throws CorruptJournalError when it is gone. */
-  static reopen(folder: string, mark: LogMark): WriteAheadLog {
+  static reopen(folder: string, mark: LogMark, flags: 'r' | 'r+' = 'r+'): WriteAheadLog {
     if (!explaining(folder, () => isThere(pathOf(folder)))) throw damagedLog(folder, 'is gone');
-    return new WriteAheadLog(folder, 'r+', mark, mark.bytes);
+    return new WriteAheadLog(folder, flags, mark, mark.bytes);
   }
 
   /** Segments are written before they are used: an entry that made the file grow would cost a flush more. */
@@ -103,6 +116,7 @@ export class WriteAheadLog {
         writeAll(this.#file, [header, ...runs], position);
       }
       fdatasyncSync(this.#file);
+      if (entries.length > 0) this.#acknowledge(entries.at(-1)!.sequence);
     });
   }
 
@@ -130,18 +144,77 @@ export class WriteAheadLog {
   }
 
   /**
-   * The entries after a mark, in steps of about a segment's work. A last flush that is not whole counts as never finished: the
-   * power went while it was written, and nobody was told of it. That it has rotted since cannot be told from that.
-   * @throws CorruptJournalError, at the end, when an entry is damaged that was durable.
+   * Yields the entries after a mark, in steps of about one segment. A last flush that is incomplete and has no receipt was
+   * interrupted before it was acknowledged, and is dropped from the first incomplete entry on.
+   * @throws CorruptJournalError when an entry that was durable is damaged, or the receipt is.
    */
-  *recover({ sequence, logged }: LogMark): Generator<readonly LogEntry[]> {
-    // Its writer may have ended before a flush.
-    this.append([]);
-    const starts = Array.from(
-      { length: this.#bytes / SEGMENT_BYTES },
-      (_, segment) => segment * SEGMENT_BYTES,
-    );
-    const heads = starts.map((start) => ({ start, first: sequenceAt(this.read(start, HEADER_BYTES), 0) }));
+  *recover(mark: LogMark): Generator<readonly LogEntry[]> {
+    const acknowledged = mark.version < LOG_VERSION ? 0 : this.#readReceipt();
+    if (acknowledged === undefined)
+      throw damagedLog(this.#folder, `cannot be verified: ${LOG_RECEIPT_FILE} is missing or damaged`);
+    let last = mark.sequence;
+    for (const entries of this.#extentsAfter(last)) {
+      last += entries.length;
+      yield entries;
+    }
+    if (last < Math.max(mark.logged, acknowledged)) throw this.#lostEntry(last);
+    // After a power failure the receipt may be behind.
+    for (const start of this.#segmentStarts()) {
+      if (this.#hasFlushAfter(last, start)) throw this.#lostEntry(last);
+      yield [];
+    }
+  }
+
+  /**
+   * Verifies the acknowledged entries after a mark while another thread may append more. Yields the number of bytes read.
+   * @throws CorruptJournalError
+   */
+  *scrub({ sequence, logged }: LogMark): Generator<number, void> {
+    // A read that overlaps the write of the receipt may see a mix of two numbers.
+    const acknowledged = Math.max(logged, this.#readReceipt() ?? 0);
+    let last = sequence;
+    for (const entries of this.#extentsAfter(last)) {
+      last += entries.length;
+      yield SEGMENT_BYTES;
+    }
+    if (last < acknowledged) throw this.#lostEntry(last);
+  }
+
+  close(): void {
+    closeSync(this.#file);
+    this.#receipt?.close();
+  }
+
+  /** After {@link close}. */
+  async remove(): Promise<void> {
+    for (const _ of removeInParts(pathOf(this.#folder))) await nextTurn();
+    rmSync(join(this.#folder, LOG_RECEIPT_FILE), { force: true });
+  }
+
+  #acknowledge(sequence: number): Receipt {
+    this.#receipt ??= new Receipt(join(this.#folder, LOG_RECEIPT_FILE), this.#salt);
+    this.#receipt.write(sequence);
+    return this.#receipt;
+  }
+
+  #readReceipt(): number | undefined {
+    return explaining(this.#folder, () => readReceipt(join(this.#folder, LOG_RECEIPT_FILE), this.#salt));
+  }
+
+  #lostEntry(last: number): Error {
+    return damagedLog(this.#folder, `has lost entry ${last + 1}, which was durable`);
+  }
+
+  #segmentStarts(): number[] {
+    return Array.from({ length: this.#bytes / SEGMENT_BYTES }, (_, segment) => segment * SEGMENT_BYTES);
+  }
+
+  /** Yields the intact entries that follow a sequence without a gap, one extent at a time. */
+  *#extentsAfter(sequence: number): Generator<readonly LogEntry[]> {
+    const heads = this.#segmentStarts().map((start) => ({
+      start,
+      first: sequenceAt(this.read(start, HEADER_BYTES), 0),
+    }));
     let last = sequence;
     for (const { start, first } of heads.sort((a, b) => a.first - b.first)) {
       if (first !== last + 1) continue;
@@ -149,20 +222,6 @@ export class WriteAheadLog {
       last += entries.length;
       yield entries;
     }
-    for (const start of starts) {
-      if (last < logged || this.#hasFlushAfter(last, start))
-        throw damagedLog(this.#folder, 'has a damaged entry');
-      yield [];
-    }
-  }
-
-  close(): void {
-    closeSync(this.#file);
-  }
-
-  /** After {@link close}. */
-  async remove(): Promise<void> {
-    for (const _ of removeInParts(pathOf(this.#folder))) await nextTurn();
   }
 
   /** Whether a flush begins in this segment with an entry after that one. */
@@ -205,7 +264,7 @@ export class WriteAheadLog {
 
 /** An error of the journal in that folder, for the log is a part of it. */
 export function damagedLog(folder: string, how: string): Error {
-  return new CorruptJournalError(folder, new Error(`the log of its last transactions ${how}`));
+  return new CorruptJournalError(folder, new Error(`${LOG_FILE}, the log of its last transactions, ${how}`));
 }
 
 function sequenceAt(extent: Buffer, offset: number): number {
@@ -226,5 +285,5 @@ function explaining<Result>(folder: string, work: () => Result): Result {
 }
 
 function pathOf(folder: string): string {
-  return join(folder, 'ahead.log');
+  return join(folder, LOG_FILE);
 }

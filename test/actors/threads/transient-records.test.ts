@@ -101,7 +101,7 @@ describe('transient records', () => {
     }
   }
 
-  /** What is found after a crash that follows these flushes, and damage to a text in the log. */
+  /** What is found after a power failure that loses the receipts of these flushes, and damage to a text in the log. */
   async function afterCrash(
     flushes: readonly (readonly JournalWrite[])[],
     damaged: string,
@@ -113,6 +113,7 @@ describe('transient records', () => {
       exitGate: new Int32Array(new SharedArrayBuffer(4)),
     });
     const log = throughLog(writer);
+    const receipt = readFileSync(join(live, 'ahead.receipt'));
     for (const writes of flushes) {
       for (const write of writes) log([write]);
       await new Promise((durable, failed) => writer.attach({ durable, failed }));
@@ -122,6 +123,7 @@ describe('transient records', () => {
     const bytes = readFileSync(join(dead, 'ahead.log'));
     bytes[bytes.indexOf(damaged)]! ^= 1;
     writeFileSync(join(dead, 'ahead.log'), bytes);
+    writeFileSync(join(dead, 'ahead.receipt'), receipt);
     return living(dead, true, contentOf).catch((error: unknown) => error);
   }
 

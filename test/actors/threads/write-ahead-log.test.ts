@@ -16,17 +16,22 @@ const SETTINGS = {
   exitGate: new Int32Array(new SharedArrayBuffer(4)),
 };
 const LOG = 'ahead.log';
+const RECEIPT = 'ahead.receipt';
 
 describe('the log that runs ahead of a journal', () => {
   const folder = useTemporaryFolder();
   const live = () => join(folder(), 'live');
   const dead = () => join(folder(), 'dead');
+  /** The receipt before each flush. */
+  let receipts: Buffer[] = [];
 
   /** Writes transactions, one flush after the other, and copies the files as they are then: as a dead process leaves them. */
   async function dieAfter(count: number, bytes = 100, end = Buffer.alloc(0)): Promise<void> {
     const writer = await TransactionWriter.open(live(), 'test', SETTINGS);
     const write = throughLog(writer);
+    receipts = [];
     for (let number = 1; number <= count; number++) {
+      receipts[number] = readFileSync(join(live(), RECEIPT));
       const durable = new Promise<void>((resolve, reject) =>
         writer.attach({ durable: () => resolve(), failed: reject }),
       );
@@ -57,6 +62,11 @@ describe('the log that runs ahead of a journal', () => {
     expect(at).to.be.greaterThan(0);
     log[at]! ^= 1;
     writeFileSync(join(dead(), LOG), log);
+  }
+
+  /** Puts back the receipt that a power failure during this flush leaves. */
+  function interrupt(flush: number): void {
+    writeFileSync(join(dead(), RECEIPT), receipts[flush]!);
   }
 
   it('gives the next life all that was durable', async () => {
@@ -91,7 +101,33 @@ describe('the log that runs ahead of a journal', () => {
   it('takes a last entry that is not whole for one that was never finished', async () => {
     await dieAfter(20);
     spoil('value 20 ');
+    interrupt(20);
     expect(await found()).to.deep.equal(upTo(19));
+  });
+
+  it('is rejected at every start when its last entry was acknowledged and is damaged', async () => {
+    await dieAfter(20);
+    spoil('value 20 ');
+    for (let start = 0; start < 2; start++)
+      expect(await found().catch(String)).to.match(/CorruptJournalError.*has lost entry 20/);
+  });
+
+  it('is rejected when it was overwritten completely, with or without its receipt', async () => {
+    await dieAfter(20);
+    for (const file of [LOG, RECEIPT]) {
+      for (const byte of [0, 0xff]) {
+        writeFileSync(join(dead(), file), readFileSync(join(dead(), file)).fill(byte));
+        expect(await found().catch(String))
+          .to.match(/CorruptJournalError/)
+          .and.include(file);
+      }
+    }
+  });
+
+  it('keeps entries that are newer than its receipt', async () => {
+    await dieAfter(20);
+    interrupt(5);
+    expect(await found()).to.deep.equal(upTo(20));
   });
 
   it('does so as well where the tear has left a whole record of the round before', async () => {
@@ -101,12 +137,14 @@ describe('the log that runs ahead of a journal', () => {
     const log = readFileSync(join(dead(), LOG));
     log.set(recordOf(99), log.indexOf(recordOf(20)));
     writeFileSync(join(dead(), LOG), log);
+    interrupt(20);
     expect(await found()).to.deep.equal(upTo(19));
   });
 
   it('is refused when an entry is damaged that others follow', async () => {
     await dieAfter(20);
     spoil('value 12 ');
+    interrupt(1);
     const refused = await found().catch((error: unknown) => error);
     expect(refused).to.have.property('code', 'SYNOD_CORRUPT_JOURNAL');
   });
@@ -156,5 +194,6 @@ describe('the log that runs ahead of a journal', () => {
     expect(existsSync(join(live(), LOG))).to.equal(false);
     await found();
     expect(existsSync(join(dead(), LOG))).to.equal(false);
+    expect(existsSync(join(dead(), RECEIPT))).to.equal(false);
   });
 });

@@ -58,23 +58,6 @@ export class TableSet implements Disposable {
     );
   }
 
-  /** Reads every block. After each part it yields how much is done, from 0 to 1. */
-  *verify(): Generator<number> {
-    const parts = this.#layers.reduce((sum, { table }) => sum + table.root.length, 0);
-    const buffer = new Span();
-    let done = 0;
-    for (const { table } of this.#layers) {
-      for (let part = 0; part < table.root.length; part++) {
-        const { index } = table.summaryOf(part, false);
-        table.read(
-          Array.from({ length: index.length }, (_, block) => index.at(block)),
-          buffer,
-        );
-        yield ++done / parts;
-      }
-    }
-  }
-
   [Symbol.dispose](): void {
     for (const { table } of this.#layers.splice(0)) table.release();
   }

@@ -6,6 +6,7 @@ import type { Cancel, Clock } from '../../../world.ts';
 import { diskErrorOf, freeBytesOf } from '../disk-errors.ts';
 import type { Environment } from '../environment.ts';
 import { removeInParts } from '../files.ts';
+import { verifyTable } from '../integrity/verify-environment.ts';
 import { bytesOf } from '../packed-transaction.ts';
 import { dueForMerge, mergesOwed } from './compaction.ts';
 import { type Manifest, type TableEntry, tableBytesOf, tableFilesIn, tablePath } from './manifest.ts';
@@ -111,6 +112,18 @@ export class TableStack {
       const path = tablePath(this.#folder, number);
       if (areOpen) rmSync(path, { force: true });
       else finish(removeInParts(path));
+    }
+  }
+
+  /** Verifies the current tables, except those that are replaced between two steps. Yields the number of bytes read. */
+  *scrub(): Generator<number, void> {
+    for (const table of this.#manifest) {
+      const isListed = (): boolean => this.#manifest.some(({ number }) => number === table.number);
+      if (!isListed()) continue;
+      for (const bytes of verifyTable(this.#folder, table)) {
+        yield bytes;
+        if (!isListed()) break;
+      }
     }
   }
 

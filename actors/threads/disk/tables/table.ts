@@ -96,6 +96,16 @@ export class Table {
     return target;
   }
 
+  /** Reads every block, filter and index. Yields the number of bytes read after each part. */
+  *verify(): Generator<number, void> {
+    const buffer = new Span();
+    for (let part = 0; part < this.root.length; part++) {
+      const { index } = this.summaryOf(part, false);
+      const blocks = Array.from({ length: index.length }, (_, block) => index.at(block));
+      yield this.read(blocks, buffer).end;
+    }
+  }
+
   /** Keeps it open until one more {@link release}. */
   hold(): this {
     this.#holders += 1;
