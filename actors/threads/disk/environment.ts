@@ -166,9 +166,9 @@ export class Environment {
     });
   }
 
-  /** Whether LMDB has a record, whatever the tables say. */
-  has(key: Span): boolean {
-    return this.#db.getBinaryFast(this.#keys.of(key)) !== undefined;
+  /** The size of a record in LMDB, whatever the tables say; 0 if there is none. */
+  recordBytesOf(key: Span): number {
+    return this.#db.getBinaryFast(this.#keys.of(key))?.length ?? 0;
   }
 
   /**

@@ -264,17 +264,50 @@ describe('the tables of a store', () => {
     expect(store.tables).to.equal(0);
   });
 
-  it('are neither begun nor drained on a disk that is nearly full, where the small ones are still merged', async () => {
+  const withFree = (megabytes: number, run: () => void) =>
+    withFs({ statfsSync: (() => ({ bavail: megabytes * 256, bsize: 4096 })) as never }, async () => run());
+
+  it('are not begun on a disk that is nearly full', async () => {
     await using store = new Store(folder());
-    const nearlyFull = { statfsSync: (() => ({ bavail: 7, bsize: 1024 * 1024 })) as never };
-    await withFs(nearlyFull, async () => store.commit(heavy('a')));
+    await withFree(900, () => store.commit(heavy('a')));
     expect(store.tables).to.equal(0);
-    store.commit(heavy('b'.repeat(200)));
-    await withFs(nearlyFull, async () => {
+  });
+
+  it('stay when a shrinking disk has no room for their records, and the small ones are still merged', async () => {
+    await using store = new Store(folder());
+    store.commit(heavy('b'.repeat(400)));
+    await withFree(7, () => {
       for (let round = 0; round < 8; round++) store.commit([put(['k', round], 'c')]);
       store.drain();
     });
     expect(store.tables).to.equal(2);
+    await withFree(16, () => store.drain());
+    expect(store.tables).to.equal(0);
+  });
+
+  for (const [megabytes, tables, what] of [
+    [500, 0, 'drained under load when the disk shrinks'],
+    [8, 0, 'drained when the disk shrinks to less than their size, if their live records fit'],
+    [3, 1, 'merged when the disk shrinks so far that only a table of their live records fits'],
+  ] as const) {
+    it(`are ${what}`, async () => {
+      await using store = new Store(folder());
+      for (let round = 0; round < 5; round++) store.commit(heavy(`${round}`.repeat(200)));
+      await withFree(megabytes, () => {
+        store.commit([put(['k', 1], 'last')]);
+        store.work();
+      });
+      store.view.refresh();
+      expect(store.tables).to.equal(tables);
+      expectSame(store.view, store.model);
+    });
+  }
+
+  it('are drained before a transaction whose table would take the space for that', async () => {
+    await using store = new Store(folder());
+    for (const value of ['a', 'b']) store.commit(heavy(value.repeat(200)));
+    await withFree(8, () => store.commit(heavy('c'.repeat(200))));
+    expect(store.tables).to.equal(0);
   });
 
   it('put off a merge that the disk has no room for', async () => {

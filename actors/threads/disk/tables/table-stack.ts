@@ -25,6 +25,10 @@ const FREE_BYTES_MIN = 1024 ** 3;
 /** A job begins if so many times the size of its tables is free: other nodes may do the same on this disk. */
 const FREE_PER_MERGED = 3;
 const FREE_PER_DRAINED = 8;
+/** When space is short, a drain needs this many times what it adds to LMDB, whose pages may be half full. */
+const FREE_PER_ADDED = 2.5;
+/** If no space could be reclaimed, the next attempt waits until the tables or the free space have grown by this factor. */
+const RETRY_GROWTH = 1.25;
 /** Steps that a crowded store does for each part that is added, so that its drain gains on the load. */
 const CROWDED_STEPS = 8;
 /** A step of a drain, which may touch as many pages. */
@@ -34,8 +38,8 @@ const DRAINED_WRITES_MAX = 2048;
 interface Job {
   readonly isDrain: boolean;
   readonly tables: Manifest;
-  /** Returns the table that takes their place, if any. */
-  readonly steps: Generator<void, TableEntry | undefined>;
+  /** Returns the table that takes their place, if any, or 'kept' if they stay. */
+  readonly steps: Generator<void, TableEntry | undefined | 'kept'>;
 }
 
 /** Told of what happens between commits. */
@@ -53,7 +57,8 @@ export interface StackListener {
  *                    └───── merged in tiers ─────┘
  *
  * Tables hide what LMDB has. A table counts from the commit of LMDB that lists it in the manifest. A merge or a drain changes
- * nothing that a reader sees, and may be given up at any step.
+ * nothing that a reader sees, and may be given up at any step. When the disk runs short of space, the tables are drained under any
+ * load, or merged if only that fits.
  */
 export class TableStack {
   readonly #folder: string;
@@ -68,6 +73,8 @@ export class TableStack {
   #heavyMs: number;
   /** When the disk had no room for a job. */
   #fullMs = Number.NEGATIVE_INFINITY;
+  /** The sizes at which space last could not be reclaimed. */
+  #unreclaimed: { readonly tableBytes: number; readonly freeBytes: number } | undefined;
   #cancel: Cancel = () => {};
 
   /** Removes the files that a crash has left. */
@@ -88,6 +95,7 @@ export class TableStack {
   /** Writes runs, all of them or nothing. After an error it must be halted. */
   commit(runs: readonly Uint8Array[]): void {
     const bytes = bytesOf(runs);
+    if (this.#manifest.length > 0 && freeBytesOf(this.#folder) < FREE_PER_DRAINED * bytes) this.#reclaimNow();
     const tableBytes = tableBytesOf(this.#manifest);
     if (isHeavy(runs)) this.#heavyMs = this.#clock.now();
     const isWanted =
@@ -143,9 +151,28 @@ export class TableStack {
     return this.#clock.now() - this.#heavyMs >= CALM_MS;
   }
 
-  /** Whether the tables take half of what they may. Then they are drained under any load: at the limit, writes would wait for that. */
+  /**
+   * Whether the tables take half of what they may, or the disk is short of space. Then they are drained under any load: at the
+   * limit, writes would wait for that or fail.
+   */
   #isCrowded(): boolean {
+    return this.#isNearBound() || this.#isShortOfSpace(freeBytesOf(this.#folder));
+  }
+
+  #isNearBound(): boolean {
     return !this.#environment.hasRoom(2 * ROOM_PER_BYTE * tableBytesOf(this.#manifest));
+  }
+
+  /** Whether the disk has no room for an ordinary merge of all tables, or too little to begin tables. */
+  #isShortOfSpace(freeBytes: number): boolean {
+    return freeBytes < Math.max(FREE_BYTES_MIN, FREE_PER_MERGED * tableBytesOf(this.#manifest));
+  }
+
+  /** Does not wait for the next steps: another table could take the space that they need. */
+  #reclaimNow(): void {
+    while (this.#jobs.length > 0) this.#step();
+    this.#beginJob();
+    while (this.#jobs.length > 0) this.#step();
   }
 
   #push(runs: readonly Uint8Array[]): void {
@@ -163,7 +190,7 @@ export class TableStack {
   #plan(): void {
     this.#cancel();
     if (this.#manifest.length === 0) return;
-    if (this.#clock.now() - this.#fullMs >= CALM_MS) this.#beginJob();
+    this.#beginJob();
     this.#cancel = this.#clock.after(this.#jobs.length > 0 ? 0 : CALM_MS / 4, () => {
       try {
         if (this.#jobs.length > 0) this.#step();
@@ -176,11 +203,22 @@ export class TableStack {
 
   #beginJob(): void {
     const manifest = this.#manifest;
+    if (manifest.length === 0 || this.#clock.now() - this.#fullMs < CALM_MS) return;
     const freeBytes = freeBytesOf(this.#folder);
+    const tableBytes = tableBytesOf(manifest);
     const busy = this.#jobs.at(-1)?.tables.at(-1)?.number;
-    const mayDrain = busy === undefined && freeBytes > FREE_PER_DRAINED * tableBytesOf(manifest);
+    const mayDrain = busy === undefined && freeBytes > FREE_PER_DRAINED * tableBytes;
     if (mayDrain && (this.#isCalm() || this.#isCrowded())) {
       this.#jobs.push({ isDrain: true, tables: manifest, steps: this.#drain(manifest) });
+      return;
+    }
+    const last = this.#unreclaimed;
+    const isWorthTrying =
+      last === undefined ||
+      tableBytes > RETRY_GROWTH * last.tableBytes ||
+      freeBytes > RETRY_GROWTH * last.freeBytes;
+    if (busy === undefined && this.#isShortOfSpace(freeBytes) && isWorthTrying) {
+      this.#jobs.push({ isDrain: true, tables: manifest, steps: this.#reclaim(manifest) });
       return;
     }
     const first = manifest.findIndex(({ number }) => number === busy) + 1;
@@ -190,7 +228,7 @@ export class TableStack {
 
   #step(): void {
     const { tables, steps } = this.#jobs.at(-1)!;
-    let step: IteratorResult<void, TableEntry | undefined>;
+    let step: ReturnType<Job['steps']['next']>;
     try {
       step = steps.next();
     } catch (cause) {
@@ -202,7 +240,7 @@ export class TableStack {
     }
     if (step.done !== true) return;
     this.#jobs.pop();
-    this.#replace(tables, step.value);
+    if (step.value !== 'kept') this.#replace(tables, step.value);
   }
 
   #giveUp(jobs: readonly Job[]): void {
@@ -212,6 +250,7 @@ export class TableStack {
 
   #replace(tables: Manifest, table: TableEntry | undefined): void {
     const first = this.#manifest.findIndex(({ number }) => number === tables[0]!.number);
+    if (first === 0) this.#unreclaimed = undefined;
     this.#manifest = this.#manifest.toSpliced(first, tables.length, ...(table === undefined ? [] : [table]));
     this.#environment.commitManifest(this.#manifest);
     const numbers = tables.map(({ number }) => number);
@@ -219,14 +258,51 @@ export class TableStack {
     this.#listener.replaced(numbers);
   }
 
-  *#merge(tables: Manifest): Job['steps'] {
+  /**
+   * Frees the space of replaced records on a disk that is short of space. The size of the tables overstates what that takes, so
+   * it first measures their live records. A drain that ran out of space would leave the disk full: LMDB's file never shrinks.
+   */
+  *#reclaim(tables: Manifest): Job['steps'] {
+    const { liveBytes, addedBytes } = yield* this.#measure(tables);
+    const tableBytes = tableBytesOf(tables);
+    const freeBytes = freeBytesOf(this.#folder);
+    // A step of a drain also copies the pages that it changes.
+    if (freeBytes > FREE_PER_ADDED * (addedBytes + Math.min(liveBytes, PART_BYTES)))
+      return yield* this.#drain(tables);
+    if (RETRY_GROWTH * liveBytes < Math.min(freeBytes, tableBytes)) return yield* this.#merge(tables);
+    this.#unreclaimed = { tableBytes, freeBytes };
+    return 'kept';
+  }
+
+  /** The size of the newest write of each key, and how much larger these are than the records that they replace in LMDB. */
+  *#measure(tables: Manifest): Generator<void, { liveBytes: number; addedBytes: number }> {
+    using set = new TableSet(this.#folder, tables);
+    const writes = set.writes();
+    let liveBytes = 0;
+    let addedBytes = 0;
+    for (let stepBytes = 0; writes.next(); ) {
+      const { key, record } = writes.write;
+      const bytes = WRITE_HEADER_BYTES + key.length + record.length;
+      const storedBytes = this.#environment.recordBytesOf(key);
+      if (storedBytes > 0) addedBytes += Math.max(0, record.length - storedBytes);
+      else if (record.length > 0) addedBytes += bytes;
+      if (storedBytes > 0 || record.length > 0) liveBytes += bytes;
+      stepBytes += bytes;
+      if (stepBytes < PART_BYTES) continue;
+      stepBytes = 0;
+      yield;
+    }
+    return { liveBytes, addedBytes };
+  }
+
+  *#merge(tables: Manifest): Generator<void, TableEntry | undefined> {
     using set = new TableSet(this.#folder, tables);
     const hasOlder = tables[0]!.number !== this.#manifest[0]!.number;
-    const writes = set.writes(undefined, (key) => hasOlder || this.#environment.has(key));
+    const writes = set.writes(undefined, (key) => hasOlder || this.#environment.recordBytesOf(key) > 0);
     return yield* writeTable(this.#folder, this.#nextNumber++, writes);
   }
 
-  *#drain(tables: Manifest): Job['steps'] {
+  *#drain(tables: Manifest): Generator<void, undefined> {
     using set = new TableSet(this.#folder, tables);
     const writes = set.writes();
     const run = new Span();
