@@ -92,9 +92,29 @@ export function setAside(folder: string): string | undefined {
   let number = 1;
   while (isThere(`${folder}.damaged-${number}`)) number += 1;
   const aside = `${folder}.damaged-${number}`;
-  renameSync(folder, aside);
+  renameFolder(folder, aside);
   flushNames(dirname(folder));
   return aside;
+}
+
+const RENAME_ATTEMPTS_MAX = 40;
+const RENAME_RETRY_MS = 50;
+
+/**
+ * Windows does not rename a folder while a file in it is open. Tables are closed in the background, a stopped thread releases its
+ * files a moment later, and virus scanners open files briefly, so the rename is retried there.
+ */
+function renameFolder(from: string, to: string): void {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      renameSync(from, to);
+      return;
+    } catch (error) {
+      const isInUse = ['EPERM', 'EACCES', 'EBUSY'].includes(String((error as NodeJS.ErrnoException).code));
+      if (process.platform !== 'win32' || !isInUse || attempt === RENAME_ATTEMPTS_MAX) throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RENAME_RETRY_MS);
+    }
+  }
 }
 
 /** What a new LMDB environment writes when it is made, and more. */
