@@ -22,6 +22,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<(ending: (status: number) 
   status: async () => (await import('./status-command.ts')).statusCommand,
   backup: async () => (await import('./backup-command.ts')).backupCommand,
   restore: async () => (await import('./restore-command.ts')).restoreCommand,
+  check: async () => (await import('./check-command.ts')).checkCommand,
   bench: async () => (await import('./bench-command.ts')).benchCommand,
   generate: async () => (await import('./generate-command.ts')).generateCommand,
   verify: async () => (await import('./verify-command.ts')).verifyCommand,

@@ -2,7 +2,7 @@ import { closeSync, fstatSync, openSync, readFileSync, rmSync, statSync, writeFi
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { lockFile } from './kernel-lock.ts';
-import { leaveRecord, removeRecord } from './process-records.ts';
+import { leaveRecord, recordedOwner, removeRecord } from './process-records.ts';
 
 /** Names the process that has the folder open. It counts only while that has it locked: after kill -9, or in a copy, nobody has. */
 const FILE = 'in-use.lock';
@@ -39,6 +39,24 @@ export function claimFolder(folder: string): FolderClaim | { readonly owner: str
   } catch (error) {
     unlock();
     throw error;
+  }
+}
+
+/** Describes the process that has a folder open, if any, without changing the folder. @throws what the file system throws. */
+export function folderOwner(folder: string): string | undefined {
+  const path = join(folder, FILE);
+  let file: number;
+  try {
+    file = openSync(path, 'r+');
+  } catch {
+    // The file is missing, or the folder is read-only and cannot be locked.
+    return recordedOwner(folder, false);
+  }
+  try {
+    const isLocked = lockFile(file);
+    return isLocked === false ? ownerIn(path) : recordedOwner(folder, isLocked === true);
+  } finally {
+    closeSync(file);
   }
 }
 

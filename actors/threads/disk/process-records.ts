@@ -46,17 +46,45 @@ export function removeRecord(record: string): void {
   OURS.delete(record);
 }
 
+/**
+ * Describes a live process that has a record in the folder, without changing anything.
+ * @param isUnlocked whether it is known that no process holds the kernel's lock.
+ */
+export function recordedOwner(folder: string, isUnlocked: boolean): string | undefined {
+  return recordsIn(folder)
+    .map((record) => ownerOf(record, isUnlocked))
+    .find((owner) => owner !== undefined);
+}
+
+interface ProcessRecord {
+  readonly path: string;
+  readonly pid: number;
+  readonly identity: string;
+}
+
 function ownerBeside(folder: string, ours: string, isLocked: boolean): string | undefined {
-  for (const name of readdirSync(folder)) {
-    const [, pid, identity] = NAME.exec(name) ?? [];
-    const record = join(folder, name);
-    if (pid === undefined || identity === undefined || record === ours) continue;
-    const mayHaveIt = !isLocked || readFileSync(record, 'utf8') !== LOCKED;
-    if (mayHaveIt && isAlive(Number(pid), identity))
-      return `process ${pid} (should that not be so, remove ${record})`;
-    rmSync(record, { force: true });
+  for (const record of recordsIn(folder)) {
+    if (record.path === ours) continue;
+    const owner = ownerOf(record, isLocked);
+    if (owner !== undefined) return owner;
+    rmSync(record.path, { force: true });
   }
   return undefined;
+}
+
+function recordsIn(folder: string): ProcessRecord[] {
+  return readdirSync(folder).flatMap((name) => {
+    const [, pid, identity] = NAME.exec(name) ?? [];
+    return identity === undefined ? [] : [{ path: join(folder, name), pid: Number(pid), identity }];
+  });
+}
+
+/** Undefined if the process has exited. @param hasNoLock whether that process is known not to hold the kernel's lock. */
+function ownerOf({ path, pid, identity }: ProcessRecord, hasNoLock: boolean): string | undefined {
+  const mayHaveIt = !hasNoLock || readFileSync(path, 'utf8') !== LOCKED;
+  return mayHaveIt && isAlive(pid, identity)
+    ? `process ${pid} (should that not be so, remove ${path})`
+    : undefined;
 }
 
 function isAlive(pid: number, identity: string): boolean {

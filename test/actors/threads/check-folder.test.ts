@@ -1,0 +1,107 @@
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
+import { expect } from 'chai';
+import { unpack } from 'msgpackr';
+import { checkFolder } from '../../../actors/threads/check-folder.ts';
+import { openDataFolder } from '../../../actors/threads/disk/data-folder.ts';
+import { tableFilesIn } from '../../../actors/threads/disk/tables/manifest.ts';
+import { ROOT } from '../../files.ts';
+import { useTemporaryFolder } from './temporary-folder.ts';
+
+const CLUSTERS = new URL('test/src/cluster/former-data/', ROOT);
+const ACTORS = new URL('test/src/actor-system/released-data/', ROOT);
+const WITH_TABLES = new URL('raft-format-4.br', CLUSTERS);
+
+describe('the check of a data folder', () => {
+  const folder = useTemporaryFolder();
+
+  function unpackFolder(url: URL): void {
+    const content = unpack(brotliDecompressSync(readFileSync(url)));
+    for (const [path, bytes] of Object.entries<Uint8Array>(content.files ?? content)) {
+      mkdirSync(dirname(join(folder(), path)), { recursive: true });
+      writeFileSync(join(folder(), path), bytes);
+    }
+  }
+
+  const failures = async () =>
+    (await checkFolder(folder())).flatMap(({ path, error }) =>
+      error === undefined ? [] : [`${relative(folder(), path)} ${(error as Error & { code: string }).code}`],
+    );
+  const stamps = () =>
+    ['.', ...readdirSync(folder(), { recursive: true, encoding: 'utf8' })].map(
+      (name) => `${name} ${statSync(join(folder(), name), { bigint: true }).ctimeNs}`,
+    );
+
+  for (const fixtures of [CLUSTERS, ACTORS]) {
+    for (const name of readdirSync(fixtures)) {
+      it(`accepts a folder of an earlier release and changes nothing: ${fixtures === ACTORS ? 'actors, ' : ''}${name}`, async () => {
+        unpackFolder(new URL(name, fixtures));
+        const before = stamps();
+        expect(await failures()).to.deep.equal([]);
+        expect(stamps()).to.deep.equal(before);
+      });
+    }
+  }
+
+  it('names every file that is damaged, missing or from another node', async () => {
+    unpackFolder(WITH_TABLES);
+    const table = `${tableFilesIn(join(folder(), '0/store'))[0]}.table`;
+    truncateSync(join(folder(), '0/store', table), 100);
+    rmSync(join(folder(), '0/journal/ahead.log'));
+    writeFileSync(join(folder(), '1/peers.json'), '{');
+    rmSync(join(folder(), '1/store'), { recursive: true });
+    cpSync(join(folder(), '1/journal'), join(folder(), '2/journal'), { recursive: true });
+    expect(await failures()).to.deep.equal([
+      '0/journal/ahead.log SYNOD_CORRUPT_JOURNAL',
+      `0/store/${table} SYNOD_CORRUPT_JOURNAL`,
+      '1/peers.json SYNOD_CORRUPT_FOLDER',
+      '1/store/data.mdb SYNOD_CORRUPT_JOURNAL',
+      '2/journal/data.mdb SYNOD_WRONG_FOLDER',
+    ]);
+  });
+
+  it('still verifies the nodes when cluster.json is missing', async () => {
+    unpackFolder(WITH_TABLES);
+    rmSync(join(folder(), 'cluster.json'));
+    truncateSync(join(folder(), '2/store/data.mdb'), 8192);
+    expect(await failures()).to.deep.equal([
+      'cluster.json SYNOD_CORRUPT_FOLDER',
+      '2/store/data.mdb SYNOD_CORRUPT_JOURNAL',
+    ]);
+  });
+
+  it('rejects a folder that is in use, and a path that is not a data folder', async () => {
+    const rejection = (path: string) => checkFolder(path).catch((error: { code: string }) => error.code);
+    expect(await rejection(folder())).to.equal('SYNOD_BAD_OPTION');
+    expect(await rejection(join(folder(), 'missing'))).to.equal('SYNOD_BAD_OPTION');
+    {
+      await using _ = await openDataFolder(folder(), { protocol: 'test', nodes: ['a'] });
+      expect(await rejection(folder())).to.equal('SYNOD_FOLDER_IN_USE');
+    }
+    expect(await failures()).to.deep.equal([]);
+  });
+
+  it('reports its progress, and stops when it is cancelled', async () => {
+    unpackFolder(WITH_TABLES);
+    const controller = new AbortController();
+    const parts: number[] = [];
+    const onProgress = (part: number) => {
+      parts.push(part);
+      if (part > 0.5) controller.abort('cancelled');
+    };
+    const outcome = await checkFolder(folder(), { signal: controller.signal, onProgress }).catch(String);
+    expect(outcome).to.equal('cancelled');
+    expect(parts).to.deep.equal(parts.toSorted((a, b) => a - b));
+    expect(parts.filter((part) => part > 0.5)).to.have.length(1);
+  });
+});
