@@ -11,6 +11,7 @@ import { diskErrorOf } from './disk-errors.ts';
 import { setAside } from './files.ts';
 import type { FlushTimes } from './flush-times.ts';
 import type { NodeStorage, PreparedNode, Repair } from './node-storage.ts';
+import { ownerOf } from './ownership.ts';
 
 /** Transactions to a busy store wait this long for others: what is behind anyway is written in large pieces. */
 const STORE_COLLECT_MS = 2000;
@@ -254,7 +255,7 @@ export class DiskStorage implements NodeStorage {
   }
 
   #ownerOf(kind: Kind, name: string): string {
-    return `${kind} of node ${name} of cluster ${this.#folder.identity.cluster}`;
+    return ownerOf(kind, name, this.#folder.identity.cluster);
   }
 
   #pathOf(kind: Kind, name: string): string {
