@@ -1,0 +1,154 @@
+import { createHash } from 'node:crypto';
+import { createActorSystem } from 'synod';
+import { CorruptJournalError } from '../../actors/errors.ts';
+import type { JournalWrite } from '../../actors/journal.ts';
+import { checkFolder } from '../../actors/threads/check-folder.ts';
+import { verifyEnvironment } from '../../actors/threads/disk/integrity/verify-environment.ts';
+import { ENVIRONMENT, open } from '../../actors/threads/disk/lmdb.ts';
+import { LmdbView, type Reader } from '../../actors/threads/disk/lmdb-view.ts';
+import { packTransaction } from '../../actors/threads/disk/packed-transaction.ts';
+import { HEAVY_WRITES } from '../../actors/threads/disk/tables/table-stack.ts';
+import { TransactionWriter } from '../../actors/threads/disk/transaction-writer.ts';
+import { throughLog } from '../actors/threads/log-entries.ts';
+import { moduleBeside } from '../files.ts';
+
+type Machines = typeof import('./machines.ts');
+
+/** Something that keeps data in a folder. */
+export interface Subject {
+  /** Writes one round of data, calls `beforeClose` when all of it is acknowledged, and closes the folder. */
+  write(folder: string, round: number, beforeClose: () => void): Promise<void>;
+  /** Opens the folder, writes a little more, and returns a fingerprint of all data. `notice` receives warnings and errors of nodes. */
+  read(folder: string, notice: (error: unknown) => void): Promise<string>;
+}
+
+const fingerprintOf = (data: unknown): string =>
+  createHash('sha256').update(JSON.stringify(data)).digest('hex');
+
+/** A journal or a store by itself, which opens fast enough to try every sector of 512 bytes. */
+function environment(kind: 'journal' | 'store'): Subject {
+  const settings = {
+    journalBytesMax: 2 ** 30,
+    collectMs: kind === 'journal' ? 0 : 1,
+    exitGate: new Int32Array(new SharedArrayBuffer(4)),
+  };
+
+  async function commit(
+    folder: string,
+    transactions: JournalWrite[][],
+    beforeClose = () => {},
+  ): Promise<void> {
+    const writer = await TransactionWriter.open(folder, 'sweep', settings);
+    const write =
+      kind === 'journal'
+        ? throughLog(writer)
+        : (writes: JournalWrite[]) => writer.write(packTransaction(writes));
+    try {
+      for (const writes of transactions) {
+        await new Promise((durable, failed) => {
+          writer.attach({ durable, failed });
+          write(writes);
+        });
+      }
+      beforeClose();
+    } finally {
+      await writer.close();
+    }
+  }
+
+  const someWrites = (round: number, step: number): JournalWrite[] =>
+    Array.from({ length: 20 }, (_, index) => ({
+      key: ['k', (index * 7 + step * 31) % 150],
+      value: index === 3 ? undefined : Buffer.alloc(index + step === 0 ? 6000 : 60, `${round} ${step} `),
+    }));
+
+  return {
+    write(folder, round, beforeClose) {
+      const transactions = Array.from({ length: 8 }, (_, step) => someWrites(round, step));
+      const heavy = Array.from({ length: HEAVY_WRITES }, (_, id) => ({
+        key: ['t', id % 1000],
+        value: Buffer.of(id),
+      }));
+      return commit(
+        folder,
+        kind === 'store' && round > 0 ? [...transactions, heavy] : transactions,
+        beforeClose,
+      );
+    },
+    async read(folder) {
+      if (!(await verifyEnvironment(folder))) throw new CorruptJournalError(folder, 'its files are gone');
+      await commit(folder, [someWrites(9, 0), someWrites(9, 1)]);
+      const db: Reader = open(folder, { ...ENVIRONMENT, readOnly: true });
+      try {
+        using view = new LmdbView(folder, db, () => {});
+        view.refresh();
+        return fingerprintOf([...view.range([])].map(([key, value]) => [key, value, view.get(key)]));
+      } finally {
+        await db.close();
+      }
+    },
+  };
+}
+
+function actors(isReplicated: boolean): Subject {
+  const ids = Array.from({ length: 12 }, (_, id) => `${id}`);
+
+  function start(dataDir: string, notice: (error: unknown) => void) {
+    const options = {
+      machines: moduleBeside('./machines', import.meta.url),
+      dataDir,
+      threads: 1,
+      onWarning: notice,
+      onNodeEnded: (_: number, error: unknown) => notice(error),
+    };
+    return isReplicated
+      ? createActorSystem<Machines>({ ...options, replicate: { protocol: 'raft', nodes: 3 } })
+      : createActorSystem<Machines>(options);
+  }
+
+  return {
+    async write(folder, round, beforeClose) {
+      await using system = await start(folder, () => {});
+      for (const id of ids) {
+        const actor = await system.start('notebook', { id });
+        await actor.send({ type: 'note', text: `${round} of ${id} `.repeat(id === '0' ? 700 : 20) });
+      }
+      if ('cluster' in system) await system.cluster.settled();
+      beforeClose();
+    },
+    async read(folder, notice) {
+      const checked = await checkFolder(folder).catch((error: unknown) => [{ error }]);
+      const isCheckClean = checked.every(({ error }) => error === undefined);
+      const ensureChecked = (error: unknown): void => {
+        if (isCheckClean && /Corrupt|SetAside/.test(String(error)))
+          notice(new Error(`check missed ${error}`));
+      };
+      try {
+        await using system = await start(folder, (error) => {
+          notice(error);
+          ensureChecked(error);
+        });
+        // The damaged node must answer from its own files.
+        if ('cluster' in system) {
+          await system.cluster.settled();
+          await system.cluster.transferLeadership(0);
+        }
+        await system.get('notebook', '1').send({ type: 'note', text: 'last' });
+        const snapshots = await Promise.all(ids.map((id) => system.get('notebook', id).getSnapshot()));
+        return fingerprintOf(snapshots.map(({ context }) => context));
+      } catch (error) {
+        ensureChecked(error);
+        throw error;
+      }
+    },
+  };
+}
+
+export const SUBJECTS = {
+  journal: environment('journal'),
+  store: environment('store'),
+  'single-node actors': actors(false),
+  'replicated actors': actors(true),
+} as const;
+
+export type SubjectName = keyof typeof SUBJECTS;

@@ -1,0 +1,153 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { expect } from 'chai';
+import { type Random, seededRandom } from '../../actors/world.ts';
+import { useTemporaryFolder } from '../actors/threads/temporary-folder.ts';
+import { moduleBeside, nodeArguments } from '../files.ts';
+import { isLong } from '../long.ts';
+import type { Request, Response } from './subject-process.ts';
+import type { SubjectName } from './subjects.ts';
+
+/** `samples` is the number of cases without SYNOD_LONG. Of a replicated system, the files of node 0 are damaged. */
+const SWEEPS: readonly { subject: SubjectName; sectorBytes: number; samples: number }[] = [
+  { subject: 'journal', sectorBytes: 512, samples: 40 },
+  { subject: 'store', sectorBytes: 512, samples: 40 },
+  { subject: 'single-node actors', sectorBytes: 4096, samples: 3 },
+  { subject: 'replicated actors', sectorBytes: 4096, samples: 1 },
+];
+
+/** A write-ahead log is 2 MiB, nearly all of it never written. Of that part, one sector in this many bytes is damaged. */
+const UNWRITTEN_STRIDE_BYTES = 256 * 1024;
+
+/** Each returns the new contents of the file. */
+const DAMAGES: Record<string, (file: Buffer, sector: Buffer, random: Random) => Buffer> = {
+  'bit flip': (file, sector, random) => {
+    // Most zeros are unused space.
+    const used = [...sector.keys()].filter((index) => sector[index] !== 0);
+    sector[used.length === 0 ? 0 : used[random.integer(0, used.length - 1)]!]! ^= 1 << random.integer(0, 7);
+    return file;
+  },
+  zeros: (file, sector) => {
+    sector.fill(0);
+    return file;
+  },
+  garbage: (file, sector, random) => {
+    for (const index of sector.keys()) sector[index] = random.integer(0, 255);
+    return file;
+  },
+  truncation: (file, sector) => file.subarray(0, sector.byteOffset - file.byteOffset),
+};
+
+const DAMAGE_CODES = /^SYNOD_(CORRUPT_(JOURNAL|RECORD|FOLDER)|OLD_COPY|WRONG_FOLDER)$/;
+
+interface Case {
+  readonly file: string;
+  readonly position: number;
+  readonly damage: string;
+}
+
+/** Sends requests to a child process, and starts another when that exits. */
+class SubjectProcess implements Disposable {
+  #child: ChildProcess | undefined;
+
+  run(request: Request): Promise<Response> {
+    this.#child ??= spawn(
+      process.execPath,
+      nodeArguments(moduleBeside('./subject-process', import.meta.url)),
+      {
+        stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      },
+    );
+    const child = this.#child;
+    return new Promise((resolve) => {
+      const exited = (status: number | null, signal: string | null) => {
+        this.#child = undefined;
+        resolve({ error: signal ?? `exit status ${status}`, notices: [] });
+      };
+      child.once('exit', exited).once('message', (response: Response) => {
+        child.off('exit', exited);
+        resolve(response);
+      });
+      child.send(request);
+    });
+  }
+
+  [Symbol.dispose](): void {
+    this.#child?.kill('SIGKILL');
+  }
+}
+
+function casesIn(folder: string, sectorBytes: number): Case[] {
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((file) => statSync(join(folder, file)).isFile() && !/^[12][\\/]/.test(file))
+    .sort();
+  return files.flatMap((file) => {
+    const bytes = readFileSync(join(folder, file));
+    const writtenBytes =
+      basename(file) === 'ahead.log' ? bytes.findLastIndex((byte) => byte !== 0) + 1 : bytes.length;
+    return Array.from({ length: Math.ceil(bytes.length / sectorBytes) }, (_, sector) => sector * sectorBytes)
+      .filter((position) => position < writtenBytes + sectorBytes || position % UNWRITTEN_STRIDE_BYTES === 0)
+      .flatMap((position) => Object.keys(DAMAGES).map((damage) => ({ file, position, damage })));
+  });
+}
+
+/** Starts with WRONG unless the data is right or an error names the damage. */
+function outcomeOf({ fingerprint, error, notices }: Response, expected: string | undefined): string {
+  const unnamed = notices.find((notice) => !notice.startsWith('SYNOD_'));
+  if (unnamed !== undefined) return `WRONG: ${unnamed}`;
+  if (error !== undefined) return DAMAGE_CODES.test(error) ? error : `WRONG: ${error}`;
+  if (fingerprint !== expected) return 'WRONG: other data';
+  return notices.includes('SYNOD_SET_ASIDE') ? 'repaired from peers' : 'right data';
+}
+
+describe('damage to one sector of a data folder gives the right data or a named error', function () {
+  this.timeout(isLong ? 3_600_000 : 300_000);
+  const folder = useTemporaryFolder();
+  const seed = Number(process.env.SYNOD_SEED ?? 1);
+
+  for (const { subject, sectorBytes, samples } of SWEEPS) {
+    for (const isKilled of [false, true]) {
+      it(`${subject}, ${isKilled ? 'killed' : 'closed'}`, async () => {
+        using child = new SubjectProcess();
+        const random = seededRandom(seed + Number(isKilled));
+        const intact = join(folder(), 'intact');
+        const written = await child.run({ type: 'write', subject, folder: intact, isKilled });
+        expect(written.error).to.equal(isKilled ? 'SIGKILL' : undefined);
+
+        let copies = 0;
+        async function readCopy(change: (copy: string) => void): Promise<Response> {
+          const copy = join(folder(), `copy-${copies++}`);
+          cpSync(intact, copy, { recursive: true });
+          change(copy);
+          const response = await child.run({ type: 'read', subject, folder: copy });
+          rmSync(copy, { recursive: true });
+          return response;
+        }
+
+        const expected = await readCopy(() => {});
+        expect(outcomeOf(expected, expected.fingerprint)).to.equal('right data');
+        const all = casesIn(intact, sectorBytes);
+        const cases = isLong
+          ? all
+          : Array.from({ length: samples }, () => all[random.integer(0, all.length - 1)]!);
+        const counts: Record<string, number> = {};
+        const wrong: string[] = [];
+        for (const { file, position, damage } of cases) {
+          const response = await readCopy((copy) => {
+            const bytes = readFileSync(join(copy, file));
+            writeFileSync(
+              join(copy, file),
+              DAMAGES[damage]!(bytes, bytes.subarray(position, position + sectorBytes), random),
+            );
+          });
+          const outcome = outcomeOf(response, expected.fingerprint);
+          counts[outcome] = (counts[outcome] ?? 0) + 1;
+          if (outcome.startsWith('WRONG')) wrong.push(`${damage} at ${position} of ${file}: ${outcome}`);
+        }
+        if (isLong) console.log(`      ${cases.length} cases: ${JSON.stringify(counts)}`);
+        expect(wrong).to.deep.equal([]);
+      });
+    }
+  }
+});
