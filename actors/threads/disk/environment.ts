@@ -269,9 +269,9 @@ export class Environment {
 
   /** For files of format 5 and earlier. The next commit stores the result. */
   #computeDigest(): Digest {
-    const digest = new Digest();
-    for (const { value } of this.#db.getRange({ start: OWNER_KEY })) digest.add(storedChecksumOf(value));
-    return digest;
+    const scan: Scan = { lastKey: undefined, digest: new Digest() };
+    scanRecords(this.#folder, new LmdbFile(this.#file), scan, Number.POSITIVE_INFINITY);
+    return scan.digest;
   }
 
   #put(run: Uint8Array): void {
