@@ -10,7 +10,7 @@ import { type LogMark, readLogMark } from './disk/log-mark.ts';
 import { ensureOwnFiles, ownerOf } from './disk/ownership.ts';
 import { MANIFEST_KEY, manifestOf, tablePath } from './disk/tables/manifest.ts';
 import { LOG_FILE, SEGMENT_BYTES, WriteAheadLog } from './disk/write-ahead-log.ts';
-import { KnownPeers } from './network/known-peers.ts';
+import { memberFileIn } from './network/identity/member-record.ts';
 import { CorruptFolderError, FolderInUseError, WrongFolderError } from './thread-errors.ts';
 
 const KINDS = ['journal', 'store'] as const;
@@ -81,8 +81,12 @@ class FolderCheck {
 
   /** @param member undefined if cluster.json cannot be read. */
   async verifyNode(folder: string, member?: Member): Promise<void> {
-    const peers = join(folder, 'peers.json');
-    if (existsSync(peers)) await this.#verify(peers, async () => new KnownPeers(peers));
+    const { read, readFormerPeers } = memberFileIn(folder);
+    for (const [name, verify] of [
+      ['member.json', read],
+      ['peers.json', readFormerPeers],
+    ] as const)
+      if (existsSync(join(folder, name))) await this.#verify(join(folder, name), async () => verify());
     for (const kind of KINDS) await this.#verifyEnvironment(join(folder, kind), kind, member);
   }
 
