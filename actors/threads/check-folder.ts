@@ -81,10 +81,10 @@ class FolderCheck {
 
   /** @param member undefined if cluster.json cannot be read. */
   async verifyNode(folder: string, member?: Member): Promise<void> {
-    const { read, readFormerPeers } = memberFileIn(folder);
+    const { read, readEarlierPeers } = memberFileIn(folder);
     for (const [name, verify] of [
       ['member.json', read],
-      ['peers.json', readFormerPeers],
+      ['peers.json', readEarlierPeers],
     ] as const)
       if (existsSync(join(folder, name))) await this.#verify(join(folder, name), async () => verify());
     for (const kind of KINDS) await this.#verifyEnvironment(join(folder, kind), kind, member);

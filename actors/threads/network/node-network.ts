@@ -18,7 +18,7 @@ import { RejoiningError, WaitingError } from './identity/errors.ts';
 import { type Admission, LocalMember, type LocalMemberOptions } from './identity/local-member.ts';
 import type { MemberPolicy } from './identity/member-list.ts';
 import { sortedNames } from './identity/roster.ts';
-import { type NodeStatus, type Standing, standingOfFormerRelease } from './identity/standing.ts';
+import { type NodeStatus, type Standing, standingOfEarlierRelease } from './identity/standing.ts';
 import { Listener } from './listener.ts';
 import type { TransportSettings } from './open-transport.ts';
 import { PeerLinks } from './peer-links.ts';
@@ -79,7 +79,7 @@ export class NodeNetwork {
   #isClosed = false;
   #program: Pick<Program, 'members'> | undefined;
   #removalSeenMs: number | undefined;
-  #toldClients = '';
+  #lastAnnouncement = '';
   #cancelCheck: Cancel | undefined;
 
   /** @throws CorruptFolderError, or the errors of the disk. */
@@ -190,9 +190,9 @@ export class NodeNetwork {
       this.#peers.delete(peer);
     }
     if (!this.#isAdmitted) this.#decide();
-    const news = JSON.stringify([this.member.view, this.#hasQuorum]);
-    if (news === this.#toldClients) return;
-    this.#toldClients = news;
+    const announcement = JSON.stringify([this.member.view, this.#hasQuorum]);
+    if (announcement === this.#lastAnnouncement) return;
+    this.#lastAnnouncement = announcement;
     for (const [client, connection] of this.#clients)
       connection.send(packHandshake(this.#welcome(WIRE.max, client)));
   }
@@ -213,11 +213,11 @@ export class NodeNetwork {
   }
 
   #setStatus(status: NodeStatus, reason: string): void {
-    const isNews = status !== this.#status;
+    const hasChanged = status !== this.#status;
     this.#status = status;
     this.#reason = reason;
     // The next handshake tells the peers.
-    if (isNews) for (const { dialer } of this.#peers.values()) dialer.hurry();
+    if (hasChanged) for (const { dialer } of this.#peers.values()) dialer.hurry();
   }
 
   #updateMembers(removalDelayMs: number): void {
@@ -279,7 +279,7 @@ export class NodeNetwork {
   #judgeWelcome(peer: PeerLinks, welcome: Welcome): Objection | undefined {
     const { standing, folder } = welcome;
     peer.knowsOtherFolder = false;
-    this.#hear(peer.name, standing ?? standingOfFormerRelease(welcome, this.member.view));
+    this.#noteStanding(peer.name, standing ?? standingOfEarlierRelease(welcome, this.member.view));
     if (this.#status !== 'serving') return this.#notServing;
     const reason = this.member.objectionTo(peer.name, folder, standing);
     if (reason !== undefined) return { reason };
@@ -290,16 +290,16 @@ export class NodeNetwork {
   #noteFailure(peer: PeerLinks, answer: Welcome | Refusal | undefined): void {
     if (answer?.synod !== 'welcome') {
       peer.standing = undefined;
-      peer.knowsOtherFolder = answer?.standing === undefined && FORMER_REFUSALS.test(answer?.reason ?? '');
-      if (answer?.standing !== undefined) this.#hear(peer.name, answer.standing);
+      peer.knowsOtherFolder = answer?.standing === undefined && EARLIER_REFUSALS.test(answer?.reason ?? '');
+      if (answer?.standing !== undefined) this.#noteStanding(peer.name, answer.standing);
     }
     this.#react();
   }
 
-  #hear(name: string, standing: Standing): void {
+  #noteStanding(name: string, standing: Standing): void {
     const peer = this.#peers.get(name);
     if (peer !== undefined) peer.standing = standing;
-    this.member.hear(name, standing);
+    this.member.noteStanding(name, standing);
     if (!this.member.trusts(standing)) return;
     // A new node may have been told of only some of the others.
     for (const [other, address] of Object.entries(standing.addresses))
@@ -366,7 +366,7 @@ export class NodeNetwork {
 
   #judgeHello({ from, folder, standing }: Hello): Objection | undefined {
     if (standing !== undefined) {
-      this.#hear(from, standing);
+      this.#noteStanding(from, standing);
       this.#react();
     }
     if (this.#status !== 'serving') return this.#notServing;
@@ -399,7 +399,7 @@ export class NodeNetwork {
 const STOPPED: Objection = { reason: 'the node is stopping', isTemporary: true };
 
 /** How releases without standings refuse a node that has lost its data, or was removed. */
-const FORMER_REFUSALS = /comes with another data folder|was removed from the cluster/;
+const EARLIER_REFUSALS = /comes with another data folder|was removed from the cluster/;
 
 /** Returns why the sender of a hello cannot belong here, whatever its data. */
 function mismatchOf(hello: Hello, mayBeNode: boolean, own: NodeNetworkOptions): string | undefined {

@@ -12,8 +12,8 @@ export class PeerLinks {
   standing: Standing | undefined;
   knowsOtherFolder = false;
   #incoming: { readonly connection: FrameSocket; readonly run: number | undefined } | undefined;
-  /** The number of writes that the peer was last told; undefined if its release does not understand that. */
-  #toldWrites: number | undefined;
+  /** The number of writes that was last sent to the peer; undefined if its release does not understand that. */
+  #sentWrites: number | undefined;
 
   constructor(name: string, dialer: Dialer) {
     this.name = name;
@@ -32,7 +32,7 @@ export class PeerLinks {
   }
 
   noteDialed(standing: Standing | undefined): void {
-    this.#toldWrites = standing && -1;
+    this.#sentWrites = standing && -1;
   }
 
   /** Only one process may speak for a node, so a new connection replaces the previous one. */
@@ -45,15 +45,15 @@ export class PeerLinks {
     if (this.#incoming?.connection === connection) this.#incoming = undefined;
   }
 
-  /** Sends a frame behind the news of how many writes it may depend on. False if too much waits, and the frame is lost. */
+  /** Sends a frame after the number of writes that it may depend on. False if too much waits, and the frame is lost. */
   send(frame: Uint8Array, writes: number): boolean {
     return this.sendProgress(writes) && this.dialer.send(frame);
   }
 
   sendProgress(writes: number): boolean {
-    if (this.#toldWrites === undefined || this.#toldWrites === writes) return true;
+    if (this.#sentWrites === undefined || this.#sentWrites === writes) return true;
     if (!this.dialer.send(packHandshake({ synod: 'progress', writes }))) return false;
-    this.#toldWrites = writes;
+    this.#sentWrites = writes;
     return true;
   }
 

@@ -156,9 +156,9 @@ export class RemoteNodes {
     // A single node of another cluster says nothing about the pinned one.
     if (!standing.hasQuorum || this.#withQuorum.size > 0) return objection;
     if (this.#options.followsRestore !== true || !this.pin.isSuccessor(standing)) {
-      const isNews = this.#replacement === undefined;
+      const isFirst = this.#replacement === undefined;
       this.#replacement ??= new ClusterChangedError(address, difference);
-      if (isNews) this.#handlers().warn(this.#replacement);
+      if (isFirst) this.#handlers().warn(this.#replacement);
       return objection;
     }
     this.pin.follow(standing);

@@ -6,23 +6,23 @@ const REPEATED_MS = 60_000;
 /** Decides when a node that waits says so: soon after the reason has changed, and otherwise once a minute. */
 export class WaitingLog {
   #sinceMs: number | undefined;
-  #told: { readonly reason: string; readonly atMs: number } | undefined;
+  #logged: { readonly reason: string; readonly atMs: number } | undefined;
 
   /** `reason` is undefined while the node does not wait. Returns whether to log it now. */
   isDue(reason: string | undefined, nowMs: number): reason is string {
     if (reason === undefined) {
       this.#sinceMs = undefined;
-      this.#told = undefined;
+      this.#logged = undefined;
       return false;
     }
     this.#sinceMs ??= nowMs;
-    const told = this.#told;
+    const logged = this.#logged;
     const dueMs =
-      told === undefined
+      logged === undefined
         ? this.#sinceMs + FIRST_MS
-        : told.atMs + (told.reason === reason ? REPEATED_MS : CHANGED_MS);
+        : logged.atMs + (logged.reason === reason ? REPEATED_MS : CHANGED_MS);
     if (nowMs < dueMs) return false;
-    this.#told = { reason, atMs: nowMs };
+    this.#logged = { reason, atMs: nowMs };
     return true;
   }
 }

@@ -149,10 +149,10 @@ export class LocalMember {
   }
 
   /**
-   * Takes in what a peer of the same cluster knows about this node.
+   * Checks what a peer of the same cluster knows about this node.
    * @throws NodeRemovedError, OutdatedNodeError if the node has been admitted and must stop.
    */
-  hear(peer: string, { roster, removed, remembered }: Standing): void {
+  noteStanding(peer: string, { roster, removed, remembered }: Standing): void {
     const { name, journal } = this.#options;
     if (this.#state !== 'established' || !isSameCluster(this.#record.roster, roster)) return;
     this.noteMembers(this.#record.members, removed);
@@ -244,7 +244,7 @@ function upgradedRecord(options: LocalMemberOptions): MemberRecord | undefined {
       'SYNOD_CORRUPT_FOLDER',
       `the member.json of node ${name} is missing. Put it back, or empty the data folder so that the other nodes repair the node`,
     );
-  const peers = Object.entries(store.readFormerPeers());
+  const peers = Object.entries(store.readEarlierPeers());
   const met = peers.flatMap(([peer, { folder: id }]) => (id === undefined ? [] : [[peer, id] as const]));
   if (met.length === 0) return memory === 'kept' && !joins ? proposedRecord(options) : undefined;
   const nodes = Object.fromEntries([...met, [name, folder]]);

@@ -35,11 +35,11 @@ export interface MemberRecord extends ClusterView {
 }
 
 /** What releases up to data format 5 stored about the peers that a node had met. */
-export type FormerPeers = Readonly<Record<string, { readonly folder?: string; readonly address?: string }>>;
+export type EarlierPeers = Readonly<Record<string, { readonly folder?: string; readonly address?: string }>>;
 
 export interface MemberStore {
   read(): MemberRecord | undefined;
-  readFormerPeers(): FormerPeers;
+  readEarlierPeers(): EarlierPeers;
   /** Returns when the record is on disk. */
   write(record: MemberRecord): void;
 }
@@ -47,22 +47,22 @@ export interface MemberStore {
 /** Stores the record in the folder of a node. Its methods throw CorruptFolderError, or the errors of the disk. */
 export function memberFileIn(nodeFolder: string): MemberStore {
   const path = join(nodeFolder, 'member.json');
-  const formerPath = join(nodeFolder, 'peers.json');
+  const earlierPath = join(nodeFolder, 'peers.json');
   return {
     read() {
       const file = readCheckedJson(path);
       if (file !== undefined && file.checksum !== 'valid') throw checksumError(path);
       return file?.content as MemberRecord | undefined;
     },
-    readFormerPeers() {
-      const peers = readCheckedJson(formerPath)?.content ?? {};
-      if (!Object.values(peers).every(isFormerPeer)) throw checksumError(formerPath);
-      return peers as FormerPeers;
+    readEarlierPeers() {
+      const peers = readCheckedJson(earlierPath)?.content ?? {};
+      if (!Object.values(peers).every(isEarlierPeer)) throw checksumError(earlierPath);
+      return peers as EarlierPeers;
     },
     write(record) {
       makeFolder(nodeFolder);
       writeCheckedJson(path, record);
-      rmSync(formerPath, { force: true });
+      rmSync(earlierPath, { force: true });
     },
   };
 }
@@ -80,7 +80,7 @@ export function foundingRecord(cluster: string, founders: readonly string[]): Me
   };
 }
 
-function isFormerPeer(value: unknown): boolean {
+function isEarlierPeer(value: unknown): boolean {
   return (
     typeof value === 'object' &&
     value !== null &&

@@ -33,7 +33,7 @@ export function isEstablished(name: string, { roster }: ClusterView): boolean {
 }
 
 /** Stands in for the standing of a node of an earlier release, which only tells its id. It is taken to share the receiver's view. */
-export function standingOfFormerRelease(
+export function standingOfEarlierRelease(
   welcome: {
     readonly node: string;
     readonly folder: string;

@@ -154,7 +154,7 @@ export class SimulatedSite implements Site<Folder, SimulatedBackup> {
     };
     const records = {
       read: () => folder.record,
-      readFormerPeers: () => ({}),
+      readEarlierPeers: () => ({}),
       write: (record: MemberRecord) => void Object.assign(folder, { record }),
     };
     const settings = {
