@@ -79,7 +79,7 @@ export interface Program {
   readonly keepAlives?: readonly string[];
   /** The role that receives {@link PeerDown}. */
   readonly peerWatcher?: string;
-  /** The current and the former members, as far as this node has applied their changes; undefined before it has applied any. */
+  /** The current and the removed members, as far as this node knows; undefined while it has no data. */
   readonly members?: () =>
     | { readonly members: readonly string[]; readonly removed: readonly string[] }
     | undefined;

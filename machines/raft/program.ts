@@ -6,6 +6,7 @@ import { ReplicatedState } from '../replication/replicated-state.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../replication/small-journal.ts';
 import { snapshotSender } from '../replication/snapshot-sender.ts';
 import { initialConfiguration, membersOf, nodeOfMember } from './configuration.ts';
+import { configurationOf, lastIndex } from './log.ts';
 import { loadServerRecords, readEntry, toAnchor } from './records.ts';
 import { type ReplicaInput, replica } from './replica.ts';
 import { server } from './server.ts';
@@ -40,10 +41,15 @@ export const program: LoadProgram = async (world, options) => {
   const records = loadServerRecords(journal, state, nodes);
   // A node that ran before may have supported a leader that has a lease (section 6.4.1), though its journal is empty.
   const isNew = memory === 'new';
+  const appliedAtStart = state.applied;
+  const loaded = lastIndex(records.log) > 0 ? configurationOf(records.log) : undefined;
   const members: Program['members'] = () => {
-    if (state.anchor === null) return undefined;
-    const { configuration, removed = [] } = toAnchor(state.anchor);
-    return { members: membersOf(configuration).map(nodeOfMember), removed };
+    const anchor = state.anchor === null ? undefined : toAnchor(state.anchor);
+    // The server starts with the configuration of its log, which is at least as new as that of the store.
+    const configuration = state.applied === appliedAtStart ? loaded : anchor?.configuration;
+    return (
+      configuration && { members: membersOf(configuration).map(nodeOfMember), removed: anchor?.removed ?? [] }
+    );
   };
   return {
     roles: { server, replica, snapshotSender, ...programs.roles },
