@@ -95,6 +95,7 @@ export class MemberHost implements Host {
     const view = this.#threads?.clusterOf(this.own[0]!);
     if (view === undefined) return;
     this.#remote.pin.pin(view);
+    if (!this.#remote.isOpen) this.#remote.addStored(this.own[0]!, view.addresses);
     this.#openRemote();
   }
 

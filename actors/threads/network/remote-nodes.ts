@@ -90,6 +90,13 @@ export class RemoteNodes {
     for (const frame of packFrames(envelopes)) dialer.send(frame);
   }
 
+  /** Adds the addresses that the own node has stored, since the list may lag behind changes of members and addresses. */
+  addStored(own: string, addresses: Addresses): void {
+    this.#announced.set(own, addresses);
+    for (const [name, address] of Object.entries(addresses))
+      if (!this.#addresses.has(name)) this.#addresses.set(name, address);
+  }
+
   /** A node has just started there. */
   reach(node: string, address: string): void {
     this.#addresses.set(node, address);

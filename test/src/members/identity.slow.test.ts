@@ -1,5 +1,6 @@
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect } from 'chai';
+import { connectCluster } from 'synod';
 import { itWhere } from '../../long.ts';
 import { expectRepaired, Hosts } from './hosts.ts';
 
@@ -68,6 +69,25 @@ describe('a node on a host of its own', () => {
     expect(await alone.reported(/SYNOD_NO_QUORUM/)).to.contain(
       `node 1 at ${hosts.members[1]} (connect ECONNREFUSED`,
     );
+  });
+
+  it('joins with a list that lacks the only other running member', async () => {
+    await using hosts = await Hosts.open('raft', 2);
+    const alone = { members: { 0: hosts.members[0] } };
+    const zero = hosts.start(0, alone);
+    await (await zero.store()).put('colour', 'red');
+    await hosts.start(1, { joins: true }).joined;
+    const cluster = await zero.joined;
+    // The clients of this process do not dial their own node, so a connection of another one adds the new node.
+    await using other = await connectCluster({
+      members: hosts.members,
+      onNodeEnded: () => {},
+      timeoutMs: 60_000,
+    });
+    await other.whenUp(1);
+    await other.addNode();
+    await cluster[Symbol.asyncDispose]();
+    await expectRepaired(hosts.start(0, alone), 0, 'red');
   });
 
   it('stops when it is removed, and does not start again', async () => {
