@@ -32,12 +32,12 @@
 export type { InspectionEvent } from '../actors/core/inspection/inspection.ts';
 export { SynodError } from '../actors/support/errors.ts';
 export type { Codec, Codecs } from '../machines/actor-system/data/data-codec.ts';
+export type { DeadLetterReason } from '../machines/actor-system/dead-letters.ts';
 export {
   type FromMachineOptions,
   fromMachine,
   type MachineApplication,
 } from '../machines/actor-system/from-machine.ts';
-export type { DeadLetterReason } from '../machines/actor-system/messages.ts';
 export { GuardUnavailableError } from '../machines/actor-system/provide/errors.ts';
 export type {
   ConfigOf,
@@ -62,6 +62,7 @@ export {
 export * from './actor-system/errors.ts';
 export { fromReference } from './actor-system/from-reference.ts';
 export { type MachineActors, type OpenActorsOptions, openActors } from './actor-system/open-actors.ts';
+export type * from './actor-system/operating/types.ts';
 export type {
   ReplicatedActorSystem,
   ReplicatedActorSystemStatus,

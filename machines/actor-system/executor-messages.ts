@@ -1,5 +1,6 @@
 import type { WorkerEnd } from '../../actors/core/worker.ts';
 import type { ActorKey, InputOperation, MachineOperation, Operation } from './operations.ts';
+import type { StateText } from './summary.ts';
 import type { DeployedVersion, VersionHistory } from './versions.ts';
 
 /*
@@ -10,6 +11,9 @@ import type { DeployedVersion, VersionHistory } from './versions.ts';
 
 /** A child number that a rolled-back step assigned, and that only its repetition may use. See `ChildNumbers`. */
 export type Reservation = readonly [cause: string, path: string, number: number];
+
+/** The cause of a step that only `retry` repeats. The name is stored. */
+export const EVENT_CAUSE = 'e';
 
 export interface Load {
   readonly key: ActorKey;
@@ -23,6 +27,8 @@ export interface Load {
   readonly previous: number | undefined;
   readonly isObserved: boolean;
   readonly refusal?: Refusal | undefined;
+  /** Set if the actor had failed permanently. `input` is the failed operation, if it originated in the actor. */
+  readonly retry?: readonly [isSkipping: boolean, input: InputOperation | undefined];
 }
 
 /** Names a part of loading that has ended a thread before. An actor that needs this part is unreadable. */
@@ -100,8 +106,9 @@ export type State = readonly [
   output: Uint8Array | undefined,
   /** Notifications for subscribers, if the actor has any. Undefined data refers to `snapshot` above. */
   notifications: readonly (readonly [kind: 'snapshot' | 'emitted', data: Uint8Array | undefined])[],
-  /** The type of the processed event, for tracing. */
+  /** The type of the processed event. */
   type: string,
+  value: StateText,
   claims?: readonly Claim[],
 ];
 
@@ -120,7 +127,9 @@ export type Report =
       activation: number,
       error: Uint8Array,
       lastChild: number,
-      reservations?: readonly Reservation[] | undefined,
+      reservations: readonly Reservation[] | undefined,
+      /** The overdue timer that was firing. It has no mailbox entry. */
+      timer: InputOperation | undefined,
     ]
   | readonly [kind: 'unreadable', activation: number, error: Uint8Array]
   | readonly [kind: 'arrived', activation: number, incarnation: string, operation: InputOperation]

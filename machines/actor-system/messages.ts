@@ -1,6 +1,8 @@
 import { addressOf } from '../../actors/core/address.ts';
 import { CLIENTS } from '../../actors/core/host.ts';
-import type { ActorKey, EndOperation, EventOperation, InputOperation, Operation } from './operations.ts';
+import type { DeadLetterNotice } from './dead-letters.ts';
+import type { Inquire, Inquired } from './inquiries.ts';
+import type { ActorKey, Operation, Revision } from './operations.ts';
 
 // Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.
 
@@ -51,7 +53,21 @@ export interface Submit extends Numbered {
  * journal key. `forgotten` means that the outcome is no longer stored; this is the only case in which the
  * operation may have taken effect.
  */
-export type Rejection = 'noActor' | 'ended' | 'stopped' | 'failed' | 'full' | 'tooLong' | 'forgotten';
+export type Rejection =
+  | 'noActor'
+  | 'ended'
+  | 'stopped'
+  | 'failed'
+  | 'full'
+  | 'tooLong'
+  | 'forgotten'
+  | RetryRejection;
+
+/**
+ * The reason why an actor cannot be resumed. `noSnapshot` and `noInput` concern an actor that failed while it
+ * initialized: its start cannot be skipped, and format 4 did not store its input.
+ */
+export type RetryRejection = 'notFailed' | 'noSnapshot' | 'noInput';
 
 /**
  * The shard's immediate result for an operation: null if it is stored, `pending` if a {@link Reply} will
@@ -122,11 +138,6 @@ export type PermitGrant = {
 };
 
 /**
- * Identifies a version of an actor's state by its incarnation and the number of steps since it was started.
- */
-export type Revision = readonly [incarnation: string, steps: number];
-
-/**
  * A snapshot or an emitted event that a step produces for subscribers. Notifications are delivered in order.
  */
 export type Notification = readonly [kind: 'snapshot' | 'emitted', data: Uint8Array];
@@ -154,28 +165,11 @@ export type Updates = {
 export type StreamLost = { readonly type: 'streamLost'; readonly stream: number };
 
 /**
- * The reason why an event was not processed.
- *
- * - `noActor`: the target actor or child does not exist.
- * - `ended`: the actor had reached a final state.
- * - `failed`: the actor had failed permanently.
- * - `stopped`: the actor was stopped.
- * - `threw`: the event made the machine throw.
- * - `full`: the actor's mailbox was full.
- * - `rejected`: the event could not be sent.
- */
-export type DeadLetterReason = 'noActor' | 'ended' | 'failed' | 'stopped' | 'threw' | 'full' | 'rejected';
-
-/**
  * A dead letter or an actor failure. Notices are reported to the application whether or not a caller is
  * waiting.
  */
 export type Notice =
-  | readonly [
-      kind: 'deadLetter',
-      operation: EventOperation | EndOperation | InputOperation,
-      reason: DeadLetterReason,
-    ]
+  | DeadLetterNotice
   | readonly [kind: 'failed', actor: ActorKey, error: Uint8Array, restarts: boolean];
 
 /** A page of notices, starting at number `first`. `last` is the number of the shard's latest notice. */
@@ -211,6 +205,7 @@ export interface Polled extends NoticePage {
   readonly sent: number;
 }
 
+/** Sent only by the clients of earlier releases. Current clients send an `Inquire`. */
 export type List = { readonly type: 'list'; readonly id: number; readonly after: ActorKey | undefined };
 export type Listed = {
   readonly type: 'listed';
@@ -235,6 +230,7 @@ export type ToShard =
   | Submit
   | Poll
   | List
+  | Inquire
   | Count
   | Forward
   | Forwarded
@@ -251,6 +247,7 @@ export type FromShard =
   | NewNotices
   | Polled
   | Listed
+  | Inquired
   | Counted;
 
 const REPLY_OVERHEAD_BYTES = 128;

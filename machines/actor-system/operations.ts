@@ -3,6 +3,11 @@ import { isBinary } from '../../actors/encoding/plain-data.ts';
 /** Identifies an actor by the name of its machine and its id. */
 export type ActorKey = readonly [machine: string, id: string];
 
+/**
+ * Identifies a version of an actor's state by its incarnation and the number of steps since it was started.
+ */
+export type Revision = readonly [incarnation: string, steps: number];
+
 /** The ids that lead from an actor to one of its descendants; empty for the actor itself. */
 export type ChildPath = readonly string[];
 
@@ -69,6 +74,7 @@ export type MachineOperation = StartOperation | EventOperation | EndOperation | 
 export type Operation =
   | MachineOperation
   | readonly [kind: 'stop' | 'read', machine: string, id: string]
+  | readonly [kind: 'retry', machine: string, id: string, isSkipping: boolean]
   | readonly [kind: 'subscribe' | 'unsubscribe', machine: string, id: string, subscription: number]
   | readonly [kind: 'watch' | 'unwatch', machine: string, id: string, watcher: Watcher];
 

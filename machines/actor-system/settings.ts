@@ -19,6 +19,22 @@ export interface Supervision {
   readonly backOffMs: number;
 }
 
+/** What the history of each actor keeps. */
+export interface HistorySettings {
+  /** The number of most recent events. Defaults to 50, and can be up to 10,000. */
+  readonly eventsMax: number;
+  /** Whether to keep whole events instead of only their types. Defaults to false, because events may hold secrets. */
+  readonly payloads: boolean;
+}
+
+/** How long actors are kept after they have ended. Both default to `Infinity`. */
+export interface RetentionSettings {
+  /** Removes an actor this long after it has reached a final state. */
+  readonly doneMs: number;
+  /** Removes an actor this long after it has failed permanently. */
+  readonly failedMs: number;
+}
+
 /** Settings that apply to actors in both local and replicated systems. */
 export interface ActorSettings {
   /**
@@ -40,11 +56,20 @@ export interface ActorSettings {
   readonly closeGraceMs?: number;
   /** Whether a value that cannot be stored unchanged is an error instead of a warning. Defaults to false. */
   readonly strictData?: boolean;
+  /** What `actor.history()` keeps, or false to keep nothing. Defaults to the types of the last 50 events. */
+  readonly history?: Partial<HistorySettings> | boolean;
+  /** Removes finished and failed actors after some time. By default, they are kept until they are stopped. */
+  readonly retention?: Partial<RetentionSettings>;
 }
 
 export interface ResolvedSettings extends Required<ActorSettings> {
   readonly supervision: Supervision;
+  readonly history: HistorySettings | false;
+  readonly retention: RetentionSettings;
 }
+
+const HISTORY_OPTIONS = optionsOf<HistorySettings>({ eventsMax: whole(1, 10_000), payloads: flag });
+const RETENTION_MS = milliseconds(0, Number.POSITIVE_INFINITY);
 
 export const ACTOR_RULES: Rules<ActorSettings> = {
   supervision: optionsOf<Supervision>({ restartsMax: whole(0), backOffMs: milliseconds(0) }),
@@ -54,9 +79,17 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
   hungMs: milliseconds(1),
   closeGraceMs: milliseconds(0),
   strictData: flag,
+  history: {
+    expected: `false, or ${HISTORY_OPTIONS.expected}`,
+    accepts: (value) => flag.accepts(value) || HISTORY_OPTIONS.accepts(value),
+    checkInside: (value, name) => flag.accepts(value) || HISTORY_OPTIONS.checkInside!(value, name),
+  },
+  retention: optionsOf<RetentionSettings>({ doneMs: RETENTION_MS, failedMs: RETENTION_MS }),
 };
 
 const SUPERVISION: Supervision = { restartsMax: 0, backOffMs: 100 };
+const HISTORY: HistorySettings = { eventsMax: 50, payloads: false };
+const RETENTION: RetentionSettings = { doneMs: Number.POSITIVE_INFINITY, failedMs: Number.POSITIVE_INFINITY };
 
 /** Returns the actor settings with defaults applied. Unrelated options are dropped. */
 export function actorSettings({
@@ -67,6 +100,8 @@ export function actorSettings({
   hungMs = 30_000,
   closeGraceMs = 2000,
   strictData = false,
+  history = true,
+  retention,
 }: ActorSettings): ResolvedSettings {
   return {
     supervision: withDefaults(SUPERVISION, supervision),
@@ -76,5 +111,7 @@ export function actorSettings({
     hungMs,
     closeGraceMs,
     strictData,
+    history: history !== false && withDefaults(HISTORY, history === true ? undefined : history),
+    retention: withDefaults(RETENTION, retention),
   };
 }

@@ -3,14 +3,10 @@ import type { Cancel } from '../../actors/core/world.ts';
 import { BadOptionError, isSynodError } from '../../actors/support/errors.ts';
 import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import type { CodecSource } from '../../machines/actor-system/data/data-codec.ts';
+import type { DeadLetterReason } from '../../machines/actor-system/dead-letters.ts';
 import { DataLossError } from '../../machines/actor-system/errors.ts';
 import type { SavedMachine } from '../../machines/actor-system/executor/saved-machine.ts';
-import {
-  type DeadLetterReason,
-  type Notice,
-  type Reply,
-  SYSTEM_NAME,
-} from '../../machines/actor-system/messages.ts';
+import { type Notice, type Reply, SYSTEM_NAME } from '../../machines/actor-system/messages.ts';
 import {
   type ActorKey,
   type ChildPath,
@@ -24,6 +20,7 @@ import { describeThrown } from '../../machines/actor-system/thrown.ts';
 import { UserData } from '../../machines/actor-system/user-data.ts';
 import type { Gateway, GatewayUser } from '../client/gateway.ts';
 import { GivenUpError } from '../errors.ts';
+import type { CallLimits } from './call-limits.ts';
 import { ActorFailedError } from './errors.ts';
 import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
 import { ShardConnection } from './shard-connection.ts';
@@ -68,16 +65,11 @@ export interface ActorClientOptions extends ClientSettings {
   readonly nodes: readonly string[];
 }
 
-export interface CallLimits {
-  readonly timeoutMs: number;
-  readonly signal?: AbortSignal | undefined;
-}
-
 /** Routes each operation to the shard that owns its actor, and packs and unpacks user data. */
 export class ActorClient implements Outgoing {
   readonly gateway: Gateway;
   readonly connections: readonly ShardConnection[];
-  readonly #data: UserData;
+  readonly data: UserData;
   readonly #machines: Machines;
   readonly #isStrict: boolean;
   readonly #onActorFailed: ActorFailedHandler;
@@ -104,7 +96,7 @@ export class ActorClient implements Outgoing {
     this.gateway = gateway;
     this.#machines = options.machines;
     this.#isStrict = strictData;
-    this.#data = new UserData({ codecs, strictData, outgoing: this, warn });
+    this.data = new UserData({ codecs, strictData, outgoing: this, warn });
     this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? emitFailureWarning);
     this.#onDeadLetter = onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter);
     this.connections = nodes.map(
@@ -133,7 +125,7 @@ export class ActorClient implements Outgoing {
    */
   pack(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array {
     try {
-      return this.#data.pack(key, value, { pathOf: (path) => [what, ...path] });
+      return this.data.pack(key, value, { pathOf: (path) => [what, ...path] });
     } catch (error) {
       if (isSynodError(error) && (this.#isStrict || !(error instanceof DataLossError))) throw error;
       throw new BadOptionError(what, value, '', describeThrown(error));
@@ -142,7 +134,7 @@ export class ActorClient implements Outgoing {
 
   /** Unpacks an error or an event for a callback. Never throws. */
   unpack(bytes: Uint8Array | undefined): unknown {
-    return this.#data.unpack(bytes, true);
+    return this.data.unpack(bytes, true);
   }
 
   /**
@@ -156,7 +148,7 @@ export class ActorClient implements Outgoing {
     failure?: { readonly status: 'error'; readonly error: unknown },
   ): AnyMachineSnapshot {
     if (bytes === undefined) return { ...UNKNOWN_SNAPSHOT, ...failure } as unknown as AnyMachineSnapshot;
-    const saved = fromStored(this.#data.unpack(bytes)).snapshot as SavedMachine;
+    const saved = fromStored(this.data.unpack(bytes)).snapshot as SavedMachine;
     return reviveSnapshot(machine, key, failure ? { ...saved, ...failure } : saved, this, this.#machines);
   }
 
@@ -171,7 +163,15 @@ export class ActorClient implements Outgoing {
    * Submits an operation and resolves with its reply. Rejects if the shard rejects the operation, the timeout
    * expires or the signal is aborted.
    */
-  call(operation: Operation, { timeoutMs, signal }: CallLimits): Promise<Reply> {
+  async call(operation: Operation, limits: CallLimits): Promise<Reply> {
+    const reply = await this.submit(operation, limits);
+    const error = this.errorOf(operation, reply);
+    if (error !== undefined) throw error;
+    return reply;
+  }
+
+  /** Like {@link call}, but resolves with a rejection too. */
+  submit(operation: Operation, { timeoutMs, signal }: CallLimits): Promise<Reply> {
     const abortError = () =>
       new GivenUpError(
         describeOperation(operation),
@@ -181,12 +181,7 @@ export class ActorClient implements Outgoing {
     if (signal?.aborted) return Promise.reject(abortError());
     let abort: (() => void) | undefined;
     const replied = new Promise<Reply>((resolve, reject) => {
-      const settle = (reply: Reply) => {
-        const error = this.errorOf(operation, reply);
-        if (error === undefined) resolve(reply);
-        else reject(error);
-      };
-      this.#connectionOf(keyOf(operation)).session.submit(operation, timeoutMs, { resolve: settle, reject });
+      this.#connectionOf(keyOf(operation)).session.submit(operation, timeoutMs, { resolve, reject });
       if (signal !== undefined) abort = () => reject(abortError());
     });
     if (signal === undefined || abort === undefined) return replied;
@@ -241,7 +236,7 @@ export class ActorClient implements Outgoing {
       const [, operation, reason] = notice;
       this.#onDeadLetter(
         { machine: operation[1], id: operation[2] },
-        this.#data.eventOf(operation, true),
+        this.data.eventOf(operation, true),
         reason,
       );
     }

@@ -4,11 +4,9 @@ import type { Cancel } from '../../actors/core/world.ts';
 import { ClosedError, isSynodError } from '../../actors/support/errors.ts';
 import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import {
-  abortSignal,
   callback,
   checkOption,
   checkOptions,
-  milliseconds,
   oneOf,
   optionsOf,
   type Rule,
@@ -20,8 +18,12 @@ import type { Reply } from '../../machines/actor-system/messages.ts';
 import type { ActorKey, Operation } from '../../machines/actor-system/operations.ts';
 import { RemoteActor } from '../../machines/actor-system/remote-actor.ts';
 import { GivenUpError, TimeoutError } from '../errors.ts';
-import type { ActorClient, CallLimits } from './actor-client.ts';
+import type { ActorClient } from './actor-client.ts';
+import { limitsOf, WAIT_RULES } from './call-limits.ts';
 import { ActorEndedError, ActorFailedError, NoSuchActorError } from './errors.ts';
+import type { ActorReader } from './operating/actor-reader.ts';
+import { retryActor } from './operating/retry.ts';
+import type { ActorDescription, HistoryEntry, RetryActorOptions } from './operating/types.ts';
 import { describeActor } from './outcomes.ts';
 import type {
   EmittedFrom,
@@ -35,16 +37,8 @@ import type {
   WaitOptions,
 } from './types.ts';
 
-export const CALL_MS = 10_000;
-const DEFAULT_LIMITS: CallLimits = { timeoutMs: CALL_MS };
 const ROOT: readonly string[] = [];
 
-const WAIT_RULES = {
-  timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY),
-  timeout: milliseconds(0, Number.POSITIVE_INFINITY),
-  signal: abortSignal,
-};
-const WAIT_OPTIONS = optionsOf<WaitOptions>(WAIT_RULES);
 const LISTEN_OPTIONS = optionsOf<ListenOptions>({ resync: callback });
 
 const SNAPSHOT_OPTIONS = optionsOf<SnapshotOptions>({
@@ -108,14 +102,22 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
   readonly #key: ActorKey;
   readonly #logic: Machine;
   readonly #client: ActorClient;
+  readonly #reader: ActorReader;
   readonly #readStale: ReadStale | undefined;
 
   /** Not for direct use. Call `system.start` or `system.get` instead. */
-  constructor(key: ActorKey, logic: Machine, client: ActorClient, readStale: ReadStale | undefined) {
+  constructor(
+    key: ActorKey,
+    logic: Machine,
+    client: ActorClient,
+    reader: ActorReader,
+    readStale: ReadStale | undefined,
+  ) {
     super(...key);
     this.#key = key;
     this.#logic = logic;
     this.#client = client;
+    this.#reader = reader;
     this.#readStale = readStale;
   }
 
@@ -337,6 +339,42 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     await this.#client.call(['stop', ...this.#key], limitsOf(options));
   }
 
+  /**
+   * Yields the most recent events that the actor has processed, oldest first. The `history` option of the system
+   * determines how many are kept, and whether they have more than their `type`.
+   *
+   * @throws NoSuchActorError if the actor does not exist.
+   *
+   * @example
+   * for await (const { at, event, value, error } of order.history()) console.log(new Date(at), event.type, value);
+   */
+  history(options?: WaitOptions): AsyncGenerator<HistoryEntry> {
+    return this.#reader.history(this.#key, options);
+  }
+
+  /**
+   * Resolves with what the actor is waiting for: its timers, its invocations and the depth of its mailbox. Unlike
+   * `getSnapshot`, it does not load the actor, and works even if the actor is blocked or stranded.
+   *
+   * @throws NoSuchActorError if the actor does not exist.
+   */
+  describe(options?: WaitOptions): Promise<ActorDescription> {
+    return this.#reader.describe(this.#key, options);
+  }
+
+  /**
+   * Resumes a failed actor from its last good snapshot, and processes the event that has failed again. With
+   * `skip`, drops that event instead. Resolves when the actor is running again.
+   *
+   * @throws ActorFailedError if the event fails again. The actor can then be retried again.
+   * @throws CannotRetryError if the actor has not failed, or has no snapshot from which to continue.
+   * @throws NoSuchActorError if the actor does not exist.
+   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be resumed.
+   */
+  retry(options?: RetryActorOptions): Promise<void> {
+    return retryActor(this.#client, this.#key, options);
+  }
+
   get #name(): string {
     return describeActor(this.#key);
   }
@@ -399,16 +437,6 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     });
     return stop;
   }
-}
-
-/**
- * Validates the options of a call and applies the default timeout.
- * @throws BadOptionError if an option is invalid.
- */
-function limitsOf(options: WaitOptions | undefined): CallLimits {
-  if (options === undefined) return DEFAULT_LIMITS;
-  checkOptions(WAIT_OPTIONS, options);
-  return { timeoutMs: options.timeoutMs ?? options.timeout ?? CALL_MS, signal: options.signal };
 }
 
 /**

@@ -4,7 +4,17 @@ import { SHARD, SYSTEM_NAME } from '../../machines/actor-system/messages.ts';
 import { NodeGroup, type NodeGroupOptions } from '../cluster/node-group.ts';
 import type { ActorFailedHandler, ClientSettings, DeadLetterHandler } from './actor-client.ts';
 import { Actors, type Reference } from './actors.ts';
-import type { MachineName, MachineOf, StartOptions } from './types.ts';
+import type {
+  ActorCounts,
+  ActorFilter,
+  ActorOperations,
+  ActorSummary,
+  DeadLetter,
+  DeadLetterFilter,
+  RetryAllOptions,
+  RetryCounts,
+} from './operating/types.ts';
+import type { MachineName, MachineOf, StartOptions, WaitOptions } from './types.ts';
 
 const STATUS_MS = 1000;
 
@@ -42,7 +52,10 @@ export interface ActorSystemStatus {
  * `ClosedError` and stops the threads. The data on disk is kept, and unfinished work resumes at the next
  * start.
  */
-export class ActorSystem<Module = Record<string, AnyStateMachine>> extends NodeGroup {
+export class ActorSystem<Module = Record<string, AnyStateMachine>>
+  extends NodeGroup
+  implements ActorOperations<MachineName<Module>>
+{
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
   readonly #clientId: string;
   readonly #settings: ClientSettings;
@@ -60,6 +73,11 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>> extends NodeG
     this.#settings = options;
     this.#machines = machines;
     this.#clientId = clientId;
+  }
+
+  /** Not for direct use. Lets tools address actors whose machine this process does not have. */
+  static actorsOf(system: ActorSystem): Actors {
+    return system.#started;
   }
 
   /**
@@ -114,21 +132,27 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>> extends NodeG
     return this.#started.get(machine, id);
   }
 
-  /**
-   * Yields the machine name and id of every actor, in no particular order. The result reflects earlier
-   * `start` and `stop` calls.
-   *
-   * @throws TimeoutError if a thread does not respond within 10 seconds.
-   */
-  list(): AsyncGenerator<{ readonly machine: string; readonly id: string }> {
-    return this.#started.list();
+  list(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): AsyncGenerator<ActorSummary> {
+    return this.#started.reader.list(filter, options);
+  }
+
+  count(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): Promise<ActorCounts> {
+    return this.#started.reader.count(filter, options);
+  }
+
+  deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter> {
+    return this.#started.reader.deadLetters(filter, options);
+  }
+
+  retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {
+    return this.#started.retry(filter, options);
   }
 
   /** Reports for each thread whether it is up, and its numbers of actors in memory and of dead letters. */
   status(): Promise<ActorSystemStatus> {
     return this.calls.run('the status request', async () => {
       const threads = this.host.nodes.map(async (node) => {
-        const { inMemory, deadLetters } = (await this.#started.count(node, STATUS_MS)) ?? {};
+        const { inMemory, deadLetters } = (await this.#started.counters(node, STATUS_MS)) ?? {};
         return { thread: Number(node), up: this.topology.isUp(node), inMemory, deadLetters };
       });
       return { threads: await Promise.all(threads) };

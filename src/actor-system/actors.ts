@@ -9,16 +9,19 @@ import {
   required,
 } from '../../actors/support/options.ts';
 import { ACTOR_ID } from '../../machines/actor-system/actor-id.ts';
-import type { Count, Counted, List, Listed } from '../../machines/actor-system/messages.ts';
-import type { ActorKey } from '../../machines/actor-system/operations.ts';
+import type { Inquired } from '../../machines/actor-system/inquiries.ts';
+import type { Count, Counted } from '../../machines/actor-system/messages.ts';
 import { Requests } from '../client/requests.ts';
 import type { CallScope } from '../cluster/call-scope.ts';
-import { BadOptionError, TimeoutError } from '../errors.ts';
+import { BadOptionError } from '../errors.ts';
 import { ActorClient, type ActorClientOptions } from './actor-client.ts';
-import { ActorReference, CALL_MS, type ReadStale } from './actor-reference.ts';
+import { ActorReference, type ReadStale } from './actor-reference.ts';
+import { CALL_MS } from './call-limits.ts';
+import { ActorReader } from './operating/actor-reader.ts';
+import { LiveShard } from './operating/live-shard.ts';
+import { retryActors } from './operating/retry.ts';
+import type { ActorFilter, RetryAllOptions, RetryCounts } from './operating/types.ts';
 import type { MachineName, MachineOf, StartOptions } from './types.ts';
-
-const LIST = 'the request to list the actors';
 
 const START_OPTIONS = required(
   optionsOf<StartOptions<AnyStateMachine>>({
@@ -40,14 +43,28 @@ export interface ActorsOptions extends ActorClientOptions {
 
 /** Starts, looks up and lists actors across all shards. */
 export class Actors<Module = Record<string, AnyStateMachine>> {
+  readonly client: ActorClient;
+  readonly reader: ActorReader;
   readonly #options: ActorsOptions;
-  readonly #client: ActorClient;
-  readonly #requests: Requests<Listed | Counted>;
+  readonly #requests: Requests<Inquired | Counted>;
 
   constructor(options: ActorsOptions) {
     this.#options = options;
     this.#requests = new Requests(options.gateway, options.name);
-    this.#client = new ActorClient(options, this.#requests);
+    this.client = new ActorClient(options, this.#requests);
+    const { gateway, calls, nodes, machines } = options;
+    const { connections, data } = this.client;
+    const shards = nodes.map(
+      (node, index) =>
+        new LiveShard({
+          node,
+          gateway,
+          calls,
+          requests: this.#requests,
+          session: connections[index]!.session,
+        }),
+    );
+    this.reader = new ActorReader({ shards, data, machines });
   }
 
   /** Starts an actor unless the id already exists. Resolves with a reference once the start is stored. */
@@ -59,8 +76,8 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
       checkOptions(START_OPTIONS, options);
       const { id, input, timeoutMs = CALL_MS, signal } = options;
       const reference = this.get(machine, id);
-      const packed = this.#client.pack([machine, id], 'input', input);
-      await this.#client.call(['start', machine, id, packed], { timeoutMs, signal });
+      const packed = this.client.pack([machine, id], 'input', input);
+      await this.client.call(['start', machine, id, packed], { timeoutMs, signal });
       return reference;
     });
   }
@@ -79,62 +96,25 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     return new ActorReference(
       [machine, id],
       machines[machine] as MachineOf<Module, Name>,
-      this.#client,
+      this.client,
+      this.reader,
       readStale,
     );
   }
 
-  /** Yields all actors, in no particular order. */
-  async *list(): AsyncGenerator<{ readonly machine: string; readonly id: string }> {
-    for (const [index, node] of this.#options.nodes.entries()) {
-      await this.#afterEarlierCalls(index);
-      for (let after: ActorKey | undefined, isLast = false; !isLast; ) {
-        const page = await this.#listPage(node, after);
-        for (const [machine, id] of page.actors) yield { machine, id };
-        [after, isLast] = [page.actors.at(-1), page.isLast];
-      }
-    }
+  /** Retries the failed actors that match a filter. */
+  retry(filter: ActorFilter, options?: RetryAllOptions): Promise<RetryCounts> {
+    return retryActors(this.client, this.reader, filter, options);
   }
 
   /** Resolves with the counters of a shard, or undefined if it does not respond in time. */
-  count(node: string, timeoutMs: number): Promise<Counted | undefined> {
+  counters(node: string, timeoutMs: number): Promise<Counted | undefined> {
     return this.#requests.ask(node, (id): Count => ({ type: 'count', id }), 'counted', timeoutMs);
   }
 
   /** Rejects pending calls and ends all subscriptions. */
   close(): void {
-    this.#client.close();
+    this.client.close();
     this.#requests.close();
-  }
-
-  /**
-   * Waits until the shard has accepted all earlier calls, so that a listing reflects earlier starts and
-   * stops.
-   */
-  #afterEarlierCalls(index: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const cancel = this.#options.gateway.clock.after(CALL_MS, () =>
-        reject(new TimeoutError(LIST, CALL_MS)),
-      );
-      this.#client.connections[index]!.session.afterAccepted(() => {
-        cancel();
-        resolve();
-      });
-    });
-  }
-
-  async #listPage(node: string, after: ActorKey | undefined): Promise<Listed> {
-    const { gateway, calls } = this.#options;
-    calls.assertOpen(LIST);
-    const route = () => (gateway.isUp(node) ? node : undefined);
-    const page = await this.#requests.ask(
-      route,
-      (id): List => ({ type: 'list', id, after }),
-      'listed',
-      CALL_MS,
-    );
-    calls.assertOpen(LIST);
-    if (page === undefined) throw new TimeoutError(LIST, CALL_MS);
-    return page;
   }
 }

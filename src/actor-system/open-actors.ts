@@ -8,18 +8,19 @@ import {
   optionsOf,
   required,
 } from '../../actors/support/options.ts';
+import type { DeadLetterReason } from '../../machines/actor-system/dead-letters.ts';
 import type { MachineApplication } from '../../machines/actor-system/from-machine.ts';
-import type { DeadLetterReason } from '../../machines/actor-system/messages.ts';
 import type { Client } from '../client/client.ts';
 import { CLIENT } from '../client/client-options.ts';
 import type { ActorReference } from './actor-reference.ts';
+import type { ActorFilter, ActorOperations } from './operating/types.ts';
 import { connectActors } from './replicated-actors.ts';
-import type { StartOptions } from './types.ts';
+import type { StartOptions, WaitOptions } from './types.ts';
 
 /**
  * A client for the actors of a machine that runs as a cluster application. Returned by {@link openActors}.
  */
-export interface MachineActors<Machine extends AnyStateMachine> {
+export interface MachineActors<Machine extends AnyStateMachine> extends Omit<ActorOperations, 'list'> {
   /**
    * Starts an actor, and resolves with a reference to it once a majority of the nodes has stored the start.
    * It is safe to retry: if the id already exists, the call returns that actor and ignores `input`.
@@ -27,8 +28,8 @@ export interface MachineActors<Machine extends AnyStateMachine> {
   start(options: StartOptions<Machine>): Promise<ActorReference<Machine>>;
   /** Returns a reference to an actor without checking that the actor exists. */
   get(id: string): ActorReference<Machine>;
-  /** Yields the ids of all actors, in no particular order. */
-  list(): AsyncGenerator<string>;
+  /** Yields the ids of the actors that match a filter, in no particular order. */
+  list(filter?: ActorFilter, options?: WaitOptions): AsyncGenerator<string>;
 }
 
 /** Options for {@link openActors}. */
@@ -79,8 +80,11 @@ export function openActors<Machine extends AnyStateMachine>(
   return {
     start: (start) => actors.start(key, start as never),
     get: (id) => actors.get(key, id) as ActorReference<Machine>,
-    async *list() {
-      for await (const { id } of actors.list()) yield id;
+    async *list(filter, wait) {
+      for await (const { id } of actors.reader.list(filter, wait)) yield id;
     },
+    count: (filter, wait) => actors.reader.count(filter, wait),
+    deadLetters: (filter, wait) => actors.reader.deadLetters(filter, wait),
+    retry: (filter, retry) => actors.retry(filter, retry),
   };
 }

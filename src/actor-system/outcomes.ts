@@ -1,11 +1,18 @@
 import { BadOptionError, isSynodError, SynodError } from '../../actors/support/errors.ts';
 import type { Rejection } from '../../machines/actor-system/messages.ts';
 import { type ActorKey, keyOf, type Operation } from '../../machines/actor-system/operations.ts';
-import { ActorEndedError, ActorFailedError, MailboxFullError, NoSuchActorError } from './errors.ts';
+import {
+  ActorEndedError,
+  ActorFailedError,
+  CannotRetryError,
+  MailboxFullError,
+  NoSuchActorError,
+} from './errors.ts';
 
 const NAMES: Partial<Record<Operation[0], string>> = {
   start: 'the start of',
   stop: 'the stop of',
+  retry: 'the retry of',
   read: 'a read of',
   subscribe: 'a subscription to',
 };
@@ -34,6 +41,10 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
       return new MailboxFullError(actor);
     case 'failed':
       return isSynodError(cause) ? cause : new ActorFailedError(actor, cause);
+    case 'notFailed':
+    case 'noSnapshot':
+    case 'noInput':
+      return new CannotRetryError(actor, rejection);
     case 'tooLong':
       return new BadOptionError(
         'id',

@@ -7,8 +7,18 @@ import type { ClusterStatus } from '../cluster/cluster-status.ts';
 import type { ClientSettings } from './actor-client.ts';
 import type { ActorSystemEvents, ActorSystemStatus } from './actor-system.ts';
 import type { Actors, Reference } from './actors.ts';
+import type {
+  ActorCounts,
+  ActorFilter,
+  ActorOperations,
+  ActorSummary,
+  DeadLetter,
+  DeadLetterFilter,
+  RetryAllOptions,
+  RetryCounts,
+} from './operating/types.ts';
 import { connectActors } from './replicated-actors.ts';
-import type { MachineName, MachineOf, StartOptions } from './types.ts';
+import type { MachineName, MachineOf, StartOptions, WaitOptions } from './types.ts';
 
 const STATUS_MS = 1000;
 
@@ -25,7 +35,9 @@ export interface ReplicatedActorSystemStatus
  * Create a system with the `replicate` option of `createActorSystem`, or connect to one with
  * `connectActorSystem`.
  */
-export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> implements AsyncDisposable {
+export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
+  implements ActorOperations<MachineName<Module>>, AsyncDisposable
+{
   /** The underlying cluster. Use it to inspect, crash, disconnect, add and remove nodes. */
   readonly cluster: Cluster;
   readonly #actors: Actors<Module>;
@@ -51,6 +63,11 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> imp
     });
   }
 
+  /** Not for direct use. Lets tools address actors whose machine this process does not have. */
+  static actorsOf(system: ReplicatedActorSystem): Actors {
+    return system.#actors;
+  }
+
   /**
    * Starts an actor, and resolves with a reference to it once a majority of the nodes has stored the start.
    *
@@ -72,9 +89,20 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> imp
     return this.#actors.get(machine, id);
   }
 
-  /** Yields the machine name and id of every actor, in no particular order. */
-  list(): AsyncGenerator<{ readonly machine: string; readonly id: string }> {
-    return this.#actors.list();
+  list(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): AsyncGenerator<ActorSummary> {
+    return this.#actors.reader.list(filter, options);
+  }
+
+  count(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): Promise<ActorCounts> {
+    return this.#actors.reader.count(filter, options);
+  }
+
+  deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter> {
+    return this.#actors.reader.deadLetters(filter, options);
+  }
+
+  retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {
+    return this.#actors.retry(filter, options);
   }
 
   /**
@@ -84,7 +112,7 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> imp
   async status(): Promise<ReplicatedActorSystemStatus> {
     const [status, counted] = await Promise.all([
       this.cluster.status(),
-      this.#actors.count(HOSTED, STATUS_MS),
+      this.#actors.counters(HOSTED, STATUS_MS),
     ]);
     return { ...status, inMemory: counted?.inMemory, deadLetters: counted?.deadLetters };
   }

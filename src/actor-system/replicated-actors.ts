@@ -47,5 +47,5 @@ export function connectActors<Module>(client: Client, options: ConnectOptions): 
 function isRead(sent: Message): boolean {
   const message = sent as ToShard;
   if (message.type === 'submit') return message.operations.every(isReadOnly);
-  return message.type === 'poll' || message.type === 'list' || message.type === 'count';
+  return message.type === 'poll' || message.type === 'inquire' || message.type === 'count';
 }

@@ -1,5 +1,5 @@
-import type { Change, Poll, Revision, Updates } from '../../machines/actor-system/messages.ts';
-import type { ActorKey, Operation } from '../../machines/actor-system/operations.ts';
+import type { Change, Poll, Updates } from '../../machines/actor-system/messages.ts';
+import type { ActorKey, Operation, Revision } from '../../machines/actor-system/operations.ts';
 
 /**
  * The client acknowledges updates as soon as either limit is reached, and otherwise with its periodic poll.

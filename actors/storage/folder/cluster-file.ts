@@ -10,8 +10,9 @@ import { pathExists } from './files.ts';
  * - Logs have one segment in version 2 and two in version 3. Stores in these versions have no tables.
  * - Version 5 changed the records of actor systems, which convert version 4 records themselves.
  * - Version 6 added node identities and checks for lost data.
+ * - Version 7 added the index and the histories of actor systems, which index earlier actors themselves.
  */
-const FORMAT_VERSION = 6;
+const FORMAT_VERSION = 7;
 
 const FILE = 'cluster.json';
 
@@ -48,7 +49,7 @@ export function readClusterFile(path: string): ClusterFile | undefined {
   const { content, checksum } = file;
   if (!('formatVersion' in content)) throw new CorruptFolderError(path, `its ${FILE} is not a Synod file`);
   const { formatVersion } = content;
-  if (![1, 2, 3, 4, 5, FORMAT_VERSION].includes(formatVersion as number)) {
+  if (![1, 2, 3, 4, 5, 6, FORMAT_VERSION].includes(formatVersion as number)) {
     throw new WrongFolderError(
       path,
       `its format is ${JSON.stringify(formatVersion)}, but this version writes ${FORMAT_VERSION}`,
@@ -61,7 +62,7 @@ export function readClusterFile(path: string): ClusterFile | undefined {
     ...content,
   };
   if (!isClusterFile(completed)) throw new CorruptFolderError(path, `its ${FILE} is incomplete`);
-  if (checksum === 'invalid' || (checksum === 'missing' && formatVersion === FORMAT_VERSION))
+  if (checksum === 'invalid' || (checksum === 'missing' && (formatVersion as number) >= 6))
     throw checksumError(join(path, FILE));
   const { protocol, nodes, cluster, members, former, ran, lost, incarnations } = completed;
   return { protocol, nodes, cluster, members, former, ran, lost, incarnations };

@@ -15,6 +15,7 @@ import type { ActorKey, InputOperation, MachineOperation } from '../operations.t
 import type { Outgoing } from '../remote-actor.ts';
 import { ATTEMPT_ENDED } from '../retry/attempt-host.ts';
 import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../stored-snapshot.ts';
+import { stateTextOf } from '../summary.ts';
 import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../user-data.ts';
 import { isOutcome, isSnapshotOfChild } from './child-events.ts';
 import type { DeployedVersions } from './deployed-versions.ts';
@@ -23,6 +24,7 @@ import type { LogicLocator } from './logic-locator.ts';
 import { INIT, type PureEvents } from './pure-events.ts';
 import { releaseAbandonedWatches } from './reconcile/abandoned-watches.ts';
 import { type Reconciled, reconcile } from './reconcile/reconcile.ts';
+import { forRetry, withoutError } from './resumption.ts';
 import type { SavedInstance } from './saved-machine.ts';
 
 /**
@@ -85,6 +87,8 @@ export class Activation implements InstanceOptions {
   /** The version that snapshots are saved with. */
   #version: string | undefined;
   #eventType = INIT;
+  /** The overdue timer whose step is running or has thrown. */
+  #firing: Input | undefined;
   #isOver = false;
   #hasFinished = false;
 
@@ -166,7 +170,7 @@ export class Activation implements InstanceOptions {
       return true;
     }
     if (!('input' in delivery)) {
-      this.#eventType = this.#instance?.rootEventType(delivery) ?? '';
+      this.#eventType = this.#instance?.eventType(delivery) ?? '';
       if (this.#instance?.deliver(delivery, mode)) return true;
     }
     this.#observations = undefined;
@@ -181,8 +185,10 @@ export class Activation implements InstanceOptions {
   /** Fires a timer that has no mailbox entry, unless an earlier step has cancelled it. */
   fire(timer: Input, isObserved: boolean): void {
     this.#observations = isObserved ? [] : undefined;
-    this.#eventType = this.#instance!.rootEventType(timer) ?? '';
+    this.#eventType = this.#instance!.eventType(timer) ?? '';
+    this.#firing = timer;
     if (this.#instance!.deliver(timer)) this.#reportState('fired', true);
+    this.#firing = undefined;
     this.#observations = undefined;
   }
 
@@ -204,8 +210,9 @@ export class Activation implements InstanceOptions {
     const lastChild = this.#instance?.lastChild ?? 0;
     const reservations = this.#instance?.reservations;
     const bytes = this.#host.data.packThrown(error);
+    const timer = this.#firing && this.#operationOf(this.#firing);
     this.stop();
-    this.#host.report([kind, this.number, bytes, lastChild, reservations]);
+    this.#host.report([kind, this.number, bytes, lastChild, reservations, timer]);
   }
 
   /** Aborts the actor's promises and runs its cleanups. Any resulting state changes are not saved. */
@@ -289,7 +296,7 @@ export class Activation implements InstanceOptions {
    * function that resumes the actor, because a hang in that function is not due to a deploy.
    */
   #adapt(load: Load): (() => void) | undefined {
-    const { snapshot, lastChild, refusal } = load;
+    const { snapshot, lastChild, refusal, retry } = load;
     let stored: StoredSnapshot = { snapshot: undefined, version: undefined, timers: [] };
     let reconciled: Reconciled;
     const refuse = (): void => {
@@ -297,7 +304,8 @@ export class Activation implements InstanceOptions {
     };
     try {
       if (refusal?.of === 'decoding') refuse();
-      if (snapshot !== undefined) stored = this.#unpacked ?? fromStored(this.#host.data.unpack(snapshot));
+      if (snapshot !== undefined)
+        stored = this.#unpacked ?? withoutError(fromStored(this.#host.data.unpack(snapshot)));
       if (this.#entry === undefined) throw new NotExportedError(this.key[0]);
       const { code, versions } = this.#host;
       if (versions.ageOf(this.key[0], stored.version, this.machine.version) === 'newer')
@@ -313,6 +321,10 @@ export class Activation implements InstanceOptions {
           beforeAdapting: refuse,
         },
       );
+      if (retry !== undefined) {
+        const saved = forRetry(reconciled.saved, retry, (input) => this.#host.data.eventOf(input, true));
+        reconciled = { ...reconciled, saved };
+      }
     } catch (cause) {
       this.#reportUnreadable(stored, cause);
       return undefined;
@@ -326,7 +338,7 @@ export class Activation implements InstanceOptions {
   #resume(
     stored: StoredSnapshot,
     { saved, changes, lostDelays, isLegacy }: Reconciled,
-    { reservations, isObserved }: Load,
+    { reservations, isObserved, retry }: Load,
   ): void {
     const isChanged = changes.length > 0;
     try {
@@ -340,7 +352,8 @@ export class Activation implements InstanceOptions {
       return;
     }
     const isAdapted = isChanged || isLegacy;
-    this.#reportState('loaded', isAdapted || this.#instance.hasChanged, isAdapted ? stored : undefined);
+    const hasChanged = isAdapted || retry !== undefined || this.#instance.hasChanged;
+    this.#reportState('loaded', hasChanged, isAdapted ? stored : undefined);
   }
 
   #operationOf(input: Input): InputOperation {
@@ -369,7 +382,7 @@ export class Activation implements InstanceOptions {
   #reportState(kind: 'loaded' | 'stepped' | 'fired', hasChanged: boolean, reconciled?: StoredSnapshot): void {
     const instance = this.#instance!;
     const failure = kind === 'stepped' ? 'threw' : 'failed';
-    const { status, error, output } = instance.snapshot;
+    const { status, error, output, value } = instance.snapshot;
     if (status === 'error') {
       if (reconciled === undefined) this.fail(failure, error);
       else this.#reportUnreadable(reconciled, error);
@@ -387,15 +400,17 @@ export class Activation implements InstanceOptions {
         isActive ? undefined : (this.#host.data.tryPack(output) ?? this.#host.data.tryPack(undefined)),
         notifications,
         this.#eventType,
+        stateTextOf(value),
       ];
       const { claims } = instance;
       if (claims !== undefined && isActive)
-        state = [state[0], state[1], state[2], state[3], state[4], claims];
+        state = [state[0], state[1], state[2], state[3], state[4], state[5], claims];
     } catch (cause) {
       if (reconciled === undefined) this.fail(failure, cause);
       else this.#reportUnreadable(reconciled, cause);
       return;
     }
+    if (kind !== 'loaded') instance.endStep();
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
     this.#host.report([kind, this.number, state]);

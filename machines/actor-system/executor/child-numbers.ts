@@ -1,5 +1,5 @@
 import type { AnyActorRef } from 'xstate';
-import type { Reservation } from '../executor-messages.ts';
+import { EVENT_CAUSE, type Reservation } from '../executor-messages.ts';
 import { staticPathOf } from './children.ts';
 import type { SavedInstance } from './saved-machine.ts';
 
@@ -9,15 +9,15 @@ const NONE: readonly Reservation[] = [];
  * Assigns the numbers that make idempotency keys unique.
  *
  * A step that is rolled back may have started promises, so no other step may use its numbers. However, a
- * restart repeats timers and outcomes, possibly after other inputs, and the repeated step must produce the
- * same keys. Its numbers are therefore reserved for it.
+ * restart repeats timers and outcomes, possibly after other inputs, and `retry` repeats any event. The repeated
+ * step must produce the same keys, so its numbers are reserved for it.
  */
 export class ChildNumbers {
   /** The highest number assigned so far. */
   last: number;
   /** The reservations that the current step has not used, including those of other steps. */
   #reserved: readonly Reservation[];
-  /** The input of the current step, if a restart would repeat it. */
+  /** The input of the current step, or undefined between steps. */
   #cause: string | undefined;
   #assigned: (readonly [child: AnyActorRef, number: number])[] | undefined;
 
@@ -37,8 +37,15 @@ export class ChildNumbers {
 
   /** @param cause From {@link timerCause} or {@link outcomeCause}. Undefined for any other input. */
   beginStep(cause: string | undefined): void {
-    this.#cause = cause;
+    this.#cause = cause ?? EVENT_CAUSE;
     this.#assigned = undefined;
+  }
+
+  /** Ends a step that has succeeded. A retried event is the first step, so no later step is its repetition. */
+  endStep(): void {
+    this.#cause = undefined;
+    this.#assigned = undefined;
+    if (this.#reserved.length > 0) this.#reserved = this.#reserved.filter(([cause]) => cause !== EVENT_CAUSE);
   }
 
   assign(child: AnyActorRef): number {
@@ -78,6 +85,7 @@ function stillPossible(
   { timers, children = [] }: SavedInstance,
 ): Reservation[] {
   const causes = new Set([
+    EVENT_CAUSE,
     ...timers.map(({ number }) => timerCause(number)),
     ...children.map(([, number]) => outcomeCause(number)),
   ]);

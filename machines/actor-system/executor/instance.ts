@@ -249,6 +249,16 @@ export class Instance implements EventGate, KnownChildren {
     return scheduled?.target === this.#root ? scheduled.event.type : undefined;
   }
 
+  /** Returns the type of the event that an input delivers to any actor. */
+  eventType(input: Input): string | undefined {
+    return 'event' in input ? input.event.type : this.#timers?.find(input.timer)?.scheduled.event.type;
+  }
+
+  /** Notes that the last step will not be rolled back. */
+  endStep(): void {
+    this.#numbers.endStep();
+  }
+
   /** Returns the inputs that fire the timers that were due before a time, earliest first. */
   timersDueBefore(timeMs: number): Input[] {
     const timers = this.#timers?.dueBefore(timeMs) ?? [];

@@ -39,7 +39,11 @@ export type RetryActorLogic<Output, Input = unknown, Emitted extends EventObject
   Emitted
 >;
 
-type Snapshot = RetrySnapshot<unknown, unknown> & { readonly retry: RetryProgress };
+type Snapshot = RetrySnapshot<unknown, unknown> & {
+  readonly retry: RetryProgress;
+  /** Set when a failed actor is resumed with the stored result of the last attempt, which must not run again. */
+  readonly hasResult?: true;
+};
 
 /** The type and the timer id of the event that ends a back-off. It is stored with the timer. */
 const BACK_OFF_ENDED = 'synod.retry.due';
@@ -130,7 +134,7 @@ export function withRetry<Output, Input, Emitted extends EventObject = EventObje
 
     start(snapshot: Snapshot, scope: AnyActorScope): void {
       const { attempt, isBackingOff } = snapshot.retry;
-      if (snapshot.status !== 'active') return;
+      if (snapshot.status !== 'active' || snapshot.hasResult) return;
       if (!isBackingOff) beginAttempt(snapshot, scope);
       else
         hostOf(scope).resumeBackOff(scope.self, () => beginBackOff(attempt - 1, scope), {

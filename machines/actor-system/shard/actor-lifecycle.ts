@@ -11,6 +11,7 @@ export type LifecycleEvent =
   /** The machine threw, and the actor will be restarted. */
   | 'backOff'
   | 'fail'
+  | 'retry'
   | 'stop'
   | 'stopped'
   | 'executorEnded'
@@ -84,7 +85,7 @@ export const actorLifecycle: Statechart<
     /** The executor is aborting the actor's promises and running its cleanups. */
     stopping: { entry: 'stopInstance', on: { stopped: REMOVE, executorEnded: REMOVE } },
     done: { entry: ['deactivate', 'announceEnd'], on: { stop: REMOVE } },
-    failed: { entry: ['deactivate', 'announceEnd'], on: { stop: REMOVE } },
+    failed: { entry: ['deactivate', 'announceEnd'], on: { retry: 'loading', stop: REMOVE } },
     /**
      * The snapshot is incompatible with the machine. Stored events are kept until a compatible version is
      * deployed.

@@ -1,4 +1,5 @@
 import { type ActorKey, uniqueName } from '../operations.ts';
+import type { IndexRepair } from './index/index-repair.ts';
 import type { MailboxEntries } from './mailbox-entries.ts';
 import { ManagedActor } from './managed-actor.ts';
 import type { ActorRecords, Writes } from './records.ts';
@@ -8,6 +9,7 @@ import type { Transaction } from './transaction.ts';
 export class Directory {
   /** Undefined for an in-memory shard. */
   readonly #records: ActorRecords | undefined;
+  readonly #repair: IndexRepair;
   readonly #transaction: Transaction;
   /** Ordered by when each actor entered memory. */
   readonly #actors = new Map<string, ManagedActor>();
@@ -16,8 +18,14 @@ export class Directory {
   readonly #parked = new Map<string, number[]>();
   readonly #changed = new Set<ManagedActor>();
 
-  constructor(records: ActorRecords | undefined, transaction: Transaction, entries: MailboxEntries) {
+  constructor(
+    records: ActorRecords | undefined,
+    repair: IndexRepair,
+    transaction: Transaction,
+    entries: MailboxEntries,
+  ) {
     this.#records = records;
+    this.#repair = repair;
     this.#transaction = transaction;
     this.#entries = entries;
   }
@@ -50,7 +58,7 @@ export class Directory {
     const found = this.#records?.actor(key);
     const recovered = this.#entries.recovered.get(name);
     if (found === undefined && recovered === undefined) return undefined;
-    const actor = new ManagedActor(key, found);
+    const actor = new ManagedActor(key, found, this.#repair.summaryOf(key, found?.record));
     this.#actors.set(name, actor);
     this.#entries.recovered.delete(name);
     if (recovered !== undefined)
@@ -62,7 +70,7 @@ export class Directory {
 
   /** Adds an entry for an id for which {@link find} returned undefined. */
   create(key: ActorKey): ManagedActor {
-    const actor = new ManagedActor(key, undefined);
+    const actor = new ManagedActor(key, undefined, this.#repair.summaryOf(key, undefined));
     this.#actors.set(actor.name, actor);
     return actor;
   }
@@ -72,6 +80,14 @@ export class Directory {
     const cached = this.inMemory(key);
     if (cached !== undefined) return !cached.exists;
     return this.#entries.recovered.get(uniqueName(key))?.isStopped === true;
+  }
+
+  /** Returns the number of operations that an actor has not processed, without loading its mailbox. */
+  mailboxDepthOf(key: ActorKey): number {
+    const name = uniqueName(key);
+    const actor = this.#actors.get(name);
+    if (actor !== undefined) return actor.mailbox.length + (actor.parked?.length ?? 0);
+    return (this.#entries.recovered.get(name)?.sequences.length ?? 0) + (this.#parked.get(name)?.length ?? 0);
   }
 
   /** Marks an actor's record to be written in the next commit. */

@@ -1,4 +1,4 @@
-import type { Rejection, Reply, Result } from '../messages.ts';
+import type { Reply, Result } from '../messages.ts';
 import {
   detached,
   type EndOperation,
@@ -8,8 +8,10 @@ import {
   type Operation,
   uniqueName,
 } from '../operations.ts';
+import { isResponse } from '../responses.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { fitsJournal } from './records.ts';
+import { holdResponse } from './repairs.ts';
 import type { Caller } from './replies.ts';
 import { rejectRequest } from './requests.ts';
 import type { Runner } from './runner.ts';
@@ -79,6 +81,11 @@ export class Intake {
     switch (operation[0]) {
       case 'stop':
         return actor?.exists ? this.#enqueue(actor, operation, this.#callerIfInMemory(caller)) : 'noActor';
+      case 'retry':
+        if (actor?.exists !== true) return 'noActor';
+        if (actor.state === 'unreadable' && actor.stops === 0)
+          return this.#reply(caller!, ['failed', actor.result]);
+        return this.#enqueue(actor, operation, caller);
       case 'read': {
         if (actor === undefined) return 'noActor';
         const isBehindOthers = actor.mailbox.length > 0 && (actor.state !== 'unreadable' || actor.stops > 0);
@@ -117,6 +124,7 @@ export class Intake {
     if (state === 'done') return this.#reject(operation, 'ended');
     if (waiting !== undefined && (state === 'failed' || state === 'unreadable'))
       return this.#reply(waiting, ['failed', record?.error ?? actor.result]);
+    if (state === 'failed' && isResponse(operation)) holdResponse(this.#parts, actor, detached(operation));
     if (state === 'failed') return this.#reject(operation, 'failed', record?.error);
 
     const head = mailbox.at(0);
@@ -184,11 +192,7 @@ export class Intake {
     return 'pending';
   }
 
-  #reject(
-    operation: Operation,
-    reason: Exclude<Rejection, 'tooLong' | 'forgotten'>,
-    error?: Uint8Array,
-  ): Result {
+  #reject(operation: Operation, reason: 'noActor' | 'ended' | 'failed' | 'full', error?: Uint8Array): Result {
     this.#parts.notices.deadLetter(operation, reason);
     if (reason !== 'full') rejectRequest(this.#parts, operation, reason, error);
     return reason;

@@ -1,6 +1,6 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import type { Journal, JournalView } from '../../../actors/storage/journal.ts';
-import { type ActorKey, keyOf, type Operation, uniqueName } from '../operations.ts';
+import { type ActorKey, keyOf, type MachineOperation, type Operation, uniqueName } from '../operations.ts';
 import { put, readTable, readValue, remove, TABLES, type Writes } from './records.ts';
 import type { Caller } from './replies.ts';
 import type { Subscription } from './streams.ts';
@@ -9,7 +9,7 @@ import type { Subscription } from './streams.ts';
 export interface Entry {
   /** The position of the entry in the order of all entries of the shard. */
   readonly sequence: number;
-  readonly operation: Operation;
+  operation: Operation;
   /** Set while a client is waiting for a reply. */
   caller: Caller | undefined;
   /** The incarnation that a `start` creates. An empty string marks any entry converted from format 4. */
@@ -19,6 +19,8 @@ export interface Entry {
    * missing from the mailbox, because the actor was not running when they became due.
    */
   readonly afterTimersMs?: number | undefined;
+  /** Set once a `retry` has resumed the actor. `operation` is then the one that had failed, or a read. */
+  retry?: { readonly isSkipping: boolean; readonly skipped: MachineOperation | undefined } | undefined;
 
   // The remaining fields are not stored.
 
@@ -37,7 +39,8 @@ type StoredEntry = readonly [
   operation: Operation,
   caller: Caller | undefined,
   incarnation: string | undefined,
-  afterTimersMs?: number,
+  afterTimersMs?: number | undefined,
+  retry?: Entry['retry'],
 ];
 
 /** The entries that an actor had in the journal at startup. Their operations are read on demand. */
@@ -83,10 +86,10 @@ export class MailboxEntries {
   /** Reads entries that are on disk. The default view has all of them, but may block. */
   read(sequences: readonly number[], journal: JournalView = this.#journal): Entry[] {
     return sequences.map((sequence) => {
-      const [operation, caller, incarnation, afterTimersMs] = readValue<StoredEntry>(
+      const [operation, caller, incarnation, afterTimersMs, retry] = readValue<StoredEntry>(
         journal.get([TABLES.mailbox, sequence]),
       )!;
-      return { sequence, operation, caller, incarnation, afterTimersMs, isStored: true };
+      return { sequence, operation, caller, incarnation, afterTimersMs, retry, isStored: true };
     });
   }
 
@@ -115,12 +118,12 @@ export class MailboxEntries {
   collect(writes: Writes): void {
     for (const sequence of this.#processed) writes?.push(remove([TABLES.mailbox, sequence]));
     for (const entry of this.#unwritten) {
-      const { sequence, operation, caller, incarnation, afterTimersMs } = entry;
+      const { sequence, operation, caller, incarnation, afterTimersMs, retry } = entry;
       entry.isStored = true;
       const stored: StoredEntry =
-        afterTimersMs === undefined
+        afterTimersMs === undefined && retry === undefined
           ? [operation, caller, incarnation]
-          : [operation, caller, incarnation, afterTimersMs];
+          : [operation, caller, incarnation, afterTimersMs, retry];
       writes?.push(put([TABLES.mailbox, sequence], stored));
     }
     this.#processed = [];

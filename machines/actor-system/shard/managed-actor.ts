@@ -2,9 +2,18 @@ import type { Cancel } from '../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { type ActorKey, isEvent, type Operation, uniqueName, type Watcher } from '../operations.ts';
 import { Queue } from '../queue.ts';
+import type { Summary } from '../summary.ts';
 import type { LifecycleState } from './actor-lifecycle.ts';
 import type { Entry } from './mailbox-entries.ts';
-import { type ActorRecord, actorWrite, type FoundRecord, put, remove, TABLES } from './records.ts';
+import {
+  type ActorRecord,
+  actorWrite,
+  type FoundRecord,
+  put,
+  putOrRemove,
+  remove,
+  TABLES,
+} from './records.ts';
 
 const NOTHING = new Uint8Array(0);
 
@@ -15,6 +24,8 @@ export class ManagedActor {
   state: LifecycleState = 'evicted';
   /** Undefined while the actor does not exist. */
   record: ActorRecord | undefined;
+  /** The actor's entry in the index. Undefined while the actor does not exist. */
+  summary: Summary | undefined;
   /** Whether the actor will exist once its mailbox is processed. */
   exists: boolean;
   readonly mailbox = new Queue<Entry>();
@@ -35,28 +46,30 @@ export class ManagedActor {
   loadMs = 0;
   /** The output if the actor is `done`, or the error if it is `unreadable`. */
   result: Uint8Array | undefined;
-  /** The operation that made the actor fail. Cleared once it has been written to the journal. */
-  failedOperation: Operation | undefined;
   cancelRestart: Cancel | undefined;
   /** Counts the recent thread crashes caused by the actor's asynchronous code. */
   crashes: { readonly count: number; readonly lastMs: number } | undefined;
   /** Whether the actor has been used since the last eviction sweep. */
   isUsed = true;
   /** Describes the auxiliary records that the journal holds for this actor. */
-  #stored: { dueMs: number | undefined; watchers: number; hasError: boolean };
+  #stored: { dueMs: number | undefined; watchers: number } & Pick<
+    ActorRecord,
+    'failedOperation' | 'heldResponses'
+  >;
   /** The number of watchers in the journal that are still valid. */
   #currentWatchers: number;
   /** The indexes below `#currentWatchers` at which the journal holds a watcher that was removed. */
   #replacedWatchers: Set<number> | undefined;
 
-  constructor(key: ActorKey, found: FoundRecord | undefined) {
+  constructor(key: ActorKey, found: FoundRecord | undefined, summary?: Summary) {
     this.key = key;
     this.name = uniqueName(key);
     this.record = found?.record;
     this.exists = found !== undefined;
     this.#currentWatchers = found?.storedWatchers ?? 0;
-    const hasError = this.record?.error !== undefined;
-    this.#stored = { dueMs: this.record?.dueMs, watchers: this.#currentWatchers, hasError };
+    this.summary = summary;
+    const { dueMs, failedOperation, heldResponses } = this.record ?? {};
+    this.#stored = { dueMs, watchers: this.#currentWatchers, failedOperation, heldResponses };
   }
 
   push(entry: Entry): void {
@@ -72,6 +85,14 @@ export class ManagedActor {
     if (this.dispatched > 0) this.dispatched -= 1;
     this.#count(entry, -1);
     return entry;
+  }
+
+  /** Replaces the operation of the first entry, which keeps its position and its caller. */
+  replaceHead(operation: Operation): void {
+    const head = this.mailbox.at(0)!;
+    this.#count(head, -1);
+    head.operation = operation;
+    this.#count(head, 1);
   }
 
   /** Removes and returns the watchers. */
@@ -99,7 +120,7 @@ export class ManagedActor {
   /** Adds the writes that bring the journal up to date. */
   collect(writes: JournalWrite[]): void {
     const { key, record } = this;
-    const { dueMs, watchers = [], error } = record ?? {};
+    const { dueMs, watchers = [], failedOperation, heldResponses } = record ?? {};
     const stored = this.#stored;
     writes.push(record === undefined ? remove([TABLES.actor, ...key]) : actorWrite(key, record));
     if (dueMs !== stored.dueMs) {
@@ -111,16 +132,15 @@ export class ManagedActor {
         if (index < this.#currentWatchers) writes.push(put([TABLES.watcher, ...key, index], watchers[index]));
       this.#replacedWatchers = undefined;
     }
-    for (let index = this.#currentWatchers; index < Math.max(watchers.length, stored.watchers); index++) {
-      const watcherKey = [TABLES.watcher, ...key, index];
-      writes.push(index < watchers.length ? put(watcherKey, watchers[index]) : remove(watcherKey));
-    }
-    if (error !== undefined && this.failedOperation !== undefined)
-      writes.push(put([TABLES.failedOperation, ...key], this.failedOperation));
-    else if (error === undefined && stored.hasError) writes.push(remove([TABLES.failedOperation, ...key]));
-    this.failedOperation = undefined;
+    for (let index = this.#currentWatchers; index < Math.max(watchers.length, stored.watchers); index++)
+      writes.push(putOrRemove([TABLES.watcher, ...key, index], watchers[index]));
+    if (failedOperation !== stored.failedOperation)
+      writes.push(putOrRemove([TABLES.failedOperation, ...key], failedOperation));
+    for (let index = Math.max(heldResponses?.length ?? 0, stored.heldResponses?.length ?? 0); index-- > 0; )
+      if (heldResponses?.[index] !== stored.heldResponses?.[index])
+        writes.push(putOrRemove([TABLES.heldResponse, ...key, index], heldResponses?.[index]));
     this.#currentWatchers = watchers.length;
-    this.#stored = { dueMs, watchers: watchers.length, hasError: error !== undefined };
+    this.#stored = { dueMs, watchers: watchers.length, failedOperation, heldResponses };
   }
 
   #count({ operation }: Entry, change: number): void {

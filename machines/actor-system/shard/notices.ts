@@ -1,6 +1,8 @@
 import type { JournalView } from '../../../actors/storage/journal.ts';
+import type { DeadLetterReason } from '../dead-letters.ts';
 import { NoticesDroppedError } from '../errors.ts';
-import { type DeadLetterReason, type NewNotices, type Notice, type NoticePage, SYSTEM } from '../messages.ts';
+import type { DeadLetterPage } from '../inquiries.ts';
+import { type NewNotices, type Notice, type NoticePage, SYSTEM } from '../messages.ts';
 import { bytesOf, detached, isEvent, isInput, type Operation } from '../operations.ts';
 import { Queue } from '../queue.ts';
 import { isResponse } from '../responses.ts';
@@ -18,6 +20,7 @@ const PAGE = { countMax: 1000, bytesMax: MIB };
 export class Notices {
   readonly #transaction: Transaction;
   readonly #warn: (warning: Error) => void;
+  readonly #timeMs: () => number;
   readonly #notices = new Queue<Notice>();
   #bytes = 0;
   /** The number of the first notice in the queue. */
@@ -37,7 +40,9 @@ export class Notices {
     transaction: Transaction,
     origin: number,
     warn: (warning: Error) => void,
+    timeMs: () => number,
   ) {
+    this.#timeMs = timeMs;
     this.#transaction = transaction;
     this.#warn = warn;
     const reported = readValue<number>(journal.get([TABLES.reported]));
@@ -59,7 +64,7 @@ export class Notices {
     // A response is no longer needed once its invocation has ended.
     if (reason !== 'threw' && isResponse(operation)) return;
     this.deadLetters += 1;
-    this.add(['deadLetter', detached(operation), reason]);
+    this.add(['deadLetter', detached(operation), reason, Math.floor(this.#timeMs())]);
   }
 
   add(notice: Notice): void {
@@ -83,7 +88,21 @@ export class Notices {
    */
   page(after: number | undefined): NoticePage {
     const position = after === undefined || after > this.#last ? this.#reported : after;
-    const first = Math.max(position + 1, this.#first);
+    return this.#pageFrom(position + 1);
+  }
+
+  /** Returns the dead letters in a page of the log, whether or not they were reported. */
+  deadLettersFrom(from = 0): DeadLetterPage {
+    const { first, notices, last } = this.#pageFrom(from);
+    const next = first + notices.length;
+    return {
+      deadLetters: notices.filter((notice) => notice[0] === 'deadLetter'),
+      next: next > last ? undefined : next,
+    };
+  }
+
+  #pageFrom(from: number): NoticePage {
+    const first = Math.max(from, this.#first);
     const notices: Notice[] = [];
     for (let bytes = 0; first + notices.length <= this.#last && bytes < PAGE.bytesMax; ) {
       if (notices.length === PAGE.countMax) break;

@@ -6,9 +6,11 @@ import { recordKeyOf } from '../../replication/primary/record-keys.ts';
 import { DataCodec } from '../data/data-codec.ts';
 import type { SavedMachine } from '../executor/saved-machine.ts';
 import type { Reservation } from '../executor-messages.ts';
-import type { ActorKey, Watcher } from '../operations.ts';
+import type { History } from '../history.ts';
+import type { ActorKey, EndOperation, EventOperation, MachineOperation, Watcher } from '../operations.ts';
 import type { RemoteActor } from '../remote-actor.ts';
 import { fromStored } from '../stored-snapshot.ts';
+import type { Summary } from '../summary.ts';
 
 /**
  * The tables in a shard's journal. Each comment gives the remaining parts of the key, then the value. Tables
@@ -23,6 +25,18 @@ export const TABLES = {
   watcher: 'by',
   /** `[machine, id]`: the operation that made the actor fail permanently. */
   failedOperation: 'err',
+  /** `[machine, id, index]`: a response that has arrived since the actor failed permanently. */
+  heldResponse: 'rsp',
+  /** `[machine, id, number]`: a chunk of the actor's {@link History}. */
+  history: 'log',
+  /** `[machine, id]`: the actor's {@link Summary}. */
+  summary: 'is',
+  /** `[group]`: the machine, status, state and number of the actors in a group. */
+  group: 'group',
+  /** `[group, enteredAt, id]`: a member of the group. The value is empty unless the key has a hash of the id. */
+  member: 'in',
+  /** `[]`: how far the actors have been indexed in the previous three tables. */
+  indexed: 'indexed',
   /** `[machine, id]`: the run of the shard that last failed to load the actor. */
   stranded: 'unfit',
   /** `[machine]`: the versions of the machine that have run, and the fingerprint of the last one. */
@@ -59,6 +73,10 @@ export function put(key: JournalKey, value: unknown): JournalWrite {
 
 export function remove(key: JournalKey): JournalWrite {
   return { key, value: undefined };
+}
+
+export function putOrRemove(key: JournalKey, value: unknown): JournalWrite {
+  return value === undefined ? remove(key) : put(key, value);
 }
 
 /** Yields the records under a key prefix, each with the last part of its key. */
@@ -101,7 +119,14 @@ export interface ActorRecord {
   /** The highest child number used by a step that threw. */
   lastChild: number;
   reservations?: readonly Reservation[] | undefined;
+  history?: History | undefined;
+
+  // The remaining fields are stored as separate records.
+
   readonly watchers: Watcher[];
+  /** The operation that made the actor fail permanently, if any. `retry` repeats it. */
+  failedOperation?: MachineOperation | undefined;
+  heldResponses?: readonly (EventOperation | EndOperation)[] | undefined;
 }
 
 export function newRecord(incarnation: string): ActorRecord {
@@ -131,13 +156,16 @@ type PackedRecord = readonly [
   restartMs: number,
   lastChild: number,
   watchers: number,
-  /** Earlier releases neither write nor read this field. */
-  reservations?: readonly Reservation[],
+  // Earlier releases lack the remaining fields, and ignore them.
+  reservations?: readonly Reservation[] | undefined,
+  history?: readonly [end: number, chunks: History['chunks'], tail: History['tail']] | undefined,
+  heldResponses?: number,
 ];
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
-  const fields: unknown[] = [
+  const { reservations, history, heldResponses } = record;
+  const fields: PackedRecord = [
     incarnation,
     snapshot,
     steps,
@@ -147,8 +175,10 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
     restartMs,
     lastChild,
     watchers.length,
+    reservations,
+    history && [history.end, history.chunks, history.tail],
+    heldResponses?.length ?? 0,
   ];
-  if (record.reservations !== undefined) fields.push(record.reservations);
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = pack([fields]);
   value[0] = FORMAT_5;
@@ -195,14 +225,31 @@ export class ActorRecords {
     const bytes = this.#settled.get([TABLES.actor, ...key]);
     if (bytes === undefined) return undefined;
     if (bytes[0] !== FORMAT_5) return { record: fromFormat4(new Uint8Array(bytes)), storedWatchers: 0 };
-    const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, reservations] =
+    const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, ...later] =
       readValue<PackedRecord>(bytes.subarray(1))!;
-    const watchers = Array.from(
-      { length: count },
-      (_, index) => readValue<Watcher>(this.#settled.get([TABLES.watcher, ...key, index]))!,
-    );
-    const record = { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers };
-    return { record: reservations ? { ...record, reservations } : record, storedWatchers: count };
+    const [reservations, history, held] = later;
+    const watchers = this.#list<Watcher>(TABLES.watcher, key, count);
+    const record: ActorRecord = {
+      incarnation,
+      snapshot,
+      steps,
+      dueMs,
+      error,
+      restarts,
+      restartMs,
+      lastChild,
+      watchers,
+    };
+    if (reservations) record.reservations = reservations;
+    if (history) record.history = { end: history[0], chunks: history[1], tail: history[2] };
+    if (held) record.heldResponses = this.#list(TABLES.heldResponse, key, held);
+    if (error) record.failedOperation = readValue(this.#settled.get([TABLES.failedOperation, ...key]));
+    return { record, storedWatchers: count };
+  }
+
+  /** Reads the summary of an actor as of the last {@link settle}, or later. */
+  summary(key: ActorKey): Summary | undefined {
+    return readValue<Summary>(this.#settled.get([TABLES.summary, ...key]));
   }
 
   /**
@@ -239,10 +286,14 @@ export class ActorRecords {
     return ids;
   }
 
-  /** Yields actor keys in sorted order, starting after `after`. */
-  *keys(after?: ActorKey): IterableIterator<ActorKey> {
-    for (const [[, machine, id]] of this.#journal.range([TABLES.actor], after && [TABLES.actor, ...after]))
+  /** Yields the actor keys of a table in sorted order, starting after `after`. */
+  *keys(table: string = TABLES.actor, after?: ActorKey): IterableIterator<ActorKey> {
+    for (const [[, machine, id]] of this.#journal.range([table], after && [table, ...after]))
       if (machine !== after?.[0] || id !== after?.[1]) yield [String(machine), String(id)];
+  }
+
+  #list<Value>(table: string, key: ActorKey, length: number): Value[] {
+    return Array.from({ length }, (_, index) => readValue<Value>(this.#settled.get([table, ...key, index]))!);
   }
 }
 

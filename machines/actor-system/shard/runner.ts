@@ -1,13 +1,23 @@
 import { DataCodec } from '../data/data-codec.ts';
-import type { Change, DeadLetterReason, Reply } from '../messages.ts';
-import { type ActorKey, isForMachine, isReadOnly, type Operation, type Watcher } from '../operations.ts';
-import { isInvocationPath, noResponseTo } from '../responses.ts';
+import type { DeadLetterReason } from '../dead-letters.ts';
+import type { Change, Reply } from '../messages.ts';
+import {
+  type ActorKey,
+  isEvent,
+  isForMachine,
+  isReadOnly,
+  type Operation,
+  type Watcher,
+} from '../operations.ts';
+import { isInvocationPath, isResponse, noResponseTo } from '../responses.ts';
+import { NO_STATE } from '../summary.ts';
 import { type LifecycleAction, type LifecycleEvent, stepLifecycle } from './actor-lifecycle.ts';
 import { LoadHazards } from './load-hazards.ts';
 import type { Entry } from './mailbox-entries.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { Parking } from './parking.ts';
 import { newRecord } from './records.ts';
+import { beginRetry, holdResponse, retryPartsOf } from './repairs.ts';
 import { rejectRequest, unwatchOf } from './requests.ts';
 import type { ShardParts } from './shard-parts.ts';
 
@@ -21,6 +31,8 @@ const RESUME_INTERVAL_MS = 100;
  */
 export class Runner {
   readonly hazards: LoadHazards = new LoadHazards();
+  /** The actors whose first mailbox entry is waiting for an executor. */
+  readonly busy: Set<ManagedActor> = new Set();
   readonly #parts: ShardParts;
   readonly #parking: Parking;
   readonly #byActivation = new Map<number, ManagedActor>();
@@ -78,6 +90,9 @@ export class Runner {
     if (actor.state === 'loading' || actor.state === 'running') this.#dispatch(actor);
     else if (actor.state === 'unreadable') this.#parking.park(actor);
     else if (actor.state === 'absent' && !this.#parts.settings.isDurable) this.#parts.directory.forget(actor);
+    const isAtExecutor = actor.state === 'loading' || actor.state === 'running' || actor.state === 'stopping';
+    if (isAtExecutor && actor.mailbox.length > 0) this.busy.add(actor);
+    else this.busy.delete(actor);
   }
 
   /** Resumes paused actors whose callers have caught up or gone silent. Called on every turn. */
@@ -106,20 +121,24 @@ export class Runner {
    * event.
    */
   discard(actor: ManagedActor, reason: Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected'>): void {
-    const { operation } = actor.mailbox.at(0)!;
+    const { operation, retry } = actor.mailbox.at(0)!;
+    if (reason === 'failed' && isEvent(operation) && isResponse(operation))
+      holdResponse(this.#parts, actor, operation);
     this.#parts.notices.deadLetter(operation, reason);
     rejectRequest(this.#parts, operation, reason, actor.record?.error);
     const rejection: Reply = reason === 'failed' ? [reason, actor.record?.error] : [reason];
-    this.complete(actor, operation[0] === 'start' ? null : rejection);
+    // A retry has succeeded if the corrected machine no longer has the receiver of the event.
+    this.complete(actor, operation[0] === 'start' || retry !== undefined ? null : rejection);
   }
 
   /**
    * Rejects the waiting callers of an actor that turned out to be unreadable. Events that were already
-   * acknowledged stay in the mailbox, and so does a `start`, whose actor already has a record.
+   * acknowledged stay in the mailbox, and so do a `start`, whose actor already has a record, and a retried event.
    */
   rejectWaiting(actor: ManagedActor): void {
     const head = actor.mailbox.at(0);
-    if (head?.operation[0] === 'start') this.#acknowledge(head);
+    if (head?.retry !== undefined) this.#acknowledge(head, ['failed', actor.result]);
+    else if (head?.operation[0] === 'start') this.#acknowledge(head);
     const entries = Array.from({ length: actor.mailbox.length }, () => actor.shift());
     const { exists } = actor;
     let isBeforeStop = true;
@@ -158,6 +177,10 @@ export class Runner {
     if (operation[0] === 'stop') {
       if (state === 'absent') this.complete(actor, null);
       else this.change(actor, 'stop');
+    } else if (operation[0] === 'retry') {
+      const rejection = beginRetry(this.#parts, actor, operation[3]);
+      if (rejection === undefined) this.change(actor, 'retry');
+      else this.complete(actor, rejection);
     } else if (state === 'backingOff' || state === 'unreadable') {
       // A queued `stop` does not wait for an actor that may never process its mailbox.
       if (actor.stops === 0) return false;
@@ -170,6 +193,7 @@ export class Runner {
       return false;
     } else if (state === 'absent' && operation[0] === 'start') {
       actor.record = newRecord(head.incarnation!);
+      this.#parts.index.update(actor, 'active', NO_STATE);
       this.#parts.directory.noteChanged(actor);
       this.change(actor, 'load');
     } else {
@@ -191,7 +215,8 @@ export class Runner {
       if (record !== undefined) this.#parts.directory.noteChanged(actor);
       if (actor.state === 'done' || actor.state === 'failed') this.#notifyWatchers(actor);
     }
-    this.#finish(entry, this.read(actor) ?? ['snapshot', record?.snapshot, undefined]);
+    if (entry.retry !== undefined) this.#finish(entry, null);
+    else this.#finish(entry, this.read(actor) ?? ['snapshot', record?.snapshot, undefined]);
   }
 
   #firstChange({ state, record, result }: ManagedActor): Change {
@@ -203,13 +228,14 @@ export class Runner {
 
   #finish(entry: Entry, reply: Reply): void {
     const { entries, replies, transaction } = this.#parts;
+    const isRepeatable = isReadOnly(entry.operation) && entry.retry === undefined;
     entries.delete(entry);
-    if (entry.caller !== undefined) replies.resolve(entry.caller, reply, isReadOnly(entry.operation));
-    if (!isReadOnly(entry.operation)) transaction.require();
+    if (entry.caller !== undefined) replies.resolve(entry.caller, reply, isRepeatable);
+    if (!isRepeatable) transaction.require();
   }
 
   /**
-   * Pipelines entries to the executor without waiting for earlier results. Stops at a `stop` operation or a
+   * Pipelines entries to the executor without waiting for earlier results. Stops at a `stop`, a `retry` or a
    * poisoned entry.
    */
   #dispatch(actor: ManagedActor): void {
@@ -220,7 +246,7 @@ export class Runner {
     for (; actor.dispatched < mailbox.length; actor.dispatched++) {
       const entry = mailbox.at(actor.dispatched)!;
       const { sequence, operation, producer, poison, incarnation, afterTimersMs } = entry;
-      if (operation[0] === 'stop' || poison !== undefined) return;
+      if (operation[0] === 'stop' || operation[0] === 'retry' || poison !== undefined) return;
       if (this.#mustWait(actor, entry)) return;
       if (!isForMachine(operation)) continue;
       const origin = producer === activation ? 'live' : incarnation === '' ? 'format4' : 'stored';
@@ -234,8 +260,8 @@ export class Runner {
    * Pauses the actor and returns true if the entry replies with a snapshot and its caller has too many
    * earlier replies outstanding.
    */
-  #mustWait(actor: ManagedActor, { operation: [kind], caller }: Entry): boolean {
-    if ((kind !== 'ask' && kind !== 'read') || caller === undefined) return false;
+  #mustWait(actor: ManagedActor, { operation: [kind], caller, retry }: Entry): boolean {
+    if ((kind !== 'ask' && kind !== 'read') || caller === undefined || retry !== undefined) return false;
     if (this.#parts.replies.reserve(caller, actor.record!.snapshot?.byteLength ?? 0)) return false;
     this.#paused.add(actor);
     return true;
@@ -278,6 +304,8 @@ export class Runner {
       case 'remove':
         for (const watcher of actor.takeWatchers()) this.#notify(key, watcher, 'done', undefined);
         streams.publish(name, ['stopped']);
+        this.#parts.histories.clear(actor);
+        this.#parts.index.remove(actor);
         actor.record = undefined;
         actor.result = undefined;
         actor.crashes = undefined;
@@ -291,7 +319,7 @@ export class Runner {
   #activate(actor: ManagedActor): void {
     const { executors, streams } = this.#parts;
     const { key, name, activation: previous, processed } = actor;
-    const { incarnation, snapshot, lastChild, reservations } = actor.record!;
+    const { incarnation, snapshot, lastChild } = actor.record!;
     const activation = executors.nextActivation();
     if (previous !== undefined) this.#byActivation.delete(previous);
     this.#byActivation.set(activation, actor);
@@ -308,7 +336,7 @@ export class Runner {
       incarnation,
       snapshot,
       lastChild,
-      reservations,
+      ...retryPartsOf(actor),
       previous,
       isObserved,
       ...(refusal && { refusal }),
@@ -321,13 +349,14 @@ export class Runner {
   #acknowledgeSends({ mailbox }: ManagedActor): void {
     if (mailbox.length === 0) return;
     for (const entry of mailbox)
-      if (entry.operation[0] === 'send' || entry.operation[0] === 'start') this.#acknowledge(entry);
+      if ((entry.operation[0] === 'send' || entry.operation[0] === 'start') && entry.retry === undefined)
+        this.#acknowledge(entry);
   }
 
-  #acknowledge(entry: Entry): void {
+  #acknowledge(entry: Entry, reply: Reply = null): void {
     const { replies, entries, transaction } = this.#parts;
     if (entry.caller === undefined) return;
-    replies.resolve(entry.caller, null);
+    replies.resolve(entry.caller, reply);
     entry.caller = undefined;
     entries.update(entry);
     transaction.require();
@@ -337,8 +366,11 @@ export class Runner {
     const { key, record, result } = actor;
     if (record!.watchers.length === 0) return;
     const { error } = record!;
-    for (const watcher of actor.takeWatchers())
-      this.#notify(key, watcher, error === undefined ? 'done' : 'error', error ?? result);
+    for (const watcher of actor.takeWatchers()) {
+      // The invocations of a failed actor keep waiting, because the actor can be resumed.
+      if (error !== undefined && watcher[3]) record!.watchers.push(watcher);
+      else this.#notify(key, watcher, error === undefined ? 'done' : 'error', error ?? result);
+    }
     this.#parts.directory.noteChanged(actor);
   }
 

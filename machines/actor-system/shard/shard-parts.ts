@@ -4,10 +4,13 @@ import type { Queue } from '../queue.ts';
 import type { ResolvedSettings } from '../settings.ts';
 import type { Directory } from './directory.ts';
 import type { Executors } from './executors.ts';
+import type { Histories } from './histories.ts';
+import type { ActorIndex } from './index/actor-index.ts';
 import type { MailboxEntries } from './mailbox-entries.ts';
 import type { Notices } from './notices.ts';
 import type { Permits } from './permits/permits.ts';
 import type { Replies } from './replies.ts';
+import type { ShardMetrics } from './shard-metrics.ts';
 import type { Streams } from './streams.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -23,6 +26,9 @@ export interface ShardParts {
   readonly settings: ShardSettings;
   readonly transaction: Transaction;
   readonly directory: Directory;
+  readonly index: ActorIndex;
+  readonly histories: Histories;
+  readonly metrics: ShardMetrics;
   readonly entries: MailboxEntries;
   readonly executors: Executors;
   readonly replies: Replies;

@@ -15,8 +15,11 @@ import { Deploys } from './deploys.ts';
 import { Directory } from './directory.ts';
 import { Eviction } from './eviction.ts';
 import { type ExecutorLink, Executors } from './executors.ts';
+import { Histories } from './histories.ts';
+import { ActorIndex } from './index/actor-index.ts';
+import { IndexRepair } from './index/index-repair.ts';
+import { InquiryServer } from './inquiry-server.ts';
 import { Intake } from './intake.ts';
-import { Lists } from './lists.ts';
 import { MachineRecords } from './machine-records.ts';
 import { MailboxEntries } from './mailbox-entries.ts';
 import type { ManagedActor } from './managed-actor.ts';
@@ -25,8 +28,10 @@ import { Outbox } from './outbox.ts';
 import { Permits } from './permits/permits.ts';
 import { ActorRecords } from './records.ts';
 import { Replies } from './replies.ts';
+import { startRetention } from './retention.ts';
 import { Runner } from './runner.ts';
 import { Senders } from './senders.ts';
+import { ShardMetrics } from './shard-metrics.ts';
 import type { ShardParts, ShardSettings } from './shard-parts.ts';
 import { StrandedActors } from './stranded-actors.ts';
 import { Streams } from './streams.ts';
@@ -72,7 +77,8 @@ export class Shard {
   readonly #outbox: Outbox;
   readonly #wakeUps: WakeUps;
   readonly #eviction: Eviction;
-  readonly #lists: Lists;
+  readonly #repair: IndexRepair;
+  readonly #inquiries: InquiryServer;
   readonly #views: ActorViews;
   readonly #machines: MachineRecords;
   readonly #stranded: StrandedActors;
@@ -94,6 +100,7 @@ export class Shard {
   constructor(options: ShardOptions) {
     const { node, nodes, journal, settings, workers, run, clock, random, timeMs, alarm, tracer } = options;
     const { isDurable } = settings;
+    const isReplicated = run > 0;
     this.#options = options;
     const transaction = new Transaction();
     const records = new ActorRecords(journal);
@@ -115,16 +122,23 @@ export class Shard {
       alarm: (atMs, run) => this.#inTurn((due) => alarm(atMs, due), run),
       timeMs,
     };
+    const index = new ActorIndex(journal, transaction, timeMs);
+    const repair = new IndexRepair({ journal, records, index, transaction, run, timeMs });
+    this.#repair = repair;
+    const metrics = new ShardMetrics();
     const parts: ShardParts = {
       settings,
       transaction,
       entries,
       replies,
-      directory: new Directory(isDurable ? records : undefined, transaction, entries),
+      directory: new Directory(isDurable ? records : undefined, repair, transaction, entries),
+      index,
+      metrics,
+      histories: new Histories(settings, timeMs),
       executors,
       permits: new Permits({ node, nodes, run: origin, journal, transaction, executors, ...timers }),
       streams: new Streams(transaction, clock),
-      notices: new Notices(journal, transaction, origin, queueWarning),
+      notices: new Notices(journal, transaction, origin, queueWarning, timeMs),
       outgoing: new Queue<Operation>(),
       ...timers,
       warn: queueWarning,
@@ -135,7 +149,7 @@ export class Shard {
     const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
       .map((part) => Math.floor(part).toString(36))
       .join('');
-    this.#intake = new Intake(parts, runner, { isReplicated: run > 0, nonce });
+    this.#intake = new Intake(parts, runner, { isReplicated, nonce });
     this.#senders = new Senders(parts, this.#intake, { nodes, journal, random });
     this.#views = new ActorViews(node, tracer ?? (() => undefined));
     const thread = nodes.length > 1 ? node : undefined;
@@ -149,7 +163,8 @@ export class Shard {
     this.#outbox = new Outbox({ nodes: others, run: origin, journal, transaction, clock: parts.clock });
     this.#wakeUps = new WakeUps(parts, runner, records);
     this.#eviction = new Eviction(parts, runner, records, this.#wakeUps);
-    this.#lists = new Lists(parts, records);
+    this.#inquiries = new InquiryServer({ ...parts, journal, records, runner, repair, isReplicated });
+    startRetention({ ...parts, journal, runner, intake: this.#intake });
   }
 
   handle(message: Received<ToShard>): void {
@@ -178,7 +193,10 @@ export class Shard {
         this.#parts.permits.pools.receive(nodeOf(message.from), message);
         return;
       case 'list':
-        this.#lists.list(message);
+        this.#inquiries.listKeys(message);
+        return;
+      case 'inquire':
+        this.#inquiries.inquire(message);
         return;
       case 'count': {
         const counts = { inMemory: directory.size, deadLetters: notices.deadLetters };
@@ -209,9 +227,11 @@ export class Shard {
     if (this.#drain === undefined) {
       this.#wakeUps.wake();
       this.#deploys.advance();
+      this.#repair.advance(this.#isInMemory);
     }
     this.#runner.resume();
     this.#route();
+    this.#inquiries.advance();
     if (this.#drain === undefined) this.#parts.permits.grant(this.#load);
     if (this.#drain === undefined) this.#eviction.check();
     const hasSentTasks = executors.send();
@@ -247,6 +267,8 @@ export class Shard {
     return actor;
   };
 
+  readonly #isInMemory = (key: ActorKey): boolean => this.#parts.directory.inMemory(key) !== undefined;
+
   #route(): void {
     const { outgoing } = this.#parts;
     const { node, nodes } = this.#options;
@@ -268,6 +290,9 @@ export class Shard {
       this.#senders,
       entries,
       directory,
+      this.#parts.index,
+      this.#parts.histories,
+      this.#repair,
       replies,
       notices,
       this.#outbox,

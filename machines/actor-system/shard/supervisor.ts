@@ -1,16 +1,17 @@
-import type { EventObject } from 'xstate';
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
-import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { DataCodec } from '../data/data-codec.ts';
 import { ExecutorEndedError, PoisonousEventError, UncaughtError } from '../errors.ts';
-import { ADAPTING, type Report, type State } from '../executor-messages.ts';
+import { eventTypeOf } from '../event-type.ts';
+import { ADAPTING, EVENT_CAUSE, type Report, type State } from '../executor-messages.ts';
 import type { Notification } from '../messages.ts';
-import { detached, type InputOperation, isForMachine, keyOf, type Operation } from '../operations.ts';
+import { detached, type InputOperation, keyOf, type MachineOperation } from '../operations.ts';
 import { isResponse } from '../responses.ts';
+import { NO_STATE } from '../summary.ts';
 import type { ActorViews } from './actor-views.ts';
 import type { ExecutorLink } from './executors.ts';
 import type { ManagedActor } from './managed-actor.ts';
+import { failedOperationOf } from './repairs.ts';
 import { rejectRequest, releaseLink, updateLinks, watchForRequester } from './requests.ts';
 import type { Runner } from './runner.ts';
 import type { ShardParts } from './shard-parts.ts';
@@ -119,7 +120,13 @@ export class Supervisor {
       // Only a repetition of the failed step may reuse the idempotency keys of the children that it started.
       if (record.snapshot !== undefined) record.lastChild = Math.max(record.lastChild, report[3]);
       if (report[4] !== undefined) record.reservations = report[4].length > 0 ? report[4] : undefined;
-      this.#fail(actor, new Uint8Array(report[2]), report[0] === 'threw', true);
+      this.#fail(
+        actor,
+        new Uint8Array(report[2]),
+        report[0] === 'threw',
+        true,
+        report[5] && detached(report[5]),
+      );
     } else if (report[0] === 'unreadable') {
       actor.result = new Uint8Array(report[2]);
       runner.change(actor, 'unreadable');
@@ -132,10 +139,10 @@ export class Supervisor {
 
   #applyState(
     actor: ManagedActor,
-    [snapshot, nextMs, output, notifications, type, claims]: State,
+    [snapshot, nextMs, output, notifications, type, value, claims]: State,
     kind: 'loaded' | 'stepped' | 'fired',
   ): void {
-    const { directory, streams } = this.#parts;
+    const { directory, streams, index, histories } = this.#parts;
     const record = actor.record!;
     const before = record.snapshot;
     const isStep = kind !== 'loaded';
@@ -143,6 +150,10 @@ export class Supervisor {
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
     if (snapshot !== undefined) record.snapshot = new Uint8Array(snapshot);
+    index.update(actor, output === undefined ? 'active' : 'done', value);
+    const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
+    if (isStep) histories.add(actor, type, operation);
+    if (isStep) this.#parts.metrics.noteEvent(actor.key[0]);
     this.#views.noteState(actor, type, isStep ? before : undefined);
     if (isStep || notifications.length > 0) {
       record.steps += 1;
@@ -153,8 +164,7 @@ export class Supervisor {
         streams.publish(actor.name, ['step', [record.incarnation, record.steps], copies]);
       }
     }
-    if (kind === 'stepped') {
-      const { operation } = actor.mailbox.at(0)!;
+    if (operation !== undefined) {
       const isAsk = operation[0] === 'ask';
       watchForRequester(this.#parts, actor, operation);
       actor.processed = this.#runner.complete(
@@ -172,25 +182,40 @@ export class Supervisor {
 
   /**
    * Restarts or permanently fails an actor, whose record still holds the last good snapshot.
-   * `isCausedByEntry` is true if the first mailbox entry caused the error.
+   * `isCausedByEntry` is true if the first mailbox entry caused the error, and `timer` is set if an overdue timer
+   * did.
    */
-  #fail(actor: ManagedActor, error: Uint8Array, isCausedByEntry: boolean, mayRestart: boolean): void {
-    const { settings, timeMs, notices, streams, directory } = this.#parts;
+  #fail(
+    actor: ManagedActor,
+    error: Uint8Array,
+    isCausedByEntry: boolean,
+    mayRestart: boolean,
+    timer?: InputOperation,
+  ): void {
+    const { settings, timeMs, notices, streams, directory, index, histories } = this.#parts;
     const { restartsMax, backOffMs } = settings.supervision;
     const record = actor.record!;
     const nowMs = timeMs();
     if (nowMs - record.restartMs > STEADY_MS) record.restarts = 0;
-    const restarts = mayRestart && record.restarts < restartsMax;
-    const head = actor.mailbox.at(0)?.operation;
-    const kind = head?.[0];
+    const head = actor.mailbox.at(0);
+    const kind = head?.operation[0];
+    const isRetry = head?.retry !== undefined;
+    // A restart would drop a retried event, which the operator may want to try again after another fix.
+    const restarts = mayRestart && !isRetry && record.restarts < restartsMax;
+    // Whatever the cause, a later retry needs the input of an actor that has no snapshot.
+    const endsEntry = isCausedByEntry || isRetry || (kind === 'start' && record.snapshot === undefined);
+    const failed = endsEntry ? failedOperationOf(head!) : timer;
+    histories.add(actor, eventTypeOf(failed), failed, error);
     // Keep the `start` entry for a restart, because a machine that never initialized can only restart from
     // its input. Keep a response too, because its request is not sent again.
-    if (isCausedByEntry && !(restarts && (kind === 'start' || isResponse(head!)))) {
-      const { operation } = this.#runner.complete(actor, kind === 'ask' ? ['failed', error] : null);
+    if (endsEntry && !(restarts && (kind === 'start' || isResponse(head!.operation)))) {
+      const { operation } = this.#runner.complete(
+        actor,
+        kind === 'ask' || isRetry ? ['failed', error] : null,
+      );
       // A restart reruns timers and invocations, so their events are not dead letters.
       if (!(restarts && (kind === 'timer' || kind === 'outcome'))) notices.deadLetter(operation, 'threw');
       rejectRequest(this.#parts, operation, 'failed', error);
-      if (!restarts) actor.failedOperation = operation;
     }
     notices.add(['failed', actor.key, error, restarts]);
     directory.noteChanged(actor);
@@ -201,6 +226,8 @@ export class Supervisor {
       record.restarts += 1;
     } else {
       record.error = error;
+      record.failedOperation = failed;
+      index.update(actor, 'error', actor.summary?.[1] ?? NO_STATE);
       record.dueMs = undefined;
       streams.publish(actor.name, ['failed', error]);
     }
@@ -234,12 +261,17 @@ export class Supervisor {
     if (actor.state !== 'evicted') this.#runner.advance(actor);
     const head = actor.mailbox.at(0);
     const canFail = actor.state === 'evicted' || actor.state === 'running';
-    if (canFail && head?.poison !== undefined) this.#poison(actor, head.operation, head.poison);
+    if (canFail && head?.poison !== undefined)
+      this.#poison(actor, head.operation as MachineOperation, head.poison);
     else if (actor.state !== 'evicted') return;
     this.#runner.advance(actor);
   }
 
-  #poison(actor: ManagedActor, operation: Operation | undefined, reason: WorkerEnd['reason']): void {
+  #poison(actor: ManagedActor, operation: MachineOperation | undefined, reason: WorkerEnd['reason']): void {
+    const record = actor.record!;
+    // Such reservations belong to an earlier failure, unless this one has interrupted its retry.
+    if (actor.mailbox.at(0)?.retry === undefined)
+      record.reservations = record.reservations?.filter(([cause]) => cause !== EVENT_CAUSE);
     const error = new PoisonousEventError(
       actor.key.join('/'),
       operation && this.#describe(operation),
@@ -248,13 +280,12 @@ export class Supervisor {
     this.#fail(actor, this.#codec.pack(error), operation !== undefined, false);
   }
 
-  #describe(operation: Operation): string {
-    const [kind, , , data] = operation;
+  #describe(operation: MachineOperation): string {
+    const [kind] = operation;
     if (kind === 'start') return 'its initial transition';
     if (kind === 'timer') return 'a timer';
     if (kind === 'done' || kind === 'error') return 'a notification from a watched actor';
-    const event = isForMachine(operation) && isBinary(data) ? this.#codec.unpack(data) : undefined;
-    return `the event '${String((event as EventObject | undefined)?.type).slice(0, 200)}'`;
+    return `the event '${eventTypeOf(operation).slice(0, 200)}'`;
   }
 
   #stop(actor: ManagedActor, event: 'stopped' | 'executorEnded'): void {

@@ -201,7 +201,7 @@ describe('fromRequest and fromOutput', () => {
       expect(t.watchers()).to.equal(0);
     });
 
-  it('remove only their own watch when the state is left, or the caller fails or is stopped', async () => {
+  it('remove only their own watch when the state is left, or the caller is stopped', async () => {
     await using t = await open();
     const ids = ['left', 'stays', 'failed', 'stopped', 'stays too'];
     const customer = (id: string) => t.system.get('customer', id);
@@ -213,7 +213,9 @@ describe('fromRequest and fromOutput', () => {
     await t.run(customer('left').send({ type: 'cancel' }));
     await t.run(customer('failed').send({ type: 'throw' }));
     await t.run(customer('stopped').stop());
-    // Each waiting invocation has a watch and a link.
+    // Each waiting invocation has a watch and a link. Those of a failed actor remain, because it can be retried.
+    expect(t.watchers()).to.equal(6);
+    await t.run(customer('failed').stop());
     expect(t.watchers()).to.equal(4);
     await t.restart();
     await t.run(t.bank.send({ type: 'close' }));

@@ -34,7 +34,7 @@ describe('data folder', () => {
       const { checksum, ...content } = JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8'));
       expect(checksum).to.be.a('number');
       expect(content).to.deep.equal({
-        formatVersion: 6,
+        formatVersion: 7,
         cluster,
         ...IDENTITY,
         members: IDENTITY.nodes,

@@ -1,0 +1,57 @@
+import type { EventObject } from 'xstate';
+import type { Load } from '../executor-messages.ts';
+import type { InputOperation } from '../operations.ts';
+import { isLastResult } from '../retry/attempt.ts';
+import { isOutcome } from './child-events.ts';
+import { addressNameOf, type SavedInstance, type SavedMachine } from './saved-machine.ts';
+
+/**
+ * The number of child numbers that a skip leaves unused. A step that has crashed its thread could not report
+ * which numbers it had assigned, and later steps must not reuse its idempotency keys.
+ */
+const SKIPPED_CHILD_NUMBERS = 1000;
+
+/** Format 4 stored the error of a failed actor in its last good snapshot. */
+export function withoutError<Saved extends SavedInstance>(saved: Saved): Saved {
+  const snapshot = saved.snapshot as SavedMachine | undefined;
+  if (snapshot?.status !== 'error') return saved;
+  return { ...saved, snapshot: { ...snapshot, status: 'active', error: undefined } };
+}
+
+/**
+ * Prepares the last good state of a failed actor for a retry. That state still has the timer or the child whose
+ * event made the actor fail. The child must not run again, because its outcome is stored, and a skipped timer must
+ * not fire again.
+ */
+export function forRetry<Saved extends SavedInstance>(
+  saved: Saved,
+  [isSkipping, input]: NonNullable<Load['retry']>,
+  eventOf: (input: InputOperation) => EventObject,
+): Saved {
+  const base = isSkipping ? { ...saved, lastChild: (saved.lastChild ?? 0) + SKIPPED_CHILD_NUMBERS } : saved;
+  if (input === undefined) return base;
+  const [kind, , , bytes, path, source] = input;
+  if (kind === 'timer')
+    return isSkipping ? { ...base, timers: base.timers.filter(({ number }) => number !== source) } : base;
+  if (kind !== 'outcome' || bytes === undefined) return base;
+  const event = eventOf(input);
+  const isAttempt = isLastResult(event);
+  const child = isAttempt
+    ? path
+    : isOutcome(event) && base.children?.find(([, number]) => number === source)?.[0];
+  if (!child) return base;
+  // `withRetry` receives its own result, so it has to stay active.
+  const changes = isAttempt && !isSkipping ? { hasResult: true } : { status: 'done' };
+  return { ...base, snapshot: withChanges(base.snapshot as SavedMachine, child, changes) };
+}
+
+function withChanges(saved: SavedMachine, [name, ...rest]: readonly string[], changes: object): SavedMachine {
+  if (name === undefined) return { ...saved, ...changes };
+  const children = Object.entries(saved.children ?? {}).map(([id, child]) => [
+    id,
+    addressNameOf(id, child) === name
+      ? { ...child, snapshot: withChanges(child.snapshot, rest, changes) }
+      : child,
+  ]);
+  return { ...saved, children: Object.fromEntries(children) };
+}

@@ -1,0 +1,81 @@
+import { EVENT_CAUSE, type Load } from '../executor-messages.ts';
+import type { Reply } from '../messages.ts';
+import { type EndOperation, type EventOperation, isInput, type MachineOperation } from '../operations.ts';
+import { NO_STATE } from '../summary.ts';
+import type { Entry } from './mailbox-entries.ts';
+import type { ManagedActor } from './managed-actor.ts';
+import type { ShardParts } from './shard-parts.ts';
+
+// The shard's part in `retry`, which resumes an actor that has failed permanently.
+
+/**
+ * Keeps the response for an invocation of a failed actor. Its request is never sent again, so the invocation
+ * would wait forever after a retry.
+ */
+export function holdResponse(
+  { directory }: ShardParts,
+  actor: ManagedActor,
+  response: EventOperation | EndOperation,
+): void {
+  const record = actor.record!;
+  const [address] = response[4];
+  const isAwaited = record.watchers.some(([, , path, isLink]) => isLink && path[0] === address);
+  if (!isAwaited || record.heldResponses?.some((held) => held[4][0] === address)) return;
+  record.heldResponses = [...(record.heldResponses ?? []), response];
+  directory.noteChanged(actor);
+}
+
+/**
+ * Clears the failure of an actor whose first mailbox entry is a `retry`, and turns that entry into the operation
+ * that has failed. If there is nothing to repeat, the entry becomes a read, which completes once the actor is
+ * loaded. Returns a rejection instead if the actor cannot be resumed.
+ */
+export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: boolean): Reply | undefined {
+  const { directory, entries, index } = parts;
+  if (actor.state === 'absent') return ['noActor'];
+  if (actor.state === 'unreadable') return ['failed', actor.result];
+  if (actor.state !== 'failed') return ['notFailed'];
+  const record = actor.record!;
+  const { failedOperation: failed, heldResponses = [] } = record;
+  if (record.snapshot === undefined && (isSkipping || failed === undefined))
+    return [failed === undefined ? 'noInput' : 'noSnapshot'];
+
+  const entry = actor.mailbox.at(0)!;
+  entry.retry = { isSkipping, skipped: isSkipping ? failed : undefined };
+  actor.replaceHead(failed === undefined || isSkipping ? ['read', ...actor.key] : withoutSender(failed));
+  entries.update(entry);
+  for (const response of heldResponses) actor.push(entries.create(response));
+  actor.processed = entry.sequence;
+  actor.crashes = undefined;
+  record.error = undefined;
+  record.failedOperation = undefined;
+  record.heldResponses = undefined;
+  record.restarts = 0;
+  record.restartMs = 0;
+  index.update(actor, 'active', actor.summary?.[1] ?? NO_STATE);
+  directory.noteChanged(actor);
+  return undefined;
+}
+
+/** The original caller or requester has already received the failure. */
+function withoutSender(operation: MachineOperation): MachineOperation {
+  const [kind] = operation;
+  if (kind !== 'send' && kind !== 'ask' && kind !== 'post') return operation;
+  return ['post', operation[1], operation[2], operation[3] as Uint8Array, operation[4]!];
+}
+
+/** Returns the operation that a retry repeats or drops. */
+export function failedOperationOf({ operation, retry }: Entry): MachineOperation | undefined {
+  return operation[0] === 'read' ? retry?.skipped : (operation as MachineOperation);
+}
+
+/** Returns the parts of a load that depend on whether it begins a retry. */
+export function retryPartsOf({ mailbox, record }: ManagedActor): Pick<Load, 'reservations' | 'retry'> {
+  const head = mailbox.at(0);
+  const isRepeating = head?.retry !== undefined && head.operation[0] !== 'read';
+  // Any other event would reuse the idempotency keys of the event that has failed.
+  const reservations = record!.reservations?.filter(([cause]) => isRepeating || cause !== EVENT_CAUSE);
+  if (head?.retry === undefined) return { reservations };
+  const failed = failedOperationOf(head);
+  return { reservations, retry: [head.retry.isSkipping, failed && isInput(failed) ? failed : undefined] };
+}

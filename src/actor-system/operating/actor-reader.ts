@@ -1,0 +1,198 @@
+import type { AnyStateMachine } from 'xstate';
+import type { DeadLetterNotice } from '../../../machines/actor-system/dead-letters.ts';
+import type {
+  Inquiries,
+  InquiryKind,
+  InquiryResult,
+  ListCursor,
+  ListedActor,
+} from '../../../machines/actor-system/inquiries.ts';
+import type { Revision } from '../../../machines/actor-system/operations.ts';
+import { type ActorKey, uniqueName } from '../../../machines/actor-system/operations.ts';
+import { placeActor } from '../../../machines/actor-system/placement.ts';
+import type { GroupCount, SummaryFilter } from '../../../machines/actor-system/summary.ts';
+import type { UserData } from '../../../machines/actor-system/user-data.ts';
+import { BadOptionError } from '../../errors.ts';
+import { type CallLimits, limitsOf } from '../call-limits.ts';
+import { NoSuchActorError } from '../errors.ts';
+import { describeActor } from '../outcomes.ts';
+import type { WaitOptions } from '../types.ts';
+import { countsOf } from './counts.ts';
+import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf } from './decoding.ts';
+import { checkFilter, DEAD_LETTER_FILTER, hasStates, summaryFilterOf } from './filters.ts';
+import type {
+  ActorCounts,
+  ActorDescription,
+  ActorFilter,
+  ActorSummary,
+  DeadLetter,
+  DeadLetterFilter,
+  HistoryEntry,
+} from './types.ts';
+
+const PAGE_ACTORS_MAX = 1000;
+
+/** One shard of a running system or of a data folder. */
+export interface InquiredShard {
+  inquire<Kind extends InquiryKind>(
+    limits: CallLimits,
+    kind: Kind,
+    ...parameters: Parameters<Inquiries[Kind]>
+  ): Promise<InquiryResult<Kind>>;
+}
+
+export interface ActorReaderOptions {
+  /** In the order by which actors are placed. */
+  readonly shards: readonly InquiredShard[];
+  readonly data: UserData;
+  /** The machines against which filters are checked. Empty if this process does not have them. */
+  readonly machines: Readonly<Record<string, AnyStateMachine>>;
+}
+
+/** Finds and explains actors across all shards. See `ActorOperations` for the behaviour of each method. */
+export class ActorReader {
+  readonly #options: ActorReaderOptions;
+
+  constructor(options: ActorReaderOptions) {
+    this.#options = options;
+  }
+
+  async *list(filter?: ActorFilter, options?: WaitOptions): AsyncGenerator<ActorSummary> {
+    const limits = limitsOf(options);
+    const wanted = await this.#resolve(filter, limits);
+    for await (const page of this.#pages(wanted, filter?.limit, limits))
+      for (const actor of page) yield summaryOf(actor);
+  }
+
+  async count(filter?: ActorFilter, options?: WaitOptions): Promise<ActorCounts> {
+    return countsOf(await this.groups(filter, options));
+  }
+
+  /** Returns the number of matching actors for each combination of shard, machine, status and state value. */
+  async groups(filter?: ActorFilter, options?: WaitOptions): Promise<GroupCount[]> {
+    const limits = limitsOf(options);
+    const wanted = await this.#resolve(filter, limits);
+    if ((wanted.enteredBefore ?? wanted.idPrefix ?? filter?.limit) === undefined)
+      return this.#storedGroups(wanted, limits);
+    const groups = new Map<string, GroupCount>();
+    for await (const page of this.#pages(wanted, filter?.limit, limits))
+      for (const [machine, , status, state] of page) {
+        const name = `${status} ${uniqueName([machine, state])}`;
+        groups.set(name, [machine, status, state, (groups.get(name)?.[3] ?? 0) + 1]);
+      }
+    return [...groups.values()];
+  }
+
+  async describe(key: ActorKey, options?: WaitOptions): Promise<ActorDescription> {
+    const { shards, data } = this.#options;
+    const packed = await placeActor(key, shards).inquire(limitsOf(options), 'describe', key);
+    if (packed === null) throw new NoSuchActorError(describeActor(key));
+    return descriptionOf(data, key, packed);
+  }
+
+  async *history(key: ActorKey, options?: WaitOptions): AsyncGenerator<HistoryEntry> {
+    const { shards, data } = this.#options;
+    const limits = limitsOf(options);
+    let from: Revision | undefined;
+    do {
+      const page = await placeActor(key, shards).inquire(limits, 'history', key, from);
+      if (page === null && from === undefined) throw new NoSuchActorError(describeActor(key));
+      for (const step of page?.steps ?? []) yield historyEntryOf(data, step);
+      from = page?.next;
+    } while (from !== undefined);
+  }
+
+  async *deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter> {
+    checkFilter(DEAD_LETTER_FILTER, filter);
+    const { machine, id, reason } = filter ?? {};
+    const limits = limitsOf(options);
+    const logs = this.#options.shards.map((shard) => deadLettersOf(shard, limits));
+    const heads = await Promise.all(logs.map(async (log) => (await log.next()).value));
+    for (;;) {
+      const times = heads.map((head) => (head === undefined ? Number.POSITIVE_INFINITY : (head[3] ?? 0)));
+      const earliest = times.indexOf(Math.min(...times));
+      const notice = heads[earliest];
+      if (notice === undefined) return;
+      const [, operation, given] = notice;
+      if ((machine ?? operation[1]) === operation[1] && (id ?? operation[2]) === operation[2])
+        if ((reason ?? given) === given) yield deadLetterOf(this.#options.data, notice);
+      heads[earliest] = (await logs[earliest]!.next()).value;
+    }
+  }
+
+  async *#pages(
+    filter: SummaryFilter,
+    limit: number | undefined,
+    limits: CallLimits,
+  ): AsyncGenerator<readonly ListedActor[]> {
+    let remaining = limit ?? Number.POSITIVE_INFINITY;
+    for (const shard of this.#options.shards) {
+      // In time order, an actor reappears if its state changes during the listing.
+      const seen = new Set<string>();
+      let from: ListCursor | undefined;
+      do {
+        if (remaining === 0) return;
+        const countMax = Math.min(remaining, PAGE_ACTORS_MAX);
+        const { actors, next } = await shard.inquire(limits, 'list', filter, from, countMax);
+        const mayRepeat = (from ?? next)?.[0] === 'time';
+        const page = actors.filter(([machine, id]) => !mayRepeat || addNew(seen, uniqueName([machine, id])));
+        yield page.slice(0, remaining);
+        remaining = Math.max(0, remaining - page.length);
+        from = next;
+      } while (from !== undefined);
+    }
+  }
+
+  async #storedGroups(filter: SummaryFilter, limits: CallLimits): Promise<GroupCount[]> {
+    return (
+      await Promise.all(this.#options.shards.map((shard) => shard.inquire(limits, 'groups', filter)))
+    ).flat();
+  }
+
+  /**
+   * Validates a filter. A misspelled name would otherwise suggest that no actor is affected. A name that the code
+   * lacks is accepted if stored actors have it, because those are the actors that a deploy has stranded.
+   */
+  async #resolve(filter: ActorFilter | undefined, limits: CallLimits): Promise<SummaryFilter> {
+    const wanted = summaryFilterOf(filter);
+    const { machines } = this.#options;
+    const { machine, matches } = filter ?? {};
+    const known = Object.keys(machines);
+    if (known.length === 0) return wanted;
+    const isStored = async (part: SummaryFilter) => (await this.#storedGroups(part, limits)).length > 0;
+    const names = known.filter((name) => name === (machine ?? name));
+    if (names.length === 0 && !(await isStored({ machine })))
+      throw new BadOptionError(
+        'machine',
+        machine,
+        `the name of an exported machine: '${known.join("', '")}'`,
+      );
+    if (matches === undefined || names.length === 0) return wanted;
+    if (names.some((name) => hasStates(machines[name]!.root, matches))) return wanted;
+    if (await isStored({ machine, matches: wanted.matches })) return wanted;
+    const states = new Set(names.flatMap((name) => Object.keys(machines[name]!.root.states)));
+    throw new BadOptionError(
+      'matches',
+      matches,
+      `one of the states '${[...states].join("', '")}', or a state within them`,
+    );
+  }
+}
+
+async function* deadLettersOf(
+  shard: InquiredShard,
+  limits: CallLimits,
+): AsyncGenerator<DeadLetterNotice, undefined> {
+  let from: number | undefined;
+  do {
+    const page = await shard.inquire(limits, 'deadLetters', from);
+    yield* page.deadLetters;
+    from = page.next;
+  } while (from !== undefined);
+  return undefined;
+}
+
+/** Adds an item to a set, and returns whether it is new. */
+function addNew(set: Set<string>, item: string): boolean {
+  return set.size < set.add(item).size;
+}

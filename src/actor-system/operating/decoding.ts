@@ -1,0 +1,98 @@
+import type { StateValue } from 'xstate';
+import type { DeadLetterNotice } from '../../../machines/actor-system/dead-letters.ts';
+import { addressNameOf, type SavedMachine } from '../../../machines/actor-system/executor/saved-machine.ts';
+import type { Step } from '../../../machines/actor-system/history.ts';
+import type { ListedActor, PackedDescription } from '../../../machines/actor-system/inquiries.ts';
+import type { ActorKey } from '../../../machines/actor-system/operations.ts';
+import type { RetryProgress } from '../../../machines/actor-system/retry/with-retry.ts';
+import { fromStored } from '../../../machines/actor-system/stored-snapshot.ts';
+import { stateValueOf } from '../../../machines/actor-system/summary.ts';
+import type { UserData } from '../../../machines/actor-system/user-data.ts';
+import type {
+  ActorDescription,
+  ActorSummary,
+  DeadLetter,
+  HistoryEntry,
+  InvocationDescription,
+  RecordedEvent,
+} from './types.ts';
+
+// Converts the results of inquiries into the values that users receive. A value whose codec is missing stays in
+// its encoded form, so that these functions also work in a process that does not have the machines.
+
+export function summaryOf([machine, id, status, state, enteredAt]: ListedActor): ActorSummary {
+  return { machine, id, value: stateValueOf(state), status, enteredAt };
+}
+
+export function historyEntryOf(data: UserData, step: Step): HistoryEntry {
+  const [at, , state, { child, error } = {}] = step;
+  return {
+    at,
+    event: eventOf(data, step),
+    ...(child && { child }),
+    value: stateValueOf(state),
+    ...(error && { error: data.unpack(error, true) }),
+  };
+}
+
+function eventOf(data: UserData, [, type, , { operation } = {}]: Step): RecordedEvent {
+  if (operation === undefined) return { type };
+  if (operation[0] === 'start') return { type, input: data.unpack(operation[3], true) };
+  return { ...data.eventOf(operation, true), type };
+}
+
+export function deadLetterOf(data: UserData, [, operation, reason, at]: DeadLetterNotice): DeadLetter {
+  const [, machine, id] = operation;
+  return { at, machine, id, event: data.eventOf(operation, true) as RecordedEvent, reason };
+}
+
+export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescription): ActorDescription {
+  const { summary, snapshot, error, failedStep, isStranded, restartAt, mailboxDepth } = packed;
+  const stored = snapshot && fromStored(data.unpack(snapshot, true));
+  const saved = stored?.snapshot as SavedMachine | undefined;
+  const isDone = summary[0] === 'done';
+  return {
+    ...summaryOf([...key, ...summary]),
+    context: saved?.context,
+    output: saved?.output,
+    error: data.unpack(error, true),
+    failedEvent: failedStep && eventOf(data, failedStep),
+    isStranded,
+    restartAt,
+    timers: (isDone ? [] : (stored?.timers ?? []))
+      .toSorted((a, b) => a.dueMs - b.dueMs)
+      .map(({ event, dueMs, source }) => ({
+        event: event as RecordedEvent,
+        dueAt: Math.ceil(dueMs),
+        ...(source.length > 0 && { child: source }),
+      })),
+    invocations: isDone || saved === undefined ? [] : [...invocationsOf(saved, [])],
+    mailboxDepth,
+  };
+}
+
+function* invocationsOf(
+  { children = {} }: SavedMachine,
+  parent: readonly string[],
+): IterableIterator<InvocationDescription> {
+  for (const [id, child] of Object.entries(children)) {
+    const { src, snapshot } = child;
+    if (snapshot.status !== 'active') continue;
+    const path = [...parent, addressNameOf(id, child)];
+    const {
+      attempt = 1,
+      isBackingOff = false,
+      lastError,
+    } = (snapshot as { retry?: RetryProgress }).retry ?? {};
+    yield {
+      id,
+      path,
+      src: typeof src === 'string' ? src : undefined,
+      attempt,
+      isBackingOff,
+      lastError,
+      ...(snapshot.value !== undefined && { value: snapshot.value as StateValue, context: snapshot.context }),
+    };
+    yield* invocationsOf(snapshot, path);
+  }
+}

@@ -1,0 +1,99 @@
+import type {
+  Inquire,
+  Inquired,
+  Inquiries,
+  Inquiry,
+  InquiryKind,
+  InquiryResult,
+} from '../../../machines/actor-system/inquiries.ts';
+import type { Counted } from '../../../machines/actor-system/messages.ts';
+import type { Gateway } from '../../client/gateway.ts';
+import type { Requests } from '../../client/requests.ts';
+import type { CallScope } from '../../cluster/call-scope.ts';
+import { GivenUpError, TimeoutError } from '../../errors.ts';
+import type { CallLimits } from '../call-limits.ts';
+import type { ShardSession } from '../shard-session.ts';
+import type { InquiredShard } from './actor-reader.ts';
+
+const NAMES: Readonly<Record<InquiryKind, string>> = {
+  list: 'the request to list the actors',
+  groups: 'the request to count the actors',
+  describe: 'the request to describe an actor',
+  history: "the request for an actor's history",
+  deadLetters: 'the request for the dead letters',
+};
+
+export interface LiveShardOptions {
+  readonly node: string;
+  readonly gateway: Gateway;
+  readonly calls: CallScope;
+  readonly requests: Requests<Inquired | Counted>;
+  readonly session: ShardSession;
+}
+
+/** Sends inquiries to a shard of a running system. */
+export class LiveShard implements InquiredShard {
+  readonly #options: LiveShardOptions;
+
+  constructor(options: LiveShardOptions) {
+    this.#options = options;
+  }
+
+  inquire<Kind extends InquiryKind>(
+    { timeoutMs, signal }: CallLimits,
+    kind: Kind,
+    ...parameters: Parameters<Inquiries[Kind]>
+  ): Promise<InquiryResult<Kind>> {
+    const { node, gateway, calls, requests } = this.#options;
+    const inquiry = [kind, ...parameters] as unknown as Inquiry;
+    const route = () => (gateway.isUp(node) ? node : undefined);
+    const timeout = () => new TimeoutError(NAMES[kind], timeoutMs, 'nothing was changed. Check `status()`');
+    const ask = async (): Promise<InquiryResult<Kind>> => {
+      if (!(await this.#afterEarlierCalls(timeoutMs))) throw timeout();
+      // Each response without a result shows that the shard is alive and still building its index.
+      for (;;) {
+        calls.assertOpen(NAMES[kind]);
+        signal?.throwIfAborted();
+        const response = await requests.ask(
+          route,
+          (id): Inquire => ({ type: 'inquire', id, inquiry }),
+          'inquired',
+          timeoutMs,
+        );
+        if (response === undefined) throw timeout();
+        if (response.result !== undefined) return response.result as InquiryResult<Kind>;
+      }
+    };
+    return calls.run(NAMES[kind], () => abortable(ask, signal, NAMES[kind]));
+  }
+
+  /** Resolves with true once the shard has accepted this client's earlier calls, or with false on timeout. */
+  #afterEarlierCalls(timeoutMs: number): Promise<boolean> {
+    const { gateway, session } = this.#options;
+    return new Promise((resolve) => {
+      const cancel = Number.isFinite(timeoutMs)
+        ? gateway.clock.after(timeoutMs, () => resolve(false))
+        : undefined;
+      session.afterAccepted(() => {
+        cancel?.();
+        resolve(true);
+      });
+    });
+  }
+}
+
+function abortable<Result>(
+  work: () => Promise<Result>,
+  signal: AbortSignal | undefined,
+  what: string,
+): Promise<Result> {
+  if (signal === undefined) return work();
+  return new Promise((resolve, reject) => {
+    const abort = () => reject(new GivenUpError(what, 'its signal was aborted', 'Nothing was changed'));
+    if (signal.aborted) return abort();
+    signal.addEventListener('abort', abort);
+    work()
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener('abort', abort));
+  });
+}

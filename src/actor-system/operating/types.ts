@@ -1,0 +1,175 @@
+import type { EventObject, StateValue } from 'xstate';
+import type { DeadLetterReason } from '../../../machines/actor-system/dead-letters.ts';
+import type { AttemptError } from '../../../machines/actor-system/retry/attempt.ts';
+import type { ActorStatus } from '../../../machines/actor-system/summary.ts';
+import type { WaitOptions } from '../types.ts';
+
+// All times in this file are milliseconds since the Unix epoch, as from `Date.now()`.
+
+/** Selects the actors that satisfy all of the given conditions. */
+export interface ActorFilter<Name extends string = string> {
+  readonly machine?: Name;
+  /** A state or a parent state, as for `snapshot.matches`. */
+  readonly matches?: StateValue;
+  readonly status?: ActorStatus;
+  /** Selects the actors that have had their state and status since before this time. */
+  readonly enteredBefore?: Date | number;
+  readonly idPrefix?: string;
+  /** The maximum number of actors. */
+  readonly limit?: number;
+}
+
+/** An actor, as `list` yields it. */
+export interface ActorSummary {
+  readonly machine: string;
+  readonly id: string;
+  /** The state value. For a failed actor, the last good one. Undefined if the machine has not initialized. */
+  readonly value: StateValue | undefined;
+  readonly status: ActorStatus;
+  /** The time at which `value` or `status` last changed. */
+  readonly enteredAt: number;
+}
+
+/** The result of `count`. */
+export interface ActorCounts {
+  readonly total: number;
+  /** The counts by the path of each active leaf state, such as `paying.card`. Parallel states each count an actor. */
+  readonly byState: Readonly<Record<string, number>>;
+  readonly byStatus: Readonly<Record<ActorStatus, number>>;
+}
+
+/** An event that has at least its `type`. */
+export type RecordedEvent = EventObject & { readonly [property: string]: unknown };
+
+/** An event that an actor has processed. */
+export interface HistoryEntry {
+  readonly at: number;
+  /** Has only its `type`, unless the system keeps payloads. */
+  readonly event: RecordedEvent;
+  /** The ids that lead to the child that received the event. Absent if the actor itself received it. */
+  readonly child?: readonly string[];
+  /** The state value after the event, or the last good one if the event failed. */
+  readonly value: StateValue | undefined;
+  /** The thrown value. Present only if the event failed. */
+  readonly error?: unknown;
+}
+
+/** A pending delay of an actor or of one of its children. */
+export interface TimerDescription {
+  readonly event: RecordedEvent;
+  readonly dueAt: number;
+  /** The ids that lead to the child that has started the delay. Absent if the actor itself has. */
+  readonly child?: readonly string[];
+}
+
+/** A running child: an invoked or spawned promise, callback, request or machine. */
+export interface InvocationDescription {
+  readonly id: string;
+  /** The ids that lead from the actor to this child, ending with `id`. */
+  readonly path: readonly string[];
+  /** The name of the child's logic, if it has one. */
+  readonly src: string | undefined;
+  /** The number of the current attempt, or of the next one during a back-off. Always 1 without `withRetry`. */
+  readonly attempt: number;
+  readonly isBackingOff: boolean;
+  readonly lastError: AttemptError | undefined;
+  /** The state value and the context of a child machine. */
+  readonly value?: StateValue;
+  readonly context?: unknown;
+}
+
+/** The result of `describe`. */
+export interface ActorDescription extends ActorSummary {
+  readonly context: unknown;
+  readonly output: unknown;
+  /** The value that made the actor fail permanently. */
+  readonly error: unknown;
+  /** The event that `retry` repeats or skips. Undefined unless an event has made the actor fail. */
+  readonly failedEvent: RecordedEvent | undefined;
+  /** Whether the last attempt to load the actor has failed, because its snapshot does not fit the code. */
+  readonly isStranded: boolean;
+  /** The time of the next supervised restart, if the actor is waiting for one. */
+  readonly restartAt: number | undefined;
+  /** Earliest first. The timers and invocations of a failed actor are suspended until it is retried. */
+  readonly timers: readonly TimerDescription[];
+  readonly invocations: readonly InvocationDescription[];
+  /** The number of events and calls that the actor has not finished processing. */
+  readonly mailboxDepth: number;
+}
+
+/** Selects the dead letters that satisfy all of the given conditions. */
+export interface DeadLetterFilter {
+  readonly machine?: string;
+  readonly id?: string;
+  readonly reason?: DeadLetterReason;
+}
+
+/** An event that was not processed. */
+export interface DeadLetter {
+  /** Undefined if a release that did not store the time has recorded the dead letter. */
+  readonly at: number | undefined;
+  readonly machine: string;
+  readonly id: string;
+  readonly event: RecordedEvent;
+  readonly reason: DeadLetterReason;
+}
+
+/** Options for `actor.retry`. */
+export interface RetryActorOptions extends WaitOptions {
+  /** Drops the event that has failed instead of processing it again. */
+  readonly skip?: boolean;
+}
+
+/** The result of `system.retry`. */
+export interface RetryCounts {
+  /** The number of actors that were resumed. */
+  readonly retried: number;
+  /** The number of actors that failed again, or could not be resumed. */
+  readonly failed: number;
+}
+
+/** Options for `system.retry`. `timeoutMs` applies to each actor. */
+export interface RetryAllOptions extends RetryActorOptions {
+  /** Called after each actor. `error` is the reason why the actor is still not running, if it is not. */
+  readonly onProgress?: (counts: RetryCounts, actor: ActorSummary, error: Error | undefined) => void;
+}
+
+/**
+ * The methods that find and repair actors. They reflect the calls that were made earlier, unless the actors need
+ * more than a second to process those. `timeoutMs` applies to each request to a thread.
+ */
+export interface ActorOperations<Name extends string = string> {
+  /**
+   * Yields the actors that match a filter, in no particular order, without loading them. An actor that matches for
+   * as long as the iteration lasts is yielded exactly once.
+   *
+   * @throws BadOptionError if the filter is invalid, or names a machine or state that neither the code nor any actor has.
+   * @throws TimeoutError if a thread does not respond within `timeoutMs`.
+   *
+   * @example
+   * const stuck = system.list({ machine: 'order', matches: 'paying', enteredBefore: Date.now() - 3_600_000 });
+   * for await (const { id, enteredAt } of stuck) console.log(id, new Date(enteredAt));
+   */
+  list(filter?: ActorFilter<Name>, options?: WaitOptions): AsyncGenerator<ActorSummary>;
+
+  /**
+   * Counts the actors that match a filter. The counts are stored, so the time that this takes does not depend on
+   * the number of actors, unless the filter has `enteredBefore`, `idPrefix` or `limit`. Throws like {@link list}.
+   *
+   * @example
+   * const { total, byState, byStatus } = await system.count({ machine: 'order' });
+   */
+  count(filter?: ActorFilter<Name>, options?: WaitOptions): Promise<ActorCounts>;
+
+  /** Yields the most recent events that were not processed, oldest first. */
+  deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter>;
+
+  /**
+   * Calls `retry` on each failed actor that matches a filter. An actor that fails again is counted, and does not
+   * make the call reject. If the call is interrupted, it is safe to repeat it.
+   *
+   * @example
+   * const { retried, failed } = await system.retry({ machine: 'order' });
+   */
+  retry(filter: ActorFilter<Name>, options?: RetryAllOptions): Promise<RetryCounts>;
+}
