@@ -4,6 +4,7 @@ import { SHARD, SYSTEM_NAME } from '../../machines/actor-system/messages.ts';
 import { NodeGroup, type NodeGroupOptions } from '../cluster/node-group.ts';
 import type { ActorFailedHandler, ClientSettings, DeadLetterHandler } from './actor-client.ts';
 import { Actors, type Reference } from './actors.ts';
+import { type ActorBackup, type BackUpOptions, type Backups, backUpThreads } from './backup/back-up.ts';
 import type {
   ActorCounts,
   ActorFilter,
@@ -54,7 +55,7 @@ export interface ActorSystemStatus {
  */
 export class ActorSystem<Module = Record<string, AnyStateMachine>>
   extends NodeGroup
-  implements ActorOperations<MachineName<Module>>
+  implements ActorOperations<MachineName<Module>>, Backups
 {
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
   readonly #clientId: string;
@@ -146,6 +147,11 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>>
 
   retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {
     return this.#started.retry(filter, options);
+  }
+
+  async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {
+    const { host, gateway, calls } = this;
+    return backUpThreads({ host, gateway, calls, actors: this.#started }, file, options);
   }
 
   /** Reports for each thread whether it is up, and its numbers of actors in memory and of dead letters. */

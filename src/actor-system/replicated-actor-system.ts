@@ -7,6 +7,7 @@ import type { ClusterStatus } from '../cluster/cluster-status.ts';
 import type { ClientSettings } from './actor-client.ts';
 import type { ActorSystemEvents, ActorSystemStatus } from './actor-system.ts';
 import type { Actors, Reference } from './actors.ts';
+import { type ActorBackup, type BackUpOptions, type Backups, backUpReplicated } from './backup/back-up.ts';
 import type {
   ActorCounts,
   ActorFilter,
@@ -36,7 +37,7 @@ export interface ReplicatedActorSystemStatus
  * `connectActorSystem`.
  */
 export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
-  implements ActorOperations<MachineName<Module>>, AsyncDisposable
+  implements ActorOperations<MachineName<Module>>, Backups, AsyncDisposable
 {
   /** The underlying cluster. Use it to inspect, crash, disconnect, add and remove nodes. */
   readonly cluster: Cluster;
@@ -103,6 +104,10 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
 
   retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {
     return this.#actors.retry(filter, options);
+  }
+
+  async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {
+    return backUpReplicated({ cluster: this.cluster, actors: this.#actors }, file, options);
   }
 
   /**
