@@ -151,7 +151,7 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>>
 
   async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {
     const { host, gateway, calls } = this;
-    return backUpThreads({ host, gateway, calls, actors: this.#started }, file, options);
+    return backUpThreads({ host, gateway, calls, actors: this.#started as unknown as Actors }, file, options);
   }
 
   /** Reports for each thread whether it is up, and its numbers of actors in memory and of dead letters. */

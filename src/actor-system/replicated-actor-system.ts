@@ -107,7 +107,11 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
   }
 
   async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {
-    return backUpReplicated({ cluster: this.cluster, actors: this.#actors }, file, options);
+    return backUpReplicated(
+      { cluster: this.cluster, actors: this.#actors as unknown as Actors },
+      file,
+      options,
+    );
   }
 
   /**
