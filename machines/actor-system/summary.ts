@@ -61,6 +61,16 @@ export function matchesActor(filter: SummaryFilter, id: string, enteredAt: numbe
 /** This codec omits the user's codecs, which must not run on a node's thread. */
 const codec = new DataCodec(undefined, { isLenient: true });
 
+/** Decodes a stored snapshot without the user's codecs. Returns undefined if that fails. */
+export function savedMachineOf(snapshot: Uint8Array | undefined): SavedMachine | undefined {
+  try {
+    return snapshot && (fromStored(codec.unpack(snapshot)).snapshot as SavedMachine);
+  } catch {
+    // The executor reports the actor as unreadable when it is loaded.
+    return undefined;
+  }
+}
+
 /**
  * Derives the summary of an actor that was stored without one. Never throws.
  * @param nowMs The entry time of a snapshot that has none.
@@ -69,12 +79,7 @@ export function summaryOfStored(
   { snapshot, error }: { readonly snapshot: Uint8Array | undefined; readonly error: Uint8Array | undefined },
   nowMs: number,
 ): Summary {
-  let saved: SavedMachine | undefined;
-  try {
-    saved = snapshot && (fromStored(codec.unpack(snapshot)).snapshot as SavedMachine);
-  } catch {
-    // The executor reports the actor as unreadable when it is loaded.
-  }
+  const saved = savedMachineOf(snapshot);
   const state = stateTextOf(saved?.value);
   // The time of a failure was not stored. An earlier time would make retention remove the actor too soon.
   if (error !== undefined) return ['error', state, Math.floor(nowMs)];
