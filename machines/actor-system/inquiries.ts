@@ -1,5 +1,6 @@
 import type { DeadLetterNotice } from './dead-letters.ts';
 import type { Step } from './history.ts';
+import type { Measurement } from './measurements.ts';
 import type { ActorKey, Revision } from './operations.ts';
 import type { GroupCount, Summary, SummaryFilter } from './summary.ts';
 
@@ -68,3 +69,11 @@ export type Inquired = {
   /** Undefined if the shard is still indexing a data folder of an earlier format. The client then asks again. */
   readonly result: InquiryResult | undefined;
 };
+
+/** Asks a running shard for its metrics. Unlike other inquiries, it never waits. */
+export type Measure = {
+  readonly type: 'inquire';
+  readonly id: number;
+  readonly inquiry: readonly ['measure'];
+};
+export type Measured = { readonly type: 'measured'; readonly id: number; readonly measurement: Measurement };

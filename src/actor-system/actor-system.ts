@@ -5,6 +5,8 @@ import { NodeGroup, type NodeGroupOptions } from '../cluster/node-group.ts';
 import type { ActorFailedHandler, ClientSettings, DeadLetterHandler } from './actor-client.ts';
 import { Actors, type Reference } from './actors.ts';
 import { type ActorBackup, type BackUpOptions, type Backups, backUpThreads } from './backup/back-up.ts';
+import { SystemMetrics } from './monitoring/system-metrics.ts';
+import type { ActorMetrics, MetricsRegistry, RegisterMetricsOptions } from './monitoring/types.ts';
 import type {
   ActorCounts,
   ActorFilter,
@@ -55,12 +57,13 @@ export interface ActorSystemStatus {
  */
 export class ActorSystem<Module = Record<string, AnyStateMachine>>
   extends NodeGroup
-  implements ActorOperations<MachineName<Module>>, Backups
+  implements ActorOperations<MachineName<Module>>, ActorMetrics, Backups
 {
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
   readonly #clientId: string;
   readonly #settings: ClientSettings;
   #actors: Actors<Module> | undefined;
+  #metrics: SystemMetrics | undefined;
 
   /** Not for direct use. Call `createActorSystem`, which also starts the threads. */
   constructor(
@@ -74,6 +77,12 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>>
     this.#settings = options;
     this.#machines = machines;
     this.#clientId = clientId;
+  }
+
+  /** Not for direct use. */
+  static metricsOf<Module>(system: ActorSystem<Module>): SystemMetrics {
+    system.#metrics ??= new SystemMetrics(system.#started, NodeGroup.monitoringOf(system));
+    return system.#metrics;
   }
 
   /** Not for direct use. Lets tools address actors whose machine this process does not have. */
@@ -152,6 +161,14 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>>
   async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {
     const { host, gateway, calls } = this;
     return backUpThreads({ host, gateway, calls, actors: this.#started as unknown as Actors }, file, options);
+  }
+
+  get metricsAddress(): string | undefined {
+    return this.#metrics?.address;
+  }
+
+  registerMetrics(registry: MetricsRegistry, options?: RegisterMetricsOptions): () => void {
+    return ActorSystem.metricsOf(this).register(registry, options);
   }
 
   /** Reports for each thread whether it is up, and its numbers of actors in memory and of dead letters. */

@@ -9,7 +9,8 @@ import {
   required,
 } from '../../actors/support/options.ts';
 import { ACTOR_ID } from '../../machines/actor-system/actor-id.ts';
-import type { Inquired } from '../../machines/actor-system/inquiries.ts';
+import type { Inquired, Measure, Measured } from '../../machines/actor-system/inquiries.ts';
+import type { Measurement } from '../../machines/actor-system/measurements.ts';
 import type { Count, Counted } from '../../machines/actor-system/messages.ts';
 import { Requests } from '../client/requests.ts';
 import type { CallScope } from '../cluster/call-scope.ts';
@@ -46,7 +47,8 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   readonly client: ActorClient;
   readonly reader: ActorReader;
   readonly #options: ActorsOptions;
-  readonly #requests: Requests<Inquired | Counted>;
+  readonly #requests: Requests<Inquired | Counted | Measured>;
+  #isClosed = false;
 
   constructor(options: ActorsOptions) {
     this.#options = options;
@@ -112,8 +114,37 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     return this.#requests.ask(node, (id): Count => ({ type: 'count', id }), 'counted', timeoutMs);
   }
 
+  /** Resolves with the shards that do not respond in time. */
+  async silentShards(timeoutMs: number): Promise<string[]> {
+    const { nodes } = this.#options;
+    const counters = await Promise.all(nodes.map((node) => this.counters(node, timeoutMs)));
+    return nodes.filter((_, index) => counters[index] === undefined);
+  }
+
+  /** Resolves with the metrics of each shard, which are undefined if it does not respond in time. */
+  measure(timeoutMs: number): Promise<(Measurement | undefined)[]> {
+    const request = (id: number): Measure => ({ type: 'inquire', id, inquiry: ['measure'] });
+    return Promise.all(
+      this.#options.nodes.map(async (node) =>
+        this.#isClosed
+          ? undefined
+          : (await this.#requests.ask(node, request, 'measured', timeoutMs))?.measurement,
+      ),
+    );
+  }
+
+  get machineNames(): string[] {
+    return Object.keys(this.#options.machines);
+  }
+
+  /** @throws ClosedError if the system is closed. */
+  assertOpen(what: string): void {
+    this.#options.calls.assertOpen(what);
+  }
+
   /** Rejects pending calls and ends all subscriptions. */
   close(): void {
+    this.#isClosed = true;
     this.client.close();
     this.#requests.close();
   }

@@ -9,6 +9,8 @@ import {
 } from '../cluster/connect-cluster.ts';
 import type { ActorSystemEvents } from './actor-system.ts';
 import { loadMachines, URL_RULE } from './machines-module.ts';
+import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
+import type { ListenMetricsOptions } from './monitoring/types.ts';
 import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
 import { openSystem } from './start-replicated.ts';
 
@@ -16,6 +18,7 @@ import { openSystem } from './start-replicated.ts';
 export interface ConnectActorSystemOptions
   extends Omit<ConnectClusterOptions, 'protocol'>,
     Pick<ActorSystemEvents, 'onActorFailed' | 'onDeadLetter'>,
+    ListenMetricsOptions,
     Pick<ActorSettings, 'strictData'> {
   /** The URL of the module that exports the machines. The nodes must use the same module. */
   readonly machines: URL | string;
@@ -52,11 +55,12 @@ export async function connectActorSystem<Module>(
         onActorFailed: callback,
         onDeadLetter: callback,
         strictData: flag,
+        listenMetrics: LISTEN_METRICS,
       }),
     ),
     options,
   );
-  const { machines: module, onActorFailed, onDeadLetter, strictData, ...connection } = options;
+  const { machines: module, onActorFailed, onDeadLetter, strictData, listenMetrics, ...connection } = options;
   const { machines, codecs } = await loadMachines(module);
   const settings = { codecs, strictData, onActorFailed, onDeadLetter, onWarning: connection.onWarning };
   // Do not follow a restore: it would roll back the actors behind existing references and subscriptions.
@@ -64,5 +68,8 @@ export async function connectActorSystem<Module>(
     check: (found) => assertProtocol(undefined, found),
     followsRestore: false,
   });
-  return openSystem(cluster as Cluster, machines, settings);
+  return openSystem(cluster as Cluster, machines, {
+    ...settings,
+    ...(listenMetrics !== undefined && { listenMetrics }),
+  });
 }

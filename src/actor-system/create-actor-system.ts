@@ -18,6 +18,8 @@ import { GROUP_RULES } from '../cluster/node-group.ts';
 import { startOnThreads, THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
 import { ActorSystem, type ActorSystemEvents } from './actor-system.ts';
 import { loadMachines, URL_RULE } from './machines-module.ts';
+import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
+import type { ListenMetricsOptions } from './monitoring/types.ts';
 import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
 import {
   REPLICATE_RULE,
@@ -30,6 +32,7 @@ import {
 export interface CreateActorSystemOptions<Config = never>
   extends ActorSystemEvents,
     ActorSettings,
+    ListenMetricsOptions,
     Omit<ThreadOptions, 'journal' | 'trace' | 'seed'> {
   /**
    * The URL of the module that exports the machines. The name of each export is the name to pass to `start`
@@ -67,6 +70,7 @@ const OPTIONS = required(
     ref: THREAD_RULES.ref,
     machines: required(URL_RULE),
     config: anything,
+    listenMetrics: LISTEN_METRICS,
     threads: whole(1),
     ...ACTOR_RULES,
     replicate: REPLICATE_RULE,
@@ -108,7 +112,7 @@ export async function createActorSystem<Module>(
   assertNotOnNodeThread();
   checkOptions(OPTIONS, given);
   // Only the executors receive `config`.
-  const { config, ...options } = given;
+  const { config, listenMetrics, ...options } = given;
   const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, strictData, replicate } = options;
   const { url, machines, codecs, provide } = await loadMachines(options.machines);
   const isDurable = dataDir !== undefined;
@@ -117,7 +121,10 @@ export async function createActorSystem<Module>(
   const hosted = { ...options, ...(!isDurable && { journal: 'memory' as const }) };
   if (replicate !== undefined) {
     const replicated = { replicate, machines, settings: { ...settings, threads }, threads: hosted };
-    return startReplicated<Module>({ ...replicated, client: { ...client, onWarning } });
+    return startReplicated<Module>({
+      ...replicated,
+      client: { ...client, onWarning, ...(listenMetrics !== undefined && { listenMetrics }) },
+    });
   }
   return startOnThreads(
     {
@@ -131,7 +138,10 @@ export async function createActorSystem<Module>(
     },
     (host, group, afterClose) =>
       new ActorSystem<Module>(host, machines, randomUUID(), { ...group, ...client }, afterClose),
-    (system) => system.startThreads(),
+    async (system) => {
+      await system.startThreads();
+      await ActorSystem.metricsOf(system).listen(listenMetrics);
+    },
   );
 }
 

@@ -25,7 +25,7 @@ const WHY_NO_RETRY: Readonly<Record<RetryRejection, string>> = {
   noSnapshot:
     'failed while it initialized, so it has no state from which to continue. Retry it without skip, or stop it',
   noInput:
-    'failed while it initialized under a release that did not store its input. Stop it, and start it again',
+    'failed under a release that did not store what a safe retry needs, such as its input or the idempotency keys of its children. Read its state with describe(), stop it, and start it again',
 };
 
 /** `retry` was rejected, and the actor is unchanged. */

@@ -4,10 +4,13 @@ import { HOSTED } from '../../machines/replication/primary/hosted-node.ts';
 import type { Client } from '../client/client.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { ClusterStatus } from '../cluster/cluster-status.ts';
+import { NodeGroup } from '../cluster/node-group.ts';
 import type { ClientSettings } from './actor-client.ts';
 import type { ActorSystemEvents, ActorSystemStatus } from './actor-system.ts';
 import type { Actors, Reference } from './actors.ts';
 import { type ActorBackup, type BackUpOptions, type Backups, backUpReplicated } from './backup/back-up.ts';
+import { SystemMetrics } from './monitoring/system-metrics.ts';
+import type { ActorMetrics, MetricsRegistry, RegisterMetricsOptions } from './monitoring/types.ts';
 import type {
   ActorCounts,
   ActorFilter,
@@ -37,11 +40,12 @@ export interface ReplicatedActorSystemStatus
  * `connectActorSystem`.
  */
 export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
-  implements ActorOperations<MachineName<Module>>, Backups, AsyncDisposable
+  implements ActorOperations<MachineName<Module>>, ActorMetrics, Backups, AsyncDisposable
 {
   /** The underlying cluster. Use it to inspect, crash, disconnect, add and remove nodes. */
   readonly cluster: Cluster;
   readonly #actors: Actors<Module>;
+  #metrics: SystemMetrics | undefined;
 
   /** Not for direct use. Call `createActorSystem` or `connectActorSystem` instead. */
   constructor(
@@ -62,6 +66,12 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
       onActorFailed,
       onDeadLetter,
     });
+  }
+
+  /** Not for direct use. */
+  static metricsOf<Module>(system: ReplicatedActorSystem<Module>): SystemMetrics {
+    system.#metrics ??= new SystemMetrics(system.#actors, NodeGroup.monitoringOf(system.cluster));
+    return system.#metrics;
   }
 
   /** Not for direct use. Lets tools address actors whose machine this process does not have. */
@@ -112,6 +122,14 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
       file,
       options,
     );
+  }
+
+  get metricsAddress(): string | undefined {
+    return this.#metrics?.address;
+  }
+
+  registerMetrics(registry: MetricsRegistry, options?: RegisterMetricsOptions): () => void {
+    return ReplicatedActorSystem.metricsOf(this).register(registry, options);
   }
 
   /**

@@ -26,6 +26,7 @@ import { initialMembersOf, type LogMemberPlace, memberRules, startMember } from 
 import { type GroupOptions, startOnThreads, type ThreadOptions } from '../cluster/start-on-threads.ts';
 import { BadOptionError } from '../errors.ts';
 import type { ClientSettings } from './actor-client.ts';
+import type { ListenMetricsOptions } from './monitoring/types.ts';
 import { ReplicatedActorSystem } from './replicated-actor-system.ts';
 
 interface ReplicationOptions<Name extends ProtocolName> {
@@ -95,7 +96,7 @@ interface StartOptions {
   readonly replicate: ReplicateOptions | ReplicateMemberOptions;
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
   readonly settings: ReplicatedSystemOptions;
-  readonly client: ClientSettings;
+  readonly client: ClientSettings & ListenMetricsOptions;
   readonly threads: ThreadOptions & GroupOptions['events'];
 }
 
@@ -119,9 +120,24 @@ export async function startReplicated<Module>({
         : settingsInProcess(replicate),
     });
   const cluster = isMember(replicate)
-    ? await startNode(replicate, programOf, threads)
+    ? await startNode(withListenMetrics(replicate, client), programOf, threads)
     : await startNodes(replicate, programOf, threads);
   return openSystem(cluster, machines, client);
+}
+
+/** A member serves its metrics while it waits for the other nodes, so the node opens the server. */
+function withListenMetrics(
+  member: ReplicateMemberOptions,
+  { listenMetrics }: ListenMetricsOptions,
+): ReplicateMemberOptions {
+  if (listenMetrics === undefined) return member;
+  if (member.listenMetrics !== undefined)
+    throw new BadOptionError(
+      'listenMetrics',
+      listenMetrics,
+      'no value, because `replicate.listenMetrics` is set,',
+    );
+  return { ...member, listenMetrics: String(listenMetrics) };
 }
 
 function startNodes(
@@ -161,14 +177,14 @@ function startNode(
 export async function openSystem<Module>(
   cluster: Cluster,
   machines: Readonly<Record<string, AnyStateMachine>>,
-  settings: ClientSettings,
+  { listenMetrics, ...settings }: ClientSettings & ListenMetricsOptions,
   clientId: string = randomUUID(),
 ): Promise<ReplicatedActorSystem<Module>> {
   try {
     const client = await cluster.client();
     // This probe fails immediately if the nodes do not run an actor system.
     await client.query({ name: ACTORS } as ActorsApplication, ['look', ['', '']], { consistency: 'stale' });
-    return new ReplicatedActorSystem<Module>(
+    const system = new ReplicatedActorSystem<Module>(
       cluster,
       client,
       machines,
@@ -177,6 +193,8 @@ export async function openSystem<Module>(
       settings.onDeadLetter,
       settings,
     );
+    await ReplicatedActorSystem.metricsOf(system).listen(listenMetrics);
+    return system;
   } catch (error) {
     await cluster[Symbol.asyncDispose]();
     throw error;

@@ -4,7 +4,15 @@ import { WaitingError } from '../../actors/network/identity/errors.ts';
 import { WaitingLog } from '../../actors/network/waiting-log.ts';
 import { timeMs } from '../../actors/platform/real-time.ts';
 import type { SynodError } from '../../actors/support/errors.ts';
-import { checkOption, checkOptions, required, text, whole } from '../../actors/support/options.ts';
+import {
+  abortSignal,
+  checkOption,
+  checkOptions,
+  optionsOf,
+  required,
+  text,
+  whole,
+} from '../../actors/support/options.ts';
 import type { SetMembers, TransferLeadership } from '../../machines/raft/messages.ts';
 import type { Members } from '../../machines/replication/sessions/client-messages.ts';
 import { Client } from '../client/client.ts';
@@ -286,9 +294,10 @@ export class Cluster extends NodeGroup {
    * @example
    * const { position } = await cluster.backUp('monday.backup');
    */
-  backUp(file: string): Promise<BackupDescription> {
+  backUp(file: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<BackupDescription> {
     return this.calls.run('the backup', async () => {
       checkOption(required(text), file, 'file');
+      checkOptions(optionsOf<{ signal?: AbortSignal }>({ signal: abortSignal }), options);
       const startMs = this.host.clock.now();
       const time = new Date(timeMs()).toISOString();
       // Opening a session requires a majority, and ensures that the log has a position to back up.
@@ -301,6 +310,7 @@ export class Cluster extends NodeGroup {
         protocol: this.protocol,
         time,
         source: this.host.roster,
+        ...(options?.signal && { signal: options.signal }),
       });
       if (backup === undefined) throw this.#unanswered('the backup', this.host.clock.now() - startMs);
       return backup;

@@ -20,6 +20,7 @@ import {
 import { Gateway } from '../client/gateway.ts';
 import { CallScope } from './call-scope.ts';
 import { type BadLinkOptions, LinkControls, type LinkEndpoint, type LinkOptions } from './link-controls.ts';
+import { Monitoring } from './metrics/monitoring.ts';
 import { Restarter } from './restarter.ts';
 import { Topology } from './topology.ts';
 
@@ -84,6 +85,7 @@ export abstract class NodeGroup implements AsyncDisposable {
   readonly #restarters = new Map<string, Restarter>();
   protected readonly calls = new CallScope(() => this.gateway.hold());
   readonly #links: LinkControls;
+  readonly #monitoring = new Monitoring();
   /** Called after all nodes have stopped. */
   readonly #onClosed: () => Promise<void>;
   readonly #clients = new Set<AsyncDisposable>();
@@ -117,6 +119,11 @@ export abstract class NodeGroup implements AsyncDisposable {
       restored: () => this.noteRestored(),
       warn: (error) => events.onWarning?.(error),
     });
+  }
+
+  /** Not for direct use. */
+  static monitoringOf(group: NodeGroup): Monitoring {
+    return group.#monitoring;
   }
 
   /** The numbers of all current nodes. */
@@ -307,6 +314,7 @@ export abstract class NodeGroup implements AsyncDisposable {
     } finally {
       for (const name of this.host.nodes) this.topology.setUp(name, false);
       this.calls.failAll();
+      await this.#monitoring[Symbol.asyncDispose]();
     }
     await this.#onClosed();
   }

@@ -19,7 +19,9 @@ import {
 import { BadOptionError } from '../errors.ts';
 import type { AnyCluster } from './connect-cluster.ts';
 import { MetricsServer, parseMetricsAddress } from './metrics/metrics-server.ts';
+import { NodeMetrics } from './metrics/node-metrics.ts';
 import { behindOf, stateOf } from './metrics/node-state.ts';
+import { loadPrometheus } from './metrics/prometheus.ts';
 import {
   addressesOf,
   CLUSTER,
@@ -30,7 +32,7 @@ import {
   transportOf,
   warnOfInsecurity,
 } from './network/network-options.ts';
-import type { NodeGroupOptions } from './node-group.ts';
+import { NodeGroup, type NodeGroupOptions } from './node-group.ts';
 import { PROTOCOLS, type ProtocolName } from './protocols.ts';
 import { type GroupOptions, groupOptionsOf, type ThreadOptions } from './start-on-threads.ts';
 import { startWithin } from './start-within.ts';
@@ -143,14 +145,14 @@ export async function startMember<Group extends AnyCluster>(
     openTransport: (warn) => openTransport(transport, threads, warn),
   });
   warnOfInsecurity(options);
-  let metrics: MetricsServer | undefined;
   const group = groupOptionsOf(options);
   let lastWait: Error | undefined;
   const onWarning = (warning: Error): void => {
     if (isSynodError(warning) && warning.code === 'SYNOD_WAITING') lastWait = warning;
     group.onWarning?.(warning);
   };
-  const member = make(host, { ...group, onWarning }, async () => metrics?.[Symbol.asyncDispose]());
+  const member = make(host, { ...group, onWarning }, async () => {});
+  const monitoring = NodeGroup.monitoringOf(member);
   const watched = {
     state: () => stateOf(member, node),
     behind: behindOf(member, node),
@@ -161,10 +163,15 @@ export async function startMember<Group extends AnyCluster>(
     },
     dataDir,
   };
+  monitoring.flushTimes = () => threads.flushTimes;
+  monitoring.memberState = watched.state;
   try {
     // Open the metrics server first, so that operators can monitor the node while it starts.
     if (options.listenMetrics !== undefined)
-      metrics = await MetricsServer.open(options.listenMetrics, watched);
+      monitoring.server = await MetricsServer.open(
+        options.listenMetrics,
+        new NodeMetrics(await loadPrometheus(), watched),
+      );
   } catch (error) {
     await member[Symbol.asyncDispose]();
     throw error;

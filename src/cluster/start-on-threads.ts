@@ -10,7 +10,7 @@ import { BadOptionError } from '../errors.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { TraceFile } from '../traces/trace-file.ts';
 import { closeBeforeExit } from './before-exit.ts';
-import type { NodeGroup, NodeGroupOptions } from './node-group.ts';
+import { NodeGroup, type NodeGroupOptions } from './node-group.ts';
 import { RESTARTS_MAX } from './restarter.ts';
 
 /** Options for nodes that run on worker threads: storage, resource limits, tracing and the random seed. */
@@ -141,6 +141,7 @@ export async function startOnThreads<Group extends NodeGroup>(
       ...(seed === undefined ? {} : { seed }),
     });
     const group = makeGroup(host, groupOptionsOf(events), clear);
+    NodeGroup.monitoringOf(group).flushTimes = () => host.flushTimes;
     try {
       await start(group);
     } catch (error) {

@@ -26,6 +26,7 @@ import { releaseAbandonedWatches } from './reconcile/abandoned-watches.ts';
 import { type Reconciled, reconcile } from './reconcile/reconcile.ts';
 import { forRetry, withoutError } from './resumption.ts';
 import type { SavedInstance } from './saved-machine.ts';
+import { type MonitorHost, StepMonitor } from './step-monitor.ts';
 
 /**
  * The size limit for snapshots of in-memory actors. They are not stored, but must fit into a frame to reach
@@ -44,7 +45,7 @@ export interface MachineEntry {
 }
 
 /** The services that an executor provides to its activations. */
-export interface ActivationHost extends Outgoing {
+export interface ActivationHost extends Outgoing, MonitorHost {
   readonly code: UserCode;
   readonly logic: LogicLocator;
   readonly data: UserData;
@@ -74,6 +75,7 @@ export class Activation implements InstanceOptions {
   readonly incarnation: string;
   readonly #host: ActivationHost;
   readonly #entry: MachineEntry | undefined;
+  readonly #monitor: StepMonitor;
   #instance: Instance | undefined;
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
@@ -97,6 +99,7 @@ export class Activation implements InstanceOptions {
     this.key = key;
     this.incarnation = incarnation;
     this.#host = host;
+    this.#monitor = new StepMonitor(key, host);
     this.#entry = host.machineNamed(key[0]);
     this.#version = this.#entry?.machine.version;
   }
@@ -165,6 +168,7 @@ export class Activation implements InstanceOptions {
    */
   step(delivery: Delivery, mode: StepMode, isObserved: boolean): boolean {
     this.#observations = isObserved ? [] : undefined;
+    this.#monitor.begin(delivery, this.#instance);
     if ('input' in delivery && this.#instance === undefined) {
       this.#instance = new Instance(this, delivery, mode);
       return true;
@@ -174,6 +178,7 @@ export class Activation implements InstanceOptions {
       if (this.#instance?.deliver(delivery, mode)) return true;
     }
     this.#observations = undefined;
+    this.#monitor.cancel();
     this.#host.report(['skipped', this.number]);
     return false;
   }
@@ -187,9 +192,16 @@ export class Activation implements InstanceOptions {
     this.#observations = isObserved ? [] : undefined;
     this.#eventType = this.#instance!.eventType(timer) ?? '';
     this.#firing = timer;
+    this.#monitor.begin(timer, this.#instance);
     if (this.#instance!.deliver(timer)) this.#reportState('fired', true);
+    else this.#monitor.cancel();
     this.#firing = undefined;
     this.#observations = undefined;
+  }
+
+  /** Notes that the step waits for the journal before {@link startHeld} continues it. */
+  suspendStep(): void {
+    this.#monitor.suspend();
   }
 
   finishStep(): void {
@@ -197,6 +209,7 @@ export class Activation implements InstanceOptions {
   }
 
   startHeld(isPartOfStep: boolean): void {
+    if (isPartOfStep) this.#monitor.resume();
     this.#instance?.startHeld(isPartOfStep);
   }
 
@@ -211,6 +224,7 @@ export class Activation implements InstanceOptions {
     const reservations = this.#instance?.reservations;
     const bytes = this.#host.data.packThrown(error);
     const timer = this.#firing && this.#operationOf(this.#firing);
+    this.#monitor.end();
     this.stop();
     this.#host.report([kind, this.number, bytes, lastChild, reservations, timer]);
   }
@@ -269,6 +283,7 @@ export class Activation implements InstanceOptions {
       this.failed(error);
       return;
     }
+    this.#monitor.noteArrived(input);
     this.#arrived ??= [];
     if (!this.#isOver) this.#arrived.push(input);
     this.#host.report(['arrived', this.number, this.incarnation, operation]);
@@ -411,6 +426,7 @@ export class Activation implements InstanceOptions {
       return;
     }
     if (kind !== 'loaded') instance.endStep();
+    this.#monitor.end();
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
     this.#host.report([kind, this.number, state]);

@@ -8,6 +8,7 @@ import { checkMigrations } from '../check-migrations.ts';
 import { UncaughtError } from '../errors.ts';
 import { ADAPTING, type Report, type ReportFrame, type Task, type TaskFrame } from '../executor-messages.ts';
 import type { UserCode } from '../machines-module.ts';
+import type { Sample } from '../measurements.ts';
 import type { ActorKey, ChildPath } from '../operations.ts';
 import { Queue } from '../queue.ts';
 import { noResponseTo, requesterOf } from '../responses.ts';
@@ -54,6 +55,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly isDurable: boolean;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
+  readonly clock: WorkerContext['clock'];
   readonly #context: WorkerContext;
   readonly #config: unknown;
   readonly #machines = new Map<string, MachineEntry>();
@@ -63,6 +65,8 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Activations whose promises are held back until the journal is durable up to `sequence`. */
   readonly #held = new Queue<{ readonly activation: Activation; readonly sequence: number }>();
   #reports: Report[] = [];
+  /** Observations for the metrics. They are posted with the next reports. */
+  readonly #samples: Sample[] = [];
   /**
    * Buffers the events sent during a step. They must reach the shard together with the step's result, or they
    * could be sent twice.
@@ -90,6 +94,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.isDurable = isDurable;
     this.alarm = context.alarm;
     this.timeMs = context.timeMs;
+    this.clock = context.clock;
     this.code = code;
     this.logic = new LogicLocator(code.exported);
     this.versions = new DeployedVersions(code, (...earlier) => this.report(['earlierVersion', ...earlier]));
@@ -138,6 +143,10 @@ export class Executor implements WorkerProgram, ActivationHost {
   report(report: Report): void {
     this.#reports.push(report);
     this.#schedule();
+  }
+
+  sample(sample: Sample): void {
+    this.#samples.push(sample);
   }
 
   /**
@@ -194,6 +203,7 @@ export class Executor implements WorkerProgram, ActivationHost {
 
   #post(): void {
     if (this.#reports.length === 0) return;
+    if (this.#samples.length > 0) this.#reports.push(['samples', this.#samples.splice(0)]);
     this.#context.post(pack([this.#run, this.#reports] satisfies ReportFrame));
     this.#reports = [];
   }
@@ -213,6 +223,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#activations.delete(load.previous ?? 0);
       const activation = new Activation(number, load, this);
       this.#activations.set(number, activation);
+      if (load.retry !== undefined) this.sample(['operator', load.key[0]]);
       return this.#inStep(activation, 0, [], () => {
         activation.load(load, previous);
         return true;
@@ -303,6 +314,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const { held } = activation;
     if (held === 'others') {
       this.#suspended = { delivery, sent: this.#sentInStep! };
+      activation.suspendStep();
       return this.#isDurableUpTo(sequence);
     }
     activation.finishStep();

@@ -95,7 +95,7 @@ export class InstanceTimers {
   }
 
   /** Returns the timer with this number, or undefined if it has fired or was cancelled. */
-  find(number: number): Pick<Timer, 'scheduled' | 'fire'> | undefined {
+  find(number: number): Pick<Timer, 'scheduled' | 'fire' | 'dueMs'> | undefined {
     for (const timer of this.#timers.values()) if (timer.number === number) return timer;
     return undefined;
   }

@@ -254,6 +254,10 @@ export class Instance implements EventGate, KnownChildren {
     return 'event' in input ? input.event.type : this.#timers?.find(input.timer)?.scheduled.event.type;
   }
 
+  dueMsOf(timer: number): number | undefined {
+    return this.#timers?.find(timer)?.dueMs;
+  }
+
   /** Notes that the last step will not be rolled back. */
   endStep(): void {
     this.#numbers.endStep();

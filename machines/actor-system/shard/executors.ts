@@ -58,6 +58,10 @@ export class Executors {
     });
   }
 
+  get run(): number {
+    return this.#run;
+  }
+
   get durable(): number {
     return this.#durable;
   }

@@ -2,7 +2,15 @@ import type { Address, Received } from '../../../actors/core/address.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import { sizeMark } from '../../shared/limits.ts';
-import type { Inquire, Inquired, Inquiries, Inquiry, InquiryResult } from '../inquiries.ts';
+import type {
+  Inquire,
+  Inquired,
+  Inquiries,
+  Inquiry,
+  InquiryResult,
+  Measure,
+  Measured,
+} from '../inquiries.ts';
 import type { List, Listed } from '../messages.ts';
 import type { ActorKey } from '../operations.ts';
 import { describeRecord } from './descriptions.ts';
@@ -62,8 +70,9 @@ export class InquiryServer {
     };
   }
 
-  inquire({ id, inquiry, from }: Received<Inquire>): void {
-    this.#wait(inquiry, (result) => this.#send(from, id, inquiry, result));
+  inquire({ id, inquiry, from }: Received<Inquire | Measure>): void {
+    if (inquiry[0] === 'measure') this.#measure(from, id);
+    else this.#wait(inquiry, (result) => this.#send(from, id, inquiry, result));
   }
 
   /** Serves the clients of earlier releases. */
@@ -86,6 +95,13 @@ export class InquiryServer {
   /** Responds to the inquiries that no longer have to wait. Called on every turn. */
   advance(): void {
     for (const waiting of this.#waiting) if (this.#hasCaughtUp(waiting)) this.#finish(waiting);
+  }
+
+  #measure(to: Address, id: number): void {
+    const { metrics, repair, transaction } = this.#parts;
+    const groups = repair.isBuilt ? this.#handlers.groups({}) : undefined;
+    const measurement = { ...metrics.measure(this.#parts), groups };
+    transaction.send<Measured>(to, { type: 'measured', id, measurement });
   }
 
   #wait(inquiry: Inquiry, respond: Waiting['respond']): void {

@@ -62,6 +62,7 @@ export class MailboxEntries {
   readonly #unwritten = new Set<Entry>();
   #processed: number[] = [];
   #last = 0;
+  #size = 0;
 
   /** @param expect Called with each caller that is waiting for a stored entry. */
   constructor(journal: JournalView, expect?: (caller: Caller) => void) {
@@ -72,6 +73,7 @@ export class MailboxEntries {
       const mailbox = this.recovered.get(uniqueName(key)) ?? { key, sequences: [], isStopped: false };
       this.recovered.set(uniqueName(key), mailbox);
       this.#last = Number(sequence);
+      this.#size += 1;
       mailbox.sequences.push(this.#last);
       if (kind === 'start' || kind === 'stop') mailbox.isStopped = kind === 'stop';
       if (caller !== undefined) expect?.(caller);
@@ -98,8 +100,14 @@ export class MailboxEntries {
     return this.#last;
   }
 
+  /** The number of entries in all mailboxes. */
+  get size(): number {
+    return this.#size;
+  }
+
   create(operation: Operation, caller?: Caller, incarnation?: string, afterTimersMs?: number): Entry {
     const entry = { sequence: ++this.#last, operation, caller, incarnation, afterTimersMs, isStored: false };
+    this.#size += 1;
     // Subscriptions do not survive a restart of the shard, so they are not stored.
     if (operation[0] !== 'subscribe') this.#unwritten.add(entry);
     return entry;
@@ -111,6 +119,7 @@ export class MailboxEntries {
   }
 
   delete(entry: Entry): void {
+    this.#size -= 1;
     this.#unwritten.delete(entry);
     if (entry.isStored) this.#processed.push(entry.sequence);
   }

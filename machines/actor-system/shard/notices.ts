@@ -2,6 +2,7 @@ import type { JournalView } from '../../../actors/storage/journal.ts';
 import type { DeadLetterReason } from '../dead-letters.ts';
 import { NoticesDroppedError } from '../errors.ts';
 import type { DeadLetterPage } from '../inquiries.ts';
+import { Totals } from '../measurements.ts';
 import { type NewNotices, type Notice, type NoticePage, SYSTEM } from '../messages.ts';
 import { bytesOf, detached, isEvent, isInput, type Operation } from '../operations.ts';
 import { Queue } from '../queue.ts';
@@ -33,6 +34,8 @@ export class Notices {
   #isDropping = false;
   /** The number of dead letters since the shard started. */
   deadLetters = 0;
+  /** The same number by reason. */
+  readonly totals: Totals = new Totals();
 
   /** @param origin If the log is new, its numbering starts after this number. */
   constructor(
@@ -64,6 +67,7 @@ export class Notices {
     // A response is no longer needed once its invocation has ended.
     if (reason !== 'threw' && isResponse(operation)) return;
     this.deadLetters += 1;
+    this.totals.increment('deadLetters', reason);
     this.add(['deadLetter', detached(operation), reason, Math.floor(this.#timeMs())]);
   }
 

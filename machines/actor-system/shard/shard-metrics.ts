@@ -1,9 +1,51 @@
+import { type Measurement, type Sample, Totals } from '../measurements.ts';
+import type { Directory } from './directory.ts';
+import type { Executors } from './executors.ts';
+import type { MailboxEntries } from './mailbox-entries.ts';
+import type { Notices } from './notices.ts';
+
+interface MeasuredParts {
+  readonly directory: Directory;
+  readonly entries: MailboxEntries;
+  readonly executors: Executors;
+  readonly notices: Notices;
+  readonly timeMs: () => number;
+}
+
 /** Counts what the actors of a shard have done since the shard started. */
 export class ShardMetrics {
-  /** The number of processed events, by machine. */
-  readonly events: Map<string, number> = new Map();
+  readonly #totals = new Totals();
+  #epoch: string | undefined;
 
   noteEvent(machine: string): void {
-    this.events.set(machine, (this.events.get(machine) ?? 0) + 1);
+    this.#totals.increment('events', machine);
+  }
+
+  noteFailure(machine: string, willRestart: boolean): void {
+    this.#totals.increment('failures', machine);
+    if (willRestart) this.#totals.increment('restart', machine);
+  }
+
+  noteSamples(samples: readonly Sample[]): void {
+    for (const sample of samples) {
+      if (sample.length === 3) this.#totals.observe(...sample);
+      else this.#totals.increment(...sample);
+    }
+  }
+
+  measure({ directory, entries, executors, notices, timeMs }: MeasuredParts): Omit<Measurement, 'groups'> {
+    this.#epoch ??= `${executors.run} ${timeMs()}`;
+    let mailboxDepthMax = 0;
+    for (const { mailbox, parked } of directory.all)
+      mailboxDepthMax = Math.max(mailboxDepthMax, mailbox.length + (parked?.length ?? 0));
+    for (const { sequences } of entries.recovered.values())
+      mailboxDepthMax = Math.max(mailboxDepthMax, sequences.length);
+    return {
+      epoch: this.#epoch,
+      totals: [...this.#totals.all, ...notices.totals.all],
+      inMemory: directory.size,
+      mailboxDepth: entries.size,
+      mailboxDepthMax,
+    };
   }
 }

@@ -66,6 +66,9 @@ export class Supervisor {
       case 'warning':
         warn(new SynodError(report[1], report[2]));
         return;
+      case 'samples':
+        this.#parts.metrics.noteSamples(report[1]);
+        return;
       case 'arrived':
         this.#addInput(report[3], report[1], report[2]);
         return;
@@ -217,6 +220,7 @@ export class Supervisor {
       if (!(restarts && (kind === 'timer' || kind === 'outcome'))) notices.deadLetter(operation, 'threw');
       rejectRequest(this.#parts, operation, 'failed', error);
     }
+    this.#parts.metrics.noteFailure(actor.key[0], restarts);
     notices.add(['failed', actor.key, error, restarts]);
     directory.noteChanged(actor);
     if (restarts) {

@@ -5,6 +5,7 @@ import type {
   Inquiry,
   InquiryKind,
   InquiryResult,
+  Measured,
 } from '../../../machines/actor-system/inquiries.ts';
 import type { Counted } from '../../../machines/actor-system/messages.ts';
 import type { Gateway } from '../../client/gateway.ts';
@@ -27,7 +28,7 @@ export interface LiveShardOptions {
   readonly node: string;
   readonly gateway: Gateway;
   readonly calls: CallScope;
-  readonly requests: Requests<Inquired | Counted>;
+  readonly requests: Requests<Inquired | Counted | Measured>;
   readonly session: ShardSession;
 }
 

@@ -1,23 +1,30 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { parseAddress } from '../../../actors/network/tls/credentials.ts';
 import { listenAt } from '../../../actors/network/transports/tcp-transport.ts';
 import { isError } from '../../../actors/support/realms.ts';
-import { NodeMetrics, type WatchedNode } from './node-metrics.ts';
-import { loadPrometheus } from './prometheus.ts';
+import type { Registry } from './prometheus.ts';
 
 /** Parses `host:port`, or a bare port on the loopback interface. Returns undefined for any other input. */
 export function parseMetricsAddress(address: string): { host: string; port: number } | undefined {
   return parseAddress(/^\d+$/.test(address) ? `127.0.0.1:${address}` : address);
 }
 
-/** Serves `/health` and `/metrics` for a node over HTTP. */
+/** The metrics and the health of a node or an actor system. */
+export interface ServedMetrics extends Partial<Disposable> {
+  readonly registry: Registry;
+  /** Updates the registry and returns its content. */
+  text(): Promise<string>;
+  /** Resolves with the reason why the health check fails, if it does. */
+  problem(): Promise<string | undefined>;
+}
+
+/** Serves `/health` and `/metrics` over HTTP. */
 export class MetricsServer implements AsyncDisposable {
   readonly #server: Server;
-  readonly #node: WatchedNode;
-  readonly #metrics: NodeMetrics;
+  readonly #metrics: ServedMetrics;
 
-  private constructor(node: WatchedNode, metrics: NodeMetrics) {
-    this.#node = node;
+  private constructor(metrics: ServedMetrics) {
     this.#metrics = metrics;
     this.#server = createServer((request, response) => {
       this.#respond(request, response).catch((error: unknown) => {
@@ -26,23 +33,34 @@ export class MetricsServer implements AsyncDisposable {
       });
     });
     // The server must not keep the process alive after the node has stopped.
-    this.#server.unref();
+    this.#server.unref().on('connection', (socket) => socket.unref());
   }
 
   /** @throws AddressError if the server cannot listen on the address. */
-  static async open(address: string, node: WatchedNode): Promise<MetricsServer> {
-    const metrics = new MetricsServer(node, new NodeMetrics(await loadPrometheus(), node));
+  static async open(address: string, served: ServedMetrics): Promise<MetricsServer> {
+    const metrics = new MetricsServer(served);
     try {
       await listenAt(metrics.#server, address, parseMetricsAddress(address));
     } catch (error) {
-      metrics.#metrics[Symbol.dispose]();
+      served[Symbol.dispose]?.();
       throw error;
     }
     return metrics;
   }
 
+  get registry(): Registry {
+    return this.#metrics.registry;
+  }
+
+  /** The `host:port` on which the server listens, or undefined once it is closed. */
+  get address(): string | undefined {
+    const bound = this.#server.address() as AddressInfo | null;
+    if (bound === null) return undefined;
+    return `${bound.family === 'IPv6' ? `[${bound.address}]` : bound.address}:${bound.port}`;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#metrics[Symbol.dispose]();
+    this.#metrics[Symbol.dispose]?.();
     this.#server.closeAllConnections();
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
@@ -52,13 +70,13 @@ export class MetricsServer implements AsyncDisposable {
     if (method !== 'GET' && method !== 'HEAD') {
       response.writeHead(405, { allow: 'GET, HEAD' }).end();
     } else if (path === '/health') {
-      const { problem: reason } = await this.#node.state();
+      const reason = await this.#metrics.problem();
       const body = reason === undefined ? { health: true } : { health: false, reason };
       response.writeHead(reason === undefined ? 200 : 503, { 'content-type': 'application/json' });
       response.end(`${JSON.stringify(body)}\n`);
     } else if (path === '/metrics') {
       const text = await this.#metrics.text();
-      response.writeHead(200, { 'content-type': this.#metrics.contentType }).end(text);
+      response.writeHead(200, { 'content-type': this.registry.contentType }).end(text);
     } else {
       response.writeHead(404, { 'content-type': 'text/plain' }).end('not found. Use /health or /metrics\n');
     }

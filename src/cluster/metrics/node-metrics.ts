@@ -4,10 +4,17 @@ import { expiryOf } from '../../../actors/network/tls/certificate-checks.ts';
 import { CertificateStore } from '../../../actors/network/tls/certificate-store.ts';
 import type { TransportSettings } from '../../../actors/network/transports/open-transport.ts';
 import { realClock } from '../../../actors/platform/real-time.ts';
-import { FLUSH_BOUNDS_MS, type FlushTimes } from '../../../actors/storage/disk/flush-times.ts';
+import type { FlushTimes } from '../../../actors/storage/disk/flush-times.ts';
 import { folderSize } from './folder-size.ts';
+import { FLUSH_SECONDS, flushesOf } from './histograms.ts';
 import type { NodeState } from './node-state.ts';
-import type { Counter, Gauge, MetricValues, PrometheusLibrary, Registry } from './prometheus.ts';
+import {
+  type Counter,
+  type Gauge,
+  type PrometheusLibrary,
+  processMetricsOf,
+  type Registry,
+} from './prometheus.ts';
 import { Sampler } from './sampler.ts';
 
 /** The sources of metrics for a node that runs in this process. */
@@ -24,20 +31,15 @@ export interface WatchedNode {
   readonly transport: TransportSettings;
 }
 
-const FLUSH_SECONDS = 'synod_flush_seconds';
-
 /** A node whose thread is blocked does not report its traffic; the other metrics are served without it. */
 const TRAFFIC_MS_MAX = 1000;
-
-/** Process metrics are shared by all nodes in the process. */
-let processMetrics: Registry | undefined;
 
 /**
  * Collects a node's metrics in Prometheus format. A scrape reads only local state, and omits unknown values.
  */
 export class NodeMetrics implements Disposable {
+  readonly registry: Registry;
   readonly #node: WatchedNode;
-  readonly #all: Registry;
   readonly #own: Registry;
   readonly #gauges: Readonly<Record<keyof ReturnType<typeof gaugesOf>, Gauge>>;
   readonly #members: Gauge;
@@ -49,10 +51,6 @@ export class NodeMetrics implements Disposable {
 
   constructor(library: PrometheusLibrary, node: WatchedNode) {
     const { Registry, Gauge, Counter } = library;
-    if (processMetrics === undefined) {
-      processMetrics = new Registry();
-      library.collectDefaultMetrics({ register: processMetrics });
-    }
     this.#node = node;
     this.#own = new Registry();
     const registers = [this.#own];
@@ -83,11 +81,11 @@ export class NodeMetrics implements Disposable {
       registers,
     });
     this.#own.registerMetric({ name: FLUSH_SECONDS, get: async () => flushesOf(node.flushTimes) });
-    this.#all = Registry.merge([this.#own, processMetrics]);
+    this.registry = Registry.merge([this.#own, processMetricsOf(library)]);
   }
 
-  get contentType(): string {
-    return this.#all.contentType;
+  async problem(): Promise<string | undefined> {
+    return (await this.#node.state()).problem;
   }
 
   async text(): Promise<string> {
@@ -115,7 +113,7 @@ export class NodeMetrics implements Disposable {
       this.#expiry.set({ file }, expiryMs / 1000);
     setTotal(this.#clientMessages, traffic?.answers);
     setTotal(this.#framesLost, traffic?.framesLost);
-    return this.#all.metrics();
+    return this.registry.metrics();
   }
 
   [Symbol.dispose](): void {
@@ -161,24 +159,4 @@ function set(gauge: Gauge, value: number | undefined): void {
 function setTotal(counter: Counter, total: number | undefined): void {
   counter.remove();
   if (total !== undefined) counter.inc(total);
-}
-
-function flushesOf(times: FlushTimes | undefined): MetricValues {
-  const metric = {
-    name: FLUSH_SECONDS,
-    help: 'Duration of journal flushes',
-    type: 'histogram',
-  } as const;
-  if (times === undefined) return { ...metric, values: [] };
-  const bucket = `${FLUSH_SECONDS}_bucket`;
-  const values: MetricValues['values'][number][] = [];
-  let count = 0;
-  for (const [index, boundMs] of [...FLUSH_BOUNDS_MS, Number.POSITIVE_INFINITY].entries()) {
-    count += times[index] ?? 0;
-    const le = boundMs === Number.POSITIVE_INFINITY ? '+Inf' : boundMs / 1000;
-    values.push({ metricName: bucket, labels: { le }, value: count });
-  }
-  values.push({ metricName: `${FLUSH_SECONDS}_sum`, labels: {}, value: (times.at(-1) ?? 0) / 1000 });
-  values.push({ metricName: `${FLUSH_SECONDS}_count`, labels: {}, value: count });
-  return { ...metric, values };
 }

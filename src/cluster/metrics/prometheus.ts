@@ -14,6 +14,8 @@ export interface Registry {
   metrics(): Promise<string>;
   /** Registers a custom metric: any object with a name and a `get` method. */
   registerMetric(metric: { readonly name: string; get(): Promise<MetricValues> }): void;
+  getSingleMetric(name: string): unknown;
+  removeSingleMetric(name: string): void;
 }
 
 interface MetricSettings {
@@ -40,12 +42,17 @@ export interface Counter {
 export interface MetricValues {
   readonly name: string;
   readonly help: string;
-  readonly type: 'histogram';
-  readonly values: readonly {
-    readonly metricName: string;
-    readonly labels: Readonly<Record<string, string | number>>;
-    readonly value: number;
-  }[];
+  readonly type: 'counter' | 'gauge' | 'histogram';
+  readonly values: readonly MetricValue[];
+}
+
+export type Labels = Readonly<Record<string, string | number>>;
+
+export interface MetricValue {
+  /** The name of the series, if it differs from the name of the metric. */
+  readonly metricName?: string;
+  readonly labels: Labels;
+  readonly value: number;
 }
 
 /**
@@ -56,4 +63,15 @@ const LIBRARY = 'prom-client';
 
 export async function loadPrometheus(): Promise<PrometheusLibrary> {
   return (await import(LIBRARY)).default;
+}
+
+let processMetrics: Registry | undefined;
+
+/** Returns the metrics of this process, which all of its servers share. */
+export function processMetricsOf(library: PrometheusLibrary): Registry {
+  if (processMetrics === undefined) {
+    processMetrics = new library.Registry();
+    library.collectDefaultMetrics({ register: processMetrics });
+  }
+  return processMetrics;
 }

@@ -1,0 +1,59 @@
+import type { Clock } from '../../../actors/core/world.ts';
+import type { Sample } from '../measurements.ts';
+import type { ActorKey } from '../operations.ts';
+import { isLastResult } from '../retry/attempt.ts';
+import { ATTEMPT_ENDED } from '../retry/attempt-host.ts';
+import type { Input, Instance } from './instance.ts';
+
+export interface MonitorHost {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly timeMs: () => number;
+  sample(sample: Sample): void;
+}
+
+/** Measures the steps of an activation. */
+export class StepMonitor {
+  readonly #machine: string;
+  readonly #host: MonitorHost;
+  /** When the current step began or resumed. Undefined between steps. */
+  #sinceMs: number | undefined;
+  /** How long the current step ran before it was suspended. */
+  #spentMs = 0;
+
+  constructor([machine]: ActorKey, host: MonitorHost) {
+    this.#machine = machine;
+    this.#host = host;
+  }
+
+  begin(delivery: Input | { readonly input: unknown }, instance: Instance | undefined): void {
+    const dueMs = 'timer' in delivery ? instance?.dueMsOf(delivery.timer) : undefined;
+    if (dueMs !== undefined)
+      this.#host.sample(['lateness', this.#machine, Math.max(0, this.#host.timeMs() - dueMs)]);
+    this.#spentMs = 0;
+    this.resume();
+  }
+
+  suspend(): void {
+    this.#spentMs = this.#host.clock.now() - this.#sinceMs!;
+  }
+
+  resume(): void {
+    this.#sinceMs = this.#host.clock.now();
+  }
+
+  /** Discards a step whose event had no receiver. */
+  cancel(): void {
+    this.#sinceMs = undefined;
+  }
+
+  end(): void {
+    if (this.#sinceMs === undefined) return;
+    this.#host.sample(['processing', this.#machine, this.#spentMs + this.#host.clock.now() - this.#sinceMs]);
+    this.#sinceMs = undefined;
+  }
+
+  noteArrived(input: Input): void {
+    if ('event' in input && input.event.type === ATTEMPT_ENDED && !isLastResult(input.event))
+      this.#host.sample(['attempt', this.#machine]);
+  }
+}

@@ -1,0 +1,84 @@
+import type { GroupCount } from './summary.ts';
+
+/** The upper bounds of the buckets of each histogram, in milliseconds. Nodes and clients must agree on them. */
+export const BOUNDS_MS = {
+  processing: [0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1000, 5000],
+  lateness: [1, 5, 10, 25, 50, 100, 250, 500, 1000, 5000, 30_000, 300_000, 3_600_000],
+} as const;
+
+export type HistogramName = keyof typeof BOUNDS_MS;
+
+/** `operator` is a call of `retry`, `restart` a supervised restart, and `attempt` a repetition by `withRetry`. */
+export const RETRY_KINDS = ['operator', 'restart', 'attempt'] as const;
+
+export type RetryKind = (typeof RETRY_KINDS)[number];
+
+/** An observation that only an executor can make. */
+export type Sample =
+  | readonly [kind: HistogramName, machine: string, ms: number]
+  | readonly [kind: Exclude<RetryKind, 'restart'>, machine: string];
+
+export type TotalName = 'events' | 'failures' | 'deadLetters' | RetryKind | HistogramName;
+
+/**
+ * Values that only grow. A counter has one value. A histogram has a count for each bound, an overflow count and the
+ * sum. The label is the name of a machine, or the reason for a dead letter.
+ */
+export type Total = readonly [name: TotalName, label: string, values: readonly number[]];
+
+/** The metrics of one shard. */
+export interface Measurement {
+  /** Changes when the shard restarts or moves to another node, which resets its totals. */
+  readonly epoch: string;
+  readonly totals: readonly Total[];
+  /** Undefined while the index is being built. */
+  readonly groups: readonly GroupCount[] | undefined;
+  readonly inMemory: number;
+  readonly mailboxDepth: number;
+  readonly mailboxDepthMax: number;
+}
+
+/** A set of counters and histograms. */
+export class Totals {
+  readonly #values = new Map<TotalName, Map<string, number[]>>();
+
+  get all(): Total[] {
+    return [...this.#values].flatMap(([name, byLabel]) =>
+      Array.from(byLabel, ([label, values]): Total => [name, label, [...values]]),
+    );
+  }
+
+  /** Returns the values of a total by label. */
+  named(name: TotalName): ReadonlyMap<string, readonly number[]> {
+    return this.#values.get(name) ?? new Map();
+  }
+
+  increment(name: Exclude<TotalName, HistogramName>, label: string): void {
+    this.#valuesOf(name, label)[0]! += 1;
+  }
+
+  observe(name: HistogramName, label: string, ms: number): void {
+    const bounds = BOUNDS_MS[name];
+    const values = this.#valuesOf(name, label);
+    let bucket = 0;
+    while (bucket < bounds.length && ms > bounds[bucket]!) bucket += 1;
+    values[bucket]! += 1;
+    values[bounds.length + 1]! += ms;
+  }
+
+  /** Adds the growth of a total since it had the values `before`. */
+  add([name, label, values]: Total, before: readonly number[] = []): void {
+    const own = this.#valuesOf(name, label);
+    for (const index of own.keys()) own[index]! += Math.max(0, (values[index] ?? 0) - (before[index] ?? 0));
+  }
+
+  #valuesOf(name: TotalName, label: string): number[] {
+    const known = this.#values.get(name)?.get(label);
+    if (known !== undefined) return known;
+    const values = new Array<number>(
+      name in BOUNDS_MS ? BOUNDS_MS[name as HistogramName].length + 2 : 1,
+    ).fill(0);
+    this.#values.set(name, (this.#values.get(name) ?? new Map()).set(label, values));
+    return values;
+  }
+}

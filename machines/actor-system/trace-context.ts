@@ -1,0 +1,19 @@
+import type { Operation } from './operations.ts';
+
+/** The W3C trace context of a span. It is stored with operations and snapshots. */
+export type TraceContext = readonly [traceId: string, spanId: string, flags: number, state?: string];
+
+/** The context follows the fields of the longest operation, where earlier releases ignore it. */
+const TRACE_INDEX = 7;
+
+/** Returns the context of the span that caused an operation, if the operation is part of a trace. */
+export function traceOf(operation: Operation): TraceContext | undefined {
+  return (operation as readonly unknown[])[TRACE_INDEX] as TraceContext | undefined;
+}
+
+/** Returns a copy of an operation that carries a trace context, or the operation itself if there is none. */
+export function withTrace<Op extends Operation>(operation: Op, trace: TraceContext | undefined): Op {
+  if (trace === undefined) return operation;
+  const fields: readonly unknown[] = operation;
+  return [...Array.from({ length: TRACE_INDEX }, (_, index) => fields[index]), trace] as unknown as Op;
+}

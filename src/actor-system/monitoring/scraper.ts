@@ -1,0 +1,69 @@
+import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/dead-letters.ts';
+import { type Measurement, RETRY_KINDS, Totals } from '../../../machines/actor-system/measurements.ts';
+import type { Monitoring } from '../../cluster/metrics/monitoring.ts';
+import type { Scrape } from './metric-families.ts';
+
+export interface ScraperOptions extends Pick<Monitoring, 'flushTimes' | 'memberState'> {
+  readonly machines: readonly string[];
+  /** Resolves with the measurement of each shard, which is undefined if the shard does not respond in time. */
+  measure(): Promise<readonly (Measurement | undefined)[]>;
+}
+
+/**
+ * Collects the measurements of the shards. It accumulates their totals, because `rate()` would mistake the restart of
+ * one shard for a reset of the whole sum.
+ */
+export class Scraper {
+  readonly #options: ScraperOptions;
+  readonly #totals = new Totals();
+  /** The last totals of each shard. */
+  readonly #previous: { readonly epoch: string; readonly totals: Totals }[] = [];
+  #pending: Promise<Scrape> | undefined;
+
+  constructor(options: ScraperOptions) {
+    this.#options = options;
+    // `increase()` misses the first increment of a series that did not exist before.
+    for (const machine of options.machines)
+      for (const name of ['events', 'failures', ...RETRY_KINDS] as const)
+        this.#totals.add([name, machine, []]);
+    for (const reason of DEAD_LETTER_REASONS) this.#totals.add(['deadLetters', reason, []]);
+  }
+
+  /** Concurrent calls share one result, so that all metrics of a response describe the same moment. */
+  scrape(): Promise<Scrape> {
+    this.#pending ??= this.#scrape().finally(() => {
+      this.#pending = undefined;
+    });
+    return this.#pending;
+  }
+
+  async #scrape(): Promise<Scrape> {
+    const measured = await this.#measure();
+    for (const [shard, measurement] of measured?.entries() ?? [])
+      if (measurement !== undefined) this.#accumulate(shard, measurement);
+    const shards = measured?.every((measurement) => measurement !== undefined) ? measured : undefined;
+    const isUp = measured && shards !== undefined;
+    return { isUp, shards, totals: this.#totals, flushTimes: this.#options.flushTimes() };
+  }
+
+  /** Among the members of a cluster, only the leader measures, so that a sum over all members is correct. */
+  async #measure(): Promise<readonly (Measurement | undefined)[] | undefined> {
+    const { memberState, measure } = this.#options;
+    if (memberState === undefined) return measure();
+    const before = await memberState();
+    if (!before.leads) return undefined;
+    const measured = await measure();
+    const after = await memberState();
+    return after.leads && after.term === before.term ? measured : undefined;
+  }
+
+  #accumulate(shard: number, { epoch, totals }: Measurement): void {
+    const previous = this.#previous[shard]?.epoch === epoch ? this.#previous[shard].totals : undefined;
+    const current = new Totals();
+    for (const total of totals) {
+      this.#totals.add(total, previous?.named(total[0]).get(total[1]));
+      current.add(total);
+    }
+    this.#previous[shard] = { epoch, totals: current };
+  }
+}

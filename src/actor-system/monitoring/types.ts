@@ -1,0 +1,39 @@
+/** The methods of a prom-client `Registry` that Synod calls. The registry may come from any copy of prom-client. */
+export interface MetricsRegistry {
+  registerMetric(metric: never): void;
+  getSingleMetric(name: string): unknown;
+  removeSingleMetric(name: string): void;
+}
+
+/** Options for `registerMetrics`. */
+export interface RegisterMetricsOptions {
+  /** Labels to add to every series. Systems that share a registry need different labels. */
+  readonly labels?: Readonly<Record<string, string>>;
+}
+
+/** The option that serves the metrics of an actor system. */
+export interface ListenMetricsOptions {
+  /**
+   * The address on which to serve `/health` and Prometheus `/metrics`: `host:port`, or a bare port on the loopback
+   * interface. With port 0, `metricsAddress` has the port that was chosen. Disabled by default. The endpoints have no
+   * authentication.
+   */
+  readonly listenMetrics?: string | number;
+}
+
+/** The metrics of an actor system. */
+export interface ActorMetrics {
+  /** The `host:port` on which `listenMetrics` is served, or undefined without that option. */
+  readonly metricsAddress: string | undefined;
+  /**
+   * Adds the system's metrics to a prom-client registry, which collects them on each scrape. They are removed when the
+   * system closes or the returned function is called.
+   *
+   * @throws BadOptionError if the registry already has these metrics with the same labels.
+   *
+   * @example
+   * import { register } from 'prom-client';
+   * system.registerMetrics(register);
+   */
+  registerMetrics(registry: MetricsRegistry, options?: RegisterMetricsOptions): () => void;
+}
