@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { createActorSystem, SynodError } from 'synod';
+import { openInspector } from 'synod/inspector';
 import { startDemoProvider } from './demo-provider.ts';
 
 const { DATA = './data', PORT = '0', PAYMENTS_URL, PAYMENTS_TOKEN = 'demo' } = process.env;
@@ -12,6 +13,10 @@ const system = await createActorSystem<typeof import('./machines.ts')>({
   dataDir: DATA,
   config: { paymentsUrl: provider.url, paymentsToken: PAYMENTS_TOKEN },
 });
+
+// The inspector serves `synod actors --url`. Its URL is a secret that allows changing any order.
+const inspector = process.env.INSPECT ? await openInspector(system) : undefined;
+if (inspector !== undefined) console.error(`SYNOD_INSPECTOR_URL=${inspector.url}`);
 
 class BadRequest extends Error {}
 
@@ -77,6 +82,7 @@ server.listen(Number(PORT), '127.0.0.1', () => {
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.once(signal, async () => {
     server.close();
+    await inspector?.[Symbol.asyncDispose]();
     await system[Symbol.asyncDispose]();
     if ('server' in provider) provider.server.close();
   });

@@ -14,6 +14,9 @@ import type { Batch } from '../../../machines/replication/sessions/batch.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
 import type { NodeRecords } from './folder-copy.ts';
 
+/** The journal of a program, and the number of its last run. */
+export type ReplicatedJournal = JournalView & { readonly lastRun: number };
+
 interface Replica {
   readonly journal: JournalView;
   readonly state: ReplicatedState;
@@ -35,7 +38,7 @@ export function replicatedJournals(
   protocol: ProtocolName,
   nodes: readonly NodeRecords[],
   names: readonly string[],
-): Map<string, JournalView> {
+): Map<string, ReplicatedJournal> {
   const applications = names.map(
     (name) =>
       ({ name, module: import.meta.url, apply: applyToJournal, query: () => undefined }) as Application,
@@ -50,7 +53,12 @@ export function replicatedJournals(
   return new Map(
     names
       .filter((name) => runIn(state.reader(name)) > 0)
-      .map((name) => [name, new ReplicatedRecords(() => state.reader(name))]),
+      .map((name) => [
+        name,
+        Object.assign(new ReplicatedRecords(() => state.reader(name)), {
+          lastRun: runIn(state.reader(name)),
+        }),
+      ]),
   );
 }
 

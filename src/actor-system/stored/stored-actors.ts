@@ -6,10 +6,13 @@ import type { ActorKey } from '../../../machines/actor-system/operations.ts';
 import { ACTORS } from '../../../machines/actor-system/replicated.ts';
 import { readMachineRecords } from '../../../machines/actor-system/shard/machine-records.ts';
 import { type ActorRecord, ActorRecords } from '../../../machines/actor-system/shard/records.ts';
+import { UserData } from '../../../machines/actor-system/user-data.ts';
 import type { VersionHistory } from '../../../machines/actor-system/versions.ts';
 import { PROTOCOL_NAMES } from '../../cluster/protocols.ts';
 import { BadOptionError } from '../../errors.ts';
+import { ActorReader } from '../operating/actor-reader.ts';
 import { type CopyOptions, FolderCopy } from './folder-copy.ts';
+import { FolderShard } from './folder-shard.ts';
 import { replicatedJournals } from './replicated-journals.ts';
 
 export interface StoredActorsOptions extends CopyOptions {
@@ -20,6 +23,11 @@ export interface StoredActorsOptions extends CopyOptions {
 /** The actors of a data folder that is not in use. */
 export interface StoredActors extends AsyncDisposable {
   readonly shards: readonly StoredShard[];
+  /**
+   * Returns a reader for the actors of an application, by default those of the actor system.
+   * @throws BadOptionError if the folder has no such application.
+   */
+  reader(application?: string): ActorReader;
 }
 
 /** The actors of one thread of a durable system, or of one replicated application. */
@@ -82,6 +90,22 @@ export async function openStoredActors(
     if (journals.length === 0) throw notAnActorFolder(folder);
     return {
       shards: journals.map(([application, journal]) => new StoredShard(application, journal)),
+      reader(wanted = ACTORS) {
+        const shards = journals
+          .filter(([application]) => application === wanted)
+          .map(
+            ([, journal]) =>
+              new FolderShard({ journal, isReplicated: protocol !== undefined, nowMs: Date.now() }),
+          );
+        if (shards.length === 0) throw notAnActorFolder(folder);
+        const data = new UserData({
+          codecs: undefined,
+          strictData: false,
+          outgoing: { sent() {} },
+          warn() {},
+        });
+        return new ActorReader({ shards, data, machines: {} });
+      },
       [Symbol.asyncDispose]: () => copy[Symbol.asyncDispose](),
     };
   } catch (error) {

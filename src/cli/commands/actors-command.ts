@@ -11,9 +11,13 @@ import { ACTORS } from '../../../machines/actor-system/replicated.ts';
 import { type ActorsReport, checkActors } from '../../actor-system/stored/check-actors.ts';
 import { openStoredActors } from '../../actor-system/stored/stored-actors.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { jsonLine } from '../../tools/inspector/http.ts';
+import { addChangeCommands } from '../actors/change-commands.ts';
+import { addReadCommands } from '../actors/read-commands.ts';
+import type { Terminal } from '../actors/terminal.ts';
 import { nameOfInput, readInput } from '../input.ts';
 import { ActorsProgress } from '../output/actors-progress.ts';
-import { actorsJson, actorsReport } from '../output/actors-report.ts';
+import { actorsReport } from '../output/actors-report.ts';
 import { messageWithCode } from '../output/service-log.ts';
 
 interface CheckArguments {
@@ -24,11 +28,16 @@ interface CheckArguments {
   readonly json: boolean;
 }
 
-/** `synod actors`: commands for the stored actors of a data folder. */
-export function actorsCommand(setExitStatus: (status: number) => void): Command {
+/** `synod actors`: commands for the actors of a running system or of a data folder. */
+export function actorsCommand(
+  setExitStatus: (status: number) => void,
+  terminal: Terminal = process,
+): Command {
   const actors = new Command('actors')
-    .description('Work with the stored actors of a data folder.')
+    .description('Find, explain and repair actors, or check them before a deploy.')
     .exitOverride();
+  addReadCommands({ parent: actors, terminal, setExitStatus });
+  addChangeCommands({ parent: actors, terminal, setExitStatus });
   actors
     .command('check')
     .description('List the actors that a new machines module would strand or change. Changes nothing.')
@@ -58,7 +67,7 @@ async function check(options: CheckArguments): Promise<number> {
       );
     return await interruptible(async (signal) => {
       const report = await checkFolder(options.data, provided, signal);
-      process.stdout.write(options.json ? actorsJson(report) : actorsReport(report));
+      process.stdout.write(options.json ? jsonLine(report) : actorsReport(report));
       return report.stranded === 0 ? EXIT_OK : EXIT_FAILED;
     });
   } catch (error) {

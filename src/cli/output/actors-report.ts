@@ -23,11 +23,6 @@ export function actorsReport(report: ActorsReport): string {
   return lines.map((line) => `${revealed(line, escaped)}\n`).join('');
 }
 
-/** Formats the result as one line of JSON, with control and invisible characters escaped. */
-export function actorsJson(report: ActorsReport): string {
-  return `${revealed(JSON.stringify(report), escaped)}\n`;
-}
-
 function section(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : [title, ...lines, ''];
 }

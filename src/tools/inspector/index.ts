@@ -7,6 +7,7 @@ import type { NodeGroup } from '../../cluster/node-group.ts';
 import { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import { BadOptionError } from '../../errors.ts';
 import { actorPrompt, pagePrompt } from '../shell/page-prompt.ts';
+import { ApiRoutes } from './api/routes.ts';
 import { liveClusterSession } from './live-cluster-session.ts';
 import { LiveSession } from './live-session.ts';
 import { viewOf } from './protocol-views.ts';
@@ -21,8 +22,9 @@ export type InspectedSystem = NodeGroup | { readonly cluster: Cluster };
 /**
  * Starts a web server that shows the statecharts of a running system and lets you inject faults. Open the
  * `url` of the result in a browser. Disposing of the result stops the server and leaves the system running.
+ * For an actor system, the server also has the HTTP API that `synod actors --url` uses.
  * @param system A cluster or an actor system.
- * @param options The address to listen on. Defaults to a free port on 127.0.0.1.
+ * @param options The address to listen on, by default a free port on 127.0.0.1, and who may use it.
  * @throws BadOptionError if `system` or an option is invalid.
  * @example
  * ```ts
@@ -34,7 +36,12 @@ export async function openInspector(
   system: InspectedSystem,
   options: InspectorOptions = {},
 ): Promise<InspectorServer> {
-  return InspectorServer.open(await sessionOf(system), options);
+  return InspectorServer.open(await sessionOf(system), options, apiOf(system));
+}
+
+function apiOf(system: InspectedSystem): ApiRoutes | undefined {
+  if (system instanceof ReplicatedActorSystem) return new ApiRoutes(ReplicatedActorSystem.actorsOf(system));
+  return system instanceof ActorSystem ? new ApiRoutes(ActorSystem.actorsOf(system)) : undefined;
 }
 
 async function sessionOf(system: InspectedSystem): Promise<LiveSession> {

@@ -1,0 +1,147 @@
+import { nextTurn } from '../../../actors/platform/real-time.ts';
+import type { JournalView } from '../../../actors/storage/journal.ts';
+import type {
+  DeadLetterPage,
+  Inquiries,
+  InquiryKind,
+  InquiryResult,
+  ListCursor,
+} from '../../../machines/actor-system/inquiries.ts';
+import type { Notice } from '../../../machines/actor-system/messages.ts';
+import { type ActorKey, uniqueName } from '../../../machines/actor-system/operations.ts';
+import { describeRecord } from '../../../machines/actor-system/shard/descriptions.ts';
+import { readHistory } from '../../../machines/actor-system/shard/histories.ts';
+import { type IndexProgress, newGroup } from '../../../machines/actor-system/shard/index/index-records.ts';
+import { pageOf, readPage, type Scanned } from '../../../machines/actor-system/shard/index/index-scans.ts';
+import { MailboxEntries } from '../../../machines/actor-system/shard/mailbox-entries.ts';
+import {
+  type ActorRecord,
+  ActorRecords,
+  fitsJournal,
+  readTable,
+  readValue,
+  TABLES,
+} from '../../../machines/actor-system/shard/records.ts';
+import {
+  type GroupCount,
+  groupMatcher,
+  type SummaryFilter,
+  summaryOfStored,
+} from '../../../machines/actor-system/summary.ts';
+import type { CallLimits } from '../call-limits.ts';
+import type { InquiredShard } from '../operating/actor-reader.ts';
+import type { ReplicatedJournal } from './replicated-journals.ts';
+
+/** The settings of the system are not stored, so the history shows everything that is. */
+const WHOLE_HISTORY = { eventsMax: Number.POSITIVE_INFINITY, payloads: true };
+const PAGE_NOTICES_MAX = 1000;
+
+export interface FolderShardOptions {
+  readonly journal: JournalView & Partial<Pick<ReplicatedJournal, 'lastRun'>>;
+  readonly isReplicated: boolean;
+  /** The entry time of actors that were stored without one. */
+  readonly nowMs: number;
+}
+
+/** Responds to inquiries from the journal of a shard that is not running. */
+export class FolderShard implements InquiredShard {
+  readonly #options: FolderShardOptions;
+  readonly #records: ActorRecords;
+  /** Without a complete index, as in formats 4 to 6, summaries are derived from the actors' records. */
+  readonly #isIndexed: boolean;
+  readonly #handlers: Inquiries;
+  #allGroups: readonly GroupCount[] | undefined;
+
+  constructor(options: FolderShardOptions) {
+    const { journal, isReplicated, nowMs } = options;
+    const progress = readValue<IndexProgress>(journal.get([TABLES.indexed]));
+    this.#options = options;
+    this.#records = new ActorRecords(journal);
+    // During a rolling upgrade, the last leader may have been a release that does not maintain the index.
+    this.#isIndexed =
+      progress?.isBuilt === true && !progress.position && (journal.lastRun ?? progress.run) === progress.run;
+    this.#handlers = {
+      list: (filter, from, countMax) => {
+        if (!this.#isIndexed) return pageOf(this.#scan(from), filter, countMax);
+        const groups = this.#groups(filter).map(([machine, status, state, count]) => ({
+          ...newGroup(machine, status, state),
+          count,
+        }));
+        return readPage({ journal, groups, isReplicated }, filter, from, countMax);
+      },
+      groups: (filter) => this.#groups(filter),
+      describe: (key) => {
+        const record = this.#record(key);
+        if (record === undefined) return null;
+        return describeRecord(record, {
+          summary: this.#isIndexed ? this.#records.summary(key) : undefined,
+          isStranded: this.#records.strandedIn(key) !== undefined,
+          mailboxDepth: new MailboxEntries(journal).recovered.get(uniqueName(key))?.sequences.length ?? 0,
+          nowMs,
+        });
+      },
+      history: (key, from) => {
+        const record = this.#record(key);
+        return record === undefined ? null : readHistory(journal, key, record, from, WHOLE_HISTORY);
+      },
+      deadLetters: (from) => this.#deadLetters(from),
+    };
+  }
+
+  async inquire<Kind extends InquiryKind>(
+    { signal }: CallLimits,
+    kind: Kind,
+    ...parameters: Parameters<Inquiries[Kind]>
+  ): Promise<InquiryResult<Kind>> {
+    // Reads are synchronous, so signals would otherwise not be handled during a long listing.
+    await nextTurn();
+    signal?.throwIfAborted();
+    return (this.#handlers[kind] as (...values: unknown[]) => InquiryResult<Kind>)(...parameters);
+  }
+
+  #record(key: ActorKey): ActorRecord | undefined {
+    return fitsJournal(key, this.#options.isReplicated) ? this.#records.actor(key)?.record : undefined;
+  }
+
+  #groups(filter: SummaryFilter): GroupCount[] {
+    this.#allGroups ??= this.#isIndexed
+      ? Array.from(readTable<GroupCount>(this.#options.journal, TABLES.group), ([, group]) => group)
+      : this.#derivedGroups();
+    const matches = groupMatcher(filter);
+    return this.#allGroups.filter(([machine, status, state]) => matches(machine, status, state));
+  }
+
+  #derivedGroups(): GroupCount[] {
+    const groups = new Map<string, GroupCount>();
+    for (const [[machine, , status, state]] of this.#scan(undefined)) {
+      const name = JSON.stringify([machine, status, state]);
+      groups.set(name, [machine, status, state, (groups.get(name)?.[3] ?? 0) + 1]);
+    }
+    return [...groups.values()];
+  }
+
+  *#scan(from: ListCursor | undefined): IterableIterator<Scanned> {
+    const { journal, nowMs } = this.#options;
+    for (const [[, machine, id]] of journal.range([TABLES.actor], from && [TABLES.actor, from[1], from[2]])) {
+      const key: ActorKey = [String(machine), String(id)];
+      yield [
+        [...key, ...summaryOfStored(this.#records.actor(key)!.record, nowMs)],
+        ['id', ...key],
+      ];
+    }
+  }
+
+  #deadLetters(from: number | undefined): DeadLetterPage {
+    const notices: Notice[] = [];
+    let next: number | undefined;
+    const start = from === undefined ? undefined : [TABLES.notice, from];
+    for (const [[, number], bytes] of this.#options.journal.range([TABLES.notice], start)) {
+      if (notices.length === PAGE_NOTICES_MAX) {
+        next = Number(number);
+        break;
+      }
+      notices.push(readValue<Notice>(bytes)!);
+    }
+    return { deadLetters: notices.filter((notice) => notice[0] === 'deadLetter'), next };
+  }
+}

@@ -1,0 +1,143 @@
+import { isSynodError } from '../../../actors/support/errors.ts';
+import { uniqueName } from '../../../machines/actor-system/operations.ts';
+import type { ActorStatus } from '../../../machines/actor-system/summary.ts';
+import { forEachActor } from '../../actor-system/operating/for-each-actor.ts';
+import type { ActorFilter } from '../../actor-system/operating/types.ts';
+import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import type { ActorName, Operator } from '../../tools/inspector/api/operator.ts';
+import { type ApiError, apiErrorOf } from '../../tools/inspector/api/routes.ts';
+import { ActorsProgress } from '../output/actors-progress.ts';
+import { noteNoMatch } from './read-commands.ts';
+import type { Run } from './subcommand.ts';
+import { aligned } from './table.ts';
+import { confirm, note, print, printJson } from './terminal.ts';
+import { actorsText, actorText, nameText, stateText } from './wording.ts';
+
+const GROUPS_SHOWN = 10;
+const FAILURES_SHOWN = 20;
+
+/** Errors that say nothing about one actor, so that the remaining actors would meet them too. */
+const FATAL_CODES: readonly string[] = [
+  'SYNOD_BAD_OPTION',
+  'SYNOD_BAD_REQUEST',
+  'SYNOD_CLOSED',
+  'SYNOD_NO_QUORUM',
+  'SYNOD_NOT_REACHED',
+  'SYNOD_READ_ONLY',
+  'SYNOD_UNAUTHORIZED',
+];
+
+export interface Change {
+  readonly outcome: 'sent' | 'retried' | 'stopped';
+  /** The only status for which the change is possible. */
+  readonly status?: ActorStatus;
+  readonly question: (actors: string) => string;
+  readonly apply: (operator: Operator, actor: ActorName) => Promise<void>;
+}
+
+type Failure = ActorName & { readonly error: ApiError };
+
+/** Shows the actors that match a filter, asks for confirmation, and changes them. Returns the exit status. */
+export async function changeMatching(
+  run: Run,
+  filter: ActorFilter,
+  change: Change,
+  isConfirmed: boolean,
+): Promise<number> {
+  const { terminal, signal } = run;
+  const selected = await select(run, filter);
+  if (selected.size === 0) {
+    await noteNoMatch(run, filter);
+  } else if (!isConfirmed) {
+    const actors = actorsText(selected.size);
+    if (terminal.stdin.isTTY !== true)
+      throw new UsageError(`nothing was changed. Without a terminal, add --yes to change ${actors}`);
+    if (!(await confirm(terminal, change.question(actors), signal))) {
+      note(terminal, 'Nothing was changed.');
+      return EXIT_FAILED;
+    }
+  }
+  return applyToSelected(run, filter, change, selected);
+}
+
+/** Returns the unique names of the matching actors, and shows how many there are in each state. */
+async function select({ operator, terminal, signal }: Run, filter: ActorFilter): Promise<Set<string>> {
+  const selected = new Set<string>();
+  const groups = new Map<string, number>();
+  for await (const { machine, id, status, value } of operator.list(filter, signal)) {
+    selected.add(uniqueName([machine, id]));
+    const group = JSON.stringify([nameText(machine), status, stateText(value)]);
+    groups.set(group, (groups.get(group) ?? 0) + 1);
+  }
+  if (selected.size === 0) return selected;
+  const rows = [...groups]
+    .sort(([, a], [, b]) => b - a)
+    .slice(0, GROUPS_SHOWN)
+    .map(([group, count]) => [String(count).padStart(String(selected.size).length), ...JSON.parse(group)]);
+  note(terminal, `${actorsText(selected.size)} ${selected.size === 1 ? 'matches' : 'match'}:`);
+  for (const line of aligned(rows)) note(terminal, `  ${line}`);
+  if (groups.size > rows.length) note(terminal, `  and ${groups.size - rows.length} smaller groups`);
+  return selected;
+}
+
+async function applyToSelected(
+  run: Run,
+  filter: ActorFilter,
+  { outcome, apply }: Change,
+  selected: Set<string>,
+): Promise<number> {
+  const { operator, terminal, signal, isJson } = run;
+  const total = selected.size;
+  const failures: Failure[] = [];
+  let [changed, failed] = [0, 0];
+  let isComplete = false;
+  try {
+    using progress = new ActorsProgress();
+    // Changes in flight are not aborted by a signal, so that the outcome of each is known.
+    await forEachActor(stillMatching(run, filter, selected), async (actor) => {
+      if (signal.aborted) return;
+      let error: ApiError | undefined;
+      try {
+        await apply(operator, actor);
+        changed += 1;
+      } catch (thrown) {
+        if (!isSynodError(thrown) || FATAL_CODES.includes(thrown.code)) throw thrown;
+        error = apiErrorOf(thrown);
+        if (++failed <= FAILURES_SHOWN) failures.push({ ...actor, error });
+      }
+      progress.update((changed + failed) / total, `${changed + failed} of ${total} actors, ${failed} failed`);
+      if (isJson) await printJson(terminal, { ...actor, outcome: error ? 'failed' : outcome, error });
+    });
+    isComplete = !signal.aborted;
+  } finally {
+    const rest = total - changed - failed;
+    const remainder = rest === 0 ? '' : `, ${rest} ${isComplete ? 'no longer matched' : 'not completed'}`;
+    const summary = `${changed} ${outcome}, ${failed} failed${remainder}`;
+    if (isJson) note(terminal, summary);
+    else await print(terminal, [...failureLines(failures, failed), summary]);
+  }
+  return failed === 0 ? EXIT_OK : EXIT_FAILED;
+}
+
+/**
+ * Yields each selected actor once, if it still matches. The user may have taken minutes to confirm, in which
+ * other actors have come to match and selected ones have moved on.
+ */
+async function* stillMatching(
+  { operator, signal }: Run,
+  { limit: _, ...filter }: ActorFilter,
+  selected: Set<string>,
+): AsyncGenerator<ActorName> {
+  if (selected.size === 0) return;
+  for await (const { machine, id } of operator.list(filter, signal)) {
+    if (selected.delete(uniqueName([machine, id]))) yield { machine, id };
+    if (selected.size === 0 || signal.aborted) return;
+  }
+}
+
+function failureLines(failures: readonly Failure[], count: number): string[] {
+  const lines = failures.map(
+    ({ error, ...actor }) => `${actorText(actor)}: ${error.message} (${error.code})`,
+  );
+  return count > lines.length ? [...lines, `and ${count - lines.length} more; --json prints all`] : lines;
+}

@@ -1,0 +1,107 @@
+import { Command } from 'commander';
+import { BadOptionError } from '../../errors.ts';
+import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import { fromJson, type Json } from '../../tools/inspector/api/json-values.ts';
+import { readOnlyFolder } from '../../tools/inspector/api/local-operator.ts';
+import type { ActorName, JsonEvent } from '../../tools/inspector/api/operator.ts';
+import { type Change, changeMatching } from './bulk-change.ts';
+import { type FilterArguments, filterOf, withFilterOptions } from './filter-arguments.ts';
+import { addSubcommand, type CommandGroup, type CommonArguments, type Work } from './subcommand.ts';
+import { print, printJson } from './terminal.ts';
+import { actorText, nameText } from './wording.ts';
+
+interface ChangeArguments extends FilterArguments {
+  readonly all?: boolean;
+  readonly yes?: boolean;
+  readonly skip?: boolean;
+}
+
+/** Adds the commands that change one actor, or all actors that match a filter. */
+export function addChangeCommands(group: CommandGroup): void {
+  const send = new Command('send')
+    .description('Send an event to one actor or to all that match a filter, and wait until it is processed.')
+    .usage('[options] [machine id] <event>')
+    .argument(
+      '<operands...>',
+      'machine and id unless a filter is given, then an event type or an event as JSON',
+    );
+  addSubcommand<ChangeArguments>(group, withSelection(send), (options, operands) => {
+    const event = eventIn(operands.at(-1)!);
+    return workOf(options, operands.slice(0, -1), {
+      outcome: 'sent',
+      question: (actors) => `Send ${nameText(event.type)} to ${actors}?`,
+      apply: (operator, actor) => operator.send({ ...actor, event }),
+    });
+  });
+
+  const retry = new Command('retry')
+    .description('Resume one failed actor, or all failed actors that match a filter.')
+    .arguments('[machine] [id]')
+    .option('--skip', 'drop the event that failed instead of processing it again');
+  addSubcommand<ChangeArguments>(group, withSelection(retry), (options, operands) => {
+    const { status = 'error', skip = false } = options;
+    if (status !== 'error')
+      throw new BadOptionError('status', status, "'error', because only failed actors can be retried");
+    return workOf(options, operands, {
+      outcome: 'retried',
+      status,
+      question: (actors) => `Retry ${actors}${skip ? ' and drop the events that failed' : ''}?`,
+      apply: (operator, actor) => operator.retry({ ...actor, skip }),
+    });
+  });
+
+  const stop = new Command('stop')
+    .description('Stop one actor or all that match a filter, and delete their state and history.')
+    .arguments('[machine] [id]');
+  addSubcommand<ChangeArguments>(group, withSelection(stop), (options, operands) =>
+    workOf(options, operands, {
+      outcome: 'stopped',
+      question: (actors) => `Stop and permanently delete ${actors}?`,
+      apply: (operator, actor) => operator.stop(actor),
+    }),
+  );
+}
+
+function withSelection(command: Command): Command {
+  command.option('-y, --yes', 'do not ask before changing the actors that match a filter');
+  return withFilterOptions(command).option('--all', 'select actors without any other filter');
+}
+
+function workOf(options: ChangeArguments & CommonArguments, names: readonly string[], change: Change): Work {
+  if (options.data !== undefined) throw readOnlyFolder();
+  const filter = filterOf(options);
+  const isFiltered = options.all === true || Object.keys(filter).length > 0;
+  if (names.length !== (isFiltered ? 0 : 2))
+    throw new UsageError('give either a machine and an id, or a filter such as --machine NAME or --all');
+  if (!isFiltered) return changeOne({ machine: names[0]!, id: names[1]! }, change);
+  const selection = { ...filter, ...(change.status && { status: change.status }) };
+  return (run) => changeMatching(run, selection, change, options.yes === true);
+}
+
+function changeOne(actor: ActorName, { outcome, apply }: Change): Work {
+  return async ({ operator, terminal, isJson }) => {
+    await apply(operator, actor);
+    await (isJson
+      ? printJson(terminal, { ...actor, outcome })
+      : print(terminal, [`${actorText(actor)}: ${outcome}`]));
+    return EXIT_OK;
+  };
+}
+
+function eventIn(text: string): JsonEvent {
+  let event: Json;
+  try {
+    event = /^\s*[{["]/.test(text) ? JSON.parse(text) : { type: text };
+  } catch {
+    // The parser's message quotes the text, which may contain secrets.
+    throw new UsageError('the event is not valid JSON');
+  }
+  const { type } = event as Partial<JsonEvent>;
+  if (typeof type !== 'string' || type === '')
+    throw new UsageError(
+      'the event must be a type such as cancel, or JSON such as {"type":"pay","cents":100}',
+    );
+  // Rejects a malformed tag before the user is asked to confirm.
+  fromJson(event, 'event');
+  return event as JsonEvent;
+}

@@ -1,0 +1,42 @@
+import type { Json } from '../../tools/inspector/api/json-values.ts';
+import type { JsonDescription } from '../../tools/inspector/api/operator.ts';
+import { aligned } from './table.ts';
+import { actorText, errorLines, eventText, nameText, stateText, timeText } from './wording.ts';
+
+/** Formats the result of `synod actors show`. */
+export function descriptionLines(actor: JsonDescription): string[] {
+  const { status, failedEvent, restartAt, error } = actor;
+  const facts = [
+    ['Actor', actorText(actor)],
+    ['Status', actor.isStranded ? `${status}, stranded: its snapshot does not fit the code` : status],
+    ['State', stateText(actor.value)],
+    ['Entered', timeText(actor.enteredAt)],
+    ['Mailbox', String(actor.mailboxDepth)],
+    ...(failedEvent === undefined ? [] : [['Failed event', eventText(failedEvent)]]),
+    ...(restartAt === undefined ? [] : [['Restart', timeText(restartAt)]]),
+  ];
+  const timers = actor.timers.map(({ dueAt, event, child }) => [timeText(dueAt), eventText(event, child)]);
+  const invocations = actor.invocations.map(({ path, src, attempt, isBackingOff, lastError, value }) => [
+    path.map(nameText).join('/'),
+    nameText(src ?? '-'),
+    value === undefined ? `${isBackingOff ? 'waiting for ' : ''}attempt ${attempt}` : stateText(value),
+    lastError === undefined ? '' : `last error: ${lastError.message}`,
+  ]);
+  const suspended = status === 'error' ? ' (suspended)' : '';
+  return [
+    ...aligned(facts),
+    ...section('Error', error === undefined ? [] : errorLines(error)),
+    ...section(`Timers${suspended}`, aligned(timers)),
+    ...section(`Invocations${suspended}`, aligned(invocations)),
+    ...section('Context', jsonLines(actor.context)),
+    ...section('Output', jsonLines(actor.output)),
+  ];
+}
+
+function section(title: string, lines: readonly string[]): string[] {
+  return lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  ${line}`)];
+}
+
+function jsonLines(value: Json | undefined): string[] {
+  return value === undefined ? [] : JSON.stringify(value, null, 2).split('\n');
+}

@@ -1,0 +1,72 @@
+import { type Command, Option } from 'commander';
+import type { StateValue } from 'xstate';
+import { ACTOR_STATUSES, type ActorStatus } from '../../../machines/actor-system/summary.ts';
+import type { ActorFilter } from '../../actor-system/operating/types.ts';
+import { BadOptionError } from '../../errors.ts';
+import { stateValueIn } from '../../tools/inspector/api/query.ts';
+
+const UNIT_MS: Readonly<Record<string, number>> = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+  d: 86_400_000,
+  w: 604_800_000,
+};
+const DURATION_PART = /(\d+(?:\.\d+)?)(ms|[smhdw])/g;
+const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?))?$/;
+
+export interface FilterArguments {
+  readonly machine?: string;
+  readonly matches?: string;
+  readonly status?: ActorStatus;
+  readonly enteredBefore?: string;
+  readonly idPrefix?: string;
+  readonly limit?: string;
+}
+
+export function withFilterOptions(command: Command): Command {
+  return command
+    .optionsGroup('Filter:')
+    .option('--machine <name>', 'only actors of this machine')
+    .option('--matches <state>', 'only actors in this state: paying, paying.card, or a state value as JSON')
+    .addOption(new Option('--status <status>', 'only actors with this status').choices(ACTOR_STATUSES))
+    .option(
+      '--entered-before <time>',
+      'only actors in their state for longer than 2h, or since before a date',
+    )
+    .option('--id-prefix <text>', 'only actors whose id starts with this text')
+    .option('--limit <count>', 'at most this many actors');
+}
+
+/** Returns a filter that has only the conditions that were given. */
+export function filterOf(given: FilterArguments): ActorFilter {
+  const { machine, matches, status, enteredBefore, idPrefix, limit } = given;
+  // A shell variable that is not set would otherwise select all actors.
+  if (idPrefix === '') throw new BadOptionError('idPrefix', idPrefix, 'a non-empty string');
+  if (limit !== undefined && !/^\d{1,15}$/.test(limit))
+    throw new BadOptionError('limit', limit, 'an integer >= 0');
+  return {
+    ...(machine !== undefined && { machine }),
+    ...(matches !== undefined && { matches: stateValueIn(matches) as StateValue }),
+    ...(status !== undefined && { status }),
+    ...(enteredBefore !== undefined && { enteredBefore: timeIn(enteredBefore, Date.now()) }),
+    ...(idPrefix !== undefined && { idPrefix }),
+    ...(limit !== undefined && { limit: Number(limit) }),
+  };
+}
+
+/** Parses a duration before `nowMs`, or a date. A date without a zone is in local time, as in the tables. */
+export function timeIn(text: string, nowMs: number): number {
+  if (text !== '' && text.replace(DURATION_PART, '') === '')
+    return [...text.matchAll(DURATION_PART)].reduce(
+      (time, [, count, unit]) => time - Math.round(Number(count) * UNIT_MS[unit!]!),
+      nowMs,
+    );
+  const [, day, clock = '00:00'] = DATE.exec(text) ?? [];
+  const time = Date.parse(`${day}T${clock}`);
+  // Date.parse moves a day such as February 30 into the next month.
+  if (day !== undefined && !Number.isNaN(time) && new Date(day).toISOString().startsWith(day)) return time;
+  const expected = 'a duration such as 90s, 2h or 1d12h, or a date such as 2026-01-31 or 2026-01-31T12:00Z';
+  throw new BadOptionError('enteredBefore', text, expected);
+}

@@ -1,0 +1,151 @@
+import { Command, Option } from 'commander';
+import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/dead-letters.ts';
+import type { ActorFilter, DeadLetterFilter } from '../../actor-system/operating/types.ts';
+import { EXIT_OK } from '../../support/exit-status.ts';
+import type { ActorName } from '../../tools/inspector/api/operator.ts';
+import { descriptionLines } from './description.ts';
+import { type FilterArguments, filterOf, withFilterOptions } from './filter-arguments.ts';
+import { addSubcommand, type CommandGroup, type Run, type Work } from './subcommand.ts';
+import { printTable } from './table.ts';
+import { note, print, printJson } from './terminal.ts';
+import { actorsText, ageText, clockText, errorText, eventText, nameText, stateText } from './wording.ts';
+
+/** Adds the commands that change nothing. */
+export function addReadCommands(group: CommandGroup): void {
+  const filtered = (name: string, description: string, work: (filter: ActorFilter) => Work) =>
+    addSubcommand<FilterArguments>(
+      group,
+      withFilterOptions(new Command(name).description(description)),
+      (options) => work(filterOf(options)),
+    );
+  const named = (name: string, description: string, work: (actor: ActorName) => Work) =>
+    addSubcommand(
+      group,
+      new Command(name).description(description).arguments('<machine> <id>'),
+      (_, [machine = '', id = '']) => work({ machine, id }),
+    );
+  filtered('list', 'List actors, in no particular order.', list);
+  filtered('count', 'Count actors by machine, status and state.', count);
+  named('show', "Show an actor's state, error, timers, invocations and context.", show);
+  named('history', 'List the events that an actor has processed, oldest first.', history);
+  addSubcommand<DeadLetterFilter>(
+    group,
+    new Command('dead-letters')
+      .description('List the most recent events that were not processed, oldest first.')
+      .optionsGroup('Filter:')
+      .option('--machine <name>', 'only events for actors of this machine')
+      .option('--id <id>', 'only events for actors with this id')
+      .addOption(
+        new Option('--reason <reason>', 'only events with this reason').choices(DEAD_LETTER_REASONS),
+      ),
+    ({ machine, id, reason }) => deadLetters({ machine, id, reason } as DeadLetterFilter),
+  );
+}
+
+/** Says that no actor matches. A process without the machines cannot reject a misspelled name, so this helps to spot one. */
+export async function noteNoMatch(
+  { operator, terminal, signal }: Run,
+  { machine }: ActorFilter,
+): Promise<void> {
+  const groups = machine === undefined ? [] : (await operator.count({}, signal)).groups;
+  const machines = new Set(groups.map((group) => group.machine));
+  const hint =
+    machines.size === 0 || machines.has(machine!)
+      ? ''
+      : ` The machines that have actors are: ${[...machines].map(nameText).join(', ')}.`;
+  note(terminal, `No actors match.${hint}`);
+}
+
+function list(filter: ActorFilter): Work {
+  return async (run) => {
+    const heading = ['MACHINE', 'ID', 'STATUS', 'STATE', 'ENTERED', 'AGE'];
+    const printed = await printItems(run, heading, run.operator.list(filter, run.signal), (actor) => [
+      nameText(actor.machine),
+      nameText(actor.id),
+      actor.status,
+      stateText(actor.value),
+      clockText(actor.enteredAt),
+      ageText(actor.enteredAt),
+    ]);
+    if (printed === 0) await noteNoMatch(run, filter);
+    return EXIT_OK;
+  };
+}
+
+function count(filter: ActorFilter): Work {
+  return async (run) => {
+    const { terminal } = run;
+    const counts = await run.operator.count(filter, run.signal);
+    const { total, byStatus, groups } = counts;
+    if (run.isJson) {
+      await printJson(terminal, counts);
+    } else {
+      const width = Math.max('COUNT'.length, String(total).length);
+      await printTable(terminal, ['MACHINE', 'STATUS', 'STATE', 'COUNT'.padStart(width)], groups, (group) => [
+        nameText(group.machine),
+        group.status,
+        stateText(group.value),
+        String(group.count).padStart(width),
+      ]);
+      const { active, done, error } = byStatus;
+      await print(terminal, [`${actorsText(total)}: ${active} active, ${done} done, ${error} error`]);
+    }
+    if (total === 0) await noteNoMatch(run, filter);
+    return EXIT_OK;
+  };
+}
+
+function show(name: ActorName): Work {
+  return async ({ operator, terminal, signal, isJson }) => {
+    const actor = await operator.show(name, signal);
+    await (isJson ? printJson(terminal, actor) : print(terminal, descriptionLines(actor)));
+    return EXIT_OK;
+  };
+}
+
+function history(name: ActorName): Work {
+  return async (run) => {
+    const heading = ['TIME', 'AGE', 'EVENT', 'STATE', 'ERROR'];
+    const printed = await printItems(run, heading, run.operator.history(name, run.signal), (entry) => [
+      clockText(entry.at),
+      ageText(entry.at),
+      eventText(entry.event, entry.child),
+      stateText(entry.value),
+      entry.error === undefined ? '' : errorText(entry.error),
+    ]);
+    if (printed === 0) note(run.terminal, 'The actor has no recorded history.');
+    return EXIT_OK;
+  };
+}
+
+function deadLetters(filter: DeadLetterFilter): Work {
+  return async (run) => {
+    const heading = ['TIME', 'AGE', 'MACHINE', 'ID', 'REASON', 'EVENT'];
+    const printed = await printItems(run, heading, run.operator.deadLetters(filter, run.signal), (letter) => [
+      clockText(letter.at),
+      ageText(letter.at),
+      nameText(letter.machine),
+      nameText(letter.id),
+      letter.reason,
+      eventText(letter.event),
+    ]);
+    if (printed === 0) note(run.terminal, 'No dead letters match.');
+    return EXIT_OK;
+  };
+}
+
+/** Prints a table or JSON lines, and returns the number of items. */
+async function printItems<Item>(
+  { terminal, isJson }: Run,
+  heading: readonly string[],
+  items: AsyncIterable<Item>,
+  rowOf: (item: Item) => readonly string[],
+): Promise<number> {
+  if (!isJson) return printTable(terminal, heading, items, rowOf);
+  let printed = 0;
+  for await (const item of items) {
+    await printJson(terminal, item);
+    printed += 1;
+  }
+  return printed;
+}

@@ -1,0 +1,84 @@
+import { randomUUID } from 'node:crypto';
+import type { Command } from 'commander';
+import { ACTORS } from '../../../machines/actor-system/replicated.ts';
+import { connectActors } from '../../actor-system/replicated-actors.ts';
+import { openStoredActors, type StoredActors } from '../../actor-system/stored/stored-actors.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
+import { assertProtocol, connectAny } from '../../cluster/connect-cluster.ts';
+import type { Members } from '../../cluster/network/network-options.ts';
+import { UsageError } from '../../support/exit-status.ts';
+import { HttpOperator } from '../../tools/inspector/api/http-operator.ts';
+import { LocalOperator } from '../../tools/inspector/api/local-operator.ts';
+import type { Operator } from '../../tools/inspector/api/operator.ts';
+import {
+  addressList,
+  type NetworkArguments,
+  networkOptionsOf,
+  withNetworkOptions,
+} from '../network-arguments.ts';
+import { ActorsProgress } from '../output/actors-progress.ts';
+import { messageWithCode } from '../output/service-log.ts';
+import { note, type Terminal } from './terminal.ts';
+
+export interface SourceArguments extends NetworkArguments {
+  readonly url?: string;
+  readonly connect?: Members | readonly string[];
+  readonly data?: string;
+  readonly application?: string;
+}
+
+export function withSourceOptions(command: Command): Command {
+  command
+    .optionsGroup('Source (one of --url, --connect and --data):')
+    .option('--url <url>', "the URL of the application's inspector (default: $SYNOD_INSPECTOR_URL)")
+    .option('--connect <addresses>', 'addresses of one or more nodes: host0:7400,host1:7400', addressList)
+    .option('--data <folder>', 'a data folder that is not in use; read-only')
+    .option('--application <name>', 'with --connect or --data: the name of a fromMachine application');
+  return withNetworkOptions(command.optionsGroup('With --connect:'));
+}
+
+/** Opens the source that the arguments name, calls `work` with it, and closes it. */
+export async function withOperator<Result>(
+  source: SourceArguments,
+  terminal: Terminal,
+  signal: AbortSignal,
+  work: (operator: Operator) => Promise<Result>,
+): Promise<Result> {
+  const { url = terminal.env.SYNOD_INSPECTOR_URL || undefined, connect, data, application = ACTORS } = source;
+  const given = (['url', 'connect', 'data'] as const).filter((name) => source[name] !== undefined);
+  if (given.length > 1) throw new UsageError(`--${given.join(' and --')} cannot be used together`);
+  const network = networkOptionsOf(source);
+  if (connect !== undefined) {
+    const onWarning = (warning: Error) => note(terminal, `synod: ${messageWithCode(warning)}`);
+    await using cluster = (await connectAny(
+      { ...network, members: connect, onNodeEnded: () => {}, onWarning },
+      { check: (found) => assertProtocol(undefined, found), followsRestore: false },
+    )) as Cluster;
+    const settings = { application, machines: {}, clientId: randomUUID(), onWarning, onActorFailed() {} };
+    return await work(new LocalOperator(connectActors(await cluster.client(), settings)));
+  }
+  if (Object.keys(network).length > 0)
+    throw new UsageError('--cluster, --tls, --insecure and --nats can only be used with --connect');
+  if (data !== undefined) {
+    await using stored = await openFolder(data, application, signal);
+    return await work(new LocalOperator({ reader: stored.reader(application) }));
+  }
+  if (url === undefined)
+    throw new UsageError('say where the actors are: use --url (or SYNOD_INSPECTOR_URL), --connect or --data');
+  if (source.application !== undefined)
+    throw new UsageError('--application can only be used with --connect or --data');
+  // The message omits the URL, because it is a secret.
+  if (!/^https?:\/\//.test(url) || !URL.canParse(url))
+    throw new UsageError('--url or SYNOD_INSPECTOR_URL must have the form http://127.0.0.1:PORT/TOKEN/');
+  using operator = new HttpOperator(new URL(url));
+  return await work(operator);
+}
+
+async function openFolder(folder: string, application: string, signal: AbortSignal): Promise<StoredActors> {
+  using progress = new ActorsProgress();
+  return await openStoredActors(folder, {
+    applications: [application],
+    signal,
+    onProgress: (part) => progress.update(part, 'copying the folder'),
+  });
+}

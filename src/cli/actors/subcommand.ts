@@ -1,0 +1,75 @@
+import type { Command } from 'commander';
+import { isSynodError } from '../../../actors/support/errors.ts';
+import { describeThrown } from '../../../machines/actor-system/thrown.ts';
+import { EXIT_BAD_INPUT, EXIT_FAILED, interruptible, UsageError } from '../../support/exit-status.ts';
+import type { Operator } from '../../tools/inspector/api/operator.ts';
+import { messageWithCode } from '../output/service-log.ts';
+import { type SourceArguments, withOperator, withSourceOptions } from './sources.ts';
+import { inert, note, type Terminal } from './terminal.ts';
+
+const BAD_INPUT_CODES: readonly string[] = ['SYNOD_BAD_OPTION', 'SYNOD_READ_ONLY'];
+
+export interface CommandGroup {
+  readonly parent: Command;
+  readonly terminal: Terminal;
+  readonly setExitStatus: (status: number) => void;
+}
+
+export interface CommonArguments extends SourceArguments {
+  readonly json: boolean;
+}
+
+/** What a command works with once its source is open. */
+export interface Run {
+  readonly operator: Operator;
+  readonly terminal: Terminal;
+  readonly signal: AbortSignal;
+  readonly isJson: boolean;
+}
+
+/** Resolves with the exit status. */
+export type Work = (run: Run) => Promise<number>;
+
+/**
+ * Adds a command with the options that all sources need.
+ * @param prepare Validates the arguments before the source is opened, and returns the work to do.
+ */
+export function addSubcommand<Options>(
+  { parent, terminal, setExitStatus }: CommandGroup,
+  command: Command,
+  prepare: (options: Options & CommonArguments, operands: readonly string[]) => Work,
+): void {
+  command
+    .optionsGroup('Options:')
+    .option('--json', 'print JSON, one line per item', false)
+    .helpOption('-h, --help', 'display help for command')
+    .exitOverride()
+    .showHelpAfterError(`(run synod actors ${command.name()} --help for usage)`)
+    .configureOutput({
+      writeErr: (text) => terminal.stderr.write(text),
+      outputError: (text, write) => write(text.split('\n').map(inert).join('\n')),
+    });
+  const act = async (): Promise<number> => {
+    const options = command.opts() as Options & CommonArguments;
+    const work = prepare(options, command.args);
+    return interruptible((signal) =>
+      withOperator(options, terminal, signal, (operator) =>
+        work({ operator, terminal, signal, isJson: options.json }),
+      ),
+    );
+  };
+  const report = (error: unknown): number => {
+    note(terminal, `synod: ${messageOf(error, command)}`);
+    const isBadInput = isSynodError(error) && BAD_INPUT_CODES.includes(error.code);
+    return isBadInput || error instanceof UsageError ? EXIT_BAD_INPUT : EXIT_FAILED;
+  };
+  parent.addCommand(withSourceOptions(command).action(async () => setExitStatus(await act().catch(report))));
+}
+
+/** Returns the message of an error, in which an invalid option has the name of its flag. */
+function messageOf(error: unknown, command: Command): string {
+  if (error instanceof UsageError) return error.message;
+  if (!isSynodError(error)) return describeThrown(error);
+  const flagOf = (name: string) => command.options.find((option) => option.attributeName() === name)?.long;
+  return messageWithCode(error).replace(/^\w+(?=: expected )/, (name) => flagOf(name) ?? name);
+}

@@ -1,0 +1,50 @@
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import { escaped, revealed } from '../../support/text.ts';
+import { jsonLine } from '../../tools/inspector/http.ts';
+
+/** The parts of `process` that `synod actors` uses. */
+export interface Terminal {
+  readonly stdin: NodeJS.ReadableStream & { readonly isTTY?: boolean };
+  readonly stdout: NodeJS.WritableStream;
+  readonly stderr: NodeJS.WritableStream;
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+/** Escapes everything with which stored text could control the terminal or forge a line. */
+export function inert(text: string): string {
+  return revealed(text, escaped);
+}
+
+/** Prints inert lines, and waits for a slow reader so that the output does not accumulate in memory. */
+export async function print({ stdout }: Terminal, lines: readonly string[]): Promise<void> {
+  if (!stdout.write(lines.map((line) => `${inert(line)}\n`).join(''))) await once(stdout, 'drain');
+}
+
+export async function printJson({ stdout }: Terminal, value: unknown): Promise<void> {
+  if (!stdout.write(jsonLine(value))) await once(stdout, 'drain');
+}
+
+/** Writes an inert line to standard error. */
+export function note({ stderr }: Terminal, line: string): void {
+  stderr.write(`${inert(line)}\n`);
+}
+
+/** Asks a question. Resolves with false unless the user agrees before the input ends or `signal` is aborted. */
+export async function confirm(
+  { stdin, stderr }: Terminal,
+  question: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  signal.throwIfAborted();
+  stderr.write(`${inert(question)} [y/N] `);
+  // The terminal stays in line mode, in which Ctrl-C raises SIGINT.
+  const lines = createInterface({ input: stdin, terminal: false, signal });
+  try {
+    for await (const line of lines) return /^y(es)?$/i.test(line.trim());
+    stderr.write('\n');
+    return false;
+  } finally {
+    lines.close();
+  }
+}

@@ -1,0 +1,129 @@
+import * as http from 'node:http';
+import * as https from 'node:https';
+import { text } from 'node:stream/consumers';
+import { isSynodError, NotReachedError, SynodError } from '../../../../actors/support/errors.ts';
+import type { ActorFilter, ActorSummary, DeadLetterFilter } from '../../../actor-system/operating/types.ts';
+import type { Json } from './json-values.ts';
+import type {
+  ActorName,
+  GroupedCounts,
+  JsonDeadLetter,
+  JsonDescription,
+  JsonHistoryEntry,
+  Operator,
+  ValueLimit,
+} from './operator.ts';
+import { queryOf } from './query.ts';
+
+/** Operates actors through the HTTP API of an inspector. Its errors never contain the token. */
+export class HttpOperator implements Operator, Disposable {
+  readonly #url: URL;
+  /** Unlike `fetch`, these modules accept every port, and do not limit how long a listing may pause. */
+  readonly #protocol: typeof http | typeof https;
+  readonly #agent: http.Agent;
+
+  /** @param url The `url` of the inspector. */
+  constructor(url: URL) {
+    this.#url = new URL(url.pathname.replace(/\/?$/, '/'), url);
+    this.#protocol = url.protocol === 'https:' ? https : http;
+    // An agent closes idle connections before the server does only if it has a timeout.
+    this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: 5000 });
+  }
+
+  list(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary> {
+    return this.#lines(`list?${queryOf(filter)}`, signal);
+  }
+
+  count(filter: ActorFilter, signal?: AbortSignal): Promise<GroupedCounts> {
+    return this.#json(`count?${queryOf(filter)}`, undefined, signal);
+  }
+
+  show(request: ActorName & ValueLimit, signal?: AbortSignal): Promise<JsonDescription> {
+    return this.#json(`show?${queryOf(request)}`, undefined, signal);
+  }
+
+  history(request: ActorName & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonHistoryEntry> {
+    return this.#lines(`history?${queryOf(request)}`, signal);
+  }
+
+  deadLetters(filter: DeadLetterFilter & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonDeadLetter> {
+    return this.#lines(`dead-letters?${queryOf(filter)}`, signal);
+  }
+
+  async send(request: ActorName & { readonly event: Json }): Promise<void> {
+    await this.#json('send', request);
+  }
+
+  async retry(request: ActorName & { readonly skip?: boolean }): Promise<void> {
+    await this.#json('retry', request);
+  }
+
+  async stop(request: ActorName): Promise<void> {
+    await this.#json('stop', request);
+  }
+
+  [Symbol.dispose](): void {
+    this.#agent.destroy();
+  }
+
+  async #json<Result>(target: string, body?: object, signal?: AbortSignal): Promise<Result> {
+    try {
+      return JSON.parse(await text(await this.#request(target, body, signal))) as Result;
+    } catch (error) {
+      throw this.#errorOf(error, body !== undefined);
+    }
+  }
+
+  async *#lines<Item>(target: string, signal: AbortSignal | undefined): AsyncGenerator<Item> {
+    try {
+      let rest = '';
+      for await (const chunk of (await this.#request(target, undefined, signal)).setEncoding('utf8')) {
+        const lines = (chunk as string).split('\n');
+        lines[0] = rest + lines[0];
+        rest = lines.pop()!;
+        for (const line of lines) {
+          const item = JSON.parse(line) as object;
+          if ('error' in item && Object.keys(item).length === 1) throw errorIn(item);
+          yield item as Item;
+        }
+      }
+      if (rest !== '') throw new Error('the response ends within a line');
+    } catch (error) {
+      throw this.#errorOf(error, false);
+    }
+  }
+
+  async #request(
+    target: string,
+    body: object | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<http.IncomingMessage> {
+    const options: http.RequestOptions = {
+      agent: this.#agent,
+      signal,
+      ...(body && { method: 'POST', headers: { 'content-type': 'application/json' } }),
+    };
+    const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
+      const request = this.#protocol.request(new URL(`api/${target}`, this.#url), options, resolve);
+      request.on('error', reject).end(body && JSON.stringify(body));
+    });
+    if (response.statusCode === 200) return response;
+    const content = await text(response);
+    if (response.headers['content-type'] === 'application/json') throw errorIn(JSON.parse(content));
+    throw new Error(`the response has the status ${response.statusCode}`);
+  }
+
+  #errorOf(error: unknown, isChange: boolean): Error {
+    if (isSynodError(error)) return error;
+    const mayBeSent = isChange && (error as NodeJS.ErrnoException).code !== 'ECONNREFUSED';
+    const remedy = `check that the application is running and that the URL is the current \`url\` of its inspector${mayBeSent ? '. The change may have taken effect' : ''}`;
+    return new NotReachedError(`the inspector at ${this.#url.origin}`, remedy, error as Error);
+  }
+}
+
+function errorIn({ error }: { readonly error?: unknown }): Error {
+  const { code, message } = (error ?? {}) as Partial<SynodError>;
+  return String(code).startsWith('SYNOD_')
+    ? new SynodError(code as `SYNOD_${string}`, String(message))
+    : new Error('the response is not from an inspector');
+}

@@ -1,0 +1,176 @@
+import { isSynodError } from '../../../../actors/support/errors.ts';
+import {
+  anything,
+  checkOption,
+  checkOptions,
+  flag,
+  optionsOf,
+  type Rule,
+  required,
+  text,
+  whole,
+} from '../../../../actors/support/options.ts';
+import { ACTOR_ID } from '../../../../machines/actor-system/actor-id.ts';
+import type { ActorKey, Operation } from '../../../../machines/actor-system/operations.ts';
+import { type GroupCount, stateValueOf } from '../../../../machines/actor-system/summary.ts';
+import type { ActorClient } from '../../../actor-system/actor-client.ts';
+import { limitsOf } from '../../../actor-system/call-limits.ts';
+import { ActorFailedError } from '../../../actor-system/errors.ts';
+import type { ActorReader } from '../../../actor-system/operating/actor-reader.ts';
+import { countsOf } from '../../../actor-system/operating/counts.ts';
+import type {
+  ActorFilter,
+  ActorSummary,
+  DeadLetterFilter,
+  RecordedEvent,
+} from '../../../actor-system/operating/types.ts';
+import { describeActor } from '../../../actor-system/outcomes.ts';
+import type { WaitOptions } from '../../../actor-system/types.ts';
+import { ReadOnlyError } from './errors.ts';
+import { fromJson, type Json, type JsonObject, toJson } from './json-values.ts';
+import type {
+  ActorName,
+  GroupedCounts,
+  JsonDeadLetter,
+  JsonDescription,
+  JsonEvent,
+  JsonHistoryEntry,
+  Operator,
+  ValueLimit,
+} from './operator.ts';
+
+const NAME = { machine: required(text), id: ACTOR_ID };
+const VALUE_BYTES = whole(100, 128 * 1024 * 1024);
+const READ = required(optionsOf({ ...NAME, valueBytesMax: VALUE_BYTES }));
+const SEND = required(optionsOf({ ...NAME, event: anything }));
+const RETRY = required(optionsOf({ ...NAME, skip: flag }));
+const STOP = required(optionsOf(NAME));
+const ACTOR_CODES: readonly string[] = ['SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_UNREADABLE'];
+const EVENT: Rule = required({
+  expected: 'an event: an object with a `type`',
+  accepts: (value) => typeof (value as Partial<RecordedEvent> | null | undefined)?.type === 'string',
+});
+
+/** The actors of a running system, or of a data folder, which has no client. */
+export interface OperatedActors {
+  readonly reader: ActorReader;
+  readonly client?: ActorClient;
+}
+
+/** Operates actors that this process can reach directly. Validates all arguments. */
+export class LocalOperator implements Operator {
+  readonly #actors: OperatedActors;
+
+  constructor(actors: OperatedActors) {
+    this.#actors = actors;
+  }
+
+  list(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary> {
+    return this.#actors.reader.list(filter, waitOf(signal));
+  }
+
+  async count(filter: ActorFilter, signal?: AbortSignal): Promise<GroupedCounts> {
+    const merged = new Map<string, GroupCount>();
+    for (const [machine, status, state, count] of await this.#actors.reader.groups(filter, waitOf(signal))) {
+      const name = JSON.stringify([machine, status, state]);
+      merged.set(name, [machine, status, state, (merged.get(name)?.[3] ?? 0) + count]);
+    }
+    const groups = [...merged.keys()].sort().map((name) => merged.get(name)!);
+    return {
+      ...countsOf(groups),
+      groups: groups.map(([machine, status, state, count]) => ({
+        machine,
+        status,
+        value: stateValueOf(state),
+        count,
+      })),
+    };
+  }
+
+  async show(request: ActorName & ValueLimit, signal?: AbortSignal): Promise<JsonDescription> {
+    const actor = await this.#actors.reader.describe(keyOf(READ, request), waitOf(signal));
+    const { valueBytesMax } = request;
+    const json = (value: unknown) => (value === undefined ? undefined : toJson(value, valueBytesMax));
+    return {
+      ...actor,
+      context: json(actor.context),
+      output: json(actor.output),
+      error: json(actor.error),
+      failedEvent: actor.failedEvent && eventJson(actor.failedEvent, valueBytesMax),
+      timers: actor.timers.map((timer) => ({ ...timer, event: eventJson(timer.event, valueBytesMax) })),
+      invocations: actor.invocations.map((child) => ({ ...child, context: json(child.context) })),
+    };
+  }
+
+  async *history(request: ActorName & ValueLimit, signal?: AbortSignal): AsyncGenerator<JsonHistoryEntry> {
+    for await (const entry of this.#actors.reader.history(keyOf(READ, request), waitOf(signal))) {
+      const { error, ...others } = entry;
+      yield {
+        ...others,
+        event: eventJson(entry.event, request.valueBytesMax),
+        ...('error' in entry && { error: toJson(error, request.valueBytesMax) }),
+      };
+    }
+  }
+
+  async *deadLetters(
+    { valueBytesMax, ...filter }: DeadLetterFilter & ValueLimit,
+    signal?: AbortSignal,
+  ): AsyncGenerator<JsonDeadLetter> {
+    checkOption(VALUE_BYTES, valueBytesMax, 'valueBytesMax');
+    for await (const letter of this.#actors.reader.deadLetters(filter, waitOf(signal)))
+      yield { ...letter, event: eventJson(letter.event, valueBytesMax) };
+  }
+
+  async send(request: ActorName & { readonly event: Json }): Promise<void> {
+    const client = this.#client;
+    const key = keyOf(SEND, request);
+    const event = fromJson(request.event, 'event');
+    checkOption(EVENT, event, 'event');
+    await call(client, ['ask', ...key, client.pack(key, 'event', event), []]);
+  }
+
+  async retry(request: ActorName & { readonly skip?: boolean }): Promise<void> {
+    await call(this.#client, ['retry', ...keyOf(RETRY, request), request.skip ?? false]);
+  }
+
+  async stop(request: ActorName): Promise<void> {
+    const client = this.#client;
+    const key = keyOf(STOP, request);
+    await this.#actors.reader.describe(key);
+    await call(client, ['stop', ...key]);
+  }
+
+  get #client(): ActorClient {
+    const { client } = this.#actors;
+    if (client === undefined) throw readOnlyFolder();
+    return client;
+  }
+}
+
+export function readOnlyFolder(): ReadOnlyError {
+  return new ReadOnlyError('a folder given with --data', 'Start the system, and use --url or --connect');
+}
+
+/** Reports any error that a machine throws as a failure of the actor, so that it is not mistaken for a bad request. */
+async function call(client: ActorClient, operation: Operation): Promise<void> {
+  const reply = await client.submit(operation, limitsOf(undefined));
+  const error = client.errorOf(operation, reply);
+  if (error === undefined) return;
+  const isThrown = reply?.[0] === 'failed' && isSynodError(error) && !ACTOR_CODES.includes(error.code);
+  throw isThrown ? new ActorFailedError(describeActor([operation[1], operation[2]]), error) : error;
+}
+
+function keyOf(rule: Rule, request: ActorName): ActorKey {
+  checkOptions(rule, request);
+  return [request.machine, request.id];
+}
+
+function waitOf(signal: AbortSignal | undefined): WaitOptions | undefined {
+  return signal && { signal };
+}
+
+/** The type of an event is never truncated. */
+function eventJson({ type, ...payload }: RecordedEvent, bytesMax: number | undefined): JsonEvent {
+  return { type, ...(toJson(payload, bytesMax) as JsonObject) };
+}

@@ -1,0 +1,70 @@
+import type { StateValue } from 'xstate';
+import type { ActorStatus } from '../../../../machines/actor-system/summary.ts';
+import type {
+  ActorCounts,
+  ActorDescription,
+  ActorFilter,
+  ActorSummary,
+  DeadLetter,
+  DeadLetterFilter,
+  HistoryEntry,
+  InvocationDescription,
+  TimerDescription,
+} from '../../../actor-system/operating/types.ts';
+import type { Json, JsonObject } from './json-values.ts';
+
+export interface ActorName {
+  readonly machine: string;
+  readonly id: string;
+}
+
+export interface ValueLimit {
+  /** The approximate size beyond which each context, output, event and error is truncated. */
+  readonly valueBytesMax?: number;
+}
+
+export interface ActorGroup {
+  readonly machine: string;
+  readonly status: ActorStatus;
+  readonly value: StateValue | undefined;
+  readonly count: number;
+}
+
+export interface GroupedCounts extends ActorCounts {
+  readonly groups: readonly ActorGroup[];
+}
+
+export type JsonEvent = JsonObject & { readonly type: string };
+
+type With<Base, Changed> = Omit<Base, keyof Changed> & Readonly<Changed>;
+
+export type JsonHistoryEntry = With<HistoryEntry, { event: JsonEvent; error?: Json }>;
+export type JsonDeadLetter = With<DeadLetter, { event: JsonEvent }>;
+export type JsonDescription = With<
+  ActorDescription,
+  {
+    context: Json | undefined;
+    output: Json | undefined;
+    error: Json | undefined;
+    failedEvent: JsonEvent | undefined;
+    timers: readonly With<TimerDescription, { event: JsonEvent }>[];
+    invocations: readonly With<InvocationDescription, { context: Json | undefined }>[];
+  }
+>;
+
+/**
+ * Operates actors by machine name and id, without their code. User data is in its JSON form, so results are the
+ * same for a running system, the HTTP API and a data folder.
+ */
+export interface Operator {
+  list(filter: ActorFilter, signal?: AbortSignal): AsyncIterable<ActorSummary>;
+  count(filter: ActorFilter, signal?: AbortSignal): Promise<GroupedCounts>;
+  show(request: ActorName & ValueLimit, signal?: AbortSignal): Promise<JsonDescription>;
+  history(request: ActorName & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonHistoryEntry>;
+  deadLetters(filter: DeadLetterFilter & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonDeadLetter>;
+  /** Resolves once the actor has processed the event, and rejects if the event makes the actor fail. */
+  send(request: ActorName & { readonly event: Json }): Promise<void>;
+  retry(request: ActorName & { readonly skip?: boolean }): Promise<void>;
+  /** Rejects if the actor does not exist, so that a mistyped id does not look like a success. */
+  stop(request: ActorName): Promise<void>;
+}

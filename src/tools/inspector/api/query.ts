@@ -1,0 +1,37 @@
+/* Converts between the arguments of a read and a query string. Ids are never part of a path, where `..` is special. */
+import { BadOptionError } from '../../../errors.ts';
+
+const NUMBERS: readonly string[] = ['limit', 'enteredBefore', 'valueBytesMax'];
+
+export function queryOf(request: object): string {
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(request)) {
+    if (value === undefined) continue;
+    if (name === 'matches') query.set(name, JSON.stringify(value));
+    else query.set(name, String(NUMBERS.includes(name) ? Number(value) : value));
+  }
+  return query.toString();
+}
+
+/** Leaves values that it cannot convert as strings, so that validation rejects them by name. */
+export function argumentsOf(query: string): object {
+  const parameters = new URLSearchParams(query);
+  return Object.fromEntries(
+    Array.from(parameters, ([name, text]) => {
+      const values = parameters.getAll(name);
+      if (values.length > 1) throw new BadOptionError(name, values, 'one value');
+      if (name === 'matches') return [name, stateValueIn(text)];
+      return [name, NUMBERS.includes(name) && /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text];
+    }),
+  );
+}
+
+/** Parses a state value that is either a path, such as `paying.card`, or JSON. */
+export function stateValueIn(text: string): unknown {
+  if (!/^[{"]/.test(text)) return text;
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new BadOptionError('matches', text, 'a path such as paying.card, or a state value as JSON');
+  }
+}

@@ -1,0 +1,147 @@
+/* The server side of the HTTP API. See docs/http-api.md. */
+import { once, setMaxListeners } from 'node:events';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { isSynodError } from '../../../../actors/support/errors.ts';
+import { anything, checkOptions, flag, optionsOf, required } from '../../../../actors/support/options.ts';
+import { describeThrown } from '../../../../machines/actor-system/thrown.ts';
+import type { Actors } from '../../../actor-system/actors.ts';
+import type { ActorFilter } from '../../../actor-system/operating/types.ts';
+import { bodyOf, HEADERS, jsonLine, sendJson, signalOf } from '../http.ts';
+import { BadRequestError } from './errors.ts';
+import { LocalOperator } from './local-operator.ts';
+import type { ActorName } from './operator.ts';
+import { argumentsOf } from './query.ts';
+
+const FAILURES_MAX = 100;
+const RETRY_ALL = required(optionsOf({ filter: anything, skip: flag }));
+
+const STATUSES: Readonly<Record<string, number>> = {
+  SYNOD_BAD_OPTION: 400,
+  SYNOD_DATA_LOSS: 400,
+  SYNOD_READ_ONLY: 403,
+  SYNOD_NO_SUCH_ACTOR: 404,
+  SYNOD_RECORD_TOO_LARGE: 413,
+  SYNOD_MAILBOX_FULL: 429,
+  SYNOD_OVERLOADED: 429,
+  SYNOD_INTERNAL: 500,
+  SYNOD_CLOSED: 503,
+  SYNOD_NO_QUORUM: 503,
+  SYNOD_TIMEOUT: 504,
+  SYNOD_UNKNOWN_OUTCOME: 504,
+  SYNOD_RESULT_FORGOTTEN: 504,
+};
+/** The remaining errors are about the state of an actor. */
+const CONFLICT = 409;
+
+export interface ApiError {
+  readonly code: string;
+  readonly message: string;
+}
+
+/** The arguments are unchecked input, which each handler validates. */
+type Handler = (request: never, signal: AbortSignal) => Promise<unknown> | AsyncIterable<unknown>;
+type Route = readonly [method: 'GET' | 'POST', handler: Handler];
+
+/** Serves the HTTP API for the actors of one system. */
+export class ApiRoutes {
+  readonly #routes: ReadonlyMap<string, Route>;
+
+  constructor(actors: Actors) {
+    const operator = new LocalOperator(actors);
+    this.#routes = new Map<string, Route>([
+      ['list', ['GET', operator.list.bind(operator)]],
+      ['count', ['GET', operator.count.bind(operator)]],
+      ['show', ['GET', operator.show.bind(operator)]],
+      ['history', ['GET', operator.history.bind(operator)]],
+      ['dead-letters', ['GET', operator.deadLetters.bind(operator)]],
+      ['send', ['POST', operator.send.bind(operator)]],
+      ['retry', ['POST', operator.retry.bind(operator)]],
+      ['retry-all', ['POST', (request, signal) => retryAll(actors, request, signal)]],
+      ['stop', ['POST', operator.stop.bind(operator)]],
+    ]);
+  }
+
+  /**
+   * @param target The part of the URL after `api/`.
+   * @param assertWritable Called before each change.
+   */
+  async handle(
+    target: string,
+    request: IncomingMessage,
+    response: ServerResponse,
+    assertWritable: () => void,
+  ): Promise<void> {
+    const [, name = '', query = ''] = /^([^?]*)\??(.*)$/s.exec(target) ?? [];
+    const route = this.#routes.get(name);
+    if (route === undefined)
+      throw new BadRequestError(
+        404,
+        `unknown path; use one of api/${[...this.#routes.keys()].join(', api/')}`,
+      );
+    const [method, handler] = route;
+    if (request.method !== method) {
+      response.setHeader('allow', method);
+      throw new BadRequestError(405, `api/${name} needs the method ${method}`);
+    }
+    if (method === 'POST') assertWritable();
+    // Ignoring a condition or `skip` would change actors in a way that the caller did not intend.
+    if (method === 'POST' && query !== '')
+      throw new BadRequestError(400, `api/${name} needs its arguments in a JSON body, not in the query`);
+    const signal = signalOf(response);
+    const result = handler((method === 'GET' ? argumentsOf(query) : await bodyOf(request)) as never, signal);
+    if (Symbol.asyncIterator in result) await sendLines(response, result, signal);
+    else sendJson(response, (await result) ?? {});
+  }
+}
+
+/** Sends an error as the response, or as its last line if other lines have already been sent. */
+export function sendApiError(response: ServerResponse, thrown: unknown): void {
+  const error = apiErrorOf(thrown);
+  const status = thrown instanceof BadRequestError ? thrown.status : (STATUSES[error.code] ?? CONFLICT);
+  if (response.headersSent) return void response.end(jsonLine({ error }));
+  if (status === 401) response.setHeader('www-authenticate', 'Bearer');
+  sendJson(response, { error }, status);
+}
+
+export function apiErrorOf(thrown: unknown): ApiError {
+  return isSynodError(thrown)
+    ? { code: thrown.code, message: thrown.message }
+    : { code: 'SYNOD_INTERNAL', message: describeThrown(thrown) };
+}
+
+/** Sends the headers with the first item, so that an earlier error still gets its own status. */
+async function sendLines(
+  response: ServerResponse,
+  items: AsyncIterable<unknown>,
+  signal: AbortSignal,
+): Promise<void> {
+  const begin = () =>
+    response.headersSent || response.writeHead(200, { ...HEADERS, 'content-type': 'application/x-ndjson' });
+  for await (const item of items) {
+    begin();
+    if (!response.write(jsonLine(item))) await once(response, 'drain', { signal });
+  }
+  begin();
+  response.end();
+}
+
+async function retryAll(
+  actors: Actors,
+  request: { readonly filter: ActorFilter; readonly skip?: boolean },
+  signal: AbortSignal,
+): Promise<object> {
+  checkOptions(RETRY_ALL, request);
+  const { filter, skip = false } = request;
+  const failures: (ActorName & { readonly error: ApiError })[] = [];
+  // Each retry in flight listens to the signal.
+  setMaxListeners(0, signal);
+  const counts = await actors.retry(filter, {
+    skip,
+    signal,
+    onProgress: (_, { machine, id }, error) => {
+      if (error !== undefined && failures.length < FAILURES_MAX)
+        failures.push({ machine, id, error: apiErrorOf(error) });
+    },
+  });
+  return { ...counts, failures };
+}
