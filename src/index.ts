@@ -93,7 +93,8 @@ export type {
 } from './client/transactions/transaction.ts';
 export type { TransactionClient } from './client/transactions/transaction-client.ts';
 export type { BackupDescription } from './cluster/backup/backup-file.ts';
-export { type RestoreOptions, restoreBackup } from './cluster/backup/restore-backup.ts';
+export type { ActorBackup, BackUpOptions, Backups } from './actor-system/backup/back-up.ts';
+export { type RestoredBackup, type RestoreOptions, restoreBackup } from './cluster/backup/restore-backup.ts';
 export type { Cluster } from './cluster/cluster.ts';
 export type { ChangeStatus, ClusterStatus, NodeStatus } from './cluster/cluster-status.ts';
 export { type ConnectClusterOptions, connectCluster } from './cluster/connect-cluster.ts';

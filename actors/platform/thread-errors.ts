@@ -36,11 +36,11 @@ export class ProcessLimitError extends SynodError {
 
 /** The data folder belongs to another cluster. */
 export class WrongFolderError extends SynodError {
-  constructor(folder: string, difference: string) {
+  constructor(folder: string, difference: string, remedy?: string) {
     super(
       'SYNOD_WRONG_FOLDER',
       `the data folder ${folder} belongs to another cluster: ${difference}. ` +
-        'The folder was not modified; use a folder that was created with these options, or an empty one',
+        `The folder was not modified; ${remedy ?? 'use a folder that was created with these options, or an empty one'}`,
     );
   }
 }

@@ -1,5 +1,6 @@
 import { addressOf } from '../../actors/core/address.ts';
 import { CLIENTS } from '../../actors/core/host.ts';
+import type { BackupRequest, BackupResponse } from './backup/backup-messages.ts';
 import type { DeadLetterNotice } from './dead-letters.ts';
 import type { Inquire, Inquired } from './inquiries.ts';
 import type { ActorKey, Operation, Revision } from './operations.ts';
@@ -232,6 +233,7 @@ export type ToShard =
   | List
   | Inquire
   | Count
+  | BackupRequest
   | Forward
   | Forwarded
   | PermitDemand
@@ -248,7 +250,8 @@ export type FromShard =
   | Polled
   | Listed
   | Inquired
-  | Counted;
+  | Counted
+  | BackupResponse;
 
 const REPLY_OVERHEAD_BYTES = 128;
 const TRANSIT_MS_PER_MIB = 100;

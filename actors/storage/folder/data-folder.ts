@@ -38,7 +38,7 @@ export async function openDataFolder(directory: string, identity: ClusterIdentit
   try {
     const known = readClusterFile(path) ?? initialize(path, identity);
     const difference = differenceOf(known, identity);
-    if (difference !== undefined) throw new WrongFolderError(path, difference);
+    if (difference !== undefined) throw new WrongFolderError(path, difference, remedyFor(known, identity));
     return new DataFolder(path, claimed, known);
   } catch (error) {
     claimed.release();
@@ -222,6 +222,17 @@ function without(content: ClusterFile, name: string): ClusterFile {
   const { members, ran, lost } = content;
   const { [name]: _, ...incarnations } = content.incarnations;
   return { ...content, members: others(members), ran: others(ran), lost: others(lost), incarnations };
+}
+
+/** Returns the remedy for an actor system whose `threads` or `replicate` option has changed. */
+function remedyFor(known: ClusterFile, requested: ClusterIdentity): string | undefined {
+  const protocols = [known.protocol, requested.protocol];
+  const isMovable = protocols.every((protocol) => ['actors', 'raft', 'paxos'].includes(protocol));
+  if (!isMovable || !protocols.includes('actors')) return undefined;
+  return (
+    'to change `threads`, or to add or remove `replicate`, open it with its previous options, call ' +
+    '`system.backUp(file)`, and restore the file to a new folder with `restoreBackup` or `synod restore`'
+  );
 }
 
 function differenceOf(known: ClusterFile, requested: ClusterIdentity): string | undefined {

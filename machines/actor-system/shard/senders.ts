@@ -5,7 +5,7 @@ import type { CloseSession, Forward, Forwarded, FromShard, OpenSession, Poll, Su
 import { isReadOnly } from '../operations.ts';
 import type { Intake } from './intake.ts';
 import type { Writes } from './records.ts';
-import { Sessions } from './sessions.ts';
+import { peerSessionOf, Sessions } from './sessions.ts';
 import type { ShardParts } from './shard-parts.ts';
 
 export interface SendersOptions {
@@ -25,6 +25,8 @@ export class Senders {
   readonly #shards: Sessions;
   /** The session of each peer shard, and the run of the peer that is using it. */
   readonly #peers = new Map<string, { readonly session: number; readonly run: number }>();
+  /** Set while a backup has paused the operations of other shards. */
+  #heldForwards: Received<Forward>[] | undefined;
 
   constructor(parts: ShardParts, intake: Intake, { nodes, journal, random }: SendersOptions) {
     this.#parts = parts;
@@ -33,7 +35,7 @@ export class Senders {
     // clients still hold.
     this.#clients = new Sessions('client', journal, random.integer(0, 2 ** 24));
     this.#shards = new Sessions('shard', journal);
-    for (const [index, node] of nodes.entries()) this.#peers.set(node, { session: index + 1, run: 0 });
+    for (const [index, node] of nodes.entries()) this.#peers.set(node, { session: peerSessionOf(index), run: 0 });
   }
 
   open({ nonce, from }: Received<OpenSession>): void {
@@ -84,7 +86,21 @@ export class Senders {
     transaction.send<FromShard>(from, { type: 'polled', stream, sent, after, ...notices.page(after) });
   }
 
+  pauseForwards(): void {
+    this.#heldForwards ??= [];
+  }
+
+  resumeForwards(): void {
+    const held = this.#heldForwards ?? [];
+    this.#heldForwards = undefined;
+    for (const message of held) this.forward(message);
+  }
+
   forward(message: Received<Forward>): void {
+    if (this.#heldForwards !== undefined) {
+      this.#heldForwards.push(message);
+      return;
+    }
     const { run, first, operations, from } = message;
     let peer = this.#peers.get(nodeOf(from));
     if (peer === undefined || run < peer.run) return;

@@ -14,6 +14,11 @@ export type Applied =
   | { readonly kind: 'gap'; readonly expected: number }
   | { readonly kind: 'expired' };
 
+/** Returns the session of a durable peer shard, given the position of that shard among all shards. */
+export function peerSessionOf(index: number): number {
+  return index + 1;
+}
+
 /**
  * Applies each sender's numbered operations exactly once and in order, and remembers the results. Reuses the
  * replicated log's SessionTable, stored in the shard's journal. Clients and peer shards have separate tables,
@@ -40,6 +45,11 @@ export class Sessions {
     const number = this.#table.open();
     this.#table.skipTo(this.#table.use(number)!, last);
     return number;
+  }
+
+  /** Returns the number of the last operation that a session has applied. */
+  lastOf(session: number): number {
+    return this.#table.use(session)?.last ?? 0;
   }
 
   close(session: number): void {

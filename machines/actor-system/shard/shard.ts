@@ -4,7 +4,9 @@ import type { ActorState } from '../../../actors/core/inspection/views.ts';
 import type { ProgramContext } from '../../../actors/core/program.ts';
 import type { NodeWorker, WorkerEnd } from '../../../actors/core/worker.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
-import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import type { Journal, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { BackupServer } from '../backup/backup-server.ts';
+import { RestoredOperations } from '../backup/restored-operations.ts';
 import type { Report } from '../executor-messages.ts';
 import type { Counted, ToShard } from '../messages.ts';
 import { type ActorKey, keyOf, type Operation } from '../operations.ts';
@@ -47,7 +49,7 @@ const RESULTS_WAIT_MS = 2;
 export interface ShardOptions
   extends Pick<ProgramContext, 'node' | 'nodes' | 'clock' | 'random' | 'tracer'>,
     Required<Pick<ProgramContext, 'timeMs' | 'alarm'>> {
-  readonly journal: JournalView;
+  readonly journal: JournalView & Pick<Partial<Journal>, 'snapshot'>;
   readonly settings: ShardSettings;
   readonly workers: readonly NodeWorker[];
   /** Identifies the leadership under which the shard runs. 0 if the shard is not replicated. */
@@ -83,6 +85,8 @@ export class Shard {
   readonly #machines: MachineRecords;
   readonly #stranded: StrandedActors;
   readonly #deploys: Deploys;
+  readonly #backups: BackupServer;
+  readonly #restored: RestoredOperations;
   /** Timer and executor callbacks that are waiting for the next turn. */
   #deferred: (() => void)[] = [];
   #warnings: Effect[] = [];
@@ -165,6 +169,9 @@ export class Shard {
     this.#eviction = new Eviction(parts, runner, records, this.#wakeUps);
     this.#inquiries = new InquiryServer({ ...parts, journal, records, runner, repair, isReplicated });
     startRetention({ ...parts, journal, runner, intake: this.#intake });
+    const snapshot = isDurable && !isReplicated ? journal.snapshot?.bind(journal) : undefined;
+    this.#backups = new BackupServer({ ...parts, nodes, snapshot, senders: this.#senders, nonce });
+    this.#restored = new RestoredOperations(journal, transaction, (operation) => this.#intake.accept(operation));
   }
 
   handle(message: Received<ToShard>): void {
@@ -197,6 +204,9 @@ export class Shard {
         return;
       case 'inquire':
         this.#inquiries.inquire(message);
+        return;
+      case 'backupRequest':
+        this.#backups.handle(message);
         return;
       case 'count': {
         const counts = { inMemory: directory.size, deadLetters: notices.deadLetters };
@@ -248,12 +258,14 @@ export class Shard {
    */
   drain(done: () => void): void {
     const { executors, settings } = this.#parts;
+    this.#backups.close();
     this.#drain = { links: new Set(executors.links), done };
     for (const link of executors.links) executors.drain(link, settings.closeGraceMs);
   }
 
   /** Stops the actors on this node because another node is taking over. */
   stop(): void {
+    this.#backups.close();
     this.#parts.executors.close();
   }
 
@@ -299,6 +311,7 @@ export class Shard {
       this.#parts.permits.pools,
       this.#machines,
       this.#stranded,
+      this.#restored,
     ])
       part.collect(settings.isDurable ? writes : undefined);
     const { last } = entries;

@@ -12,8 +12,10 @@ import { isRecordKey, journalKeyOf, recordKeyOf } from './record-keys.ts';
  *   part NUMBER      a staged part
  *   (record keys)    the records of the journal
  */
-const RUN = 'run';
+export const RUN = 'run';
 const PART = 'part ';
+
+export type RunRecord = readonly [run: number, parts: number];
 
 /**
  * A change to a record: the new value, null to delete the record, or true to delete all records with this key
@@ -37,7 +39,7 @@ const PART_BYTES_MAX = 4 * 1024 * 1024;
  * begun.
  */
 export function applyToJournal(operation: JournalOperation, state: ApplicationState): number | boolean {
-  const [run, parts] = (state.get(RUN) ?? [0, 0]) as readonly [run: number, parts: number];
+  const [run, parts] = (state.get(RUN) ?? [0, 0]) as RunRecord;
   if (operation[0] === 'begin') {
     for (let part = 0; part < parts; part++) state.delete(`${PART}${part}`);
     state.put(RUN, [run + 1, 0]);

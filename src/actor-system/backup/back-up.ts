@@ -1,35 +1,65 @@
 import type { Host } from '../../../actors/core/host.ts';
-import type { Gateway } from '../../client/gateway.ts';
-import type { BackupDescription } from '../../cluster/backup/backup-file.ts';
-import type { CallScope } from '../../cluster/call-scope.ts';
+import { timeMs } from '../../../actors/platform/real-time.ts';
+import { checkOption, required, text } from '../../../actors/support/options.ts';
+import { writeBackup } from '../../cluster/backup/backup-file.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Actors } from '../actors.ts';
+import { limitsOf } from '../call-limits.ts';
 import type { WaitOptions } from '../types.ts';
+import { readThreads, type ThreadsLink } from './read-threads.ts';
 
+/**
+ * Options for `system.backUp`. `timeoutMs` limits each wait for the threads of a durable system, not the whole
+ * backup. A replicated system tries the next node after 15 seconds without a response.
+ */
 export type BackUpOptions = WaitOptions;
-export type ActorBackup = BackupDescription;
+
+/** The result of `system.backUp`. */
+export interface ActorBackup {
+  /** When the backup started, as an ISO 8601 string. */
+  readonly time: string;
+}
 
 export interface Backups {
+  /**
+   * Writes a backup of all actors to a file while the system keeps running. The backup includes every call that
+   * was acknowledged before this one, and no event between actors is lost or duplicated. An existing file is
+   * replaced only when the backup is complete.
+   *
+   * `restoreBackup` creates a data folder from the file, with any number of threads or for a replicated system.
+   *
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` if the system has neither `dataDir` nor `replicate`.
+   * @throws TimeoutError if a thread stays down, or NoQuorumError if a majority of the nodes does.
+   * @throws GivenUpError if `signal` is aborted, or a disk error if the file cannot be written.
+   *
+   * @example
+   * await system.backUp('monday.backup');
+   * await restoreBackup({ file: 'monday.backup', dataDir: './restored', threads: 8 });
+   */
   backUp(file: string, options?: BackUpOptions): Promise<ActorBackup>;
 }
 
 export function backUpThreads(
-  _system: {
-    readonly host: Host;
-    readonly gateway: Gateway;
-    readonly calls: CallScope;
-    readonly actors: Actors;
-  },
-  _file: string,
-  _options?: BackUpOptions,
+  system: ThreadsLink & { readonly host: Host; readonly actors: Actors },
+  file: string,
+  options?: BackUpOptions,
 ): Promise<ActorBackup> {
-  throw new Error('not implemented');
+  return system.calls.run('the backup', async () => {
+    checkOption(required(text), file, 'file');
+    const limits = limitsOf(options);
+    const time = new Date(timeMs()).toISOString();
+    const header = { threads: system.host.nodes.length, time };
+    await readThreads(system, limits, (pages) => writeBackup(file, header, pages, limits.signal));
+    return { time };
+  });
 }
 
-export function backUpReplicated(
+export async function backUpReplicated(
   { cluster }: { readonly cluster: Cluster; readonly actors: Actors },
   file: string,
-  _options?: BackUpOptions,
+  options?: BackUpOptions,
 ): Promise<ActorBackup> {
-  return cluster.backUp(file);
+  limitsOf(options);
+  const { time } = await cluster.backUp(file);
+  return { time };
 }

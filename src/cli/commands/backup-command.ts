@@ -1,38 +1,59 @@
 import { Command } from 'commander';
+import { backUpFolder } from '../../actor-system/backup/back-up-folder.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { UnsupportedError } from '../../errors.ts';
-import { EXIT_OK, interruptible } from '../../support/exit-status.ts';
+import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import {
   addressList,
   type NetworkArguments,
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
+import { withProgress } from '../output/with-progress.ts';
 
 interface BackupArguments extends NetworkArguments {
-  readonly connect: Members | readonly string[];
+  readonly connect?: Members | readonly string[];
+  readonly data?: string;
 }
 
-/** `synod backup`: writes all data of a running cluster to a file. */
+/** `synod backup`: writes all data of a running cluster, or of a stopped actor system, to a file. */
 export function backupCommand(setExitStatus: (status: number) => void): Command {
   const command = new Command('backup')
     .description(
-      'Write a consistent backup of a running cluster to a file. It includes every write acknowledged before the backup started.',
+      'Write a consistent backup of a running cluster, or of a stopped actor system, to a file. It includes every write acknowledged before the backup started.',
     )
     .argument('<file>', 'backup file; an existing file is replaced once the backup is complete')
-    .requiredOption(
+    .option(
       '--connect <addresses>',
       'addresses of one or more nodes: host0:7400,host1:7400',
       addressList,
+    )
+    .option('--data <folder>', 'data folder of an actor system without replicate that is not running');
+  return withNetworkOptions(command).action(async (file: string, { connect, data, ...options }: BackupArguments) => {
+    if ((connect === undefined) === (data === undefined))
+      throw new UsageError('specify either --connect (a running cluster) or --data (a data folder that is not in use)');
+    setExitStatus(
+      await interruptible((signal) =>
+        connect === undefined ? backUpData(file, data!, signal) : backUpCluster(file, connect, options, signal),
+      ),
     );
-  return withNetworkOptions(command).action(async (file: string, options: BackupArguments) => {
-    setExitStatus(await interruptible(() => backUp(file, options)));
   });
 }
 
-async function backUp(file: string, { connect: members, ...options }: BackupArguments): Promise<number> {
+async function backUpData(file: string, data: string, signal: AbortSignal): Promise<number> {
+  await withProgress('backing up', (onProgress) => backUpFolder(data, file, { signal, onProgress }));
+  process.stdout.write(`${file} contains all actors of ${data}\n`);
+  return EXIT_OK;
+}
+
+async function backUpCluster(
+  file: string,
+  members: Members | readonly string[],
+  options: NetworkArguments,
+  _signal: AbortSignal,
+): Promise<number> {
   await using cluster = await connectAny({
     ...networkOptionsOf(options),
     members,

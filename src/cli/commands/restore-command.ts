@@ -2,52 +2,67 @@ import { Command, Option } from 'commander';
 import { restoreBackup } from '../../cluster/backup/restore-backup.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
-import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { withProgress } from '../output/with-progress.ts';
 import { withConfigFile } from '../config-file.ts';
 import { memberList } from '../network-arguments.ts';
 import { nodeNumber, serveCommand } from './serve-command.ts';
 
 interface RestoreArguments {
   readonly data: string;
+  readonly threads?: number;
   readonly nodes?: number;
   readonly node?: number;
   readonly members?: Members;
   readonly protocol?: ProtocolName;
 }
 
-/** `synod restore`: creates the data folder of a new cluster from a backup. */
+/** `synod restore`: creates the data folder of a new cluster or actor system from a backup. */
 export function restoreCommand(setExitStatus: (status: number) => void): Command {
   const command = new Command('restore')
     .description(
-      'Create the data folder of a new cluster from a backup. For `synod start`, pass --nodes. For `synod serve`, pass ' +
-        '--node and --members, and restore every node before you start any of them.',
+      'Create the data folder of a new cluster or actor system from a backup. For `synod start`, pass --nodes. For `synod serve`, pass ' +
+        '--node and --members, and restore every node before you start any of them. For an actor system without replicate, pass --threads.',
     )
     .argument('<file>', 'backup file')
     .requiredOption('--data <folder>', 'a new or empty folder')
+    .option('--threads <number>', 'number of threads of an actor system without replicate (default: same as in the backup)', threadCount)
     .option('--nodes <number>', 'number of nodes that `synod start` will run (default: 3)', count)
     .option('--node <number>', 'id of the node that `synod serve` will run', nodeNumber)
     .option('--members <list>', 'all nodes: 0=host0:7400,1=host1:7400,2=host2:7400', memberList)
     .addOption(
-      new Option('--protocol <name>', 'protocol of the new cluster (default: same as in the backup)').choices(
+      new Option('--protocol <name>', 'protocol of the new cluster (default: same as in the backup, or raft)').choices(
         PROTOCOL_NAMES,
       ),
     );
   // Accepts the config file of `synod serve`.
   withConfigFile(command, ['data'], serveCommand(setExitStatus).options);
-  return command.action(async (file: string, { data, nodes, node, members, protocol }: RestoreArguments) => {
+  return command.action(async (file: string, { data, threads, nodes, node, members, protocol }: RestoreArguments) => {
     if (nodes !== undefined && node !== undefined)
       throw new UsageError('specify either --nodes (for synod start) or --node (for synod serve), not both');
-    const { position, time } = await restoreBackup({
+    const options = {
       file,
       dataDir: data,
+      ...(threads !== undefined && { threads }),
       ...(nodes !== undefined && { nodes }),
       ...(node !== undefined && { node }),
       ...(members !== undefined && { members }),
       ...(protocol !== undefined && { protocol }),
-    });
-    process.stdout.write(`${data} contains all data as of ${time}, up to position ${position}\n`);
-    setExitStatus(EXIT_OK);
+    };
+    const restore = async (signal: AbortSignal): Promise<number> => {
+      const restored = await withProgress('restoring', (onProgress) => restoreBackup({ ...options, signal, onProgress }));
+      const extent =
+        restored.threads === undefined ? `up to position ${restored.position}` : `with threads: ${restored.threads}`;
+      process.stdout.write(`${data} contains all data as of ${restored.time}, ${extent}\n`);
+      return EXIT_OK;
+    };
+    setExitStatus(await interruptible(restore));
   });
+}
+
+function threadCount(text: string): number {
+  if (/^[1-9]\d{0,2}$/.test(text)) return Number(text);
+  throw new UsageError(`--threads must be an integer from 1 to 999, not "${text}"`);
 }
 
 function count(text: string): number {

@@ -1,6 +1,7 @@
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import type { Gateway } from '../../client/gateway.ts';
-import { type BackupDescription, type BackupHeader, writeBackup } from './backup-file.ts';
+import { type BackupDescription, type ClusterHeader, writeBackup } from './backup-file.ts';
+import { throwIfAborted } from './progress.ts';
 import { NodeSilentError, readSnapshot } from './read-snapshot.ts';
 
 /**
@@ -11,19 +12,23 @@ export async function backUp(
   file: string,
   gateway: Gateway,
   nodes: readonly string[],
-  { protocol, time, source }: Omit<BackupHeader, 'position'>,
+  { protocol, time, source, signal }: Omit<ClusterHeader, 'position'> & { readonly signal?: AbortSignal },
 ): Promise<BackupDescription | undefined> {
   for (const node of nodes) {
+    throwIfAborted(signal, 'backup');
+    const pieces = readSnapshot(gateway, node, signal);
     try {
-      const pieces = readSnapshot(gateway, node);
       const { value: first } = await pieces.next();
       const description = { protocol, position: (first as SnapshotChunk).index, time };
-      await writeBackup(file, { ...description, source }, startingWith(first as SnapshotChunk, pieces));
+      await writeBackup(file, { ...description, source }, startingWith(first as SnapshotChunk, pieces), signal);
       return description;
     } catch (error) {
       if (!(error instanceof NodeSilentError)) throw error;
+    } finally {
+      await pieces.return(undefined);
     }
   }
+  throwIfAborted(signal, 'backup');
   return undefined;
 }
 

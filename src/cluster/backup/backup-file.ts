@@ -1,4 +1,4 @@
-import { createHash, type Hash } from 'node:crypto';
+import { createHash, type Hash, randomUUID } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
@@ -9,13 +9,15 @@ import { isError } from '../../../actors/support/realms.ts';
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { BadBackupError } from '../../errors.ts';
 import type { ProtocolName } from '../protocols.ts';
+import { type Progress, throwIfAborted } from './progress.ts';
 
 /*
  * The backup file format. Each frame is a 4-byte little-endian length followed by that many bytes.
  *
  *   synod backup 1\n | header, as JSON | chunk | chunk ... | 0 | SHA-256 of all preceding bytes (32 bytes)
  *
- * The chunks are the msgpack-encoded snapshot chunks that a node would send to a lagging node.
+ * The chunks are encoded with msgpack. For a cluster, they are the snapshot chunks that a node would send to a
+ * lagging node. For an actor system without replication, they are pages of the journals of its threads.
  */
 const SIGNATURE = /^synod backup (\d+)/;
 const FORMAT = 'synod backup 1\n';
@@ -33,10 +35,24 @@ export interface BackupDescription {
   readonly time: string;
 }
 
-export interface BackupHeader extends BackupDescription {
+export interface ClusterHeader extends BackupDescription {
   /** The cluster that was backed up, if it ran in several processes. */
   readonly source?: Roster | undefined;
 }
+
+/** The header of a backup of an actor system without replication. */
+export interface ThreadsHeader extends Pick<BackupDescription, 'time'> {
+  readonly threads: number;
+}
+
+export type BackupHeader = ClusterHeader | ThreadsHeader;
+
+export interface ThreadPage {
+  readonly thread: number;
+  readonly records: Uint8Array;
+}
+
+type Piece = SnapshotChunk | ThreadPage;
 
 /**
  * Writes a backup to a temporary file and then renames it, so that `path` never holds a partial backup.
@@ -45,13 +61,14 @@ export interface BackupHeader extends BackupDescription {
 export async function writeBackup(
   path: string,
   description: BackupHeader,
-  pieces: AsyncIterable<SnapshotChunk>,
+  pieces: AsyncIterable<Piece> | Iterable<Piece>,
+  signal?: AbortSignal,
 ): Promise<void> {
-  const draft = `${path}.part`;
-  const file = await openFile(draft, 'w');
+  const { draft, file } = await openDraft(path);
   try {
     const hash = createHash('sha256');
     const write = async (bytes: Uint8Array) => {
+      throwIfAborted(signal, 'backup');
       hash.update(bytes);
       await file.appendFile(bytes);
     };
@@ -66,12 +83,26 @@ export async function writeBackup(
     await file.appendFile(hash.digest());
     await file.sync();
     await file.close();
+    throwIfAborted(signal, 'backup');
     await rename(draft, path);
     flushFolder(dirname(path));
   } catch (error) {
-    await file.close();
+    // Closing can fail on a full disk, which must not leave the draft behind.
+    await file.close().catch(() => {});
     await rm(draft, { force: true });
     throw fileError(draft, error);
+  }
+}
+
+/** Creates the temporary file. Another backup to the same path, in any process, may be using the usual name. */
+async function openDraft(path: string): Promise<{ readonly draft: string; readonly file: FileHandle }> {
+  for (let draft = `${path}.part`; ; draft = `${path}.${randomUUID()}.part`) {
+    try {
+      // A backup contains all data, so only its owner may access it.
+      return { draft, file: await open(draft, 'wx', 0o600) };
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw fileError(draft, error);
+    }
   }
 }
 
@@ -79,41 +110,49 @@ export async function writeBackup(
  * Reads a whole backup, and returns its header and a digest of its content.
  * @throws BadBackupError if the backup is incomplete or corrupt.
  */
-export async function checkBackup(path: string): Promise<BackupHeader & { readonly digest: string }> {
-  let header: BackupHeader | undefined;
+export async function checkBackup(
+  path: string,
+  progress: Progress,
+): Promise<{ readonly header: BackupHeader; readonly digest: string }> {
+  let first: Uint8Array | undefined;
   let digest = '';
-  const frames = framesOf(path, (checked) => {
+  const frames = framesOf(path, progress, (checked) => {
     digest = checked;
   });
-  for await (const frame of frames) header ??= JSON.parse(Buffer.from(frame).toString());
-  return { ...header!, digest };
+  for await (const frame of frames) first ??= frame;
+  // The header is parsed last, because only the checksum shows that it is intact.
+  return { header: JSON.parse(Buffer.from(first!).toString()), digest };
 }
 
 /**
- * Yields the snapshot chunks of a backup in order.
+ * Yields the chunks of a backup in order.
  * @throws BadBackupError, possibly after some chunks have been yielded.
  */
-export async function* piecesOf(path: string): AsyncGenerator<SnapshotChunk> {
+export async function* piecesOf<Kind extends Piece>(path: string, progress: Progress): AsyncGenerator<Kind> {
   let isFirst = true;
-  for await (const frame of framesOf(path)) {
-    if (!isFirst) yield unpack(frame) as SnapshotChunk;
+  for await (const frame of framesOf(path, progress)) {
+    if (!isFirst) yield unpack(frame) as Kind;
     isFirst = false;
   }
 }
 
-async function* framesOf(path: string, onDigest?: (digest: string) => void): AsyncGenerator<Uint8Array> {
-  const file = await openFile(path, 'r');
+async function* framesOf(path: string, { signal, onProgress }: Progress, onDigest?: (digest: string) => void): AsyncGenerator<Uint8Array> {
+  const file = await open(path).catch((error: unknown) => Promise.reject(fileError(path, error)));
   try {
+    const { size } = await file.stat();
     const reader = new CheckedReader(path, file);
     const [, format] = SIGNATURE.exec(Buffer.from(await reader.read(FORMAT.length)).toString()) ?? [];
     if (format === undefined) throw new BadBackupError(path, 'it does not start with a backup header');
     if (format !== '1')
       throw new BadBackupError(path, `it has format ${format}, but this version only reads format 1`);
-    for (;;) {
+    for (let readBytes = 0; ; ) {
+      throwIfAborted(signal, 'restore');
+      onProgress?.(readBytes / size);
       const length = Buffer.from(await reader.read(LENGTH_BYTES)).readUInt32LE();
       if (length === 0) break;
       if (length > FRAME_BYTES_MAX) throw new BadBackupError(path, 'it is corrupt');
       yield await reader.read(length);
+      readBytes += LENGTH_BYTES + length;
     }
     const digest = await reader.checkDigest();
     onDigest?.(digest);
@@ -121,15 +160,6 @@ async function* framesOf(path: string, onDigest?: (digest: string) => void): Asy
     throw fileError(path, error);
   } finally {
     await file.close();
-  }
-}
-
-async function openFile(path: string, flags: 'r' | 'w'): Promise<FileHandle> {
-  try {
-    // A backup contains all data, so only its owner may access it.
-    return await open(path, flags, 0o600);
-  } catch (error) {
-    throw fileError(path, error);
   }
 }
 

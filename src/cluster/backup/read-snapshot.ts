@@ -14,12 +14,14 @@ export class NodeSilentError extends Error {}
  * Yields a snapshot of the replicated state from one node's disk. The snapshot is taken at a single log
  * position, and includes every operation that was acknowledged before this call. Each chunk is requested only
  * after the previous one has been consumed.
- * @throws NodeSilentError if the node does not respond.
+ * @throws NodeSilentError if the node does not respond, or if `signal` is aborted during a request.
  */
-export async function* readSnapshot(gateway: Gateway, node: string): AsyncGenerator<SnapshotChunk> {
+export async function* readSnapshot(gateway: Gateway, node: string, signal?: AbortSignal): AsyncGenerator<SnapshotChunk> {
   const ticket = `backup-${gateway.random.integer(0, 2 ** 31 - 1)}`;
   const requests = new Requests<Answers | ReplicaStatus | SnapshotOffer | SnapshotPiece>(gateway, ticket);
   gateway.join(ticket, requests);
+  const abort = (): void => requests.close();
+  signal?.addEventListener('abort', abort);
   try {
     // A node that has answered a linearizable query, even an empty one, has applied every acknowledged
     // operation.
@@ -42,6 +44,7 @@ export async function* readSnapshot(gateway: Gateway, node: string): AsyncGenera
       cursor = piece.next;
     }
   } finally {
+    signal?.removeEventListener('abort', abort);
     requests.close();
     gateway.leave(ticket);
   }

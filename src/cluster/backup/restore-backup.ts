@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { rename, rm, rmdir } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { JOURNAL_BYTES_MAX } from '../../../actors/hosts/threads/thread-host-options.ts';
 import {
   initialRecord,
@@ -10,10 +10,11 @@ import {
 import { clusterIdOf, type Roster, sortedNames } from '../../../actors/network/identity/roster.ts';
 import { DiskStorage } from '../../../actors/storage/disk/disk-storage.ts';
 import { folderNameOf } from '../../../actors/storage/folder/cluster-file.ts';
-import { flushNames, makeFolder } from '../../../actors/storage/folder/files.ts';
+import { flushNames, makeFolder, pathExists } from '../../../actors/storage/folder/files.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { BulkWriter } from '../../../actors/storage/lmdb/bulk-writer.ts';
-import { checkOptions, oneOf, optionsOf, required, text, whole } from '../../../actors/support/options.ts';
+import { abortSignal, callback, checkOptions, oneOf, optionsOf, required, text, whole } from '../../../actors/support/options.ts';
+import { ACTORS } from '../../../machines/actor-system/replicated.ts';
 import { openChunk, type SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { SnapshotInstall } from '../../../machines/replication/snapshots/snapshot-install.ts';
 import {
@@ -25,19 +26,22 @@ import {
 import { BadOptionError } from '../../errors.ts';
 import { NODES_MAX } from '../cluster-options.ts';
 import { ANY_MEMBERS, type Members, namesOf } from '../network/network-options.ts';
-import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../protocols.ts';
-import { type BackupDescription, checkBackup, piecesOf } from './backup-file.ts';
+import { type LogBeginning, PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../protocols.ts';
+import { type BackupDescription, type BackupHeader, checkBackup, piecesOf } from './backup-file.ts';
+import { type Progress, phaseOf, throwIfAborted } from './progress.ts';
+import { FIRST_POSITION, replicaToThreads, threadsToReplica, threadsToThreads } from './restore-actors.ts';
 
 /**
- * Options for {@link restoreBackup}. Use `nodes` to restore a cluster that runs in one process, or `node` and
- * `members` to restore one node of a cluster that spans several machines.
+ * Options for {@link restoreBackup}. Use `nodes` to restore a cluster that runs in one process, `node` and
+ * `members` to restore one node of a cluster that spans several machines, or `threads` to restore an actor
+ * system without replication. Without any of these or `protocol`, a backup of such a system keeps its number of threads.
  */
 export interface RestoreOptions {
   /** The path of the backup file. */
   readonly file: string;
   /** The data folder to create. It must be new or empty. */
   readonly dataDir: string;
-  /** The protocol of the new cluster. Defaults to the protocol of the cluster that was backed up. */
+  /** The protocol of the new cluster. Defaults to the protocol of the cluster that was backed up, or else to `raft`. */
   readonly protocol?: ProtocolName;
   /** The number of nodes that `createCluster` will start in the folder. Defaults to 3. */
   readonly nodes?: number;
@@ -45,6 +49,21 @@ export interface RestoreOptions {
   readonly node?: number;
   /** All nodes of the new cluster, as they will be passed to `joinCluster`. */
   readonly members?: Members;
+  /** The number of threads of an actor system without `replicate`. The backup must be of an actor system. */
+  readonly threads?: number;
+  /** Aborts the restore, which then leaves nothing behind. */
+  readonly signal?: AbortSignal;
+  /** Called with the fraction that is done, from 0 to 1. */
+  readonly onProgress?: (part: number) => void;
+}
+
+/**
+ * The result of {@link restoreBackup}. The backup of an actor system without replication has no log, so its
+ * `protocol` and `position` are those with which a cluster that is restored from it starts.
+ */
+export interface RestoredBackup extends BackupDescription {
+  /** The number of threads, if the new folder is for an actor system without replication. */
+  readonly threads?: number;
 }
 
 const OPTIONS = required(
@@ -55,8 +74,15 @@ const OPTIONS = required(
     nodes: whole(1, NODES_MAX),
     node: whole(0),
     members: ANY_MEMBERS,
+    threads: whole(1),
+    signal: abortSignal,
+    onProgress: callback,
   }),
 );
+
+const CLUSTER_OPTIONS = ['protocol', 'nodes', 'node', 'members'] as const;
+/** The share of the progress that verifying the file accounts for. */
+const CHECK_PART = 0.1;
 
 /** The subfolder in which the data is assembled, so that a node cannot start from an incomplete restore. */
 const DRAFT = 'restoring';
@@ -67,11 +93,12 @@ const DRAFT = 'restoring';
 const SESSIONS_SKIPPED = 1_000_000;
 
 /**
- * Creates the data folder of a new cluster from a backup, and returns the backup's metadata. If the cluster
+ * Creates the data folder of a new cluster or actor system from a backup, and returns the backup's metadata. If the cluster
  * spans several machines, restore every node before you start the first one.
  *
  * @throws BadBackupError if the file is not a complete, intact backup. Nothing is created in that case.
- * @throws BadOptionError if an option is invalid, or if `dataDir` already contains data.
+ * @throws BadOptionError if an option is invalid, if `dataDir` already contains data, or if the new system cannot
+ * hold everything in the backup.
  * @example
  * await restoreBackup({ file: 'monday.backup', dataDir: './restored', protocol: 'raft' });
  * await using cluster = await createCluster({
@@ -81,48 +108,120 @@ const SESSIONS_SKIPPED = 1_000_000;
  *   dataDir: './restored',
  * });
  */
-export async function restoreBackup(options: RestoreOptions): Promise<BackupDescription> {
+export async function restoreBackup(options: RestoreOptions): Promise<RestoredBackup> {
   checkOptions(OPTIONS, options);
   const { file, nodes = 3, node, members } = options;
+  const clusterOption = CLUSTER_OPTIONS.find((name) => options[name] !== undefined);
+  if (options.threads !== undefined && clusterOption !== undefined)
+    throw new BadOptionError('threads', options.threads, `no value when ${clusterOption} is set`);
   if (members === undefined && node !== undefined)
     throw new BadOptionError('members', members, 'the addresses of all nodes when node is set,');
-  const all = members === undefined ? Array.from({ length: nodes }, (_, n) => String(n)) : namesOf(members);
+  const all = members === undefined ? numbered(nodes) : namesOf(members);
   if (members !== undefined && !all.includes(String(node)))
     throw new BadOptionError('node', node, `one of members (${all})`);
-  const own = node === undefined ? all : [String(node)];
-  const { digest, source, ...description } = await checkBackup(file);
-  const { protocol = description.protocol } = options;
+  const { header, digest } = await checkBackup(file, phaseOf(options, 0, CHECK_PART));
+  const source: Source = { file, header, progress: phaseOf(options, CHECK_PART, 1) };
+  const { time } = header;
+  const description: BackupDescription =
+    'threads' in header
+      ? { protocol: options.protocol ?? 'raft', position: FIRST_POSITION, time }
+      : { protocol: header.protocol, position: header.position, time };
   const folder = resolve(options.dataDir);
+  const threads = options.threads ?? ('threads' in header && !clusterOption ? header.threads : undefined);
+  if (threads !== undefined) {
+    const names = numbered(threads);
+    await createFolder(folder, names, options.signal, (draft) =>
+      writeNodes(draft, { protocol: ACTORS, nodes: names }, ({ journals }) => fillThreads(source, journals)),
+    );
+    return { ...description, threads };
+  }
+  const { protocol = description.protocol } = options;
+  const own = node === undefined ? all : [String(node)];
+  await createFolder(folder, own, options.signal, async (draft) => {
+    const beginning = PROTOCOLS[protocol].beginAfter(description.position, all);
+    await writeNodes(draft, { protocol, nodes: own }, (writers) => fillReplicas(source, beginning, writers));
+    if (node !== undefined)
+      memberFileIn(join(draft, folderNameOf(String(node)))).write(
+        restoredRecord(protocol, all, digest, 'threads' in header ? undefined : header.source),
+      );
+  });
+  return description;
+}
+
+interface Source {
+  readonly file: string;
+  readonly header: BackupHeader;
+  readonly progress: Progress;
+}
+
+/** The writers of each node's two databases. */
+interface Writers {
+  readonly journals: readonly BulkWriter[];
+  readonly stores: readonly BulkWriter[];
+}
+
+function numbered(count: number): string[] {
+  return Array.from({ length: count }, (_, number) => String(number));
+}
+
+async function fillThreads({ file, header, progress }: Source, journals: readonly BulkWriter[]): Promise<void> {
+  const batches =
+    'threads' in header
+      ? threadsToThreads(piecesOf(file, progress), header.threads, journals.length)
+      : replicaToThreads(piecesOf(file, progress), journals.length);
+  for await (const batch of batches)
+    for (const [thread, writes] of batch.entries()) if (writes.length > 0) await journals[thread]!.write(writes);
+}
+
+async function fillReplicas(
+  { file, header, progress }: Source,
+  { anchor, journal }: LogBeginning,
+  { journals, stores }: Writers,
+): Promise<void> {
+  const batches =
+    'threads' in header
+      ? threadsToReplica(piecesOf(file, progress), header.threads, anchor)
+      : restoredWrites(piecesOf(file, progress), header.position, anchor);
+  for await (const writes of batches) if (writes.length > 0) for (const store of stores) await store.write(writes);
+  if (journal.length > 0) for (const one of journals) await one.write(journal);
+}
+
+/** Lets `write` assemble the data in a draft, and then moves it into place. A failure leaves nothing behind. */
+async function createFolder(
+  folder: string,
+  nodes: readonly string[],
+  signal: AbortSignal | undefined,
+  write: (draft: string) => Promise<void>,
+): Promise<void> {
+  const created: string[] = [];
+  for (let path = folder; !pathExists(path); path = dirname(path)) created.push(path);
   makeFolder(folder);
-  const existing = readdirSync(folder).find((name) =>
-    ['cluster.json', ...own.map(folderNameOf)].includes(name),
-  );
+  // Move `cluster.json` last, because it marks the folder as a data folder.
+  const names = [...nodes.map(folderNameOf), 'cluster.json'];
+  const existing = readdirSync(folder).find((name) => names.includes(name));
   if (existing !== undefined)
     throw new BadOptionError('dataDir', folder, `a new or empty folder (it already contains ${existing})`);
   const draft = join(folder, DRAFT);
-  await rm(draft, { recursive: true, force: true });
+  const removeDraft = (): Promise<void> => rm(draft, { recursive: true, force: true });
+  await removeDraft();
   try {
-    await writeNodes(draft, { protocol, nodes: own }, all, file, description.position);
-    if (node !== undefined)
-      memberFileIn(join(draft, folderNameOf(String(node)))).write(
-        restoredRecord(protocol, all, digest, source),
-      );
-    // Move `cluster.json` last, because it marks the folder as a data folder.
-    for (const name of [...own.map(folderNameOf), 'cluster.json'])
-      await rename(join(draft, name), join(folder, name));
+    await write(draft);
+    throwIfAborted(signal, 'restore');
+    for (const name of names) await rename(join(draft, name), join(folder, name));
     flushNames(folder);
-  } finally {
-    await rm(draft, { recursive: true, force: true });
+  } catch (error) {
+    await removeDraft();
+    // A folder that something else has written to meanwhile stays.
+    for (const path of created) await rmdir(path).catch(() => {});
+    throw error;
   }
-  return description;
+  await removeDraft();
 }
 
 async function writeNodes(
   folder: string,
-  identity: { readonly protocol: ProtocolName; readonly nodes: readonly string[] },
-  all: readonly string[],
-  file: string,
-  position: number,
+  identity: { readonly protocol: string; readonly nodes: readonly string[] },
+  fill: (writers: Writers) => Promise<void>,
 ): Promise<void> {
   const warnings: Error[] = [];
   const storage = await DiskStorage.open(folder, identity, JOURNAL_BYTES_MAX, 'refuse', (warning) =>
@@ -131,13 +230,10 @@ async function writeNodes(
   try {
     const prepared = await storage.prepare(identity.nodes, () => undefined);
     const disks = prepared.flatMap(({ disks }) => disks ?? []);
-    const { anchor, journal } = PROTOCOLS[identity.protocol].beginAfter(position, all);
     try {
       const stores = disks.map(({ storeDisk }) => new BulkWriter(storeDisk));
       const journals = disks.map(({ journalDisk }) => new BulkWriter(journalDisk));
-      for await (const writes of restoredWrites(piecesOf(file), position, anchor))
-        for (const store of stores) await store.write(writes);
-      if (journal.length > 0) for (const one of journals) await one.write(journal);
+      await fill({ journals, stores });
       for (const writer of [...stores, ...journals]) await writer.flush();
       // From now on, missing or corrupt files mean data loss rather than a new node.
       storage.begin(identity.nodes);

@@ -1,0 +1,45 @@
+import type { JournalWrite } from '../../../actors/storage/journal.ts';
+import type { ActorKey } from '../operations.ts';
+import {
+  type Group,
+  groupWrite,
+  type IndexProgress,
+  memberWrite,
+  newGroup,
+  summaryWrite,
+} from '../shard/index/index-records.ts';
+import { put, TABLES } from '../shard/records.ts';
+import type { Summary } from '../summary.ts';
+
+/** The index progress of a shard that was backed up, and the last run of that shard. */
+export type SourceIndex = readonly [progress: IndexProgress | undefined, run: number];
+
+/** Builds the index of a new shard from the summaries of its actors. */
+export class IndexBuilder {
+  readonly #groups = new Map<string, Group>();
+
+  add(key: ActorKey, summary: Summary): JournalWrite[] {
+    const [status, state, enteredAt] = summary;
+    const name = JSON.stringify([key[0], status, state]);
+    const group = this.#groups.get(name) ?? newGroup(key[0], status, state);
+    this.#groups.set(name, group);
+    group.count += 1;
+    return [summaryWrite(key, summary), memberWrite(group, enteredAt, key[1])];
+  }
+
+  /**
+   * Returns the remaining records. Unless the index of every source was complete and current, the new shard
+   * compares its index with its actors when it starts.
+   */
+  finish(sources: readonly SourceIndex[], run: number): JournalWrite[] {
+    const isCurrent = sources.every(
+      ([progress, last]) => progress?.run === last && progress.position === undefined,
+    );
+    const progress: IndexProgress = {
+      run,
+      isBuilt: sources.every(([progress]) => progress?.isBuilt),
+      position: isCurrent ? undefined : [TABLES.actor],
+    };
+    return [...Array.from(this.#groups.values(), groupWrite), put([TABLES.indexed], progress)];
+  }
+}

@@ -1,0 +1,31 @@
+import type { MachineRecord } from '../shard/machine-records.ts';
+import { type VersionHistory, withDeployed } from '../versions.ts';
+
+/** Merges what several shards remember about each machine. */
+export function mergeMachines(
+  shards: readonly ReadonlyMap<string, MachineRecord>[],
+): Map<string, MachineRecord> {
+  const merged = new Map<string, MachineRecord>();
+  for (const machine of new Set(shards.flatMap((shard) => [...shard.keys()]))) {
+    const records = shards.flatMap((shard) => shard.get(machine) ?? []);
+    const { fingerprint } = records[0]!;
+    const isReloaded =
+      records.length === shards.length &&
+      records.every((record) => record.fingerprint === fingerprint && record.reloadAfter === undefined);
+    const history = records.map((record) => record.history).reduce(mergeHistories);
+    merged.set(machine, { history, fingerprint, reloadAfter: isReloaded ? undefined : [] });
+  }
+  return merged;
+}
+
+/** Inserts each missing version after the version that precedes it in `other`. */
+function mergeHistories(history: VersionHistory, other: VersionHistory): VersionHistory {
+  let merged = history;
+  let position = 0;
+  for (const deployed of other) {
+    const index = merged.findIndex(([version]) => version === deployed[0]);
+    merged = index < 0 ? merged.toSpliced(position, 0, deployed) : withDeployed(merged, deployed);
+    position = Math.max(position, (index < 0 ? position : index) + 1);
+  }
+  return merged;
+}

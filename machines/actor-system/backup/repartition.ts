@@ -1,0 +1,177 @@
+import type { JournalWrite } from '../../../actors/storage/journal.ts';
+import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
+import { BadOptionError } from '../../../actors/support/errors.ts';
+import type { Notice } from '../messages.ts';
+import { type ActorKey, keyOf, type Operation } from '../operations.ts';
+import { placeActor } from '../placement.ts';
+import { upgradeFromFormat4 } from '../shard/format-4.ts';
+import type { IndexProgress } from '../shard/index/index-records.ts';
+import { readMachineRecords } from '../shard/machine-records.ts';
+import { fitsJournal, put, readTable, readValue, TABLES } from '../shard/records.ts';
+import type { Summary } from '../summary.ts';
+import { exchangesOf } from './cut.ts';
+import { IndexBuilder } from './index-builder.ts';
+import { mergeMachines } from './merge-machines.ts';
+import type { StoredRecord } from './pages.ts';
+import { RESTORED } from './restored-operations.ts';
+import { KEPT_TABLES } from './tables.ts';
+
+const NAMED_IDS_MAX = 10;
+
+export interface Layout {
+  readonly shards: number;
+  /** The last run of a replicated shard, or 0 for the shards of a durable system. */
+  readonly run: number;
+}
+
+/** The writes for each of the new shards. */
+export type ShardWrites = readonly (readonly JournalWrite[])[];
+
+interface Target {
+  readonly index: IndexBuilder;
+  writes: JournalWrite[];
+  /** The last numbers used in the `mailbox`, `forward` and `notice` tables. */
+  readonly last: { entry: number; operation: number; notice: number };
+}
+
+/**
+ * Converts the journals of a consistent cut into the journals of any number of new shards. It holds only the
+ * records that a running shard also keeps in memory.
+ */
+export class Repartition {
+  readonly #run: number;
+  readonly #sources: readonly MemoryJournal[];
+  readonly #targets: readonly Target[];
+  readonly #tooLong = new Set<string>();
+
+  constructor(sources: number, { shards, run }: Layout) {
+    this.#run = run;
+    this.#sources = Array.from({ length: sources }, () => new MemoryJournal());
+    this.#targets = Array.from({ length: shards }, () => ({
+      index: new IndexBuilder(),
+      writes: [],
+      last: { entry: 0, operation: 0, notice: 0 },
+    }));
+  }
+
+  /** Converts some records of a source. The records of each table must arrive in key order. */
+  add(source: number, records: Iterable<StoredRecord>): ShardWrites {
+    for (const [key, view] of records) {
+      const treatment = KEPT_TABLES.get(String(key[0]));
+      if (treatment === undefined) continue;
+      // A view would keep the whole page in memory.
+      const value = new Uint8Array(view);
+      if (treatment === 'shard') {
+        this.#sources[source]!.disk.write({ key, value });
+      } else if (treatment === 'mailbox') {
+        this.#addEntry(value);
+      } else {
+        const actor = (treatment === 'due' ? key.slice(2, 4) : key.slice(1, 3)) as unknown as ActorKey;
+        if (!this.#fits(actor)) continue;
+        const { writes, index } = this.#targetOf(actor);
+        if (treatment === 'summary') writes.push(...index.add(actor, readValue<Summary>(value)!));
+        else writes.push({ key, value });
+      }
+    }
+    return this.#takeWrites();
+  }
+
+  /**
+   * Returns the remaining writes, after all records have been added.
+   * @param sourceRun See {@link Layout.run}.
+   * @throws BadOptionError if an id is too long for the new shards.
+   */
+  finish(sourceRun: number): ShardWrites {
+    const sources = this.#sources;
+    const nodes = sources.map((_, index) => String(index));
+    for (const source of sources) {
+      for (const write of upgradeFromFormat4(source, nodes)) source.disk.write(write);
+      for (const [, entry] of source.range([TABLES.mailbox])) this.#addEntry(entry);
+    }
+    this.#addOperationsInTransit(nodes);
+    this.#addNotices();
+    const machines = mergeMachines(sources.map(readMachineRecords));
+    const indexes = sources.map(
+      (source) => [readValue<IndexProgress>(source.get([TABLES.indexed])), sourceRun] as const,
+    );
+    for (const { writes, index } of this.#targets) {
+      for (const [machine, record] of machines) writes.push(put([TABLES.machine, machine], record));
+      for (const write of index.finish(indexes, this.#run)) writes.push(write);
+    }
+    if (this.#tooLong.size > 0) throw tooLongError([...this.#tooLong]);
+    return this.#takeWrites();
+  }
+
+  /** Appends a mailbox entry without its caller, whose session is not restored. */
+  #addEntry(value: Uint8Array): void {
+    const [operation, _caller, ...rest] = readValue<readonly [Operation, ...unknown[]]>(value)!;
+    if (!this.#fits(keyOf(operation))) return;
+    const { writes, last } = this.#targetOf(keyOf(operation));
+    writes.push(put([TABLES.mailbox, ++last.entry], [operation, undefined, ...rest]));
+  }
+
+  #addOperationsInTransit(nodes: readonly string[]): void {
+    const exchanges = this.#sources.map((source) => exchangesOf(source, nodes));
+    for (const [sender, source] of this.#sources.entries()) {
+      for (const [key, value] of source.range([TABLES.forward])) {
+        const applied = key[1] === RESTORED ? 0 : exchanges[Number(key[1])]![sender]!.applied;
+        if (Number(key[2]) <= applied) continue;
+        const operation = readValue<Operation>(value)!;
+        if (operation[0] === 'start' && !this.#fits(keyOf(operation))) continue;
+        const { writes, last } = this.#targetOf(keyOf(operation));
+        writes.push({ key: [TABLES.forward, RESTORED, ++last.operation], value });
+      }
+    }
+  }
+
+  /** Keeps all dead letters, and the failures that the application has not been told of. */
+  #addNotices(): void {
+    const reported: Notice[] = [];
+    const unreported: Notice[] = [];
+    for (const source of this.#sources) {
+      const lastReported = readValue<number>(source.get([TABLES.reported])) ?? 0;
+      for (const [number, notice] of readTable<Notice>(source, TABLES.notice))
+        if (Number(number) > lastReported) unreported.push(notice);
+        else if (notice[0] === 'deadLetter') reported.push(notice);
+    }
+    const append = (notice: Notice): void => {
+      const { writes, last } = this.#targetOf(notice[0] === 'deadLetter' ? keyOf(notice[1]) : notice[1]);
+      writes.push(put([TABLES.notice, ++last.notice], notice));
+    };
+    // A shard that has too many notices drops the first ones, which should be the oldest.
+    const timeOf = (notice: Notice): number => (notice[0] === 'deadLetter' && notice[3]) || 0;
+    for (const notice of reported.sort((a, b) => timeOf(a) - timeOf(b))) append(notice);
+    for (const { writes, last } of this.#targets) writes.push(put([TABLES.reported], last.notice));
+    for (const notice of unreported) append(notice);
+  }
+
+  /** Returns whether the new shards can store an actor, and records its name otherwise. */
+  #fits(actor: ActorKey): boolean {
+    if (fitsJournal(actor, this.#run > 0)) return true;
+    if (this.#tooLong.size <= NAMED_IDS_MAX) this.#tooLong.add(JSON.stringify(actor.join('/')));
+    return false;
+  }
+
+  #targetOf(actor: ActorKey): Target {
+    return placeActor(actor, this.#targets);
+  }
+
+  #takeWrites(): ShardWrites {
+    return this.#targets.map((target) => {
+      const { writes } = target;
+      target.writes = [];
+      return writes;
+    });
+  }
+}
+
+function tooLongError(names: readonly string[]): BadOptionError {
+  const list = `${names.slice(0, NAMED_IDS_MAX).join(', ')}${names.length > NAMED_IDS_MAX ? ' and more' : ''}`;
+  return new BadOptionError(
+    'file',
+    undefined,
+    '',
+    `file: the backup has actors whose ids are too long for a replicated system: ${list}. Nothing was restored. ` +
+      'Stop these actors and make a new backup, or restore with `threads`',
+  );
+}

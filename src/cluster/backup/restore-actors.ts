@@ -1,0 +1,96 @@
+import { pack, unpack } from '../../../actors/encoding/codec.ts';
+import { isBinary } from '../../../actors/encoding/plain-data.ts';
+import type { JournalWrite } from '../../../actors/storage/journal.ts';
+import { openPage, type StoredRecord } from '../../../machines/actor-system/backup/pages.ts';
+import { type Layout, Repartition, type ShardWrites } from '../../../machines/actor-system/backup/repartition.ts';
+import { ACTORS } from '../../../machines/actor-system/replicated.ts';
+import { RUN, type RunRecord } from '../../../machines/replication/primary/journal-operations.ts';
+import { isRecordKey, journalKeyOf, recordKeyOf } from '../../../machines/replication/primary/record-keys.ts';
+import { openChunk, type SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
+import {
+  DATA,
+  dataPrefix,
+  EMPTY_HEADER,
+  encodeHeader,
+  HEADER_KEY,
+} from '../../../machines/replication/state-records.ts';
+import { BadOptionError } from '../../errors.ts';
+import type { ThreadPage } from './backup-file.ts';
+
+type Pieces<Piece> = AsyncIterable<Piece> | Iterable<Piece>;
+
+/** The log position at which a cluster starts if it is restored from the backup of a durable system. */
+export const FIRST_POSITION = 1;
+const REPLICATED: Layout = { shards: 1, run: 1 };
+/** Records that no header refers to are deleted, so generation 0 cannot be filled before the header exists. */
+const GENERATION = 1;
+
+/** Yields the writes that restore the backup of a durable system to the journals of `threads` threads. */
+export function threadsToThreads(
+  pages: Pieces<ThreadPage>,
+  sources: number,
+  threads: number,
+): AsyncGenerator<ShardWrites> {
+  return repartitioned(pages, sources, { shards: threads, run: 0 });
+}
+
+/** Yields the writes that restore the backup of a durable system to the store of a replica. */
+export async function* threadsToReplica(
+  pages: Pieces<ThreadPage>,
+  sources: number,
+  anchor: unknown,
+): AsyncGenerator<readonly JournalWrite[]> {
+  const put = (key: string, value: unknown): JournalWrite => ({
+    key: [...dataPrefix(GENERATION, ACTORS), key],
+    value: pack(value),
+  });
+  for await (const [writes] of repartitioned(pages, sources, REPLICATED))
+    yield writes!.flatMap((write) => ('key' in write && write.value ? put(recordKeyOf(write.key), write.value) : []));
+  const header = { ...EMPTY_HEADER, generation: GENERATION, applied: FIRST_POSITION, anchor };
+  yield [put(RUN, [REPLICATED.run, 0] satisfies RunRecord), { key: HEADER_KEY, value: encodeHeader(header) }];
+}
+
+/**
+ * Yields the writes that restore the backup of a replicated system to the journals of `threads` threads.
+ * @throws BadOptionError if the backup has data that does not belong to an actor system.
+ */
+export async function* replicaToThreads(
+  chunks: Pieces<SnapshotChunk>,
+  threads: number,
+): AsyncGenerator<ShardWrites> {
+  const repartition = new Repartition(1, { shards: threads, run: 0 });
+  let run = 0;
+  let isEmpty = true;
+  const otherApplication = (name: unknown): BadOptionError =>
+    new BadOptionError(
+      'threads',
+      threads,
+      `no value, because the backup has data of the application ${JSON.stringify(name)}, which only a cluster can hold`,
+    );
+  for await (const chunk of chunks) {
+    const records: StoredRecord[] = [];
+    for (const [[table, application, key], payload] of openChunk(chunk)) {
+      if (table !== DATA) continue;
+      if (application !== ACTORS) throw otherApplication(application);
+      isEmpty = false;
+      const value = unpack(payload);
+      // The remaining keys hold parts of a transaction that was not committed.
+      if (key === RUN && Array.isArray(value)) [run] = value as unknown as RunRecord;
+      else if (isRecordKey(String(key)) && isBinary(value)) records.push([journalKeyOf(String(key)), value]);
+    }
+    yield repartition.add(0, records);
+  }
+  // An ordinary application can have the same name as the one that hosts an actor system.
+  if (!isEmpty && run === 0) throw otherApplication(ACTORS);
+  yield repartition.finish(run);
+}
+
+async function* repartitioned(
+  pages: Pieces<ThreadPage>,
+  sources: number,
+  layout: Layout,
+): AsyncGenerator<ShardWrites> {
+  const repartition = new Repartition(sources, layout);
+  for await (const { thread, records } of pages) yield repartition.add(thread, openPage(records));
+  yield repartition.finish(0);
+}
