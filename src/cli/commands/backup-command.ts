@@ -11,7 +11,7 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
-import { withProgress } from '../output/with-progress.ts';
+import { ActorsProgress } from '../output/actors-progress.ts';
 
 interface BackupArguments extends NetworkArguments {
   readonly connect?: Members | readonly string[];
@@ -43,7 +43,10 @@ export function backupCommand(setExitStatus: (status: number) => void): Command 
 }
 
 async function backUpData(file: string, data: string, signal: AbortSignal): Promise<number> {
-  await withProgress('backing up', (onProgress) => backUpFolder(data, file, { signal, onProgress }));
+  {
+    using progress = new ActorsProgress();
+    await backUpFolder(data, file, { signal, onProgress: (part) => progress.update(part, 'reading the folder') });
+  }
   process.stdout.write(`${file} contains all actors of ${data}\n`);
   return EXIT_OK;
 }

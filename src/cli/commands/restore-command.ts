@@ -1,9 +1,9 @@
 import { Command, Option } from 'commander';
-import { restoreBackup } from '../../cluster/backup/restore-backup.ts';
+import { type RestoredBackup, restoreBackup } from '../../cluster/backup/restore-backup.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { withProgress } from '../output/with-progress.ts';
+import { ActorsProgress } from '../output/actors-progress.ts';
 import { withConfigFile } from '../config-file.ts';
 import { memberList } from '../network-arguments.ts';
 import { nodeNumber, serveCommand } from './serve-command.ts';
@@ -49,8 +49,12 @@ export function restoreCommand(setExitStatus: (status: number) => void): Command
       ...(members !== undefined && { members }),
       ...(protocol !== undefined && { protocol }),
     };
+    const restoreWithProgress = async (signal: AbortSignal): Promise<RestoredBackup> => {
+      using progress = new ActorsProgress();
+      return await restoreBackup({ ...options, signal, onProgress: (part) => progress.update(part, 'restoring') });
+    };
     const restore = async (signal: AbortSignal): Promise<number> => {
-      const restored = await withProgress('restoring', (onProgress) => restoreBackup({ ...options, signal, onProgress }));
+      const restored = await restoreWithProgress(signal);
       const extent =
         restored.threads === undefined ? `up to position ${restored.position}` : `with threads: ${restored.threads}`;
       process.stdout.write(`${data} contains all data as of ${restored.time}, ${extent}\n`);

@@ -1,0 +1,126 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { type ActorSystem, createActorSystem, createCluster, kv, openKeyValueStore, restoreBackup } from 'synod';
+import { backUpFolder } from '../../../../src/actor-system/backup/back-up-folder.ts';
+import { moduleBeside } from '../../../files.ts';
+import { itInLongRuns } from '../../../long.ts';
+import { codeOf, linesOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
+import { all } from '../operating/systems.ts';
+
+type Machines = typeof import('./machines.ts');
+type AnySystem = Pick<ActorSystem<Machines>, 'get' | 'list' | 'count' | 'deadLetters'>;
+
+const COMMON = {
+  machines: moduleBeside('./machines', import.meta.url),
+  onActorFailed: () => {},
+  onDeadLetter: () => {},
+};
+const EVENTS = ['sleep', 'pay', 'delegate', 'ask', 'follow', 'bug'] as const;
+
+/** Returns everything that a move must preserve. */
+async function factsOf(system: AnySystem): Promise<object> {
+  return {
+    actors: (await all(system.list({}, PATIENT))).sort((a, b) => a.id.localeCompare(b.id)),
+    counts: await system.count(),
+    history: await all(system.get('order', 'bug').history()),
+    timers: (await system.get('order', 'sleep').describe()).timers,
+    deadLetters: await all(system.deadLetters()),
+  };
+}
+
+describe('moving an actor system with a backup', () => {
+  const newPath = temporaryPaths();
+
+  it('preserves all actors from three threads to a replicated system to one thread', async () => {
+    const [keys, file, first, second, third] = [newPath(), newPath(), newPath(), newPath(), newPath()];
+    let facts: object;
+    {
+      await using system = await createActorSystem<Machines>({ ...COMMON, dataDir: first, threads: 3 });
+      const bank = await system.start('bank', { id: 'b' });
+      for (const id of EVENTS) {
+        const order = await system.start('order', { id, input: keys });
+        await Promise.all(Array.from({ length: 40 }, () => order.send({ type: 'tick' }, PATIENT)));
+        await order.send({ type: id });
+      }
+      await rejectionOf(system.get('order', 'absent').send({ type: 'tick' }));
+      await until(async () => (await bank.getSnapshot()).value === 'asked' && linesOf(keys).length === 1);
+      await until(async () => (await system.count()).byStatus.error === 1);
+      facts = await factsOf(system);
+      expect(await codeOf(system.backUp(join(newPath(), 'no folder')))).to.match(/^SYNOD_/);
+      await Promise.all([system.backUp(file), system.backUp(file)]);
+    }
+    const mismatch = await rejectionOf(createActorSystem({ ...COMMON, dataDir: first, threads: 2 }));
+    expect(mismatch.message).to.include('backUp').and.include('restoreBackup');
+
+    await restoreBackup({ file, dataDir: second, nodes: 1 });
+    {
+      const replicate = { protocol: 'raft', nodes: 1 } as const;
+      await using system = await createActorSystem<Machines>({ ...COMMON, dataDir: second, replicate });
+      expect(await factsOf(system)).to.deep.equal(facts);
+      await until(() => linesOf(keys).length >= 2);
+      await system.backUp(file);
+    }
+
+    expect(await restoreBackup({ file, dataDir: third, threads: 1 })).to.include({ threads: 1 });
+    await using system = await createActorSystem<Machines>({ ...COMMON, dataDir: third });
+    expect(await factsOf(system)).to.deep.equal(facts);
+    writeFileSync(`${keys}.fixed`, '');
+    await system.get('order', 'bug').retry();
+    await system.get('order', 'delegate').send({ type: 'finish' });
+    await system.get('bank', 'b').send({ type: 'open' });
+    await until(async () => (await system.count({ machine: 'order' })).byStatus.done === 4);
+    await until(() => linesOf(keys).length >= 3);
+    expect(new Set(linesOf(keys)).size).to.equal(1);
+  });
+
+  it('leaves nothing behind if an id is too long, the file is damaged, or the restore is aborted', async () => {
+    const [source, file, parent] = [newPath(), newPath(), newPath()];
+    // This character takes two bytes in a replicated key.
+    const id = '\x01'.repeat(500);
+    {
+      await using system = await createActorSystem<Machines>({ ...COMMON, dataDir: source, threads: 1 });
+      await system.start('bank', { id });
+    }
+    await backUpFolder(source, file, {});
+    mkdirSync(parent);
+    const dataDir = join(parent, 'new', 'data');
+    expect((await rejectionOf(restoreBackup({ file, dataDir, nodes: 1 }))).message).to.include(JSON.stringify(`bank/${id}`));
+    expect(await codeOf(restoreBackup({ file, dataDir, nodes: 1, threads: 1 }))).to.equal('SYNOD_BAD_OPTION');
+    expect(await codeOf(restoreBackup({ file, dataDir: source, threads: 2 }))).to.equal('SYNOD_BAD_OPTION');
+    const controller = new AbortController();
+    const onProgress = (part: number): void => void (part > 0.5 && controller.abort());
+    const aborted = restoreBackup({ file, dataDir, signal: controller.signal, onProgress });
+    expect(await codeOf(aborted)).to.equal('SYNOD_GIVEN_UP');
+    const whole = readFileSync(file);
+    for (const content of [whole.subarray(0, -1), whole.with(19, 0), whole.with(200, whole[200]! ^ 1)]) {
+      writeFileSync(file, content);
+      expect(await codeOf(restoreBackup({ file, dataDir }))).to.equal('SYNOD_BAD_BACKUP');
+    }
+    expect(readdirSync(parent)).to.deep.equal([]);
+  });
+
+  it('rejects threads for a backup that has another application', async () => {
+    const [file, dataDir] = [newPath(), newPath()];
+    {
+      await using cluster = await createCluster({ protocol: 'raft', nodes: 1, application: kv, journal: 'memory' });
+      await openKeyValueStore(await cluster.client()).put('colour', 'blue');
+      await cluster.backUp(file);
+    }
+    expect((await rejectionOf(restoreBackup({ file, dataDir, threads: 1 }))).message).to.include('"kv"');
+    expect(existsSync(dataDir)).to.equal(false);
+  });
+
+  itInLongRuns('keeps the previous file if the system closes during a backup', async () => {
+    const folder = newPath();
+    const file = join(folder, 'backup');
+    mkdirSync(folder);
+    writeFileSync(file, 'previous');
+    const system = await createActorSystem<Machines>({ ...COMMON, dataDir: newPath(), threads: 2 });
+    const code = codeOf(system.backUp(file));
+    await system[Symbol.asyncDispose]();
+    expect(await code).to.equal('SYNOD_CLOSED');
+    await until(() => readdirSync(folder).length === 1);
+    expect(readFileSync(file, 'utf8')).to.equal('previous');
+  });
+});
