@@ -53,6 +53,7 @@ export type {
 } from '../machines/replication/application/application.ts';
 export type { ActorReference } from './actor-system/actor-reference.ts';
 export type { ActorSystem } from './actor-system/actor-system.ts';
+export type { ActorBackup, BackUpOptions, Backups } from './actor-system/backup/back-up.ts';
 export { type ConnectActorSystemOptions, connectActorSystem } from './actor-system/connect-actor-system.ts';
 export {
   type CreateActorSystemOptions,
@@ -61,6 +62,12 @@ export {
 } from './actor-system/create-actor-system.ts';
 export * from './actor-system/errors.ts';
 export { fromReference } from './actor-system/from-reference.ts';
+export type {
+  ActorMetrics,
+  ListenMetricsOptions,
+  MetricsRegistry,
+  RegisterMetricsOptions,
+} from './actor-system/monitoring/types.ts';
 export { type MachineActors, type OpenActorsOptions, openActors } from './actor-system/open-actors.ts';
 export type * from './actor-system/operating/types.ts';
 export type {
@@ -93,7 +100,6 @@ export type {
 } from './client/transactions/transaction.ts';
 export type { TransactionClient } from './client/transactions/transaction-client.ts';
 export type { BackupDescription } from './cluster/backup/backup-file.ts';
-export type { ActorBackup, BackUpOptions, Backups } from './actor-system/backup/back-up.ts';
 export { type RestoredBackup, type RestoreOptions, restoreBackup } from './cluster/backup/restore-backup.ts';
 export type { Cluster } from './cluster/cluster.ts';
 export type { ChangeStatus, ClusterStatus, NodeStatus } from './cluster/cluster-status.ts';

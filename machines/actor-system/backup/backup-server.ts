@@ -99,7 +99,10 @@ export class BackupServer {
   #takeSnapshot(ticket: string): Snapshot {
     const { nodes, nonce } = this.#options;
     const view = this.#options.snapshot!();
-    const description = { snapshot: `${nonce}.${++this.#snapshotCount}`, exchanges: exchangesOf(view, nodes) };
+    const description = {
+      snapshot: `${nonce}.${++this.#snapshotCount}`,
+      exchanges: exchangesOf(view, nodes),
+    };
     const snapshot = { view, description };
     this.#snapshots.set(ticket, snapshot);
     this.#renew(ticket, snapshot);

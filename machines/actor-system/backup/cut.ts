@@ -1,7 +1,7 @@
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import { readValue, TABLES } from '../shard/records.ts';
-import type { Exchange } from './backup-messages.ts';
 import { peerSessionOf, Sessions } from '../shard/sessions.ts';
+import type { Exchange } from './backup-messages.ts';
 
 /** Returns a shard's exchange with each of `nodes`. */
 export function exchangesOf(journal: JournalView, nodes: readonly string[]): Exchange[] {

@@ -1,6 +1,6 @@
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import type { Operation } from '../operations.ts';
-import { readTable, TABLES, type Writes, remove } from '../shard/records.ts';
+import { readTable, remove, TABLES, type Writes } from '../shard/records.ts';
 import type { Transaction } from '../shard/transaction.ts';
 
 /**

@@ -35,7 +35,8 @@ export class Senders {
     // clients still hold.
     this.#clients = new Sessions('client', journal, random.integer(0, 2 ** 24));
     this.#shards = new Sessions('shard', journal);
-    for (const [index, node] of nodes.entries()) this.#peers.set(node, { session: peerSessionOf(index), run: 0 });
+    for (const [index, node] of nodes.entries())
+      this.#peers.set(node, { session: peerSessionOf(index), run: 0 });
   }
 
   open({ nonce, from }: Received<OpenSession>): void {

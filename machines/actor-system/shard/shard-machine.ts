@@ -37,7 +37,16 @@ const EARLY_REQUESTS_MAX = 10_000;
  * Requests that add work. A draining shard ignores them, and senders retry with the next leader or after the
  * next start.
  */
-const WORK = ['submit', 'openSession', 'forward', 'list', 'inquire', 'permitDemand', 'permitGrant', 'backupRequest'] as const;
+const WORK = [
+  'submit',
+  'openSession',
+  'forward',
+  'list',
+  'inquire',
+  'permitDemand',
+  'permitGrant',
+  'backupRequest',
+] as const;
 const OTHERS = ['closeSession', 'poll', 'forwarded', 'count'] as const;
 
 function onEach<Action extends string>(types: readonly ToShard['type'][], actions: Action) {

@@ -171,7 +171,9 @@ export class Shard {
     startRetention({ ...parts, journal, runner, intake: this.#intake });
     const snapshot = isDurable && !isReplicated ? journal.snapshot?.bind(journal) : undefined;
     this.#backups = new BackupServer({ ...parts, nodes, snapshot, senders: this.#senders, nonce });
-    this.#restored = new RestoredOperations(journal, transaction, (operation) => this.#intake.accept(operation));
+    this.#restored = new RestoredOperations(journal, transaction, (operation) =>
+      this.#intake.accept(operation),
+    );
   }
 
   handle(message: Received<ToShard>): void {

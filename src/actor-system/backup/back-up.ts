@@ -59,7 +59,6 @@ export async function backUpReplicated(
   file: string,
   options?: BackUpOptions,
 ): Promise<ActorBackup> {
-  limitsOf(options);
-  const { time } = await cluster.backUp(file);
+  const { time } = await cluster.backUp(file, { signal: limitsOf(options).signal });
   return { time };
 }

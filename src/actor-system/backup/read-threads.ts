@@ -51,7 +51,11 @@ export async function readThreads<Result>(
       deadlineMs = clock.now() + limits.timeoutMs;
     }
     if (clock.now() >= deadlineMs)
-      throw new TimeoutError(WHAT, limits.timeoutMs, 'no file was written. Check in `status()` that all threads are up');
+      throw new TimeoutError(
+        WHAT,
+        limits.timeoutMs,
+        'no file was written. Check in `status()` that all threads are up',
+      );
   }
   throw new GivenUpError(
     WHAT,
@@ -101,11 +105,17 @@ class Attempt implements Disposable {
 
   /** Reads the threads in turns, so that no snapshot expires while another is being read. */
   async *pages(snapshots: readonly string[]): AsyncGenerator<ThreadPage> {
-    const cursors = new Map<number, JournalKey | undefined>(snapshots.map((_, thread) => [thread, undefined]));
+    const cursors = new Map<number, JournalKey | undefined>(
+      snapshots.map((_, thread) => [thread, undefined]),
+    );
     while (cursors.size > 0)
       for (const [thread, from] of cursors) {
         const node = this.#link.gateway.nodes[thread]!;
-        const page = await this.#ask<'read'>(node, ['read', snapshots[thread]!, from], this.#limits.timeoutMs);
+        const page = await this.#ask<'read'>(
+          node,
+          ['read', snapshots[thread]!, from],
+          this.#limits.timeoutMs,
+        );
         if (page === undefined) throw new InterruptedError();
         yield { thread, records: page.records };
         if (page.next === undefined) cursors.delete(thread);
@@ -117,7 +127,9 @@ class Attempt implements Disposable {
     const { gateway, calls } = this.#link;
     this.#limits.signal?.removeEventListener('abort', this.#abort);
     this.#requests.close();
-    const releases = calls.isClosed ? [] : gateway.nodes.map((node) => this.#send(node, ['release'], PAUSE_MS_MAX));
+    const releases = calls.isClosed
+      ? []
+      : gateway.nodes.map((node) => this.#send(node, ['release'], PAUSE_MS_MAX));
     void Promise.all(releases).then(() => gateway.leave(this.#ticket));
   }
 
@@ -134,7 +146,12 @@ class Attempt implements Disposable {
   }
 
   #send(node: string, step: BackupStep, waitMs: number): Promise<BackupResponse | undefined> {
-    const request = (id: number): BackupRequest => ({ type: 'backupRequest', id, ticket: this.#ticket, step });
+    const request = (id: number): BackupRequest => ({
+      type: 'backupRequest',
+      id,
+      ticket: this.#ticket,
+      step,
+    });
     return this.#requests.ask(node, request, 'backupResponse', waitMs);
   }
 

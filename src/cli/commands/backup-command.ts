@@ -25,27 +25,32 @@ export function backupCommand(setExitStatus: (status: number) => void): Command 
       'Write a consistent backup of a running cluster, or of a stopped actor system, to a file. It includes every write acknowledged before the backup started.',
     )
     .argument('<file>', 'backup file; an existing file is replaced once the backup is complete')
-    .option(
-      '--connect <addresses>',
-      'addresses of one or more nodes: host0:7400,host1:7400',
-      addressList,
-    )
+    .option('--connect <addresses>', 'addresses of one or more nodes: host0:7400,host1:7400', addressList)
     .option('--data <folder>', 'data folder of an actor system without replicate that is not running');
-  return withNetworkOptions(command).action(async (file: string, { connect, data, ...options }: BackupArguments) => {
-    if ((connect === undefined) === (data === undefined))
-      throw new UsageError('specify either --connect (a running cluster) or --data (a data folder that is not in use)');
-    setExitStatus(
-      await interruptible((signal) =>
-        connect === undefined ? backUpData(file, data!, signal) : backUpCluster(file, connect, options, signal),
-      ),
-    );
-  });
+  return withNetworkOptions(command).action(
+    async (file: string, { connect, data, ...options }: BackupArguments) => {
+      if ((connect === undefined) === (data === undefined))
+        throw new UsageError(
+          'specify either --connect (a running cluster) or --data (a data folder that is not in use)',
+        );
+      setExitStatus(
+        await interruptible((signal) =>
+          connect === undefined
+            ? backUpData(file, data!, signal)
+            : backUpCluster(file, connect, options, signal),
+        ),
+      );
+    },
+  );
 }
 
 async function backUpData(file: string, data: string, signal: AbortSignal): Promise<number> {
   {
     using progress = new ActorsProgress();
-    await backUpFolder(data, file, { signal, onProgress: (part) => progress.update(part, 'reading the folder') });
+    await backUpFolder(data, file, {
+      signal,
+      onProgress: (part) => progress.update(part, 'reading the folder'),
+    });
   }
   process.stdout.write(`${file} contains all actors of ${data}\n`);
   return EXIT_OK;
@@ -55,7 +60,7 @@ async function backUpCluster(
   file: string,
   members: Members | readonly string[],
   options: NetworkArguments,
-  _signal: AbortSignal,
+  signal: AbortSignal,
 ): Promise<number> {
   await using cluster = await connectAny({
     ...networkOptionsOf(options),
@@ -65,7 +70,7 @@ async function backUpCluster(
   });
   if (!(cluster instanceof Cluster))
     throw new UnsupportedError('a backup', cluster.protocol, 'stop all nodes, then copy their data folders');
-  const { position } = await cluster.backUp(file);
+  const { position } = await cluster.backUp(file, { signal });
   process.stdout.write(`${file} contains all data up to position ${position}\n`);
   return EXIT_OK;
 }

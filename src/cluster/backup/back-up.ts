@@ -20,7 +20,12 @@ export async function backUp(
     try {
       const { value: first } = await pieces.next();
       const description = { protocol, position: (first as SnapshotChunk).index, time };
-      await writeBackup(file, { ...description, source }, startingWith(first as SnapshotChunk, pieces), signal);
+      await writeBackup(
+        file,
+        { ...description, source },
+        startingWith(first as SnapshotChunk, pieces),
+        signal,
+      );
       return description;
     } catch (error) {
       if (!(error instanceof NodeSilentError)) throw error;

@@ -136,7 +136,11 @@ export async function* piecesOf<Kind extends Piece>(path: string, progress: Prog
   }
 }
 
-async function* framesOf(path: string, { signal, onProgress }: Progress, onDigest?: (digest: string) => void): AsyncGenerator<Uint8Array> {
+async function* framesOf(
+  path: string,
+  { signal, onProgress }: Progress,
+  onDigest?: (digest: string) => void,
+): AsyncGenerator<Uint8Array> {
   const file = await open(path).catch((error: unknown) => Promise.reject(fileError(path, error)));
   try {
     const { size } = await file.stat();

@@ -16,7 +16,11 @@ export class NodeSilentError extends Error {}
  * after the previous one has been consumed.
  * @throws NodeSilentError if the node does not respond, or if `signal` is aborted during a request.
  */
-export async function* readSnapshot(gateway: Gateway, node: string, signal?: AbortSignal): AsyncGenerator<SnapshotChunk> {
+export async function* readSnapshot(
+  gateway: Gateway,
+  node: string,
+  signal?: AbortSignal,
+): AsyncGenerator<SnapshotChunk> {
   const ticket = `backup-${gateway.random.integer(0, 2 ** 31 - 1)}`;
   const requests = new Requests<Answers | ReplicaStatus | SnapshotOffer | SnapshotPiece>(gateway, ticket);
   gateway.join(ticket, requests);

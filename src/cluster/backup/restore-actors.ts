@@ -2,7 +2,11 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { openPage, type StoredRecord } from '../../../machines/actor-system/backup/pages.ts';
-import { type Layout, Repartition, type ShardWrites } from '../../../machines/actor-system/backup/repartition.ts';
+import {
+  type Layout,
+  Repartition,
+  type ShardWrites,
+} from '../../../machines/actor-system/backup/repartition.ts';
 import { ACTORS } from '../../../machines/actor-system/replicated.ts';
 import { RUN, type RunRecord } from '../../../machines/replication/primary/journal-operations.ts';
 import { isRecordKey, journalKeyOf, recordKeyOf } from '../../../machines/replication/primary/record-keys.ts';
@@ -45,7 +49,9 @@ export async function* threadsToReplica(
     value: pack(value),
   });
   for await (const [writes] of repartitioned(pages, sources, REPLICATED))
-    yield writes!.flatMap((write) => ('key' in write && write.value ? put(recordKeyOf(write.key), write.value) : []));
+    yield writes!.flatMap((write) =>
+      'key' in write && write.value ? put(recordKeyOf(write.key), write.value) : [],
+    );
   const header = { ...EMPTY_HEADER, generation: GENERATION, applied: FIRST_POSITION, anchor };
   yield [put(RUN, [REPLICATED.run, 0] satisfies RunRecord), { key: HEADER_KEY, value: encodeHeader(header) }];
 }

@@ -13,7 +13,16 @@ import { folderNameOf } from '../../../actors/storage/folder/cluster-file.ts';
 import { flushNames, makeFolder, pathExists } from '../../../actors/storage/folder/files.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { BulkWriter } from '../../../actors/storage/lmdb/bulk-writer.ts';
-import { abortSignal, callback, checkOptions, oneOf, optionsOf, required, text, whole } from '../../../actors/support/options.ts';
+import {
+  abortSignal,
+  callback,
+  checkOptions,
+  oneOf,
+  optionsOf,
+  required,
+  text,
+  whole,
+} from '../../../actors/support/options.ts';
 import { ACTORS } from '../../../machines/actor-system/replicated.ts';
 import { openChunk, type SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { SnapshotInstall } from '../../../machines/replication/snapshots/snapshot-install.ts';
@@ -164,13 +173,17 @@ function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, number) => String(number));
 }
 
-async function fillThreads({ file, header, progress }: Source, journals: readonly BulkWriter[]): Promise<void> {
+async function fillThreads(
+  { file, header, progress }: Source,
+  journals: readonly BulkWriter[],
+): Promise<void> {
   const batches =
     'threads' in header
       ? threadsToThreads(piecesOf(file, progress), header.threads, journals.length)
       : replicaToThreads(piecesOf(file, progress), journals.length);
   for await (const batch of batches)
-    for (const [thread, writes] of batch.entries()) if (writes.length > 0) await journals[thread]!.write(writes);
+    for (const [thread, writes] of batch.entries())
+      if (writes.length > 0) await journals[thread]!.write(writes);
 }
 
 async function fillReplicas(
@@ -182,7 +195,8 @@ async function fillReplicas(
     'threads' in header
       ? threadsToReplica(piecesOf(file, progress), header.threads, anchor)
       : restoredWrites(piecesOf(file, progress), header.position, anchor);
-  for await (const writes of batches) if (writes.length > 0) for (const store of stores) await store.write(writes);
+  for await (const writes of batches)
+    if (writes.length > 0) for (const store of stores) await store.write(writes);
   if (journal.length > 0) for (const one of journals) await one.write(journal);
 }
 

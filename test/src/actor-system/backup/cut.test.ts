@@ -31,7 +31,10 @@ const SETTINGS = { machines: String(moduleBeside('./machines', import.meta.url))
 const [THREADS, TOKENS, HOPS] = [3, 8, 30];
 const LIMIT_MS = 600_000;
 const PATIENT = { timeoutMs: 60_000 };
-const EVERY_HOP = Array.from({ length: TOKENS * HOPS }, (_, n) => `${n % TOKENS}/${Math.floor(n / TOKENS) + 1}`).sort();
+const EVERY_HOP = Array.from(
+  { length: TOKENS * HOPS },
+  (_, n) => `${n % TOKENS}/${Math.floor(n / TOKENS) + 1}`,
+).sort();
 
 function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, number) => String(number));
@@ -59,18 +62,28 @@ class Game extends ActorSystem<Machines> {
     await this.startThreads();
     await Promise.all(numbered(PLAYERS).map((n) => this.start('player', { id: `p${n}`, input: Number(n) })));
     await Promise.all(
-      numbered(TOKENS).map((n) => this.get('player', `p${n}`).send({ type: 'token', token: Number(n), hops: HOPS })),
+      numbered(TOKENS).map((n) =>
+        this.get('player', `p${n}`).send({ type: 'token', token: Number(n), hops: HOPS }),
+      ),
     );
   }
 
-  read(limits: { timeoutMs: number; signal?: AbortSignal } = PATIENT, consume = all<ThreadPage>): Promise<ThreadPage[]> {
+  read(
+    limits: { timeoutMs: number; signal?: AbortSignal } = PATIENT,
+    consume = all<ThreadPage>,
+  ): Promise<ThreadPage[]> {
     return readThreads({ gateway: this.gateway, calls: this.calls }, limits, consume);
   }
 
   /** Pauses every thread, as a client does that dies in the middle of a backup. */
   abandonBackup(): void {
     for (const node of this.gateway.nodes)
-      this.gateway.send('gone', node, { type: 'backupRequest', id: 1, ticket: 'gone', step: ['pause'] } as never);
+      this.gateway.send('gone', node, {
+        type: 'backupRequest',
+        id: 1,
+        ticket: 'gone',
+        step: ['pause'],
+      } as never);
   }
 
   async crashRepeatedly(times: number): Promise<void> {
@@ -85,7 +98,9 @@ class Game extends ActorSystem<Machines> {
 }
 
 async function hopsSeen(system: AnySystem): Promise<string[]> {
-  const snapshots = await Promise.all(numbered(PLAYERS).map((n) => system.get('player', `p${n}`).getSnapshot(PATIENT)));
+  const snapshots = await Promise.all(
+    numbered(PLAYERS).map((n) => system.get('player', `p${n}`).getSnapshot(PATIENT)),
+  );
   return snapshots.flatMap(({ context }) => context.seen).sort();
 }
 
@@ -113,7 +128,11 @@ async function finishOnThreads(pages: readonly ThreadPage[], threads: number): P
 async function finishReplicated(pages: readonly ThreadPage[], protocol: ProtocolName): Promise<string[]> {
   const nodes = numbered(1);
   const settings = settingsInProcess({ protocol, nodes: nodes.length });
-  const program = PROTOCOLS[protocol].program({ nodes, applications: [replicatedSystem(SETTINGS)], settings });
+  const program = PROTOCOLS[protocol].program({
+    nodes,
+    applications: [replicatedSystem(SETTINGS)],
+    settings,
+  });
   const host = new SimulatedHost({ nodes, program, seed: 1 });
   const { anchor, journal } = PROTOCOLS[protocol].beginAfter(FIRST_POSITION, nodes);
   for await (const writes of threadsToReplica(pages, THREADS, anchor))
@@ -140,14 +159,17 @@ async function checkSeed(seed: number): Promise<void> {
   const shapes = [1, 5, 3, seed % 2 === 0 ? 'raft' : 'paxos'] as const;
   for (const [index, pages] of backups.entries()) {
     const shape = shapes[(index + seed) % shapes.length]!;
-    const hops = await (typeof shape === 'number' ? finishOnThreads(pages, shape) : finishReplicated(pages, shape));
+    const hops = await (typeof shape === 'number'
+      ? finishOnThreads(pages, shape)
+      : finishReplicated(pages, shape));
     expect(hops, `seed ${seed}, backup ${index} on ${shape}`).to.deep.equal(EVERY_HOP);
   }
 }
 
 describe('a backup of several threads', () => {
   for (const seed of [1, 2, 3])
-    it(`delivers every event exactly once after a restore to another shape: seed ${seed}`, () => checkSeed(seed));
+    it(`delivers every event exactly once after a restore to another shape: seed ${seed}`, () =>
+      checkSeed(seed));
 
   itInLongRuns('delivers every event exactly once after a restore, for many seeds', async () => {
     for (let seed = 4; seed < 100; seed++) await checkSeed(seed);
@@ -219,7 +241,10 @@ describe('a backup of several threads', () => {
   it('rejects in an in-memory system', async () => {
     await using game = new Game(1, 2, false);
     const error = await game.run(() => game.startThreads().then(() => errorOf(game.backUp('unused'))));
-    expect(error).to.include({ code: 'SYNOD_UNSUPPORTED' }).and.have.property('message').that.includes('dataDir');
+    expect(error)
+      .to.include({ code: 'SYNOD_UNSUPPORTED' })
+      .and.have.property('message')
+      .that.includes('dataDir');
   });
 
   it('merges the version histories of the threads, and reloads a machine on which they disagree', () => {

@@ -83,7 +83,9 @@ export const order = setup({
     paying: { invoke: { src: 'pay', input: ({ context }) => context.file } },
     delegating: {
       invoke: { id: 'child', src: 'child', onDone: 'done' },
-      on: { finish: { actions: enqueueActions(({ enqueue }) => enqueue.sendTo('child', { type: 'finish' })) } },
+      on: {
+        finish: { actions: enqueueActions(({ enqueue }) => enqueue.sendTo('child', { type: 'finish' })) },
+      },
     },
     asking: {
       invoke: {
@@ -92,7 +94,9 @@ export const order = setup({
         onDone: 'done',
       },
     },
-    following: { invoke: { src: 'wait', input: ({ self }) => actorOf(self, 'bank', 'b'), onDone: 'done' } },
+    following: {
+      invoke: { src: 'wait', input: ({ self }) => ({ to: actorOf(self, 'bank', 'b') }), onDone: 'done' },
+    },
     done: { type: 'final' },
   },
 });

@@ -1,7 +1,14 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { type ActorSystem, createActorSystem, createCluster, kv, openKeyValueStore, restoreBackup } from 'synod';
+import {
+  type ActorSystem,
+  createActorSystem,
+  createCluster,
+  kv,
+  openKeyValueStore,
+  restoreBackup,
+} from 'synod';
 import { backUpFolder } from '../../../../src/actor-system/backup/back-up-folder.ts';
 import { moduleBeside } from '../../../files.ts';
 import { itInLongRuns } from '../../../long.ts';
@@ -59,6 +66,7 @@ describe('moving an actor system with a backup', () => {
       await using system = await createActorSystem<Machines>({ ...COMMON, dataDir: second, replicate });
       expect(await factsOf(system)).to.deep.equal(facts);
       await until(() => linesOf(keys).length >= 2);
+      expect(await codeOf(system.backUp(file, { signal: AbortSignal.abort() }))).to.equal('SYNOD_GIVEN_UP');
       await system.backUp(file);
     }
 
@@ -85,7 +93,9 @@ describe('moving an actor system with a backup', () => {
     await backUpFolder(source, file, {});
     mkdirSync(parent);
     const dataDir = join(parent, 'new', 'data');
-    expect((await rejectionOf(restoreBackup({ file, dataDir, nodes: 1 }))).message).to.include(JSON.stringify(`bank/${id}`));
+    expect((await rejectionOf(restoreBackup({ file, dataDir, nodes: 1 }))).message).to.include(
+      JSON.stringify(`bank/${id}`),
+    );
     expect(await codeOf(restoreBackup({ file, dataDir, nodes: 1, threads: 1 }))).to.equal('SYNOD_BAD_OPTION');
     expect(await codeOf(restoreBackup({ file, dataDir: source, threads: 2 }))).to.equal('SYNOD_BAD_OPTION');
     const controller = new AbortController();
@@ -103,7 +113,12 @@ describe('moving an actor system with a backup', () => {
   it('rejects threads for a backup that has another application', async () => {
     const [file, dataDir] = [newPath(), newPath()];
     {
-      await using cluster = await createCluster({ protocol: 'raft', nodes: 1, application: kv, journal: 'memory' });
+      await using cluster = await createCluster({
+        protocol: 'raft',
+        nodes: 1,
+        application: kv,
+        journal: 'memory',
+      });
       await openKeyValueStore(await cluster.client()).put('colour', 'blue');
       await cluster.backUp(file);
     }
