@@ -8,7 +8,8 @@ import type { Intake } from './intake.ts';
 import type { Runner } from './runner.ts';
 import type { ShardParts } from './shard-parts.ts';
 
-const REMOVALS_PER_COMMIT_MAX = 1000;
+/** The number of actors that a sweep may remove if no others are ending, so that the shard keeps serving calls. */
+const REMOVALS_PER_SWEEP = 1000;
 /** The pause after a sweep that has removed actors. Under steady load, sweeps would otherwise never stop. */
 const PAUSE_MS = 250;
 
@@ -31,6 +32,11 @@ export class Retention {
   #fromMs = 0;
   /** The earliest entry time that was noted since the current sweep was scheduled. */
   #notedMs = Number.POSITIVE_INFINITY;
+  /**
+   * The number of actors that have ended since the last sweep, if that has left expired actors behind. The next
+   * sweep may remove twice as many in addition, because a fixed limit would fall behind a high enough load.
+   */
+  #endedSinceFull: number | undefined;
   #pauseEndMs = 0;
   #alarmMs = Number.POSITIVE_INFINITY;
   #cancelAlarm: Cancel | undefined;
@@ -47,6 +53,7 @@ export class Retention {
   note(key: ActorKey, enteredAt: number): void {
     if (!this.#parts.settings.isDurable) this.#ended.push([key, enteredAt]);
     this.#notedMs = Math.min(this.#notedMs, enteredAt);
+    if (this.#endedSinceFull !== undefined) this.#endedSinceFull += 1;
     if (!this.#isSweeping) this.#setAlarm(enteredAt);
   }
 
@@ -62,17 +69,20 @@ export class Retention {
   #removeExpired(): void {
     const nowMs = this.#parts.timeMs();
     const expired: ActorKey[] = [];
+    const countMax = REMOVALS_PER_SWEEP + 2 * (this.#endedSinceFull ?? 0);
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [key, enteredAt] of this.#candidates()) {
       this.#fromMs = enteredAt;
-      if (enteredAt + this.#keptMs > nowMs || expired.length === REMOVALS_PER_COMMIT_MAX) {
+      if (enteredAt + this.#keptMs > nowMs || expired.length === countMax) {
         nextMs = enteredAt;
         break;
       }
       expired.push(key);
     }
     for (const key of expired) this.#remove(key, nowMs);
-    if (expired.length > 0 && expired.length < REMOVALS_PER_COMMIT_MAX) this.#pauseEndMs = nowMs + PAUSE_MS;
+    const isFull = expired.length === countMax;
+    this.#endedSinceFull = isFull ? 0 : undefined;
+    if (expired.length > 0 && !isFull) this.#pauseEndMs = nowMs + PAUSE_MS;
     this.#isSweeping = false;
     this.#setAlarm(Math.min(nextMs, this.#notedMs));
   }

@@ -1,0 +1,29 @@
+import { expect } from 'chai';
+import type { ActorKey } from '../../../machines/actor-system/operations.ts';
+import { Retention, type RetentionParts } from '../../../machines/actor-system/shard/retention.ts';
+
+describe('Retention', () => {
+  it('keeps up if many actors end between two sweeps', () => {
+    const perSweep = 5000;
+    let sweep = (): void => {};
+    let stored = 0;
+    const parts = {
+      settings: { isDurable: false },
+      timeMs: () => 0,
+      alarm: (_atMs: number, run: () => void) => {
+        sweep = run;
+        return () => {};
+      },
+      directory: { find: () => ({ mailbox: [], summary: ['done', '', 0], stops: 0 }) },
+      intake: { accept: () => stored-- },
+    };
+    const retention = new Retention(parts as unknown as RetentionParts, 'done', 0);
+    const key: ActorKey = ['job', 'a'];
+    for (let round = 0; round < 10; round++) {
+      for (let index = 0; index < perSweep; index++) retention.note(key, 0);
+      stored += perSweep;
+      sweep();
+      expect(stored).to.be.at.most(perSweep);
+    }
+  });
+});
