@@ -30,6 +30,8 @@ import type {
   HistoryEntry,
 } from './types.ts';
 
+/** The first page is small, so that it arrives soon and costs little if the caller reads no further. */
+const FIRST_PAGE_ACTORS_MAX = 100;
 const PAGE_ACTORS_MAX = 1000;
 
 /** One shard of a running system or of a data folder. */
@@ -132,7 +134,7 @@ export class ActorReader {
       let from: ListCursor | undefined;
       do {
         if (remaining === 0) return;
-        const countMax = Math.min(remaining, PAGE_ACTORS_MAX);
+        const countMax = Math.min(remaining, from === undefined ? FIRST_PAGE_ACTORS_MAX : PAGE_ACTORS_MAX);
         const { actors, next } = await shard.inquire(limits, 'list', filter, from, countMax);
         const mayRepeat = (from ?? next)?.[0] === 'time';
         const page = actors.filter(([machine, id]) => !mayRepeat || addNew(seen, uniqueName([machine, id])));

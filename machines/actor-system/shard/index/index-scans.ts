@@ -106,8 +106,14 @@ export function* byTime(
       [group.machine, idOfMember(key, bytes), group.status, group.state, enteredAt],
       ['time', enteredAt, String(key[3])],
     ];
-    const index = heads.findLastIndex((head) => compare(head.scanned[1], scanned[1]) >= 0);
-    heads.splice(index + 1, 0, { scanned, group, rest });
+    // A machine with parallel states can have thousands of groups.
+    let [low, high] = [0, heads.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compare(heads[middle]!.scanned[1], scanned[1]) >= 0) low = middle + 1;
+      else high = middle;
+    }
+    heads.splice(low, 0, { scanned, group, rest });
   };
   try {
     for (const group of groups) {

@@ -107,6 +107,18 @@ describeEachSystem('list and count', (open) => {
     expect(await idsOf(system.list())).to.deep.equal(ids);
   });
 
+  it('list actors in the order of their entry times if each has another state value', async () => {
+    const states = Object.fromEntries(Array.from({ length: 150 }, (_, index) => [`s${index}`, {}]));
+    const on = Object.fromEntries(Object.keys(states).map((name) => [name, `.${name}`]));
+    await using system = await open({ machines: { dial: createMachine({ initial: 's0', states, on }) }, threads: 1 });
+    const ids = Object.keys(states).sort();
+    await Promise.all(ids.map(async (id) => (await system.start('dial', { id })).send({ type: id })));
+    await system.advance(1);
+    await system.get('dial', 's0').send({ type: 's1' });
+    const listed = await all(system.list({ status: 'active' }));
+    expect(listed.map(({ id }) => id)).to.deep.equal([...ids.slice(1), 's0']);
+  });
+
   it('handle the longest ids and control characters', async () => {
     await using system = await open({ machines });
     const ids = ['\0'.repeat(360), 'x'.repeat(512), '😀'.repeat(128)].sort();
