@@ -66,12 +66,25 @@ export function drawRows(rows: readonly AnyRow[]): string {
     style,
   });
   const actors = new Table({
-    head: ['actors', 'in flight', 'events per second', 'p50 ms', 'p99 ms', 'CPU µs per event'],
-    colAligns: ['left', 'right', 'right', 'right', 'right', 'right'],
+    head: [
+      'actors',
+      'in flight',
+      'events per second',
+      'p50 ms',
+      'p99 ms',
+      'CPU µs per event',
+      'history on / off',
+    ],
+    colAligns: ['left', 'right', 'right', 'right', 'right', 'right', 'right'],
     style,
   });
   const manyActors = new Table({
     head: ['durable actors', 'started per second', 'MB', 'reopen s', '1% active: events per second', 'MB'],
+    colAligns: ['right', 'right', 'right', 'right', 'right', 'right'],
+    style,
+  });
+  const queries = new Table({
+    head: ['first page, ms', 'matches', 'status', 'enteredBefore', 'idPrefix', 'count, ms'],
     colAligns: ['right', 'right', 'right', 'right', 'right', 'right'],
     style,
   });
@@ -80,10 +93,19 @@ export function drawRows(rows: readonly AnyRow[]): string {
       const { actors: count, startedPerSecond, startingMb, openedS, perSecond, activeMb } = row;
       const [all, started, sent] = [count, startedPerSecond, perSecond].map((n) => n.toLocaleString('en-US'));
       manyActors.push([all, started, startingMb, openedS.toFixed(1), sent, activeMb]);
+      const { list, matches, status, enteredBefore, idPrefix, count: counting } = row.queryMs;
+      queries.push([list, matches, status, enteredBefore, idPrefix, counting].map((ms) => ms.toFixed(1)));
     } else if ('cpuUs' in row) {
-      const { operation, inFlight, perSecond, p50Ms, p99Ms, cpuUs } = row;
+      const { operation, inFlight, perSecond, p50Ms, p99Ms, cpuUs, historyRatio } = row;
       const latencies = [p50Ms, p99Ms].map((ms) => ms?.toFixed(2));
-      actors.push([operation, inFlight, perSecond.toLocaleString('en-US'), ...latencies, cpuUs.toFixed(1)]);
+      actors.push([
+        operation,
+        inFlight,
+        perSecond.toLocaleString('en-US'),
+        ...latencies,
+        cpuUs.toFixed(1),
+        historyRatio?.toFixed(2),
+      ]);
     } else if (row.operation === 'simulation') {
       const figures = [row.medianMs, row.bestMs, row.cpuMs].map((ms) => ms.toFixed(0));
       simulations.push([row.protocol, row.nodes, ...figures]);
@@ -109,7 +131,7 @@ export function drawRows(rows: readonly AnyRow[]): string {
       ]);
     }
   }
-  return [rates, failovers, restarts, workloads, simulations, actors, manyActors]
+  return [rates, failovers, restarts, workloads, simulations, actors, manyActors, queries]
     .filter((table) => table.length > 0)
     .map((table) => `${table.toString()}\n`)
     .join('');

@@ -9,7 +9,7 @@ import { openComedy, openCreateActor, openNact, type PlainActors } from './plain
 
 /**
  * The kinds of actors to measure. `durable` actors acknowledge an event once it is on disk, and `memory`
- * actors are the same without a disk. The others run in this thread: plain XState actors, and those of nact
+ * actors are the same without a disk. Both are measured with the default history and without one. The others run in this thread: plain XState actors, and those of nact
  * and comedy if installed.
  */
 export const RATED_ACTORS = ['durable', 'memory', 'createActor', 'nact', 'comedy'] as const;
@@ -18,6 +18,8 @@ export type RatedActors = (typeof RATED_ACTORS)[number];
 /** Events are sent round-robin to this many actors. */
 const ACTORS = 1000;
 const WARM_UP_MS = 2000;
+/** A round alternates this often between a system with a history and one without. */
+const TURNS = 2;
 /** The batch size for actors that run in this thread. */
 const PLAIN_EVENTS = 10_000;
 
@@ -32,6 +34,8 @@ export interface ActorRow {
   readonly p99Ms?: number;
   /** CPU time per event in microseconds, summed over all threads. */
   readonly cpuUs: number;
+  /** The throughput with the default history, divided by that with `history: false` in the same round. */
+  readonly historyRatio?: number;
 }
 
 export interface ActorsBenchOptions
@@ -51,6 +55,8 @@ interface Subject {
   readonly inFlight?: number;
   measure(ms: number): Promise<Figures>;
 }
+
+type Send = (number: number) => Promise<void>;
 
 /** Measures the event throughput of each requested kind of actor. */
 export async function* benchActors(options: ActorsBenchOptions): AsyncGenerator<ActorRow> {
@@ -87,17 +93,22 @@ async function openSubjects(
   closers: (() => Promise<void>)[],
 ): Promise<Subject[]> {
   if (operation === 'durable' || operation === 'memory') {
-    const system = await createActorSystem<typeof import('./bench-machine.ts')>({
-      machines: benchMachines(),
-      threads,
-      ...(operation === 'memory' ? {} : { dataDir: join(dataDir, 'actors') }),
-    });
-    closers.push(() => system[Symbol.asyncDispose]());
-    const send = await senderOf(system);
+    const open = async (history: boolean): Promise<Send> => {
+      const system = await createActorSystem<typeof import('./bench-machine.ts')>({
+        machines: benchMachines(),
+        threads,
+        history,
+        ...(operation === 'memory' ? {} : { dataDir: join(dataDir, history ? 'actors' : 'no-history') }),
+      });
+      closers.push(() => system[Symbol.asyncDispose]());
+      return senderOf(system);
+    };
+    const [send, sendWithoutHistory] = [await open(true), await open(false)];
     return inFlight.map((level) => ({
       operation,
       inFlight: level,
-      measure: (ms) => measureLoop(send, level, ms, signal),
+      measure: (ms) =>
+        measureInTurns(send, sendWithoutHistory, (one) => measureLoop(one, level, ms / (2 * TURNS), signal)),
     }));
   }
   const openers = { createActor: openCreateActor, nact: openNact, comedy: openComedy };
@@ -112,20 +123,32 @@ export function benchMachines(): URL {
   return new URL(`./bench-machine${extname(import.meta.url)}`, import.meta.url);
 }
 
-async function senderOf(
-  system: ActorSystem<typeof import('./bench-machine.ts')>,
-): Promise<(number: number) => Promise<void>> {
+async function senderOf(system: ActorSystem<typeof import('./bench-machine.ts')>): Promise<Send> {
   const ids = Array.from({ length: ACTORS }, (_, id) => String(id));
   const actors = await Promise.all(ids.map((id) => system.start('counter', { id })));
   return (number) => actors[number % ACTORS]!.send({ type: 'add', by: 1 });
 }
 
-async function measureLoop(
-  send: (number: number) => Promise<void>,
-  inFlight: number,
-  ms: number,
-  signal: AbortSignal,
+/** The order alternates, so that a steady change in the machine's speed favors neither system. */
+async function measureInTurns(
+  send: Send,
+  sendWithoutHistory: Send,
+  measure: (send: Send) => Promise<Figures>,
 ): Promise<Figures> {
+  const turns: Figures[] = [];
+  let [rates, ratesWithoutHistory] = [0, 0];
+  for (let turn = 0; turn < TURNS; turn++)
+    for (const one of turn % 2 === 0 ? [send, sendWithoutHistory] : [sendWithoutHistory, send]) {
+      const figures = await measure(one);
+      if (one === send) {
+        turns.push(figures);
+        rates += figures.perSecond;
+      } else ratesWithoutHistory += figures.perSecond;
+    }
+  return { ...mediansOf(turns), historyRatio: rates / ratesWithoutHistory };
+}
+
+async function measureLoop(send: Send, inFlight: number, ms: number, signal: AbortSignal): Promise<Figures> {
   const loop = new ClosedLoop(send);
   loop.start(inFlight);
   try {
@@ -158,5 +181,12 @@ function mediansOf(rounds: readonly Figures[]): Figures {
     cpuUs: rounded(of(({ cpuUs }) => cpuUs)),
   };
   if (rounds[0]?.p50Ms === undefined) return rates;
-  return { ...rates, p50Ms: rounded(of(({ p50Ms }) => p50Ms)), p99Ms: rounded(of(({ p99Ms }) => p99Ms)) };
+  return {
+    ...rates,
+    p50Ms: rounded(of(({ p50Ms }) => p50Ms)),
+    p99Ms: rounded(of(({ p99Ms }) => p99Ms)),
+    ...(rounds[0].historyRatio !== undefined && {
+      historyRatio: rounded(of(({ historyRatio }) => historyRatio)),
+    }),
+  };
 }

@@ -22,3 +22,14 @@ export const sleeper: Statechart<MachineContext, AnyEventObject> = setup({}).cre
   initial: 'asleep',
   states: { asleep: { after: { 86400000: 'awake' } }, awake: {} },
 });
+
+/** A machine that fails on any event. */
+export const faulty: Statechart<MachineContext, AnyEventObject> = setup({}).createMachine({
+  on: {
+    '*': {
+      actions: () => {
+        throw new Error('this machine fails by design');
+      },
+    },
+  },
+});

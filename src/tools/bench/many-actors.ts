@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { ActorSystem } from '../../actor-system/actor-system.ts';
 import { createActorSystem } from '../../actor-system/create-actor-system.ts';
+import { measureQueries, type QueryTimes } from './actor-queries.ts';
 import { type ActorsBenchOptions, benchMachines } from './actors-bench.ts';
 import { rounded } from './figures.ts';
 
@@ -11,6 +12,8 @@ const PER_TIMER = 10;
 const PER_ACTIVE = 100;
 /** The number of events sent to each active actor. */
 const EVENTS = 10;
+/** The number of additional actors that fail before the others start. */
+const FAILED = 10;
 const IN_FLIGHT = 1024;
 const PROGRESS_MS = 200;
 
@@ -28,6 +31,7 @@ export interface ManyActorsRow {
   /** Peak memory of the process while starting all actors, and (`activeMb`) while 1% are active. */
   readonly startingMb: number;
   readonly activeMb: number;
+  readonly queryMs: QueryTimes;
 }
 
 export interface ManyActorsOptions
@@ -35,13 +39,21 @@ export interface ManyActorsOptions
   readonly actors: number;
 }
 
-/** Starts durable actors, closes and reopens the system, then sends events to 1% of the actors. */
+/** Starts durable actors, closes and reopens the system, sends events to 1% of the actors, then lists and counts them. */
 export async function* benchManyActors(options: ManyActorsOptions): AsyncGenerator<ManyActorsRow> {
   const { actors: count, threads, dataDir } = options;
   const open = () =>
-    createActorSystem<Machines>({ machines: benchMachines(), threads, dataDir: join(dataDir, 'many') });
+    createActorSystem<Machines>({
+      machines: benchMachines(),
+      threads,
+      dataDir: join(dataDir, 'many'),
+      onActorFailed: () => {},
+    });
+  let earlyMs = 0;
   const starting = await withMemory(async () => {
     await using system = await open();
+    await failFew(system);
+    earlyMs = Date.now() + 1;
     // The `await` keeps the system open until all actors have started.
     return await measureRate(count, 'starting', options, (index) =>
       system.start(isSleeper(index) ? 'sleeper' : 'counter', { id: idOf(index) }),
@@ -61,7 +73,15 @@ export async function* benchManyActors(options: ManyActorsOptions): AsyncGenerat
     perSecond: Math.round(active.result),
     startingMb: starting.megabytes,
     activeMb: active.megabytes,
+    queryMs: await measureQueries(system, earlyMs, idOf(Math.floor(count / 200))),
   };
+}
+
+async function failFew(system: ActorSystem<Machines>): Promise<void> {
+  for (let index = 0; index < FAILED; index++) {
+    const actor = await system.start('faulty', { id: idOf(index) });
+    await actor.ask({ type: 'fail' }).catch(() => {});
+  }
 }
 
 function sendToFew(system: ActorSystem<Machines>, options: ManyActorsOptions): Promise<number> {

@@ -42,7 +42,14 @@ function repair(disk: MemoryDisk, run: number, commitsMax = Number.POSITIVE_INFI
   const transaction = new Transaction();
   const timeMs = () => 0;
   const index = new ActorIndex(journal, transaction, timeMs);
-  const pass = new IndexRepair({ journal, records: new ActorRecords(journal), index, transaction, run, timeMs });
+  const pass = new IndexRepair({
+    journal,
+    records: new ActorRecords(journal),
+    index,
+    transaction,
+    run,
+    timeMs,
+  });
   for (let commits = 0; ; commits++) {
     pass.advance(() => false);
     if (transaction.urgency === 'optional' || commits === commitsMax) return commits;
@@ -70,7 +77,9 @@ describe('the repair of the index', () => {
     const before = await all(system.list());
     await world.crash(() => replaceIndex(disk, []));
     // The time of a failure is only in the index.
-    const expected = before.map((actor) => (actor.id === 'throw' ? { ...actor, enteredAt: system.now() } : actor));
+    const expected = before.map((actor) =>
+      actor.id === 'throw' ? { ...actor, enteredAt: system.now() } : actor,
+    );
     expect(await all(system.list())).to.deep.equal(expected);
     await system.advance(59_000);
     expect(await idsOf(system.list())).to.deep.equal(['pay', 'throw', 'touch']);
@@ -84,7 +93,8 @@ describe('the repair of the index', () => {
     await world.crash(() => {
       replaceIndex(disk, []);
       const value = new MemoryJournal({ disk }).get([TABLES.actor, 'order', 'pay']);
-      for (let copy = 0; copy < 1500; copy++) disk.write({ key: [TABLES.actor, 'order', `copy-${copy}`], value });
+      for (let copy = 0; copy < 1500; copy++)
+        disk.write({ key: [TABLES.actor, 'order', `copy-${copy}`], value });
       repair(disk, 0, 1);
       expect(tableSizesOf(disk)).to.include({ [TABLES.summary]: 1000 });
     });

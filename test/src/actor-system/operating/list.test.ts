@@ -110,7 +110,10 @@ describeEachSystem('list and count', (open) => {
   it('list actors in the order of their entry times if each has another state value', async () => {
     const states = Object.fromEntries(Array.from({ length: 150 }, (_, index) => [`s${index}`, {}]));
     const on = Object.fromEntries(Object.keys(states).map((name) => [name, `.${name}`]));
-    await using system = await open({ machines: { dial: createMachine({ initial: 's0', states, on }) }, threads: 1 });
+    await using system = await open({
+      machines: { dial: createMachine({ initial: 's0', states, on }) },
+      threads: 1,
+    });
     const ids = Object.keys(states).sort();
     await Promise.all(ids.map(async (id) => (await system.start('dial', { id })).send({ type: id })));
     await system.advance(1);

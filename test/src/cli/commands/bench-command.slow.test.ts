@@ -93,6 +93,8 @@ describe('synod bench', () => {
     expect(plain).to.include({ operation: 'createActor' });
     for (const row of [memory, plain])
       for (const measured of ['perSecond', 'cpuUs']) expect(row?.[measured]).to.be.above(0);
+    expect(memory?.historyRatio).to.be.above(0);
+    expect(many?.queryMs).to.have.keys('list', 'matches', 'status', 'enteredBefore', 'idPrefix', 'count');
     expect(many).to.include({ operation: 'many', actors: 300, timers: 30 });
     for (const measured of ['startedPerSecond', 'openedS', 'perSecond', 'startingMb', 'activeMb'])
       expect(many?.[measured]).to.be.above(0);
