@@ -1,6 +1,7 @@
+import type { EventObject } from 'xstate';
 import { INIT } from './executor/pure-events.ts';
 import { NO_EVENT } from './history.ts';
-import type { MachineOperation } from './operations.ts';
+import type { MachineOperation, StartOperation } from './operations.ts';
 import { UserData } from './user-data.ts';
 
 function ignore(): void {}
@@ -11,10 +12,15 @@ const data = new UserData({ codecs: undefined, strictData: false, outgoing: { se
 /** Decodes the event that an operation delivers, and returns its type. Never throws. */
 export function eventTypeOf(operation: MachineOperation | undefined): string {
   if (operation?.[0] === 'start') return INIT;
+  const type: unknown = operation && eventOfOperation(operation)?.type;
+  return typeof type === 'string' ? type : NO_EVENT;
+}
+
+/** Decodes the event that an operation delivers. Returns undefined if that fails. */
+export function eventOfOperation(operation: Exclude<MachineOperation, StartOperation>): EventObject | undefined {
   try {
-    const type: unknown = operation && data.eventOf(operation, true).type;
-    return typeof type === 'string' ? type : NO_EVENT;
+    return data.eventOf(operation, true);
   } catch {
-    return NO_EVENT;
+    return undefined;
   }
 }

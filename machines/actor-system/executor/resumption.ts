@@ -1,7 +1,7 @@
 import type { EventObject } from 'xstate';
 import type { Load } from '../executor-messages.ts';
 import type { InputOperation } from '../operations.ts';
-import { isLastResult } from '../retry/attempt.ts';
+import { type AttemptEnded, isLastResult } from '../retry/attempt.ts';
 import { isOutcome } from './child-events.ts';
 import { addressNameOf, type SavedInstance, type SavedMachine } from './saved-machine.ts';
 
@@ -16,6 +16,13 @@ export function withoutError<Saved extends SavedInstance>(saved: Saved): Saved {
   const snapshot = saved.snapshot as SavedMachine | undefined;
   if (snapshot?.status !== 'error') return saved;
   return { ...saved, snapshot: { ...snapshot, status: 'active', error: undefined } };
+}
+
+/** Returns whether an event reports that a promise, or the last attempt of `withRetry`, has rejected. */
+export function isRejection(event: EventObject | undefined): boolean {
+  if (event === undefined) return false;
+  if (isLastResult(event)) return (event as AttemptEnded).result.kind === 'error';
+  return event.type.startsWith('xstate.error.actor.');
 }
 
 /**

@@ -1,7 +1,12 @@
 import { EVENT_CAUSE, type Load } from '../executor-messages.ts';
 import type { Reply } from '../messages.ts';
-import { type EndOperation, type EventOperation, isInput, type MachineOperation } from '../operations.ts';
+import { type EndOperation, type EventOperation, isEvent, isInput, type MachineOperation, type Operation } from '../operations.ts';
+import { isResponse } from '../responses.ts';
+import { isRejection } from '../executor/resumption.ts';
+import { eventOfOperation } from '../event-type.ts';
 import { NO_STATE } from '../summary.ts';
+import { traceOf, withTrace } from '../trace-context.ts';
+import { recoverFormat4Failure } from './format-4-failures.ts';
 import type { Entry } from './mailbox-entries.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import type { ShardParts } from './shard-parts.ts';
@@ -39,12 +44,18 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
   const { failedOperation: failed, heldResponses = [] } = record;
   if (record.snapshot === undefined && (isSkipping || failed === undefined))
     return [failed === undefined ? 'noInput' : 'noSnapshot'];
+  if (!recoverFormat4Failure(record)) return ['noInput'];
 
   const entry = actor.mailbox.at(0)!;
   entry.retry = { isSkipping, skipped: isSkipping ? failed : undefined };
-  actor.replaceHead(failed === undefined || isSkipping ? ['read', ...actor.key] : withoutSender(failed));
+  // A stored rejection would fail the actor again even if the promise was fixed. The load runs the promise again.
+  const isRepeated = failed !== undefined && !isSkipping && !(failed[0] === 'outcome' && isRejection(eventOfOperation(failed)));
+  // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
+  const trace = traceOf(entry.operation) ?? (failed && traceOf(failed));
+  const repeated: Operation = isRepeated ? withoutSender(failed) : ['read', ...actor.key];
+  actor.replaceHead(withTrace(repeated, trace));
   entries.update(entry);
-  for (const response of heldResponses) actor.push(entries.create(response));
+  for (const response of heldResponses) queueResponse(parts, actor, response);
   actor.processed = entry.sequence;
   actor.crashes = undefined;
   record.error = undefined;
@@ -55,6 +66,19 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
   index.update(actor, 'active', actor.summary?.[1] ?? NO_STATE);
   directory.noteChanged(actor);
   return undefined;
+}
+
+/** An invocation takes its first response, so a held one takes the place of a later one that is already queued. */
+function queueResponse({ entries }: ShardParts, actor: ManagedActor, response: EventOperation | EndOperation): void {
+  const later = actor.mailbox
+    .slice(1)
+    .find(({ operation }) => isEvent(operation) && isResponse(operation) && operation[4][0] === response[4][0]);
+  if (later === undefined) {
+    actor.push(entries.create(response));
+    return;
+  }
+  later.operation = response;
+  entries.update(later);
 }
 
 /** The original caller or requester has already received the failure. */

@@ -113,6 +113,8 @@ export class Runner {
   complete(actor: ManagedActor, reply: Reply): Entry {
     const entry = actor.shift();
     this.#finish(entry, reply);
+    // A poisoned entry was never delivered, so the instance is still running.
+    if (entry.poison !== undefined) this.#deactivate(actor);
     return entry;
   }
 
@@ -275,10 +277,8 @@ export class Runner {
         this.#activate(actor);
         return;
       case 'deactivate':
-        if (activation === undefined) return;
-        executors.assign(key, ['unload', activation, 0]);
-        this.#byActivation.delete(activation);
-        actor.activation = undefined;
+        // The activation of an in-memory actor has the values that its snapshot lacks, which a retry needs.
+        if (settings.isDurable || actor.state !== 'failed') this.#deactivate(actor);
         return;
       case 'acknowledgeLoaded':
         if (settings.isDurable) this.#acknowledgeSends(actor);
@@ -314,6 +314,14 @@ export class Runner {
       default:
         action satisfies never;
     }
+  }
+
+  #deactivate(actor: ManagedActor): void {
+    const { key, activation } = actor;
+    if (activation === undefined) return;
+    this.#parts.executors.assign(key, ['unload', activation, 0]);
+    this.#byActivation.delete(activation);
+    actor.activation = undefined;
   }
 
   #activate(actor: ManagedActor): void {

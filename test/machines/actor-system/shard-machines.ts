@@ -67,6 +67,12 @@ export const members = createMachine({
   },
 });
 
+/** Has a function in its context, which a snapshot cannot hold. */
+export const closure = createMachine({
+  context: { name: () => 'closure' },
+  on: { act: { actions: ({ context }) => effect(context.name()) } },
+});
+
 export class Fragile {
   readonly failsIn: string;
   constructor(failsIn: string) {

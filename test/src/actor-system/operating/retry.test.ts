@@ -154,6 +154,63 @@ describeEachSystem('retry', (open) => {
       expect(t.world.keys).to.have.length(payments);
     });
 
+  for (const isWrapped of [false, true])
+    it(`runs a rejected promise${isWrapped ? ' in withRetry' : ''} again, with the same key`, async () => {
+      const keys: string[] = [];
+      const pay = fromPromise(async ({ self }) => {
+        if (keys.push(idempotencyKey(self)) === 1) throw new Error('bug');
+      });
+      const order = setup({ actors: { pay: isWrapped ? withRetry(pay, { attemptsMax: 1 }) : pay } }).createMachine({
+        initial: 'paying',
+        states: { paying: { invoke: { src: 'pay', onDone: 'paid' } }, paid: {} },
+      });
+      await using system = await open({ machines: { order } });
+      const actor = await system.start('order', { id: 'o' });
+      await system.advance(1000);
+      await system.crash();
+      await actor.retry();
+      await system.advance(1000);
+      expect(await actor.describe()).to.include({ status: 'active', value: 'paid' });
+      expect(keys).to.deep.equal([keys[0], keys[0]]);
+    });
+
+  for (const skip of [false, true])
+    it(`treats a failed delay that the fix has rescheduled as a new one${skip ? ', even with skip' : ''}`, async () => {
+      const machinesWith = (ms: number, actions: () => void) => ({
+        order: setup({}).createMachine({
+          initial: 'waiting',
+          states: { waiting: { after: { [ms]: { target: 'late', actions } } }, late: {} },
+        }),
+      });
+      await using system = await open({ machines: machinesWith(1000, () => expect.fail()) });
+      const actor = await system.start('order', { id: 'o' });
+      await system.advance(2000);
+      await system.deploy({ machines: machinesWith(1500, () => {}) });
+      await actor.retry({ skip });
+      await system.advance(2000);
+      expect(await actor.describe()).to.include({ status: 'active', value: 'late' });
+    });
+
+  it('delivers the stored outcome to a snapshot that a migration has changed', async () => {
+    let payments = 0;
+    const pay = fromPromise(async () => ++payments);
+    const orderOf = (version: string, actions: () => void) =>
+      setup({ actors: { pay } }).createMachine({
+        version,
+        context: { isMigrated: false },
+        initial: 'paying',
+        states: { paying: { invoke: { src: 'pay', onDone: { target: 'paid', actions } } }, paid: {} },
+      });
+    await using system = await open({ machines: { order: orderOf('1', () => expect.fail()) } });
+    const actor = await system.start('order', { id: 'o' });
+    await system.advance(1000);
+    const migrations = { order: (snapshot: object) => ({ ...snapshot, context: { isMigrated: true } }) };
+    await system.deploy({ machines: { order: orderOf('2', () => {}), migrations } as never });
+    await actor.retry();
+    expect(await actor.describe()).to.deep.include({ value: 'paid', context: { isMigrated: true } });
+    expect(payments).to.equal(1);
+  });
+
   it('skips a delay that failed ahead of an event, because it was overdue', async () => {
     const { machines } = codeWithBug();
     await using system = await open({ machines, onWarning: () => {} });
@@ -196,6 +253,22 @@ describeEachSystem('retry', (open) => {
       if (!isEarly) await bank.send({ type: 'answer' });
       expect((await actor.getSnapshot()).context.notes).to.deep.equal([42]);
     });
+
+  it('delivers a held reply instead of a later response that is queued behind the retry', async () => {
+    const { machines } = codeWithBug();
+    const supervision = { restartsMax: 1, backOffMs: 5000 };
+    await using system = await open({ machines, supervision });
+    const bank = await system.start('bank', { id: 'b' });
+    const actor = await system.start('order', { id: 'o' });
+    // The first failure begins a back-off, during which the mailbox fills. The second is permanent.
+    for (const type of ['ask', 'bug', 'bug']) await actor.send({ type });
+    await bank.send({ type: 'answer' });
+    const retried = actor.retry({ skip: true });
+    await bank.stop();
+    await system.advance(6000);
+    await retried;
+    expect((await actor.getSnapshot()).context.notes).to.deep.equal([42]);
+  });
 
   it('keeps the event while the new code strands the actor', async () => {
     await using t = await failedAfter('bug', { onWarning: () => {} });
