@@ -17,7 +17,9 @@ export function eventTypeOf(operation: MachineOperation | undefined): string {
 }
 
 /** Decodes the event that an operation delivers. Returns undefined if that fails. */
-export function eventOfOperation(operation: Exclude<MachineOperation, StartOperation>): EventObject | undefined {
+export function eventOfOperation(
+  operation: Exclude<MachineOperation, StartOperation>,
+): EventObject | undefined {
   try {
     return data.eventOf(operation, true);
   } catch {

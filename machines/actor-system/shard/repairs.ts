@@ -1,9 +1,16 @@
+import { eventOfOperation } from '../event-type.ts';
+import { isRejection } from '../executor/resumption.ts';
 import { EVENT_CAUSE, type Load } from '../executor-messages.ts';
 import type { Reply } from '../messages.ts';
-import { type EndOperation, type EventOperation, isEvent, isInput, type MachineOperation, type Operation } from '../operations.ts';
+import {
+  type EndOperation,
+  type EventOperation,
+  isEvent,
+  isInput,
+  type MachineOperation,
+  type Operation,
+} from '../operations.ts';
 import { isResponse } from '../responses.ts';
-import { isRejection } from '../executor/resumption.ts';
-import { eventOfOperation } from '../event-type.ts';
 import { NO_STATE } from '../summary.ts';
 import { traceOf, withTrace } from '../trace-context.ts';
 import { recoverFormat4Failure } from './format-4-failures.ts';
@@ -49,7 +56,10 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
   const entry = actor.mailbox.at(0)!;
   entry.retry = { isSkipping, skipped: isSkipping ? failed : undefined };
   // A stored rejection would fail the actor again even if the promise was fixed. The load runs the promise again.
-  const isRepeated = failed !== undefined && !isSkipping && !(failed[0] === 'outcome' && isRejection(eventOfOperation(failed)));
+  const isRepeated =
+    failed !== undefined &&
+    !isSkipping &&
+    !(failed[0] === 'outcome' && isRejection(eventOfOperation(failed)));
   // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
   const trace = traceOf(entry.operation) ?? (failed && traceOf(failed));
   const repeated: Operation = isRepeated ? withoutSender(failed) : ['read', ...actor.key];
@@ -69,10 +79,16 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
 }
 
 /** An invocation takes its first response, so a held one takes the place of a later one that is already queued. */
-function queueResponse({ entries }: ShardParts, actor: ManagedActor, response: EventOperation | EndOperation): void {
+function queueResponse(
+  { entries }: ShardParts,
+  actor: ManagedActor,
+  response: EventOperation | EndOperation,
+): void {
   const later = actor.mailbox
     .slice(1)
-    .find(({ operation }) => isEvent(operation) && isResponse(operation) && operation[4][0] === response[4][0]);
+    .find(
+      ({ operation }) => isEvent(operation) && isResponse(operation) && operation[4][0] === response[4][0],
+    );
   if (later === undefined) {
     actor.push(entries.create(response));
     return;

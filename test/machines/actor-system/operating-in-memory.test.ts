@@ -20,7 +20,9 @@ describe('operating an in-memory actor system', () => {
     await world.pass(100);
     expect(await world.until(idsOf(system.list()))).to.deep.equal(['a', 'b', 'w']);
     expect(await world.until(idsOf(system.list({ status: 'error' })))).to.deep.equal(['b']);
-    expect(await world.until(idsOf(system.list({ machine: 'workflow', matches: 'done' })))).to.deep.equal(['w']);
+    expect(await world.until(idsOf(system.list({ machine: 'workflow', matches: 'done' })))).to.deep.equal([
+      'w',
+    ]);
     expect(await world.until(system.count())).to.deep.include({
       total: 3,
       byStatus: { active: 1, done: 1, error: 1 },
@@ -28,7 +30,10 @@ describe('operating an in-memory actor system', () => {
   });
 
   it('explains a failure with the latest events', async () => {
-    await using world = await ShardWorld.start({ isDurable: false, history: { eventsMax: 10, payloads: true } });
+    await using world = await ShardWorld.start({
+      isDurable: false,
+      history: { eventsMax: 10, payloads: true },
+    });
     const actor = await world.until(world.system.start('list', { id: 'a' }));
     for (let item = 0; item < 20; item++) await world.until(actor.send({ type: 'add', item }));
     await world.until(errorOf(actor.ask({ type: 'throw' })));
@@ -37,7 +42,10 @@ describe('operating an in-memory actor system', () => {
       ...[11, 12, 13, 14, 15, 16, 17, 18, 19],
       'Error: planned',
     ]);
-    expect(await world.until(actor.describe())).to.deep.include({ status: 'error', failedEvent: { type: 'throw' } });
+    expect(await world.until(actor.describe())).to.deep.include({
+      status: 'error',
+      failedEvent: { type: 'throw' },
+    });
   });
 
   it('retries an actor with the values that its snapshot cannot hold', async () => {
@@ -53,7 +61,10 @@ describe('operating an in-memory actor system', () => {
   });
 
   it('removes expired actors, but not one that was retried', async () => {
-    await using world = await ShardWorld.start({ isDurable: false, retention: { doneMs: 1000, failedMs: 3000 } });
+    await using world = await ShardWorld.start({
+      isDurable: false,
+      retention: { doneMs: 1000, failedMs: 3000 },
+    });
     const { system } = world;
     await world.until(system.start('workflow', { id: 'done' }));
     for (const id of ['failed', 'retried'])

@@ -160,7 +160,9 @@ describeEachSystem('retry', (open) => {
       const pay = fromPromise(async ({ self }) => {
         if (keys.push(idempotencyKey(self)) === 1) throw new Error('bug');
       });
-      const order = setup({ actors: { pay: isWrapped ? withRetry(pay, { attemptsMax: 1 }) : pay } }).createMachine({
+      const order = setup({
+        actors: { pay: isWrapped ? withRetry(pay, { attemptsMax: 1 }) : pay },
+      }).createMachine({
         initial: 'paying',
         states: { paying: { invoke: { src: 'pay', onDone: 'paid' } }, paid: {} },
       });

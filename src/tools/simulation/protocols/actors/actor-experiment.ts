@@ -16,12 +16,15 @@ import { type DeployClient, DeployWorkload } from './deploys/deploy-workload.ts'
 import { Rollout } from './deploys/rollout.ts';
 import { DurableWorld } from './durable-world.ts';
 import type { Call, Observed } from './history.ts';
+import { checkInquiries } from './operator/check-inquiries.ts';
+import { OperatorWorkload } from './operator/operator-workload.ts';
+import type { OperatorClient } from './operator/ticket-script.ts';
 import { DELAYS_MS, timerOf } from './recorder-machine.ts';
 import { ReplicatedWorld } from './replicated-world.ts';
 import { type RetryClient, RetryWorkload } from './retry-workload.ts';
 import { type ActorClient, Sender } from './sender.ts';
 import type { SenderLink } from './sender-link.ts';
-import { type ActorExperimentSettings, drawSettings } from './settings.ts';
+import { type ActorExperimentSettings, retentionOf, settingsOf } from './settings.ts';
 import { openRun } from './simulated-machines.ts';
 import { checkUnhandledEvents } from './unhandled-events.ts';
 import { Workload } from './workload.ts';
@@ -71,6 +74,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   #payersStarted: Promise<void> = Promise.resolve();
   readonly #rollout: Rollout | undefined;
   #deploys: DeployWorkload | undefined;
+  #operator: OperatorWorkload | undefined;
+  #ticketsSettled: Promise<void> = Promise.resolve();
   #lastSleep: Call | undefined;
   #recoveredMs = 0;
   #isHealed = false;
@@ -79,7 +84,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   constructor(options: SystemOptions) {
     const { seed } = options;
-    const settings = { ...drawSettings(derivedRandom(seed, 'settings')), ...options.settings };
+    const settings = settingsOf(derivedRandom(seed, 'settings'), options.settings);
     const { mode } = settings;
     const rollout = settings.deploys
       ? new Rollout(options.nodes, mode !== 'durable', derivedRandom(seed, 'rollout'))
@@ -94,7 +99,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#rollout = rollout;
     if (rollout !== undefined) watchForConfig(this.host, this.violations);
     this.#random = derivedRandom(seed, 'system');
-    this.#actors = Array.from({ length: this.#random.integer(2, 5) }, (_, index) => `actor-${index}`);
+    const length = settings.retention ? 0 : this.#random.integer(2, 5);
+    this.#actors = Array.from({ length }, (_, index) => `actor-${index}`);
     this.#workload = new Workload({
       history: this.world.history,
       random: derivedRandom(seed, 'workload'),
@@ -114,6 +120,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       ...this.#addressing?.counts,
       ...this.#retries?.counts,
       ...this.#deploys?.counts,
+      ...this.#operator?.counts,
       evicted: this.#evicted,
       delayedFrames: sum(({ delayedFrames }) => delayedFrames),
       lostFrames: sum(({ lostFrames }) => lostFrames),
@@ -170,6 +177,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       clock,
       (effect) => history.effects.push({ ...effect, atMs: clock.now() }),
       (request) => this.#retries!.pay(request),
+      () => this.#operator!,
     );
     for (const name of EARLY_SENDERS) this.#clients.set(name, await this.world.connect(name));
     // A system receives reports only after it has connected to the nodes.
@@ -180,6 +188,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#lateSender = this.violations.watch(this.#connectLate());
     if (this.#settings.addressing) this.#startAddressing();
     if (this.#settings.retries) this.#startRetries();
+    if (this.#settings.operator) this.#startOperator();
     if (this.#rollout !== undefined) await this.#startDeploys(this.#rollout);
     await pause(clock, PROLOGUE_MS);
   }
@@ -189,10 +198,12 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (this.#deploys !== undefined) await this.#deploys.finish(this);
     this.#addressing?.stop();
     this.#retries?.stop();
+    this.#operator?.stop();
     await this.#lateSender;
     await this.#workload.stop();
     if (this.#addressing !== undefined) await this.#jobsStarted;
     if (this.#retries !== undefined) await this.#payersStarted;
+    if (this.#operator !== undefined) await this.#ticketsSettled;
     await this.recovered();
   }
 
@@ -210,6 +221,10 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       if (this.#retries !== undefined) await this.#retries.check(PATIENCE.reportsMs);
       if (this.#deploys !== undefined) await this.#deploys.check(PATIENCE.reportsMs);
       await this.#compareReplicas();
+    }
+    if (this.#operator !== undefined) {
+      await this.#operator.check();
+      await checkInquiries(this.#operatorClient, this.world);
     }
     const reads = await Promise.all(this.#actors.map((actor) => this.#owner.getSnapshot(actor)));
     return reads
@@ -246,6 +261,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (this.#addressing !== undefined) await this.#addressing.check(0);
     if (this.#retries !== undefined) await this.#retries.check(0);
     if (this.#deploys !== undefined) await this.#deploys.check(0);
+    for (const node of this.nodes) this.world.checkDisk(node);
   }
 
   override async [Symbol.asyncDispose](): Promise<void> {
@@ -256,6 +272,10 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   get #owner(): Sender {
     return this.#senders[0]!;
+  }
+
+  get #operatorClient(): OperatorClient {
+    return this.#clients.get(OWNER) as unknown as OperatorClient;
   }
 
   #addSender(name: string, client: ActorClient): Sender {
@@ -269,7 +289,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const link = this.#isHealed ? undefined : this.world.links.get(sender.name);
     if (link !== undefined && faults.delay !== undefined) drawDelay(link, this.#random);
     if (link !== undefined && faults['client-loss'] !== undefined) drawLoss(link, this.#random);
-    this.#workload.add(sender);
+    if (this.#actors.length > 0) this.#workload.add(sender);
   }
 
   #startAddressing(): void {
@@ -287,6 +307,19 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       derivedRandom(this.options.seed, 'retries'),
     );
     this.#payersStarted = this.violations.watch(this.#retries.run(this.#run!.name));
+  }
+
+  #startOperator(): void {
+    const random = derivedRandom(this.options.seed, 'operator');
+    const retention = retentionOf(this.#settings);
+    this.#operator = new OperatorWorkload(
+      this.#operatorClient,
+      this.host.clock,
+      random,
+      this.#run!.name,
+      retention,
+    );
+    this.#ticketsSettled = this.violations.watch(this.#operator.run());
   }
 
   #startDeploys(rollout: Rollout): Promise<void> {

@@ -3,9 +3,12 @@ import type { Envelope } from '../../../../../actors/core/address.ts';
 import type { ProgramReference } from '../../../../../actors/core/program.ts';
 import { type LifeEvent, SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
+import type { Inquire } from '../../../../../machines/actor-system/inquiries.ts';
 import { machinesOf } from '../../../../../machines/actor-system/machines-module.ts';
 import { actorSettings } from '../../../../../machines/actor-system/settings.ts';
 import type { NodeGroup, NodeGroupOptions } from '../../../../cluster/node-group.ts';
+import { assertInvariants } from '../../invariants/actors/invariant.ts';
+import { STORED_INVARIANTS } from '../../invariants/actors/stored-actors.ts';
 import type { SystemOptions } from '../../system.ts';
 import { type Instrument, instrumentedProgram } from '../../watch/instrumented-program.ts';
 import { WatchedWorld } from '../watched-world.ts';
@@ -15,8 +18,9 @@ import { groupBy } from './evidence.ts';
 import { History, type Observed } from './history.ts';
 import type { ActorClient } from './sender.ts';
 import { SenderLink } from './sender-link.ts';
-import type { ActorExperimentSettings } from './settings.ts';
+import { type ActorExperimentSettings, retentionOf } from './settings.ts';
 import { MACHINES_URL } from './simulated-machines.ts';
+import { type StoredActor, type StoredShard, storedShardOn } from './stored-shard.ts';
 
 export const MACHINES: Record<string, AnyStateMachine> = machinesOf(lastRelease);
 
@@ -25,13 +29,23 @@ export function programOptions(
   settings: ActorExperimentSettings,
   code: NodeCode = { machines: MACHINES_URL },
 ): ReturnType<typeof actorSettings> & NodeCode {
-  const { restartsMax, backOffMs, idleMs, inMemoryMax, mailboxMax } = settings;
+  const { restartsMax, backOffMs, idleMs, inMemoryMax, mailboxMax, eventsMax } = settings;
   const supervision = { restartsMax, backOffMs };
   return {
     ...code,
-    ...actorSettings({ supervision, idleMs, inMemoryMax, mailboxMax }),
+    ...actorSettings({
+      supervision,
+      idleMs,
+      inMemoryMax,
+      mailboxMax,
+      history: { eventsMax },
+      retention: retentionOf(settings),
+    }),
   };
 }
+
+/** The page size of listings. A simulation has too few actors to fill a page of the usual size. */
+const PAGE_ACTORS_MAX = 2;
 
 /** The name of the process that runs the nodes. */
 export const OWNER = 'owner';
@@ -48,6 +62,7 @@ export abstract class ActorWorld extends WatchedWorld {
   abstract readonly group: NodeGroup;
   /** The number of executors on each node. */
   abstract readonly executors: number;
+  readonly eventsMax: number;
   crashes = 0;
   failovers = 0;
   protected readonly groupOptions: NodeGroupOptions = {
@@ -56,6 +71,7 @@ export abstract class ActorWorld extends WatchedWorld {
     },
   };
   readonly #seed: number;
+  readonly #isReplicated: boolean;
   readonly #program: Disposable;
 
   constructor(
@@ -67,6 +83,8 @@ export abstract class ActorWorld extends WatchedWorld {
     super();
     const program = instrumentedProgram(programOf, instruments, { isComplete: true });
     this.#seed = seed;
+    this.#isReplicated = settings.mode !== 'durable';
+    this.eventsMax = settings.eventsMax;
     this.#program = program;
     this.host = new SimulatedHost({
       ...world,
@@ -77,6 +95,7 @@ export abstract class ActorWorld extends WatchedWorld {
     });
     this.history = new History(this.host.clock, settings);
     this.#routeToLinks();
+    this.#shortenPages();
   }
 
   /** Starts the nodes and returns the client of the owner process. */
@@ -94,6 +113,18 @@ export abstract class ActorWorld extends WatchedWorld {
   /** Returns each replica's snapshot of an actor, or an empty array if the system is not replicated. */
   async readReplicas(_actor: string): Promise<Observed[]> {
     return [];
+  }
+
+  /** Returns the actors on disk: one list for each replica, or a single list for all shards. */
+  storedCopies(): (readonly StoredActor[])[] {
+    const lists = this.nodes.flatMap((node) => this.#storedOn(node) ?? []).map(({ actors }) => actors);
+    return this.#isReplicated ? lists : [lists.flat()];
+  }
+
+  /** @throws Violation if the index, the counts or the histories on a node's disk disagree with its actors. */
+  checkDisk(node: string): void {
+    const shard = this.#storedOn(node);
+    if (shard !== undefined) assertInvariants(STORED_INVARIANTS, shard);
   }
 
   restart(node: string): Promise<void> {
@@ -133,10 +164,31 @@ export abstract class ActorWorld extends WatchedWorld {
       });
   }
 
+  #shortenPages(): void {
+    const { host } = this;
+    const send = host.send.bind(host);
+    const shortened = (envelope: Envelope): Envelope => {
+      const { type, inquiry } = envelope.message as Partial<Inquire>;
+      if (type !== 'inquire' || inquiry?.[0] !== 'list') return envelope;
+      const message = { ...envelope.message, inquiry: ['list', inquiry[1], inquiry[2], PAGE_ACTORS_MAX] };
+      return { ...envelope, message };
+    };
+    host.send = (node, envelopes) => send(node, envelopes.map(shortened));
+  }
+
+  #storedOn(node: string): StoredShard | undefined {
+    return storedShardOn(this.host, node, this.#isReplicated, this.eventsMax);
+  }
+
   #onLifecycleEvent(event: LifeEvent, error: unknown): void {
     if (event.event !== 'crash') return;
     this.crashes += 1;
     this.history.noteDisruption();
     if (event.reason === 'failed') this.recordFailure(event.node, error);
+    try {
+      this.checkDisk(event.node);
+    } catch (violation) {
+      this.violations.record(violation);
+    }
   }
 }

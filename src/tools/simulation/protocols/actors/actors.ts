@@ -25,6 +25,6 @@ export const actors: SimulatedProtocol = {
   recoveryMsMax: 30_000,
   sizes: () => [2, 3, 3, 3],
   settings: ACTOR_EXPERIMENT_RULE,
-  workloads: ['addressing', 'retries', 'deploys'],
+  workloads: ['addressing', 'retries', 'deploys', 'operator', 'retention'],
   create: (options) => new ActorExperiment(options),
 };

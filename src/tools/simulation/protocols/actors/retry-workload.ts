@@ -1,7 +1,7 @@
 import { pause, type Random } from '../../../../../actors/core/world.ts';
 import type { Actors } from '../../../../actor-system/actors.ts';
+import { assertInvariants } from '../../invariants/actors/invariant.ts';
 import { RETRY_INVARIANTS } from '../../invariants/actors/retries.ts';
-import { Violation } from '../../violation.ts';
 import { callError, type History } from './history.ts';
 import { type Payer, type PaymentRequest, POLICY, type Response } from './payer-machine.ts';
 import { lastAttemptOf, type Payment, respond } from './payments.ts';
@@ -92,9 +92,7 @@ export class RetryWorkload {
       unread = unread.filter(({ result }) => result === undefined);
       if (unread.length === 0 || history.clock.now() >= untilMs) break;
     }
-    for (const invariant of RETRY_INVARIANTS)
-      for (const description of invariant.violations({ payments, history }))
-        throw new Violation(invariant.name, description);
+    assertInvariants(RETRY_INVARIANTS, { payments, history });
   }
 
   async #startPayer(run: string): Promise<void> {

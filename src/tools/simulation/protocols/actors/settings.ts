@@ -8,6 +8,7 @@ import {
   type Rule,
   whole,
 } from '../../../../../actors/support/options.ts';
+import type { RetentionSettings } from '../../../../../machines/actor-system/settings.ts';
 import type { Limits } from './history.ts';
 
 const MODES = ['durable', 'raft', 'paxos'] as const;
@@ -26,6 +27,16 @@ export interface ActorExperimentSettings extends Limits {
   readonly retries: boolean;
   /** Whether the nodes restart with later versions of a further machine. */
   readonly deploys: boolean;
+  /** Whether further actors fail, and are listed and retried. */
+  readonly operator: boolean;
+  /**
+   * Whether actors expire. The operator workload then runs alone, because the others read their actors at the end.
+   */
+  readonly retention: boolean;
+  readonly doneMs: number;
+  readonly failedMs: number;
+  /** The length of each actor's history. */
+  readonly eventsMax: number;
 }
 
 export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
@@ -39,10 +50,15 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   addressing: flag,
   retries: flag,
   deploys: flag,
+  operator: flag,
+  retention: flag,
+  doneMs: milliseconds(0),
+  failedMs: milliseconds(0),
+  eventsMax: whole(1, 10_000),
 });
 
 /** Draws random settings. The limits are often small enough for a short run to reach them. */
-export function drawSettings(random: Random): ActorExperimentSettings {
+function drawSettings(random: Random): ActorExperimentSettings {
   const sometimes = (probability: number, small: number, large: number): number =>
     random.next() < probability ? small : large;
   return {
@@ -57,5 +73,24 @@ export function drawSettings(random: Random): ActorExperimentSettings {
     addressing: random.next() < 0.5,
     retries: random.next() < 0.5,
     deploys: random.next() < 1 / 3,
+    operator: random.next() < 1 / 3,
+    retention: random.next() < 0.1,
+    doneMs: random.integer(0, 1000),
+    failedMs: random.integer(100, 1000),
+    eventsMax: sometimes(0.7, random.integer(1, 20), 50),
   };
+}
+
+/** Draws the settings that are not given. A drawn `retention` does not override a given choice of workloads. */
+export function settingsOf(random: Random, given: Partial<ActorExperimentSettings>): ActorExperimentSettings {
+  const settings = { ...drawSettings(random), ...given };
+  const hasChosen = given.addressing || given.retries || given.deploys || given.operator === false;
+  if (!(given.retention ?? (settings.retention && !hasChosen))) return { ...settings, retention: false };
+  return { ...settings, operator: true, addressing: false, retries: false, deploys: false };
+}
+
+export function retentionOf({ retention, doneMs, failedMs }: ActorExperimentSettings): RetentionSettings {
+  return retention
+    ? { doneMs, failedMs }
+    : { doneMs: Number.POSITIVE_INFINITY, failedMs: Number.POSITIVE_INFINITY };
 }

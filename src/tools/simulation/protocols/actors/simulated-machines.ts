@@ -2,6 +2,7 @@
 import { type Clock, pause } from '../../../../../actors/core/world.ts';
 import { isError } from '../../../../../actors/support/realms.ts';
 import { type Codec, idempotencyKey } from '../../../../../machines/actor-system/index.ts';
+import { createTicket, type Ticket, type TicketEnvironment } from './operator/ticket-machine.ts';
 import { createPayer, type Payer, type PaymentService } from './payer-machine.ts';
 import { createRecorder, type Recorder, type SideEffect } from './recorder-machine.ts';
 
@@ -28,6 +29,7 @@ interface Run {
   readonly clock: Clock;
   readonly record: (effect: SideEffect) => void;
   readonly pay: PaymentService;
+  readonly tickets: () => TicketEnvironment;
   readonly attempted: Set<string>;
 }
 
@@ -49,10 +51,11 @@ export function openRun(
   clock: Clock,
   record: (effect: SideEffect) => void,
   pay: PaymentService,
+  tickets: () => TicketEnvironment,
 ): { readonly name: string } & Disposable {
   let name = String(seed);
   while (runs.has(name)) name += '+';
-  runs.set(name, { clock, record, pay, attempted: new Set() });
+  runs.set(name, { clock, record, pay, tickets, attempted: new Set() });
   return { name, [Symbol.dispose]: () => void runs.delete(name) };
 }
 
@@ -61,6 +64,8 @@ export function clockOf(run: string): Clock {
 }
 
 export const payer: Payer = createPayer((run) => runs.get(run)!.pay);
+
+export const ticket: Ticket = createTicket((run) => runs.get(run)!.tickets());
 
 export const recorder: Recorder = createRecorder({
   record: (run, effect) => runs.get(run)!.record(effect),

@@ -1,0 +1,123 @@
+import { INIT } from '../../../../../machines/actor-system/executor/pure-events.ts';
+import { chunksOf } from '../../../../../machines/actor-system/history.ts';
+import { idOfMember, newGroup } from '../../../../../machines/actor-system/shard/index/index-records.ts';
+import { readTable, TABLES } from '../../../../../machines/actor-system/shard/records.ts';
+import type { GroupCount } from '../../../../../machines/actor-system/summary.ts';
+import { groupBy } from '../../protocols/actors/evidence.ts';
+import { END, START, type TicketContext, WORK } from '../../protocols/actors/operator/ticket-machine.ts';
+import type { StoredActor, StoredShard } from '../../protocols/actors/stored-shard.ts';
+import type { ActorInvariant } from './invariant.ts';
+
+/** A deploy changes the state of this machine without a step. */
+const MIGRATED = 'member';
+
+/** Yields the items that one list has more often than the other. */
+export function* mismatches(
+  what: string,
+  actual: readonly string[],
+  expected: readonly string[],
+): Iterable<string> {
+  const [found, wanted] = [groupBy(actual, String), groupBy(expected, String)];
+  for (const item of new Set([...expected, ...actual])) {
+    const [count, wantedCount] = [found.get(item)?.length ?? 0, wanted.get(item)?.length ?? 0];
+    if (count !== wantedCount) yield `${what}: found ${count} of '${item}' instead of ${wantedCount}`;
+  }
+}
+
+const groupOf = ({ key, status, state }: StoredActor): string => newGroup(key[0], status, state).id;
+
+export const theIndexMatchesTheActors: ActorInvariant<StoredShard> = {
+  name: 'The index matches the actors',
+  *violations({ journal, actors }) {
+    for (const { name, status, state, summary } of actors)
+      if (summary?.[0] !== status || summary[1] !== state)
+        yield `${name} is ${status} in the state ${state}, but its summary is ${JSON.stringify(summary)}`;
+    yield* mismatches(
+      'the members of the groups',
+      Array.from(journal.range([TABLES.member]), ([key, id]) => `${idOfMember(key, id)} ${key[1]} ${key[2]}`),
+      actors.map((actor) => `${actor.key[1]} ${groupOf(actor)} ${actor.summary?.[2]}`),
+    );
+  },
+};
+
+export const countsMatchTheActors: ActorInvariant<StoredShard> = {
+  name: 'Counts match the actors',
+  violations: ({ journal, actors }) =>
+    mismatches(
+      'the stored counts',
+      Array.from(readTable<GroupCount>(journal, TABLES.group), ([, group]) => group.join(' ')),
+      Array.from(groupBy(actors, groupOf).values(), (members) => {
+        const { key, status, state } = members[0]!;
+        return [key[0], status, state, members.length].join(' ');
+      }),
+    ),
+};
+
+export const HISTORIES_MATCH_THE_EVENTS = 'Histories match the events';
+
+const historiesMatchTheEvents: ActorInvariant<StoredShard> = {
+  name: HISTORIES_MATCH_THE_EVENTS,
+  *violations({ actors, eventsMax }) {
+    for (const actor of actors) {
+      const { key, name, record, status, state, steps } = actor;
+      const { end = 0, chunks = [], tail = [] } = record.history ?? {};
+      const length = chunks.reduce((sum, size) => sum + size, tail.length);
+      if (steps.length !== length || length < Math.min(end, eventsMax))
+        yield `the history of ${name} has ${steps.length} of its ${end} steps`;
+      // The oldest chunk is dropped only as a whole, and only when a chunk is added.
+      if (tail.length > eventsMax || length - tail.length - (chunks[0] ?? 0) >= eventsMax)
+        yield `the history of ${name} has ${length} steps, although the limit is ${eventsMax}`;
+      const last = steps.at(-1);
+      if (key[0] !== MIGRATED && (last?.[2] ?? '') !== state)
+        yield `${name} is in the state ${state}, but its history ends in ${last?.[2]}`;
+      if (status === 'error' && last?.[3]?.error === undefined)
+        yield `${name} has failed, but its history does not end with an error`;
+      if (key[0] === 'ticket') yield* differencesFromLog(actor, length === end);
+    }
+  },
+};
+
+/** A ticket logs each step in its context, except for the steps within `withRetry`. */
+function* differencesFromLog({ name, context, steps }: StoredActor, isWhole: boolean): Iterable<string> {
+  const recorded = steps
+    .filter(
+      ([, type, state, details]) =>
+        !details?.error && (!type.startsWith('synod.retry') || state === '"idle"'),
+    )
+    .map(([, type]) => (type === INIT ? START : type.startsWith(WORK) ? type.slice(WORK.length) : END));
+  const log = ((context as TicketContext | undefined)?.log ?? []).map((entry) =>
+    entry.endsWith(END) ? END : entry.endsWith(START) ? START : entry,
+  );
+  const expected = isWhole ? log : log.slice(Math.max(0, log.length - recorded.length));
+  if (recorded.join() !== expected.join())
+    yield `${name} has processed ${expected}, but its history has ${recorded}`;
+}
+
+const removedActorsLeaveNothing: ActorInvariant<StoredShard> = {
+  name: 'Removed actors leave nothing',
+  *violations({ journal, actors }) {
+    const numbers = (list: readonly unknown[] = []) => list.map((_, index) => [index]);
+    const suffixes: Record<string, (actor: StoredActor) => readonly (readonly number[])[]> = {
+      [TABLES.summary]: () => [[]],
+      [TABLES.history]: ({ record: { history } }) =>
+        history === undefined ? [] : Array.from(chunksOf(history), ([first]) => [first]),
+      [TABLES.failedOperation]: ({ record }) => (record.failedOperation === undefined ? [] : [[]]),
+      [TABLES.heldResponse]: ({ record }) => numbers(record.heldResponses),
+      [TABLES.watcher]: ({ record }) => numbers(record.watchers),
+    };
+    for (const [table, suffixesOf] of Object.entries(suffixes))
+      yield* mismatches(
+        `the table '${table}'`,
+        Array.from(journal.range([table]), ([key]) => key.slice(1).join('/')),
+        actors.flatMap((actor) => suffixesOf(actor).map((suffix) => [actor.name, ...suffix].join('/'))),
+      );
+  },
+};
+
+/** These invariants hold for the content of a disk at any time. */
+export const STORED_INVARIANTS: readonly ActorInvariant<StoredShard>[] = [
+  theIndexMatchesTheActors,
+  countsMatchTheActors,
+  historiesMatchTheEvents,
+  removedActorsLeaveNothing,
+];

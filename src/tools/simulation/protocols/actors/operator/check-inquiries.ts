@@ -1,0 +1,83 @@
+import { pause } from '../../../../../../actors/core/world.ts';
+import { stateTextOf } from '../../../../../../machines/actor-system/summary.ts';
+import { type ActorInvariant, assertInvariants } from '../../../invariants/actors/invariant.ts';
+import {
+  countsMatchTheActors,
+  HISTORIES_MATCH_THE_EVENTS,
+  mismatches,
+  theIndexMatchesTheActors,
+} from '../../../invariants/actors/stored-actors.ts';
+import type { ActorWorld } from '../actor-world.ts';
+import type { StoredActor } from '../stored-shard.ts';
+import { NO_TIMEOUT, type OperatorClient } from './ticket-script.ts';
+
+const POLL_MS = 250;
+/** A replica writes its state to disk some time after it has applied it. */
+const WRITE_MS_MAX = 10_000;
+
+/**
+ * Checks that `list`, `count` and `history` in an idle system agree with the records on disk.
+ * @throws Violation if they still disagree once the disks have had time to catch up.
+ */
+export async function checkInquiries(client: OperatorClient, world: ActorWorld): Promise<void> {
+  const { clock } = world.host;
+  for (const untilMs = clock.now() + WRITE_MS_MAX; ; await pause(clock, POLL_MS)) {
+    const invariants = await agreementWith(client, world.eventsMax);
+    try {
+      for (const actors of world.storedCopies()) assertInvariants(invariants, actors);
+      return;
+    } catch (violation) {
+      if (clock.now() > untilMs) throw violation;
+    }
+  }
+}
+
+async function agreementWith(
+  client: OperatorClient,
+  eventsMax: number,
+): Promise<ActorInvariant<readonly StoredActor[]>[]> {
+  const listed: string[] = [];
+  const histories = new Map<string, string>();
+  for await (const { machine, id, status, value, enteredAt } of client.list({}, NO_TIMEOUT)) {
+    listed.push(`${machine}/${id} ${status} ${stateTextOf(value)} ${enteredAt}`);
+    if (machine !== 'ticket') continue;
+    const types: string[] = [];
+    for await (const { event } of client.get(machine, id).history(NO_TIMEOUT)) types.push(event.type);
+    histories.set(`${machine}/${id}`, types.join());
+  }
+  const { byStatus } = await client.count({}, NO_TIMEOUT);
+  const counted = Object.entries(byStatus).flatMap(([status, count]) => Array<string>(count).fill(status));
+  return [
+    {
+      name: theIndexMatchesTheActors.name,
+      violations: (actors) =>
+        mismatches(
+          'list',
+          listed,
+          actors.map(({ name, status, state, summary }) => `${name} ${status} ${state} ${summary?.[2]}`),
+        ),
+    },
+    {
+      name: countsMatchTheActors.name,
+      violations: (actors) =>
+        mismatches(
+          'count',
+          counted,
+          actors.map(({ status }) => status),
+        ),
+    },
+    {
+      name: HISTORIES_MATCH_THE_EVENTS,
+      *violations(actors) {
+        for (const { name, steps } of actors) {
+          const stored = steps
+            .slice(-eventsMax)
+            .map(([, type]) => type)
+            .join();
+          if ((histories.get(name) ?? stored) !== stored)
+            yield `the history of ${name} yields ${histories.get(name)} instead of ${stored}`;
+        }
+      },
+    },
+  ];
+}

@@ -1,0 +1,104 @@
+import { encodeKey } from '../../../../../actors/encoding/key-bytes.ts';
+import type { SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
+import type { JournalKey, JournalView } from '../../../../../actors/storage/journal.ts';
+import type { MemoryDisk } from '../../../../../actors/storage/memory-journal.ts';
+import { DataCodec } from '../../../../../machines/actor-system/data/data-codec.ts';
+import type { SavedMachine } from '../../../../../machines/actor-system/executor/saved-machine.ts';
+import { chunksOf, type Step } from '../../../../../machines/actor-system/history.ts';
+import type { ActorKey } from '../../../../../machines/actor-system/operations.ts';
+import { ACTORS } from '../../../../../machines/actor-system/replicated.ts';
+import {
+  type ActorRecord,
+  ActorRecords,
+  readValue,
+  TABLES,
+} from '../../../../../machines/actor-system/shard/records.ts';
+import { fromStored } from '../../../../../machines/actor-system/stored-snapshot.ts';
+import {
+  type ActorStatus,
+  type StateText,
+  type Summary,
+  stateTextOf,
+} from '../../../../../machines/actor-system/summary.ts';
+import { ApplicationStore } from '../../../../../machines/replication/application/application-store.ts';
+import { ReplicatedRecords } from '../../../../../machines/replication/primary/journal-operations.ts';
+import { decodeHeader, HEADER_KEY } from '../../../../../machines/replication/state-records.ts';
+
+/** An actor on disk. `status`, `state` and `context` come from its record, not from the index. */
+export interface StoredActor {
+  readonly key: ActorKey;
+  readonly name: string;
+  readonly record: ActorRecord;
+  readonly status: ActorStatus;
+  readonly state: StateText;
+  readonly context: unknown;
+  readonly summary: Summary | undefined;
+  /** The steps in the chunks that the record refers to, followed by those in the record. */
+  readonly steps: readonly Step[];
+}
+
+/** What a crash would leave of a shard, or of one replica of it. */
+export interface StoredShard {
+  readonly journal: JournalView;
+  readonly actors: readonly StoredActor[];
+  readonly eventsMax: number;
+}
+
+const codec = new DataCodec(undefined, { isLenient: true });
+
+/** Reads the disk of a node. Returns undefined if the disk is damaged. */
+export function storedShardOn(
+  host: SimulatedHost,
+  node: string,
+  isReplica: boolean,
+  eventsMax: number,
+): StoredShard | undefined {
+  const disk = isReplica ? host.storeDiskOf(node) : host.diskOf(node);
+  if (disk.isDamaged) return undefined;
+  const journal = isReplica ? replicatedIn(viewOf(disk)) : viewOf(disk);
+  const records = new ActorRecords(journal);
+  const actors = Array.from(records.keys(), (key): StoredActor => {
+    const { record } = records.actor(key)!;
+    const { snapshot, error, history } = record;
+    const saved = snapshot && (fromStored(codec.unpack(snapshot)).snapshot as SavedMachine);
+    const chunks = Array.from(
+      history === undefined ? [] : chunksOf(history),
+      ([first]) => readValue<Step[]>(journal.get([TABLES.history, ...key, first])) ?? [],
+    );
+    return {
+      key,
+      name: key.join('/'),
+      record,
+      status: error !== undefined ? 'error' : saved?.status === 'done' ? 'done' : 'active',
+      state: stateTextOf(saved?.value),
+      context: saved?.context,
+      summary: records.summary(key),
+      steps: [...chunks.flat(), ...(history?.tail ?? [])],
+    };
+  });
+  return { journal, actors, eventsMax };
+}
+
+function replicatedIn(store: JournalView): JournalView {
+  const header = store.get(HEADER_KEY);
+  const state = new ApplicationStore(
+    store,
+    header === undefined ? 0 : decodeHeader(header).generation,
+    ACTORS,
+  );
+  return new ReplicatedRecords(() => state);
+}
+
+/** Opening a `MemoryJournal` would take the disk away from its node. */
+function viewOf({ records }: MemoryDisk): JournalView {
+  return {
+    get: (key) => records.get(encodeKey(key)),
+    *range(prefix, from): IterableIterator<readonly [JournalKey, Uint8Array]> {
+      const start = encodeKey(prefix);
+      for (const { encoded, key, value } of records.from(from === undefined ? start : encodeKey(from))) {
+        if (!prefix.every((part, index) => key[index] === part)) return;
+        if (encoded !== start) yield [key, value];
+      }
+    },
+  };
+}

@@ -1,0 +1,160 @@
+import type { Activation } from '../../../../../machines/actor-system/executor/activation.ts';
+import type { Load } from '../../../../../machines/actor-system/executor-messages.ts';
+import type { Histories } from '../../../../../machines/actor-system/shard/histories.ts';
+import type { ActorIndex } from '../../../../../machines/actor-system/shard/index/actor-index.ts';
+import type { Lists } from '../../../../../machines/actor-system/shard/index/lists.ts';
+import type { ManagedActor } from '../../../../../machines/actor-system/shard/managed-actor.ts';
+import { TABLES } from '../../../../../machines/actor-system/shard/records.ts';
+import type { Retention } from '../../../../../machines/actor-system/shard/retention.ts';
+import type { Runner } from '../../../../../machines/actor-system/shard/runner.ts';
+import { type ActorBug, patch } from './actor-bugs.ts';
+import { prototypeOf } from './retry-bugs.ts';
+
+const settings = { operator: true, addressing: false, retries: false, restartsMax: 0 };
+
+/** Returns a bug that replaces methods of a class, given the original methods. */
+function bugIn<Class extends object>(
+  [path, name]: readonly [string, string],
+  what: string,
+  invariant: string,
+  methodsOf: (original: Class) => Partial<Class> & ThisType<Class>,
+  more: ActorBug['settings'] = {},
+): ActorBug {
+  return {
+    what,
+    invariants: [invariant],
+    settings: { ...settings, ...more },
+    async plant() {
+      const prototype = await prototypeOf<Class>(path, name);
+      return patch(prototype, methodsOf(Object.create(null, Object.getOwnPropertyDescriptors(prototype))));
+    },
+  };
+}
+
+function loadBug(what: string, invariant: string, change: (load: Load) => Partial<Load>): ActorBug {
+  return bugIn<Activation>(['executor/activation', 'Activation'], what, invariant, (original) => ({
+    load(load, previous) {
+      original.load.call(this, load.retry === undefined ? load : { ...load, ...change(load) }, previous);
+    },
+  }));
+}
+
+const INDEX = ['shard/index/actor-index', 'ActorIndex'] as const;
+const HISTORIES = ['shard/histories', 'Histories'] as const;
+const RUNNER = ['shard/runner', 'Runner'] as const;
+
+export const OPERATOR_BUGS: readonly ActorBug[] = [
+  bugIn<ActorIndex>(
+    INDEX,
+    'the index keeps the earlier groups of an actor',
+    'The index matches the actors',
+    (original) => ({
+      collect(writes) {
+        const own: NonNullable<typeof writes> = [];
+        original.collect.call(this, own);
+        writes?.push(
+          ...own.filter((write) => !('key' in write && write.key[0] === TABLES.member && !write.value)),
+        );
+      },
+    }),
+  ),
+  bugIn<ActorIndex>(
+    INDEX,
+    'the count of an empty group stays on disk',
+    'Counts match the actors',
+    (original) => ({
+      collect(writes) {
+        const own: NonNullable<typeof writes> = [];
+        original.collect.call(this, own);
+        writes?.push(
+          ...own.filter((write) => !('key' in write && write.key[0] === TABLES.group && !write.value)),
+        );
+      },
+    }),
+  ),
+  bugIn<Histories>(HISTORIES, 'a history records a step twice', 'Histories match the events', (original) => ({
+    add(actor, type, operation, error) {
+      if (operation?.[0] === 'timer') original.add.call(this, actor, type, operation, error);
+      original.add.call(this, actor, type, operation, error);
+    },
+  })),
+  bugIn<Histories>(
+    HISTORIES,
+    'the history of a removed actor stays on disk',
+    'Removed actors leave nothing',
+    () => ({
+      clear() {},
+    }),
+  ),
+  bugIn<Lists>(
+    ['shard/index/lists', 'Lists'],
+    'a listing loses an actor between pages',
+    'A listing yields each actor once',
+    (original) => ({
+      page(filter, from, countMax) {
+        const page = original.page.call(this, filter, from, countMax);
+        return from === undefined ? page : { ...page, actors: page.actors.slice(1) };
+      },
+    }),
+  ),
+  bugIn<Runner>(
+    RUNNER,
+    'a retry drops an event from a caller',
+    'A retried event takes effect once',
+    (original) => ({
+      change(actor, event) {
+        if (
+          event === 'retry' &&
+          actor.mailbox.at(0)!.operation[0] === 'post' &&
+          actor.summary?.[1] === '"idle"'
+        )
+          actor.replaceHead(['read', ...actor.key]);
+        original.change.call(this, actor, event);
+      },
+    }),
+  ),
+  bugIn<ManagedActor>(
+    ['shard/managed-actor', 'ManagedActor'],
+    'a failed actor forgets its replies',
+    'A reply survives a failure',
+    (original) => ({
+      collect(writes) {
+        if (this.record !== undefined) this.record.heldResponses = undefined;
+        original.collect.call(this, writes);
+      },
+    }),
+  ),
+  loadBug('a skipped delay or promise runs again', 'A skipped event has no effect', ({ retry }) =>
+    retry![0] ? { retry: [true, undefined] } : {},
+  ),
+  loadBug(
+    'a retry runs a promise whose result is stored',
+    'A stored result is not computed again',
+    ({ retry }) => (retry![0] ? {} : { retry: [false, undefined] }),
+  ),
+  loadBug('a retried step gets new idempotency keys', 'A retry keeps idempotency keys', () => ({
+    reservations: [],
+  })),
+  bugIn<Retention>(
+    ['shard/retention', 'Retention'],
+    'retention misses the actors that end while it runs',
+    'Retention removes only expired actors',
+    () => ({ note() {} }),
+    { retention: true },
+  ),
+  bugIn<ActorIndex>(
+    INDEX,
+    'retention counts from the last change of state',
+    'Retention removes only expired actors',
+    (original) => ({
+      update(actor, status, state) {
+        const before = actor.summary;
+        if (status !== 'error' || before === undefined)
+          return original.update.call(this, actor, status, state);
+        actor.summary = [status, state, before[2]];
+        this.replace(actor.key, before, actor.summary);
+      },
+    }),
+    { retention: true, failedMs: 200 },
+  ),
+];
