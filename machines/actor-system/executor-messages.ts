@@ -2,6 +2,7 @@ import type { WorkerEnd } from '../../actors/core/worker.ts';
 import type { Sample } from './measurements.ts';
 import type { ActorKey, InputOperation, MachineOperation, Operation } from './operations.ts';
 import type { StateText } from './summary.ts';
+import type { TraceContext } from './trace-context.ts';
 import type { DeployedVersion, VersionHistory } from './versions.ts';
 
 /*
@@ -30,6 +31,8 @@ export interface Load {
   readonly refusal?: Refusal | undefined;
   /** Set if the actor had failed permanently. `input` is the failed operation, if it originated in the actor. */
   readonly retry?: readonly [isSkipping: boolean, input: InputOperation | undefined];
+  /** The trace of the retry. */
+  readonly trace?: TraceContext | undefined;
 }
 
 /** Names a part of loading that has ended a thread before. An actor that needs this part is unreadable. */

@@ -11,6 +11,11 @@ export class Queue<Item> implements Iterable<Item> {
     return this.#items[this.#head + index];
   }
 
+  /** Replaces the item at an existing index. */
+  set(index: number, item: Item): void {
+    this.#items[this.#head + index] = item;
+  }
+
   push(item: Item): void {
     this.#items.push(item);
   }

@@ -10,6 +10,7 @@ import { type Notice, type Reply, SYSTEM_NAME } from '../../machines/actor-syste
 import {
   type ActorKey,
   type ChildPath,
+  isForMachine,
   keyOf,
   type Operation,
 } from '../../machines/actor-system/operations.ts';
@@ -17,6 +18,8 @@ import { placeActor } from '../../machines/actor-system/placement.ts';
 import type { Outgoing } from '../../machines/actor-system/remote-actor.ts';
 import { fromStored } from '../../machines/actor-system/stored-snapshot.ts';
 import { describeThrown } from '../../machines/actor-system/thrown.ts';
+import { withTrace } from '../../machines/actor-system/trace-context.ts';
+import { activeTrace } from '../../machines/actor-system/tracing/open-telemetry.ts';
 import { UserData } from '../../machines/actor-system/user-data.ts';
 import type { Gateway, GatewayUser } from '../client/gateway.ts';
 import { GivenUpError } from '../errors.ts';
@@ -50,6 +53,8 @@ export interface ClientSettings {
   readonly strictData?: boolean | undefined;
   readonly onActorFailed?: ActorFailedHandler | undefined;
   readonly onDeadLetter?: DeadLetterHandler | undefined;
+  /** Leaves failures and dead letters unacknowledged, for the application's own clients to report. */
+  readonly ignoresNotices?: boolean | undefined;
   /** Called with warnings about data loss. Defaults to `process.emitWarning`. */
   readonly onWarning?: ((warning: Error) => void) | undefined;
 }
@@ -107,6 +112,7 @@ export class ActorClient implements Outgoing {
           clientId,
           send: (message) => gateway.send(name, node, message),
           onNotice: (notice) => this.#report(notice),
+          ignoresNotices: options.ignoresNotices,
           needsNotices: onActorFailed !== undefined || onDeadLetter !== undefined,
         }),
     );
@@ -181,7 +187,7 @@ export class ActorClient implements Outgoing {
     if (signal?.aborted) return Promise.reject(abortError());
     let abort: (() => void) | undefined;
     const replied = new Promise<Reply>((resolve, reject) => {
-      this.#connectionOf(keyOf(operation)).session.submit(operation, timeoutMs, { resolve, reject });
+      this.#connectionOf(keyOf(operation)).session.submit(traced(operation), timeoutMs, { resolve, reject });
       if (signal !== undefined) abort = () => reject(abortError());
     });
     if (signal === undefined || abort === undefined) return replied;
@@ -214,7 +220,11 @@ export class ActorClient implements Outgoing {
       const operation: Operation = ['post', ...key, this.pack(key, 'event', event), path];
       // Report a dead letter only if the event was never sent. Otherwise the actor may have processed it.
       const outcome = { resolve: () => {}, reject: () => submission.sends === 0 && reject() };
-      const submission = this.#connectionOf(key).session.submit(operation, Number.POSITIVE_INFINITY, outcome);
+      const submission = this.#connectionOf(key).session.submit(
+        traced(operation),
+        Number.POSITIVE_INFINITY,
+        outcome,
+      );
     } catch {
       reject();
     }
@@ -241,6 +251,13 @@ export class ActorClient implements Outgoing {
       );
     }
   }
+}
+
+/** Adds the caller's trace context to an operation that runs a machine. */
+function traced(operation: Operation): Operation {
+  return isForMachine(operation) || operation[0] === 'retry'
+    ? withTrace(operation, activeTrace())
+    : operation;
 }
 
 /** Emits a process warning for an actor failure. This is the default for `onActorFailed`. */

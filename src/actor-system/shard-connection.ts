@@ -23,6 +23,8 @@ export interface ShardConnectionOptions extends ShardLink {
    * Whether the application has callbacks for dead letters or failures. If not, an idle client does not poll.
    */
   readonly needsNotices: boolean;
+  /** If true, the connection neither reports nor acknowledges notices. */
+  readonly ignoresNotices?: boolean | undefined;
 }
 
 /** A client's connection to one shard: its session, its subscriptions and its position in the notice log. */
@@ -85,11 +87,13 @@ export class ShardConnection implements GatewayUser {
     } else if (message.type === 'streamLost') {
       if (message.stream === this.#subscriptions.stream) this.#subscriptions.restart();
     } else if (message.type === 'newNotices') {
+      if (this.#options.ignoresNotices) return;
       if (this.#lastNotice !== undefined && message.first <= this.#lastNotice + 1) this.#report(message);
       this.#poll();
     } else if (message.type === 'polled') {
       this.#isPollUnanswered = false;
       this.#subscriptions.notePolled(message.stream, message.sent);
+      if (this.#options.ignoresNotices) return;
       if (message.after === this.#lastNotice) {
         this.#lastNotice = message.first - 1;
         this.#report(message);

@@ -16,6 +16,7 @@ import {
   text,
   whole,
 } from '../../actors/support/options.ts';
+import { receiveSpans } from '../../machines/actor-system/tracing/span-channel.ts';
 import { BadOptionError } from '../errors.ts';
 import type { AnyCluster } from './connect-cluster.ts';
 import { MetricsServer, parseMetricsAddress } from './metrics/metrics-server.ts';
@@ -165,6 +166,7 @@ export async function startMember<Group extends AnyCluster>(
   };
   monitoring.flushTimes = () => threads.flushTimes;
   monitoring.memberState = watched.state;
+  monitoring.onClose(receiveSpans());
   try {
     // Open the metrics server first, so that operators can monitor the node while it starts.
     if (options.listenMetrics !== undefined)

@@ -1,4 +1,4 @@
-import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Alarm } from '../../../actors/core/world.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import {
@@ -13,10 +13,14 @@ import type { Load, Origin, Report, State } from '../executor-messages.ts';
 import type { UserCode } from '../machines-module.ts';
 import type { ActorKey, InputOperation, MachineOperation } from '../operations.ts';
 import type { Outgoing } from '../remote-actor.ts';
+import { isInvocationPath } from '../responses.ts';
 import { ATTEMPT_ENDED } from '../retry/attempt-host.ts';
 import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../stored-snapshot.ts';
 import { stateTextOf } from '../summary.ts';
+import { type TraceContext, withTrace } from '../trace-context.ts';
+import type { ExecutorTracing } from '../tracing/executor-tracing.ts';
 import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../user-data.ts';
+import { ActivationTracer } from './activation-tracer.ts';
 import { isOutcome, isSnapshotOfChild } from './child-events.ts';
 import type { DeployedVersions } from './deployed-versions.ts';
 import { type Input, Instance, type InstanceOptions, type StepMode } from './instance.ts';
@@ -50,6 +54,7 @@ export interface ActivationHost extends Outgoing, MonitorHost {
   readonly logic: LogicLocator;
   readonly data: UserData;
   readonly versions: DeployedVersions;
+  readonly tracing: ExecutorTracing;
   readonly isDurable: boolean;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
@@ -76,6 +81,7 @@ export class Activation implements InstanceOptions {
   readonly #host: ActivationHost;
   readonly #entry: MachineEntry | undefined;
   readonly #monitor: StepMonitor;
+  readonly #tracer: ActivationTracer;
   #instance: Instance | undefined;
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
@@ -100,6 +106,7 @@ export class Activation implements InstanceOptions {
     this.incarnation = incarnation;
     this.#host = host;
     this.#monitor = new StepMonitor(key, host);
+    this.#tracer = new ActivationTracer(key, host.tracing);
     this.#entry = host.machineNamed(key[0]);
     this.#version = this.#entry?.machine.version;
   }
@@ -116,6 +123,11 @@ export class Activation implements InstanceOptions {
 
   get hasActiveChildren(): boolean {
     return this.#instance?.hasActiveChildren === true;
+  }
+
+  /** The trace of the current or last step. */
+  get stepTrace(): TraceContext | undefined {
+    return this.#tracer.stepTrace;
   }
 
   get held(): Instance['held'] {
@@ -166,16 +178,17 @@ export class Activation implements InstanceOptions {
    * Runs a step, after which the caller must call {@link finishStep}. If there is no receiver, reports
    * `skipped` and returns false instead.
    */
-  step(delivery: Delivery, mode: StepMode, isObserved: boolean): boolean {
+  step(delivery: Delivery, mode: StepMode, isObserved: boolean, trace?: TraceContext): boolean {
     this.#observations = isObserved ? [] : undefined;
     this.#monitor.begin(delivery, this.#instance);
     if ('input' in delivery && this.#instance === undefined) {
-      this.#instance = new Instance(this, delivery, mode);
+      this.#tracer.beginStep(INIT, trace);
+      this.#instance = this.#tracer.inStep(() => new Instance(this, delivery, mode));
       return true;
     }
     if (!('input' in delivery)) {
       this.#eventType = this.#instance?.eventType(delivery) ?? '';
-      if (this.#instance?.deliver(delivery, mode)) return true;
+      if (this.#deliver(delivery, mode, trace)) return true;
     }
     this.#observations = undefined;
     this.#monitor.cancel();
@@ -193,7 +206,7 @@ export class Activation implements InstanceOptions {
     this.#eventType = this.#instance!.eventType(timer) ?? '';
     this.#firing = timer;
     this.#monitor.begin(timer, this.#instance);
-    if (this.#instance!.deliver(timer)) this.#reportState('fired', true);
+    if (this.#deliver(timer, 'normal', undefined)) this.#reportState('fired', true);
     else this.#monitor.cancel();
     this.#firing = undefined;
     this.#observations = undefined;
@@ -210,7 +223,9 @@ export class Activation implements InstanceOptions {
 
   startHeld(isPartOfStep: boolean): void {
     if (isPartOfStep) this.#monitor.resume();
-    this.#instance?.startHeld(isPartOfStep);
+    const start = () => this.#instance?.startHeld(isPartOfStep);
+    if (isPartOfStep) this.#tracer.inStep(start);
+    else this.#host.tracing.run(undefined, start);
   }
 
   /** Starts the attempt that was waiting for this permit. */
@@ -223,8 +238,9 @@ export class Activation implements InstanceOptions {
     const lastChild = this.#instance?.lastChild ?? 0;
     const reservations = this.#instance?.reservations;
     const bytes = this.#host.data.packThrown(error);
-    const timer = this.#firing && this.#operationOf(this.#firing);
+    const timer = this.#firing && withTrace(this.#operationOf(this.#firing), this.stepTrace);
     this.#monitor.end();
+    this.#tracer.failStep(error);
     this.stop();
     this.#host.report([kind, this.number, bytes, lastChild, reservations, timer]);
   }
@@ -236,15 +252,17 @@ export class Activation implements InstanceOptions {
     this.#observations = undefined;
     this.#isOver = true;
     try {
-      instance?.stop();
+      this.#host.tracing.run(undefined, () => instance?.stop());
     } catch (error) {
       this.#host.warn(new UncaughtError(error));
     }
+    this.#tracer.release();
   }
 
   unload(): void {
     if (this.#instance?.isIdle === false) this.stop();
     this.#instance?.release();
+    this.#tracer.release();
     this.#instance = undefined;
     this.#isOver = true;
   }
@@ -275,10 +293,18 @@ export class Activation implements InstanceOptions {
     return this.#host.versions.nameOf(machine);
   }
 
+  noteChild(child: AnyActorRef, number: number): void {
+    this.#tracer.noteChild(child, number);
+  }
+
+  inChild(child: AnyActorRef, code: () => void): void {
+    this.#tracer.inChild(child, code);
+  }
+
   arrived(input: Input): void {
     let operation: InputOperation;
     try {
-      operation = this.#operationOf(input);
+      operation = withTrace(this.#operationOf(input), this.#tracer.traceOfArrived(input));
     } catch (error) {
       this.failed(error);
       return;
@@ -304,6 +330,24 @@ export class Activation implements InstanceOptions {
 
   logged(values: readonly unknown[]): void {
     console.log(`${this.key.join('/')}:`, ...values);
+  }
+
+  /** A step without a receiver has no span, because a span is exported only when it ends. */
+  #deliver(input: Input, mode: StepMode, trace: TraceContext | undefined): boolean {
+    const instance = this.#instance;
+    if (instance === undefined) return false;
+    this.#tracer.beginStep(this.#eventType, trace ?? this.#storedTraceOf(input, instance));
+    if (this.#tracer.inStep(() => instance.deliver(input, mode))) return true;
+    this.#tracer.beginStep(this.#eventType, undefined);
+    return false;
+  }
+
+  /** An overdue timer has no operation, and a response has no trace if its sender had none. */
+  #storedTraceOf(input: Input, instance: Instance): TraceContext | undefined {
+    if ('timer' in input) return this.#tracer.traceOfTimer(input.timer);
+    return isInvocationPath(input.path)
+      ? this.#tracer.traceOfChild(instance.receiverAt(input.path))
+      : undefined;
   }
 
   /**
@@ -353,12 +397,14 @@ export class Activation implements InstanceOptions {
   #resume(
     stored: StoredSnapshot,
     { saved, changes, lostDelays, isLegacy }: Reconciled,
-    { reservations, isObserved, retry }: Load,
+    { reservations, isObserved, retry, trace }: Load,
   ): void {
     const isChanged = changes.length > 0;
     try {
       this.#observations = isObserved ? [] : undefined;
-      this.#instance = new Instance(this, { saved, reservations });
+      this.#tracer.restore(saved);
+      this.#tracer.beginStep('synod.retry', trace);
+      this.#instance = this.#tracer.inStep(() => new Instance(this, { saved, reservations }));
       for (const type of lostDelays) this.#warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
       if (isChanged && this.#instance.snapshot.status === 'active')
         releaseAbandonedWatches(this.key, stored.snapshot, this.#instance.save().snapshot, this.#host);
@@ -386,6 +432,7 @@ export class Activation implements InstanceOptions {
 
   #reportUnreadable(stored: StoredSnapshot, cause: unknown): void {
     const error = new UnreadableActorError(this.key.join('/'), stored, this.#entry?.machine.version, cause);
+    this.#tracer.failStep(error);
     this.stop();
     this.#host.report(['unreadable', this.number, this.#host.data.packThrown(error)]);
   }
@@ -405,7 +452,7 @@ export class Activation implements InstanceOptions {
     }
     let state: State;
     try {
-      const saved = instance.save();
+      const saved = this.#tracer.save(instance.save());
       const isActive = status === 'active';
       const staysInMemory = this.#checkChildren(instance) || !instance.isIdle;
       const notifications = this.#packObservations(instance);
@@ -427,6 +474,7 @@ export class Activation implements InstanceOptions {
     }
     if (kind !== 'loaded') instance.endStep();
     this.#monitor.end();
+    this.#tracer.endStep(value);
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
     this.#host.report([kind, this.number, state]);

@@ -12,6 +12,8 @@ import type { Sample } from '../measurements.ts';
 import type { ActorKey, ChildPath } from '../operations.ts';
 import { Queue } from '../queue.ts';
 import { noResponseTo, requesterOf } from '../responses.ts';
+import { type TraceContext, traceOf, withTrace } from '../trace-context.ts';
+import { ExecutorTracing } from '../tracing/executor-tracing.ts';
 import { UserData } from '../user-data.ts';
 import { Activation, type ActivationHost, type Delivery, type MachineEntry } from './activation.ts';
 import { DeployedVersions } from './deployed-versions.ts';
@@ -52,6 +54,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly logic: LogicLocator;
   readonly data: UserData;
   readonly versions: DeployedVersions;
+  readonly tracing: ExecutorTracing;
   readonly isDurable: boolean;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
@@ -95,6 +98,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.alarm = context.alarm;
     this.timeMs = context.timeMs;
     this.clock = context.clock;
+    this.tracing = new ExecutorTracing(context);
     this.code = code;
     this.logic = new LogicLocator(code.exported);
     this.versions = new DeployedVersions(code, (...earlier) => this.report(['earlierVersion', ...earlier]));
@@ -159,7 +163,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const report = reportOfSent(this, to, event, path);
     if (this.#sentInStep !== undefined) this.#sentInStep.push(report);
     // Between steps, an invocation stops only because its actor is unloaded. It resumes later and needs its watch.
-    else if (report[1][0] !== 'unwatch') this.report(report);
+    else if (report[1][0] !== 'unwatch') this.report(traced(report, this.tracing.active));
   }
 
   adapt<Result>(activation: number, run: () => Result): Result {
@@ -267,7 +271,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (!isComplete || (activation.isOver && !activation.hasFinished)) return isComplete;
     // The last events of an actor must arrive before the notification that it has finished.
     const results = activation.hasFinished ? this.#reports.splice(firstReport) : undefined;
-    for (const report of sentReports) this.#reports.push(report);
+    for (const report of sentReports) this.#reports.push(traced(report, activation.stepTrace));
     if (results !== undefined) for (const report of results) this.#reports.push(report);
     return true;
   }
@@ -309,7 +313,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const mode = isEarly ? 'early' : origin === 'format4' ? 'format4' : 'normal';
     const requester = requesterOf(operation);
     const isUnhandled = requester !== undefined && activation.ignores(delivery);
-    if (!activation.step(delivery, mode, isObserved)) return true;
+    if (!activation.step(delivery, mode, isObserved, traceOf(operation))) return true;
     if (isUnhandled) this.#sentInStep!.push(['sent', noResponseTo(requester, activation.key, 'unhandled')]);
     const { held } = activation;
     if (held === 'others') {
@@ -374,4 +378,8 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const activation of activations) this.#context.runAs(activation.number, 0, () => activation.stop());
     return hadRunningChildren;
   }
+}
+
+function traced(report: Report, trace: TraceContext | undefined): Report {
+  return trace !== undefined && report[0] === 'sent' ? ['sent', withTrace(report[1], trace)] : report;
 }

@@ -11,6 +11,8 @@ export interface InstanceAttemptsOptions {
   readonly logic: LogicLocator;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
+  /** Runs code of a child that no step has caused. */
+  inChild?(child: AnyActorRef, code: () => void): void;
 }
 
 /** The operations that the instance performs on its children. */
@@ -63,7 +65,11 @@ export class InstanceAttempts implements AttemptHost {
 
   acquire(child: AnyActorRef, attempt: number, limit: number, start: () => void): Cancel {
     const ticket = `${this.#children.numberOf(child)}.${attempt}`;
-    this.#requests.set(ticket, { claim: [ticket, this.#poolOf(child), limit], start });
+    const options = this.#options;
+    this.#requests.set(ticket, {
+      claim: [ticket, this.#poolOf(child), limit],
+      start: () => (options.inChild === undefined ? start() : options.inChild(child, start)),
+    });
     return () => void this.#requests.delete(ticket);
   }
 

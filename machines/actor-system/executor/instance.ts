@@ -30,7 +30,7 @@ import {
   isPromise,
   staticPathOf,
 } from './children.ts';
-import { InstanceAttempts } from './instance-attempts.ts';
+import { InstanceAttempts, type InstanceAttemptsOptions } from './instance-attempts.ts';
 import { type CurrentTimer, InstanceTimers, type ScheduledEvent } from './instance-timers.ts';
 import type { LogicLocator } from './logic-locator.ts';
 import { catchUp } from './reconcile/catch-up.ts';
@@ -67,7 +67,7 @@ export type Input = {
     }
 );
 
-export interface InstanceOptions {
+export interface InstanceOptions extends Pick<InstanceAttemptsOptions, 'inChild'> {
   readonly key: ActorKey;
   /**
    * Distinguishes successive actors with the same id. Empty for actors started in format 4, whose idempotency
@@ -88,6 +88,8 @@ export interface InstanceOptions {
    * `deliver`.
    */
   arrived(input: Input): void;
+  /** Called before a new or restored child starts. */
+  noteChild?(child: AnyActorRef, number: number): void;
   /** Called during a step with each snapshot that an XState subscriber would receive. */
   observed(snapshot: AnyMachineSnapshot): void;
   /** Called if the machine fails between steps because one of its children sent a malformed event. */
@@ -130,7 +132,7 @@ export class Instance implements EventGate, KnownChildren {
   readonly #rootEntries: StateEntries;
   readonly #lastTimer: number;
   readonly #numbers: ChildNumbers;
-  #held: AnyActorRef[] | undefined;
+  #held: (readonly [child: AnyActorRef, start: AnyActorRef['start']])[] | undefined;
   /**
    * The stored snapshots of the children while they are being resumed. Their parents have already seen these
    * snapshots.
@@ -236,7 +238,7 @@ export class Instance implements EventGate, KnownChildren {
    */
   get held(): 'none' | 'promises' | 'others' {
     if (this.#held === undefined) return 'none';
-    return this.#held.every(isPromise) ? 'promises' : 'others';
+    return this.#held.every(([child]) => isPromise(child)) ? 'promises' : 'others';
   }
 
   /**
@@ -252,6 +254,10 @@ export class Instance implements EventGate, KnownChildren {
   /** Returns the type of the event that an input delivers to any actor. */
   eventType(input: Input): string | undefined {
     return 'event' in input ? input.event.type : this.#timers?.find(input.timer)?.scheduled.event.type;
+  }
+
+  receiverAt(path: ChildPath): AnyActorRef | undefined {
+    return this.#addresses.receiverAt(path);
   }
 
   dueMsOf(timer: number): number | undefined {
@@ -309,8 +315,8 @@ export class Instance implements EventGate, KnownChildren {
     const held = this.#held ?? [];
     this.#held = undefined;
     const start = () => {
-      for (const child of held) {
-        Reflect.deleteProperty(child, 'start');
+      for (const [child, original] of held) {
+        child.start = original;
         if (!isStopped(child)) child.start();
       }
     };
@@ -426,11 +432,12 @@ export class Instance implements EventGate, KnownChildren {
 
   noteChild(child: AnyActorRef): void {
     if (!this.#children.add(child) || this.#mode === 'format4') return;
-    this.#children.numberOf(child);
+    const number = this.#children.numberOf(child);
+    this.#options.noteChild?.(child, number);
     if (this.#mode !== 'early' || child._parent !== this.#root) return;
-    child.start = () => child;
     this.#held ??= [];
-    this.#held.push(child);
+    this.#held.push([child, child.start]);
+    child.start = () => child;
   }
 
   admits(receiver: AnyActorRef, event: EventObject): boolean {

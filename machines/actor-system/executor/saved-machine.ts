@@ -2,6 +2,7 @@ import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode, Ev
 import { providedGuards } from '../provide/provided-guards.ts';
 import { withActors } from '../references.ts';
 import type { RemoteActor } from '../remote-actor.ts';
+import type { TraceContext } from '../trace-context.ts';
 import { childrenOf } from './children.ts';
 
 /** A saved delayed event. `dueMs` is a wall-clock timestamp, so it stays valid across restarts. */
@@ -25,6 +26,8 @@ export interface SavedInstance {
   readonly lastChild?: number;
   /** The number of the most recently started timer. */
   readonly lastTimer?: number;
+  /** The trace in which each timer and child was started, by its number. Absent if none has a trace. */
+  readonly traces?: Readonly<Record<'timers' | 'children', readonly (readonly [number, TraceContext])[]>>;
 }
 
 /** The persisted snapshot of a machine and its children. */

@@ -7,6 +7,7 @@ import {
 import { type UserCode, userCodeOf } from '../machines-module.ts';
 import { unpackConfig } from '../provide/config.ts';
 import { provideCode } from '../provide/provide-code.ts';
+import { prepareThreadSdk } from '../tracing/thread-sdk.ts';
 import { Executor, type ExecutorSettings } from './executor.ts';
 
 /** The URL of a machines module, or an application whose `code` property holds the machines. */
@@ -21,6 +22,7 @@ export interface ExecutorOptions extends ExecutorSettings {
 /** The entry point of an executor thread. */
 export const worker: LoadWorker = async (context, options) => {
   const { source, config, ...settings } = options as ExecutorOptions;
+  await prepareThreadSdk();
   const loaded = await loadCode(source);
   let onUncaught: (error: unknown) => void;
   const uncaught = new Promise<readonly [unknown]>((resolve) => {

@@ -8,6 +8,7 @@ import type { Notification } from '../messages.ts';
 import { detached, type InputOperation, keyOf, type MachineOperation } from '../operations.ts';
 import { isResponse } from '../responses.ts';
 import { NO_STATE } from '../summary.ts';
+import { traceOf, withTrace } from '../trace-context.ts';
 import type { ActorViews } from './actor-views.ts';
 import type { ExecutorLink } from './executors.ts';
 import type { ManagedActor } from './managed-actor.ts';
@@ -112,6 +113,10 @@ export class Supervisor {
 
   #handleResult(actor: ManagedActor, report: Report): void {
     const runner = this.#runner;
+    const { outgoing } = this.#parts;
+    const cause = report[0] === 'stepped' || report[0] === 'threw' ? actor.mailbox.at(0) : undefined;
+    const trace = cause && traceOf(cause.operation);
+    const firstOutgoing = outgoing.length;
     if (report[0] !== 'loaded') this.#parts.transaction.hurry();
     if (report[0] === 'loaded' || report[0] === 'stepped' || report[0] === 'fired') {
       this.#applyState(actor, report[2], report[0]);
@@ -137,6 +142,9 @@ export class Supervisor {
       runner.rejectWaiting(actor);
       this.#stranded.add(actor);
     }
+    // The notifications that the actor has finished or failed continue the trace of its last event.
+    for (let index = firstOutgoing; trace !== undefined && index < outgoing.length; index++)
+      outgoing.set(index, withTrace(outgoing.at(index)!, trace));
     this.#advance(actor);
   }
 

@@ -1,0 +1,94 @@
+import { context, ROOT_CONTEXT, SpanStatusCode, trace } from '@opentelemetry/api';
+import { expect } from 'chai';
+import { describeEachSystem, errorOf } from '../operating/systems.ts';
+import * as machines from './machines.ts';
+import { TestSdk } from './sdk.ts';
+
+describeEachSystem('tracing', (open) => {
+  const openOrder = async () => {
+    const system = await open({ machines });
+    return { system, order: await system.start('order', { id: 'o' }) };
+  };
+
+  it('continues a trace through a delay, a crash and an invocation', async () => {
+    using sdk = new TestSdk();
+    const { system, order } = await openOrder();
+    await using _ = system;
+    await sdk.inSpan('call', () => order.ask({ type: 'wait', card: 'secret' }));
+    await system.crash();
+    await system.advance(60_000);
+    const invocation = 'call > order wait > order xstate.after.60000.(machine).waiting > order invoke charge';
+    expect(sdk.paths).to.include.members([
+      `${invocation} > POST`,
+      `${invocation} > order xstate.done.actor.charge`,
+    ]);
+    expect(sdk.named('order wait').attributes).to.deep.equal({
+      'synod.machine': 'order',
+      'synod.actor.id': 'o',
+      'synod.event.type': 'wait',
+      'synod.state': 'waiting',
+    });
+  });
+
+  it('follows starts, requests, replies, events and outputs between actors', async () => {
+    using sdk = new TestSdk();
+    const { system, order } = await openOrder();
+    await using _ = system;
+    await sdk.inSpan('a', () => order.ask({ type: 'restock' }));
+    await sdk.inSpan('b', () => order.ask({ type: 'ask' }));
+    await system.advance(100);
+    const follower = await system.start('order', { id: 'f' });
+    await follower.ask({ type: 'follow' });
+    await sdk.inSpan('c', () => order.ask({ type: 'close' }));
+    await system.advance(100);
+    expect(sdk.paths).to.include.members([
+      'a > order restock > stock xstate.init',
+      'b > order ask > order invoke ask',
+      'b > order ask > stock count > order synod.response',
+      'c > order close > order synod.response',
+      'c > order close > stock close',
+    ]);
+  });
+
+  it('keeps all attempts of withRetry in the trace across a crash', async () => {
+    using sdk = new TestSdk();
+    const { system, order } = await openOrder();
+    await using _ = system;
+    await sdk.inSpan('call', () => order.ask({ type: 'insist' }));
+    await system.advance(1);
+    await system.crash();
+    await system.advance(60_000);
+    expect(sdk.paths).to.include.members(
+      [1, 2].map((n) => `call > order insist > order invoke flaky > attempt ${n}`),
+    );
+  });
+
+  it('records the error of a step, and traces its retry', async () => {
+    using sdk = new TestSdk();
+    const { system, order } = await openOrder();
+    await using _ = system;
+    await errorOf(sdk.inSpan('call', () => order.ask({ type: 'bug' })));
+    expect(sdk.named('order bug').status).to.deep.equal({ code: SpanStatusCode.ERROR, message: 'bug' });
+    await errorOf(sdk.inSpan('repair', () => order.retry()));
+    await errorOf(order.retry());
+    expect(sdk.paths.filter((path) => path.endsWith('bug'))).to.deep.equal([
+      'call > order bug',
+      'repair > order bug',
+      'repair > order bug',
+    ]);
+  });
+
+  it('passes on an unsampled context without recording, and keeps untraced events out of traces', async () => {
+    using sdk = new TestSdk();
+    const { system, order } = await openOrder();
+    await using _ = system;
+    const parent = { traceId: '1'.repeat(32), spanId: '2'.repeat(16), traceFlags: 0 };
+    await context.with(trace.setSpanContext(ROOT_CONTEXT, parent), () => order.ask({ type: 'pay' }));
+    await system.advance(100);
+    expect((await order.getSnapshot()).context.headers.traceparent).to.match(/^00-1{32}-.{16}-00$/);
+    expect(sdk.paths).to.deep.equal([]);
+
+    await Promise.all([order.ask({ type: 'note' }), sdk.inSpan('call', () => order.ask({ type: 'note' }))]);
+    expect(sdk.paths).to.deep.equal(['action', 'call', 'call > order note', 'call > order note > action']);
+  });
+});
