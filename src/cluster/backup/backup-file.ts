@@ -90,7 +90,7 @@ export async function writeBackup(
     // Closing can fail on a full disk, which must not leave the draft behind.
     await file.close().catch(() => {});
     await rm(draft, { force: true });
-    throw fileError(draft, error);
+    throw fileError(path, error);
   }
 }
 
@@ -101,7 +101,7 @@ async function openDraft(path: string): Promise<{ readonly draft: string; readon
       // A backup contains all data, so only its owner may access it.
       return { draft, file: await open(draft, 'wx', 0o600) };
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw fileError(draft, error);
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw fileError(path, error);
     }
   }
 }

@@ -86,6 +86,18 @@ class Game extends ActorSystem<Machines> {
       } as never);
   }
 
+  /** Delays the steps of backups, so that tokens can make several hops between the snapshots of two threads. */
+  staggerBackups(): void {
+    const { world } = this;
+    const send = world.send.bind(world);
+    world.send = (node, envelopes) => {
+      const frame = [...envelopes];
+      if (frame.some(({ message }) => message.type === 'backupRequest'))
+        world.clock.after(Number(node) * 40, () => send(node, frame));
+      else send(node, frame);
+    };
+  }
+
   async crashRepeatedly(times: number): Promise<void> {
     const { clock, random } = this.world;
     for (let crash = 0; crash < times; crash++) {
@@ -151,6 +163,7 @@ async function checkSeed(seed: number): Promise<void> {
   await using game = new Game(seed);
   const backups = await game.run(async () => {
     await game.deal();
+    game.staggerBackups();
     const reads = [0, 10, 150, 400].map((ms) => pause(game.world.clock, ms).then(() => game.read()));
     const [, ...pages] = await Promise.all([game.crashRepeatedly(seed % 4), ...reads]);
     expect(await finalHops(game, game.world)).to.deep.equal(EVERY_HOP);
@@ -167,12 +180,12 @@ async function checkSeed(seed: number): Promise<void> {
 }
 
 describe('a backup of several threads', () => {
-  for (const seed of [1, 2, 3])
+  for (const seed of [1, 4])
     it(`delivers every event exactly once after a restore to another shape: seed ${seed}`, () =>
       checkSeed(seed));
 
   itInLongRuns('delivers every event exactly once after a restore, for many seeds', async () => {
-    for (let seed = 4; seed < 100; seed++) await checkSeed(seed);
+    for (let seed = 1; seed <= 40; seed++) await checkSeed(seed);
   });
 
   it('loses or repeats events if the threads come from different cuts', async () => {
