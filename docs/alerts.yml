@@ -96,3 +96,30 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.file }}.pem has expired, so new connections fail. Renew it; no restart is needed."
+
+  # The page operating-actors.md explains these metrics.
+  - name: synod-actors
+    rules:
+      - alert: SynodActorsFailed
+        expr: sum by (job, machine) (synod_actors{status="error"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Actors have failed permanently. List them, read their history, and retry them after the fix.
+
+      - alert: SynodActorSystemDown
+        expr: synod_actor_system_up == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A thread or the leader of the actor system does not respond. /health has the reason.
+
+      - alert: SynodMailboxesGrowing
+        expr: synod_actor_mailbox_depth > 1000 and deriv(synod_actor_mailbox_depth[5m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Events arrive faster than actors process them. Check the processing time and the flush time.

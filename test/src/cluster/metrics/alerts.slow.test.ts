@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { FLUSH_BOUNDS_MS } from '../../../../actors/storage/disk/flush-times.ts';
+import { FAMILIES } from '../../../../src/actor-system/monitoring/metric-families.ts';
 import { NodeMetrics } from '../../../../src/cluster/metrics/node-metrics.ts';
 import { loadPrometheus } from '../../../../src/cluster/metrics/prometheus.ts';
 import { certificatePath, credentialsOf } from '../../../certificate-files.ts';
@@ -30,6 +31,9 @@ const HEALTHY: Readonly<Record<string, string>> = {
   'synod_flush_seconds_bucket{le="1"}': '0+100x40',
   'synod_flush_seconds_bucket{le="+Inf"}': '0+100x40',
   'synod_frames_lost_total{}': '7x40',
+  'synod_actors{status="error"}': '0x40',
+  'synod_actor_system_up{}': '1x40',
+  'synod_actor_mailbox_depth{}': '2000x40',
   'synod_certificate_expiry_timestamp_seconds{file="cert"}': '9000000x40',
 };
 
@@ -45,6 +49,9 @@ const CASES: readonly (readonly [alerts: readonly string[], series: Readonly<Rec
   [['SynodPeerDisconnected'], { 'synod_peers_connected{}': '1x40' }],
   [['SynodLearnerStuck'], { 'synod_members{kind="learner"}': '1x40', 'synod_peers_connected{}': '3x40' }],
   [['SynodSlowFlushes'], { 'synod_flush_seconds_bucket{le="0.01"}': '0+50x40' }],
+  [['SynodActorsFailed'], { 'synod_actors{status="error"}': '500x40' }],
+  [['SynodActorSystemDown'], { 'synod_actor_system_up{}': '0x40' }],
+  [['SynodMailboxesGrowing'], { 'synod_actor_mailbox_depth{}': '0+100x40' }],
   [['SynodFramesLost'], { 'synod_frames_lost_total{}': '0+1x40' }],
   [
     ['SynodCertificateExpiresSoon'],
@@ -62,7 +69,7 @@ function promtool(...args: readonly string[]): void {
 }
 
 describe('the alert rules', () => {
-  it('refer only to metrics that a node reports, and so does the operations guide', async () => {
+  it('refer only to metrics that a node or an actor system reports, and so does the operations guide', async () => {
     const state = { leads: true, term: 1, applied: 1, durable: 1, voters: 1, learners: 0 };
     using metrics = new NodeMetrics(await loadPrometheus(), {
       state: async () => ({ problem: undefined, ...state }),
@@ -72,7 +79,7 @@ describe('the alert rules', () => {
       dataDir: certificatePath(''),
       transport: { kind: 'tcp', credentials: credentialsOf('node') },
     });
-    const reported = (await metrics.text()).match(/^synod_\w+/gm);
+    const reported = [...(await metrics.text()).match(/^synod_\w+/gm)!, ...FAMILIES.map(({ name }) => name)];
     expect(reported).to.include.members([...new Set((rules + manual).match(/\bsynod_\w+/g))]);
   });
 
