@@ -7,7 +7,12 @@ import type { ActorIndex } from './actor-index.ts';
 import type { IndexProgress, RepairPosition } from './index-records.ts';
 
 /** Limits the work per commit, so that the shard keeps serving calls. */
-const BATCH = { countMax: 1000, bytesMax: 8 * 1024 * 1024 };
+const BUILD_BATCH = { countMax: 1000, bytesMax: 8 * 1024 * 1024 };
+/**
+ * No call waits for the check of an existing index, but each waits for the current batch. A check also follows an
+ * election whose winner never committed, because that leaves the same gap in the run numbers.
+ */
+const CHECK_BATCH = { countMax: 100, bytesMax: 1024 * 1024 };
 
 export interface IndexRepairOptions {
   readonly journal: JournalView;
@@ -74,16 +79,19 @@ export class IndexRepair {
     const { records, transaction } = this.#options;
     const [table, after] = position;
     records.settle();
+    const batch = this.isBuilt ? CHECK_BATCH : BUILD_BATCH;
     let [count, bytes] = [0, 0];
     let last: ActorKey | undefined;
     let isLast = true;
     for (const key of records.keys(table, after)) {
-      isLast = count++ < BATCH.countMax && bytes < BATCH.bytesMax;
+      isLast = count++ < batch.countMax && bytes < batch.bytesMax;
       if (!isLast) break;
       last = key;
       if (isInMemory(key)) continue;
       const record = records.actor(key)?.record;
       bytes += record?.snapshot?.byteLength ?? 0;
+      // The actors that exist were compared in the first part of the pass.
+      if (table === TABLES.summary && record !== undefined) continue;
       this.#unsettled.set(uniqueName(key), this.summaryOf(key, record));
     }
     // Only an index that was built before can have entries for actors that no longer exist.

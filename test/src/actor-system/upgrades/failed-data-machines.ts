@@ -32,7 +32,14 @@ export const order = setup({
   on: { throw: { actions: bug } },
   states: {
     open: {
-      on: { pay: 'paying', refund: 'refunding', ship: 'shipping', wait: 'waiting', remind: 'reminding', end: 'ended' },
+      on: {
+        pay: 'paying',
+        refund: 'refunding',
+        ship: 'shipping',
+        wait: 'waiting',
+        remind: 'reminding',
+        end: 'ended',
+      },
     },
     paying: {
       invoke: {

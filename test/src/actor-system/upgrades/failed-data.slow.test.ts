@@ -18,7 +18,10 @@ for (const format of [4, 6])
 
       function open(retention = {}): Promise<System> {
         const dataDir = newPath();
-        unpackFolder(new URL(`test/src/actor-system/upgrades/released-data/failed-${format}-${kind}.br`, ROOT), dataDir);
+        unpackFolder(
+          new URL(`test/src/actor-system/upgrades/released-data/failed-${format}-${kind}.br`, ROOT),
+          dataDir,
+        );
         const machines = moduleBeside('./failed-data-machines', import.meta.url);
         const options = { machines, dataDir, retention, onActorFailed: () => {}, onDeadLetter: () => {} };
         return kind === 'raft'
@@ -35,7 +38,9 @@ for (const format of [4, 6])
         expect((await order('active').describe()).timers).to.have.length(1);
         expect((await order('delay').describe()).error).to.have.property('message', 'bug');
         expect(await all(order('event').history())).to.deep.equal([]);
-        expect(await idsOf(system.deadLetters())).to.deep.equal(format === 4 ? [] : FAILED.filter((id) => id !== 'init'));
+        expect(await idsOf(system.deadLetters())).to.deep.equal(
+          format === 4 ? [] : FAILED.filter((id) => id !== 'init'),
+        );
 
         await order('event').retry({ ...PATIENT, skip: true });
         await order('event').send({ type: 'pay' }, PATIENT);

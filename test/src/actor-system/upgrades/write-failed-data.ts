@@ -12,7 +12,13 @@ import { createActorSystem } from 'synod';
 type Machines = typeof import('./failed-data-machines.ts');
 
 /** The events after which each actor has failed. */
-const FAILING = { event: ['throw'], timer: ['wait', 'throw'], child: ['ship', 'throw'], delay: ['remind'], outcome: ['refund'] };
+const FAILING = {
+  event: ['throw'],
+  timer: ['wait', 'throw'],
+  child: ['ship', 'throw'],
+  delay: ['remind'],
+  outcome: ['refund'],
+};
 
 const [kind, target] = process.argv.slice(2) as ['durable' | 'raft', string];
 const dataDir = mkdtempSync(join(tmpdir(), 'synod-failed-'));
@@ -48,5 +54,8 @@ async function fillFolder(): Promise<void> {
     await actor.output().catch(() => {});
   }
   await system.start('order', { id: 'init', input: { isBroken: true } }).catch(() => {});
-  await system.get('order', 'init').output().catch(() => {});
+  await system
+    .get('order', 'init')
+    .output()
+    .catch(() => {});
 }
