@@ -110,12 +110,19 @@ export function failedOperationOf({ operation, retry }: Entry): MachineOperation
 }
 
 /** Returns the parts of a load that depend on whether it begins a retry. */
-export function retryPartsOf({ mailbox, record }: ManagedActor): Pick<Load, 'reservations' | 'retry' | 'trace'> {
+export function retryPartsOf({
+  mailbox,
+  record,
+}: ManagedActor): Pick<Load, 'reservations' | 'retry' | 'trace'> {
   const head = mailbox.at(0);
   const isRepeating = head?.retry !== undefined && head.operation[0] !== 'read';
   // Any other event would reuse the idempotency keys of the event that has failed.
   const reservations = record!.reservations?.filter(([cause]) => isRepeating || cause !== EVENT_CAUSE);
   if (head?.retry === undefined) return { reservations };
   const failed = failedOperationOf(head);
-  return { reservations, retry: [head.retry.isSkipping, failed && isInput(failed) ? failed : undefined], trace: traceOf(head.operation) };
+  return {
+    reservations,
+    retry: [head.retry.isSkipping, failed && isInput(failed) ? failed : undefined],
+    trace: traceOf(head.operation),
+  };
 }

@@ -3,7 +3,6 @@ import type { Envelope } from '../../../../../actors/core/address.ts';
 import type { ProgramReference } from '../../../../../actors/core/program.ts';
 import { type LifeEvent, SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
-import type { Inquire } from '../../../../../machines/actor-system/inquiries.ts';
 import { machinesOf } from '../../../../../machines/actor-system/machines-module.ts';
 import { actorSettings } from '../../../../../machines/actor-system/settings.ts';
 import type { NodeGroup, NodeGroupOptions } from '../../../../cluster/node-group.ts';
@@ -19,6 +18,7 @@ import { History, type Observed } from './history.ts';
 import type { ActorClient } from './sender.ts';
 import { SenderLink } from './sender-link.ts';
 import { type ActorExperimentSettings, retentionOf } from './settings.ts';
+import { shortenPages } from './short-pages.ts';
 import { MACHINES_URL } from './simulated-machines.ts';
 import { type StoredActor, type StoredShard, storedShardOn } from './stored-shard.ts';
 
@@ -43,9 +43,6 @@ export function programOptions(
     }),
   };
 }
-
-/** The page size of listings. A simulation has too few actors to fill a page of the usual size. */
-const PAGE_ACTORS_MAX = 2;
 
 /** The name of the process that runs the nodes. */
 export const OWNER = 'owner';
@@ -95,7 +92,7 @@ export abstract class ActorWorld extends WatchedWorld {
     });
     this.history = new History(this.host.clock, settings);
     this.#routeToLinks();
-    this.#shortenPages();
+    if (settings.operator) shortenPages(this.host);
   }
 
   /** Starts the nodes and returns the client of the owner process. */
@@ -162,18 +159,6 @@ export abstract class ActorWorld extends WatchedWorld {
             (links.get(name) ?? handlers).receive(own, node);
         },
       });
-  }
-
-  #shortenPages(): void {
-    const { host } = this;
-    const send = host.send.bind(host);
-    const shortened = (envelope: Envelope): Envelope => {
-      const { type, inquiry } = envelope.message as Partial<Inquire>;
-      if (type !== 'inquire' || inquiry?.[0] !== 'list') return envelope;
-      const message = { ...envelope.message, inquiry: ['list', inquiry[1], inquiry[2], PAGE_ACTORS_MAX] };
-      return { ...envelope, message };
-    };
-    host.send = (node, envelopes) => send(node, envelopes.map(shortened));
   }
 
   #storedOn(node: string): StoredShard | undefined {

@@ -57,6 +57,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
         );
       },
     }),
+    { operator: false },
   ),
   bugIn<ActorIndex>(
     INDEX,

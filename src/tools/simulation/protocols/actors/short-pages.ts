@@ -1,0 +1,25 @@
+import type { Envelope } from '../../../../../actors/core/address.ts';
+import { packFrame, unpackFrame } from '../../../../../actors/encoding/codec.ts';
+import type { SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
+import type { Inquire } from '../../../../../machines/actor-system/inquiries.ts';
+import type { ToProgram } from '../../../../../machines/replication/primary/messages.ts';
+
+const PAGE_ACTORS_MAX = 2;
+
+/** Makes every listing request small pages. A simulation has too few actors to fill a page of the usual size. */
+export function shortenPages(host: SimulatedHost): void {
+  const send = host.send.bind(host);
+  host.send = (node, envelopes) => send(node, envelopes.map(shortened));
+}
+
+function shortened(envelope: Envelope): Envelope {
+  const given = envelope.message as Inquire | ToProgram;
+  if (given.type === 'toProgram' && given.isRead) {
+    const message: ToProgram = { ...given, frame: packFrame(unpackFrame(given.frame).map(shortened)) };
+    return { ...envelope, message };
+  }
+  if (given.type !== 'inquire' || given.inquiry[0] !== 'list') return envelope;
+  const [kind, filter, from] = given.inquiry;
+  const message: Inquire = { ...given, inquiry: [kind, filter, from, PAGE_ACTORS_MAX] };
+  return { ...envelope, message };
+}
