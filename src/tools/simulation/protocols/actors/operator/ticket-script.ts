@@ -31,7 +31,7 @@ export interface Desk {
   /** The idempotency key of each run of a promise, by task. */
   readonly runs: Map<string, string[]>;
   readonly counts: Record<'retriedEvents' | 'skippedEvents' | 'failuresDuringRequests', number>;
-  /** The time at which the scripts were told to finish, or `Infinity`. */
+  /** The time at which the workload was stopped, or `Infinity`. */
   stoppedMs: number;
 }
 
