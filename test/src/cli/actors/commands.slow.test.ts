@@ -1,0 +1,227 @@
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { connectActorSystem, joinCluster, openActors } from 'synod';
+import { type InspectorServer, openInspector } from 'synod/inspector';
+import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { ROOT } from '../../../files.ts';
+import { unpackFolder } from '../../../packed-folder.ts';
+import { PATIENT, until } from '../../actor-system/harness.ts';
+import { Workplace } from '../synod-process.ts';
+import { notes } from './note-application.ts';
+import { HOSTILE, jsonLines, MACHINES, type Machines, openShop, runActors, type Shop, type User } from './shop.ts';
+
+const words = (line: string) => line.split(' ');
+
+describe('synod actors --url', () => {
+  let system: Shop;
+  let inspector: InspectorServer;
+  const run = (args: string | string[], user?: User) =>
+    runActors(typeof args === 'string' ? words(args) : args, { env: { SYNOD_INSPECTOR_URL: inspector.url }, ...user });
+  const start = (...ids: string[]) => Promise.all(ids.map((id) => system.start('note', { id })));
+  const fail = async (id: string, event: object = { message: 'bug' }) =>
+    (await system.start('note', { id })).ask({ type: 'throw', ...event }).catch(() => {});
+  const total = async (idPrefix: string) => (await system.count({ idPrefix })).total;
+
+  before(async () => {
+    system = await openShop();
+    inspector = await openInspector(system);
+  });
+  after(async () => {
+    await inspector?.[Symbol.asyncDispose]();
+    await system?.[Symbol.asyncDispose]();
+  });
+
+  it('prints tables of the actors that match a filter', async () => {
+    await start('t-1', 't-2', 't-3');
+    expect((await run('send note t-3 file')).stdout).to.equal('note t-3: sent\n');
+    expect((await run('list --id-prefix t- --matches {"open":"draft"} --limit 1')).stdout).to.match(
+      /^MACHINE {2}ID {3}STATUS {2}STATE {7}ENTERED {14}AGE\nnote {5}t-1 {2}active {2}open.draft {2}[\d-]{10} [\d:]{8} {2}\w+\n$/,
+    );
+    expect((await run('count --id-prefix t-')).stdout.split('\n')).to.deep.equal([
+      'MACHINE  STATUS  STATE       COUNT',
+      'note     active  filed           1',
+      'note     active  open.draft      2',
+      '3 actors: 3 active, 0 done, 0 error',
+      '',
+    ]);
+    expect(await run('list --entered-before 2h')).to.deep.equal({ status: 0, stdout: '', stderr: 'No actors match.\n' });
+    expect((await run('show note t-1')).stdout).to.match(/Timers\n.*\(in \w+\) +xstate\.after/);
+  });
+
+  it('keeps ids, event types, payloads and errors inert in all output', async () => {
+    await start(HOSTILE);
+    await run(['send', 'note', HOSTILE, HOSTILE]);
+    await run(['send', 'note', HOSTILE, JSON.stringify({ type: 'set', value: { [HOSTILE]: HOSTILE } })]);
+    await fail(HOSTILE, { message: HOSTILE });
+    for (const args of [
+      ['list'],
+      ['dead-letters', '--id', HOSTILE],
+      ['show', 'note', HOSTILE],
+      ['show', 'note', `${HOSTILE}?`],
+      ['history', 'note', HOSTILE],
+      ['retry', 'note', HOSTILE],
+      ['retry', '--id-prefix', HOSTILE, '--yes'],
+      ['list', '--status', HOSTILE.replace('\n', '')],
+    ])
+      for (const format of [[], ['--json']]) {
+        const { stdout, stderr } = await run([...args, ...format]);
+        expect(stdout + stderr, args[0])
+          .to.include('\\u001b[2J\\u009b\\u202e')
+          .and.not.match(/[^\n -~]|^\s*forged/m);
+      }
+    expect(JSON.parse((await run(['show', 'note', HOSTILE, '--json'])).stdout).id).to.equal(HOSTILE);
+  });
+
+  it('changes nothing without confirmation', async () => {
+    await start('c-1', 'c-2');
+    const unattended = await run('stop --id-prefix c-');
+    expect([unattended.status, unattended.stderr]).to.deep.equal([
+      2,
+      '2 actors match:\n  2  note  active  open.draft\nsynod: nothing was changed. Without a terminal, add --yes to change 2 actors\n',
+    ]);
+    const declined = await run('stop --id-prefix c-', { answer: async () => '\n' });
+    expect(declined.stderr).to.include('Stop and permanently delete 2 actors? [y/N] ');
+    const interrupt = async () => (process.emit('SIGINT', 'SIGINT') ? '' : 'y\n');
+    const interrupted = await run('stop --id-prefix c-', { answer: interrupt });
+    expect([declined.status, interrupted.status, await total('c-')]).to.deep.equal([1, 130, 2]);
+  });
+
+  it('changes only the actors that were confirmed and still match', async () => {
+    const [moved] = await start('s-1', 's-2');
+    const answer = async () => {
+      await start('s-0');
+      await moved!.ask({ type: 'file' });
+      return 'y\n';
+    };
+    const { status, stdout } = await run('stop --id-prefix s- --matches open', { answer });
+    expect([status, stdout]).to.deep.equal([0, '1 stopped, 0 failed, 1 no longer matched\n']);
+    const left = jsonLines((await run('list --id-prefix s- --json')).stdout).map(({ id }) => id);
+    expect(left).to.have.members(['s-0', 's-1']);
+  });
+
+  it('reports each actor that fails again, whatever it throws, and resumes them with --skip', async () => {
+    await fail('r-1', { message: 'bug', code: 'SYNOD_CLOSED' });
+    await fail('r-2');
+    await start('r-3');
+    const again = await run('retry --id-prefix r- --yes --json');
+    expect(again.status).to.equal(1);
+    expect(jsonLines(again.stdout).map(({ id, outcome, error }) => `${id} ${outcome} ${error.code}`)).to.have.members([
+      'r-1 failed SYNOD_ACTOR_FAILED',
+      'r-2 failed SYNOD_ACTOR_FAILED',
+    ]);
+    const skipped = await run('retry --id-prefix r- --yes --skip');
+    expect([skipped.status, skipped.stdout]).to.deep.equal([0, '2 retried, 0 failed\n']);
+  });
+
+  it('finishes the changes in flight on Ctrl-C, and reports exactly those', async () => {
+    await start(...Array.from({ length: 300 }, (_, number) => `i-${number}`));
+    let outputs = 0;
+    const onOutput = () => ++outputs === 1 && process.emit('SIGINT', 'SIGINT');
+    const { status, stdout, stderr } = await run('send --id-prefix i- --yes --json file', { onOutput });
+    const { filed } = (await system.count({ idPrefix: 'i-' })).byState;
+    expect([status, jsonLines(stdout).length]).to.deep.equal([130, filed]);
+    expect(stderr).to.include(`${filed} sent, 0 failed, ${300 - filed!} not completed`);
+  });
+
+  it('rejects wrong arguments by name', async () => {
+    for (const [line, status, message] of [
+      ['list --machine nte', 2, '--machine: expected'],
+      ['list --matches opn', 2, '--matches: expected'],
+      ['list --entered-before 2', 2, '--entered-before: expected a duration'],
+      ['list --limit -1', 2, '--limit: expected'],
+      ['list --url x --data y', 2, '--url and --data cannot be used together'],
+      ['list --url 127.0.0.1:1/secret', 2, 'must have the form'],
+      ['list --application notes', 2, '--application can only'],
+      ['list --insecure', 2, 'only be used with --connect'],
+      ['stop --yes', 2, 'either a machine and an id, or a filter'],
+      ['stop note --yes', 2, 'either a machine and an id, or a filter'],
+      ['stop note a --all --yes', 2, 'either a machine and an id, or a filter'],
+      ['stop --yes --id-prefix=', 2, '--id-prefix: expected'],
+      ['stop note a --data folder', 2, 'read-only'],
+      ['stop note missing', 1, 'SYNOD_NO_SUCH_ACTOR'],
+      ['retry --status done', 2, '--status: expected'],
+      ['send note a {"secret"', 2, 'not valid JSON'],
+      [`list --url ${new URL('/secret/', inspector.url)}`, 1, 'SYNOD_UNAUTHORIZED'],
+      [`list --url http://${await freeAddress()}/secret/`, 1, 'SYNOD_NOT_REACHED'],
+    ] as const) {
+      const result = await run(line);
+      expect([result.status, result.stdout], line).to.deep.equal([status, '']);
+      expect(result.stderr).to.include(message).and.not.include('secret');
+    }
+    expect((await runActors(['list'])).stderr).to.include('SYNOD_INSPECTOR_URL');
+  });
+});
+
+describe('synod actors --data', () => {
+  it('prints the same as the running system did', async () => {
+    using workplace = new Workplace();
+    const dataDir = join(workplace.path, 'data');
+    const lines = ['list', 'list --status error', 'count', 'show note a', 'show note b', 'history note b', 'dead-letters'];
+    const outputs = (...source: string[]) =>
+      lines.reduce<Promise<string[]>>(
+        async (earlier, line) => [...(await earlier), (await runActors([...words(line), '--json', ...source])).stdout],
+        Promise.resolve([]),
+      );
+    let live: string[];
+    {
+      await using system = await openShop({ dataDir, threads: 2 });
+      await using inspector = await openInspector(system);
+      const [a, b] = await Promise.all(words('a b c d').map((id) => system.start('note', { id })));
+      await a!.ask({ type: 'set', value: new Map([[1n, b]]) });
+      await b!.ask({ type: 'throw', message: 'bug' }).catch(() => {});
+      live = await outputs('--url', inspector.url);
+    }
+    expect(live).not.to.include('');
+    expect(await outputs('--data', dataDir)).to.deep.equal(live);
+    expect((await runActors(['list', '--machine', 'nte', '--data', dataDir])).stderr).to.equal(
+      'No actors match. The machines that have actors are: note.\n',
+    );
+  });
+
+  for (const name of ['durable', 'raft'])
+    it(`reads a ${name} folder of a release without an index`, async () => {
+      using workplace = new Workplace();
+      const dataDir = join(workplace.path, 'data');
+      unpackFolder(new URL(`test/src/actor-system/upgrades/released-data/${name}.br`, ROOT), dataDir);
+      const json = async (line: string) => jsonLines((await runActors([...words(line), '--json', '--data', dataDir])).stdout);
+      expect((await json('list --status error')).map(({ id }) => id)).to.deep.equal(['failed']);
+      expect((await json('count --machine recorder'))[0].byStatus).to.include({ done: 1, error: 1 });
+      const [busy] = await json('show recorder busy');
+      expect([busy.context.log, busy.mailboxDepth]).to.deep.equal([['first old'], 3]);
+    });
+});
+
+describe('synod actors --connect', () => {
+  it('operates an actor system and a fromMachine application without their code', async () => {
+    using workplace = new Workplace();
+    const dataDir = join(workplace.path, 'data');
+    const members = { 0: await freeAddress() };
+    const run = (line: string) => runActors([...words(line), '--connect', members[0]]);
+    {
+      await using cluster = await joinCluster({
+        protocol: 'raft',
+        node: 0,
+        members,
+        dataDir,
+        machines: MACHINES,
+        applications: [notes],
+      });
+      const connect = (options: object) => connectActorSystem<Machines>({ machines: MACHINES, members, ...options });
+      {
+        await using system = await connect({});
+        await system.start('note', { id: 'a', ...PATIENT });
+      }
+      await openActors(await cluster.client(), notes).start({ id: 'n', ...PATIENT });
+      expect((await run('send --all --yes --application notes file')).stdout).to.equal('1 sent, 0 failed\n');
+      expect((await run('send note a {"type":"throw","message":"bug"}')).status).to.equal(1);
+      expect((await run('retry note a --skip')).stdout).to.equal('note a: retried\n');
+
+      // The commands have left the failure for the application to report.
+      const failed: string[] = [];
+      await using _ = await connect({ onActorFailed: ({ id }: { id: string }) => failed.push(id) });
+      await until(() => failed.includes('a'));
+    }
+    const { stdout } = await runActors(['list', '--json', '--application', 'notes', '--data', dataDir]);
+    expect(JSON.parse(stdout)).to.include({ machine: 'notes', id: 'n', value: 'filed' });
+  });
+});

@@ -1,0 +1,76 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { openInspector } from 'synod/inspector';
+import { PATIENT } from '../../actor-system/harness.ts';
+import { ended, Workplace } from '../synod-process.ts';
+import { jsonLines, openShop, type Shop } from './shop.ts';
+
+const IDS = Array.from({ length: 10_000 }, (_, number) => `o-${number}`);
+const hasCoupon = (id: string) => Number(id.slice(2)) % 20 === 0;
+
+async function metricsOf(system: Shop): Promise<string> {
+  return (await fetch(`http://${system.metricsAddress}/metrics`)).text();
+}
+
+describe('an incident, handled with synod actors', function () {
+  this.timeout(300_000);
+
+  it('finds, explains and repairs 500 failed orders among 10,000 without a duplicate payment', async () => {
+    using workplace = new Workplace();
+    const [dataDir, ledger] = [join(workplace.path, 'data'), workplace.file('ledger', '')];
+    const deploy = (isFixed: boolean) =>
+      openShop({ dataDir, threads: 2, listenMetrics: 0, config: { isFixed, ledger } });
+    const synod = (...args: string[]) => workplace.run(['actors', ...args]);
+
+    {
+      await using system = await deploy(false);
+      await using inspector = await openInspector(system);
+      expect(await metricsOf(system)).to.include('synod_actor_failures_total{machine="order"} 0\n');
+      for (let first = 0; first < IDS.length; first += 500)
+        await Promise.all(
+          IDS.slice(first, first + 500).map(async (id) => {
+            const input = { id, ...(hasCoupon(id) && { coupon: 'SPRING' }) };
+            const order = await system.start('order', { id, input, ...PATIENT });
+            await order.output(PATIENT).catch(() => {});
+          }),
+        );
+      expect(await metricsOf(system))
+        .to.include('synod_actor_failures_total{machine="order"} 500\n')
+        .and.include('synod_actors{machine="order",state="paying",status="error"} 500\n');
+
+      const listed = await synod('list', '--status', 'error', '--json', '--url', inspector.url);
+      const failed = jsonLines(listed.stdout).map(({ id }) => id);
+      expect(failed.toSorted()).to.deep.equal(IDS.filter(hasCoupon).sort());
+      const history = await synod('history', 'order', failed[0], '--url', inspector.url);
+      expect(history.stdout).to.match(/xstate\.done\.actor\.charge +paying +TypeError: unknown coupon SPRING\n$/);
+      const shown = await synod('show', 'order', failed[0], '--url', inspector.url);
+      expect(shown.stdout).to.match(/TypeError: unknown coupon SPRING\n +at .*shop-machines/);
+    }
+
+    {
+      await using system = await deploy(true);
+      await using inspector = await openInspector(system);
+      const retried = await synod('retry', '--machine', 'order', '--yes', '--url', inspector.url);
+      expect(retried).to.deep.equal({
+        status: 0,
+        stdout: '500 retried, 0 failed\n',
+        stderr: '500 actors match:\n  500  order  error  paying\n',
+      });
+      expect(await system.count()).to.deep.equal({
+        total: 10_000,
+        byState: { paid: 10_000 },
+        byStatus: { active: 0, done: 10_000, error: 0 },
+      });
+      expect(await metricsOf(system)).not.to.include('status="error"');
+    }
+    expect(readFileSync(ledger, 'utf8').trimEnd().split('\n').sort()).to.deep.equal(IDS.toSorted());
+
+    // As with `| head`, the reader closes the pipe while the listing is in progress.
+    const listing = workplace.start(['actors', 'list', '--data', dataDir]);
+    listing.stdout!.once('data', () => listing.stdout!.destroy());
+    const { stdout, stderr } = await ended(listing);
+    expect(stdout).to.match(/^MACHINE +ID +STATUS +STATE +ENTERED +AGE\norder +o-\d+ +done +paid /);
+    expect([stderr, workplace.leftBehind]).to.deep.equal(['', []]);
+  });
+});

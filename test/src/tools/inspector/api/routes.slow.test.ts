@@ -1,0 +1,149 @@
+import { once } from 'node:events';
+import { type IncomingMessage, request } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { expect } from 'chai';
+import { type InspectorServer, openInspector } from 'synod/inspector';
+import { ClosedError } from '../../../../../actors/support/errors.ts';
+import { HttpOperator } from '../../../../../src/tools/inspector/api/http-operator.ts';
+import { ApiRoutes } from '../../../../../src/tools/inspector/api/routes.ts';
+import { InspectorServer as Server } from '../../../../../src/tools/inspector/server.ts';
+import { until } from '../../../actor-system/harness.ts';
+import { all, errorOf } from '../../../actor-system/operating/systems.ts';
+import { HOSTILE, jsonLines, openShop, type Shop } from '../../../cli/actors/shop.ts';
+
+const TOKEN = 'a-token_of-sufficient-length-0123';
+
+async function respond(url: string, body?: unknown, headers: Record<string, string> = {}): Promise<IncomingMessage> {
+  const sent = request(url, { headers, method: body === undefined ? 'GET' : 'POST' });
+  sent.end(typeof body === 'string' ? body : JSON.stringify(body));
+  return (await once(sent, 'response'))[0];
+}
+
+describe('the HTTP API', () => {
+  let system: Shop;
+  let inspector: InspectorServer;
+  const call = async (target: string, body?: unknown, headers?: Record<string, string>) => {
+    const response = await respond(new URL(target, `${inspector.url}api/`).href, body, headers);
+    const lines = jsonLines(await text(response));
+    return { status: response.statusCode, lines, body: lines[0] };
+  };
+
+  before(async () => {
+    system = await openShop();
+    inspector = await openInspector(system, { token: TOKEN, allowedHosts: ['Shop.internal'] });
+  });
+  after(async () => {
+    await inspector?.[Symbol.asyncDispose]();
+    await system?.[Symbol.asyncDispose]();
+  });
+
+  it('operates actors with any id, and carries values that JSON lacks', async () => {
+    for (const id of ['..', '.', 'a/b?c=d&e#f', '%2e +', `\0${HOSTILE}`]) {
+      const actor = await system.start('note', { id });
+      const name = { machine: 'note', id };
+      const query = new URLSearchParams(name);
+      await call('send', { ...name, event: { type: 'set', value: { $bigint: '7' } } });
+      expect((await actor.getSnapshot()).context.value).to.equal(7n);
+      expect((await call(`show?${query}`)).body).to.deep.include({ id, context: { value: { $bigint: '7' } } });
+      expect((await call(`history?${query}`)).lines.at(-1).event).to.deep.equal({ type: 'set' });
+      expect([(await call('stop', name)).status, (await call(`show?${query}`)).status]).to.deep.equal([200, 404]);
+    }
+  });
+
+  it('truncates a context at valueBytesMax', async () => {
+    await (await system.start('note', { id: 'large' })).ask({ type: 'set', value: 'a'.repeat(100_000) });
+    const { context } = (await call('show?machine=note&id=large&valueBytesMax=100')).body;
+    expect(context.value.$truncated).to.be.above(99_900);
+  });
+
+  it('retries by filter, and names the actors that failed again', async () => {
+    await system.start('note', { id: 'r' });
+    const sent = await call('send', { machine: 'note', id: 'r', event: { type: 'throw', message: 'bug' } });
+    expect([sent.status, sent.body.error.code]).to.deep.equal([409, 'SYNOD_ACTOR_FAILED']);
+    expect((await call('count?status=error')).body.groups).to.deep.equal([
+      { machine: 'note', status: 'error', value: { open: 'draft' }, count: 1 },
+    ]);
+    expect((await call('dead-letters?id=r')).body).to.deep.include({ event: { type: 'throw', message: 'bug' } });
+    const { body } = await call('retry-all', { filter: {} });
+    expect([body.failed, body.failures[0].id]).to.deep.equal([1, 'r']);
+    expect((await call('retry-all', { filter: {}, skip: true })).body).to.deep.equal({ retried: 1, failed: 0, failures: [] });
+  });
+
+  it('responds to a bad request with a status, a code and the name of the argument', async () => {
+    const name = { machine: 'note', id: 'missing' };
+    for (const [target, body, status, start] of [
+      ['list?limit=many', undefined, 400, 'SYNOD_BAD_OPTION limit:'],
+      ['list?stauts=error', undefined, 400, 'SYNOD_BAD_OPTION stauts:'],
+      ['list?status=done&status=error', undefined, 400, 'SYNOD_BAD_OPTION status:'],
+      ['count?matches={', undefined, 400, 'SYNOD_BAD_OPTION matches:'],
+      ['history?machine=note', undefined, 400, 'SYNOD_BAD_OPTION id:'],
+      ['history?machine=note&id=missing', undefined, 404, 'SYNOD_NO_SUCH_ACTOR'],
+      ['send', { ...name, event: {} }, 400, 'SYNOD_BAD_OPTION event:'],
+      ['send', { machine: 'nte', id: 'a', event: { type: 'a' } }, 404, 'SYNOD_NO_SUCH_ACTOR'],
+      ['retry', { ...name, skip: 'yes' }, 400, 'SYNOD_BAD_OPTION skip:'],
+      ['retry?skip=true', name, 400, 'SYNOD_BAD_REQUEST'],
+      ['retry-all', {}, 400, 'SYNOD_BAD_OPTION filter:'],
+      ['stop', '{', 400, 'SYNOD_BAD_REQUEST'],
+      ['stop', ' '.repeat(1024 * 1024 + 1), 413, 'SYNOD_BAD_REQUEST'],
+      ['stop', undefined, 405, 'SYNOD_BAD_REQUEST'],
+      ['constructor', undefined, 404, 'SYNOD_BAD_REQUEST'],
+    ] as const) {
+      const response = await call(target, body);
+      const { code, message } = response.body.error;
+      expect([response.status, `${code} ${message}`.slice(0, start.length)], target).to.deep.equal([status, start]);
+    }
+  });
+
+  it('accepts the token in a header, but only from allowed hosts and origins', async () => {
+    const authorization = `Bearer ${TOKEN}`;
+    for (const [headers, status] of [
+      [{ authorization }, 200],
+      [{ authorization, host: 'shop.internal:80' }, 200],
+      [{}, 401],
+      [{ authorization: `${authorization}4` }, 401],
+      [{ authorization, host: 'attacker.example' }, 403],
+      [{ authorization, origin: 'http://attacker.example' }, 403],
+    ] as const)
+      expect((await call('/api/count', undefined, headers)).status).to.equal(status);
+    const { message } = await errorOf(openInspector(system, { token: 'short-secret' }));
+    expect(message).to.match(/^token: /).and.not.include('short-secret');
+  });
+
+  it("rejects all changes with readOnly, including the page's orders", async () => {
+    await using readOnly = await openInspector(system, { readOnly: true });
+    for (const name of ['send', 'retry', 'retry-all', 'stop']) {
+      const { status, body } = await call(`${readOnly.url}api/${name}`, {});
+      expect([status, body.error.code]).to.deep.equal([403, 'SYNOD_READ_ONLY']);
+    }
+    expect((await respond(`${readOnly.url}order`, { do: 'crash', node: '0' })).resume().statusCode).to.equal(403);
+    expect((await call(`${readOnly.url}api/count`)).status).to.equal(200);
+  });
+});
+
+describe('a listing over HTTP', () => {
+  const serve = (list: () => AsyncGenerator<object>) =>
+    Server.open({ async [Symbol.asyncDispose]() {} } as never, {}, new ApiRoutes({ reader: { list } } as never));
+
+  it('is streamed, and ends when the client stops reading', async () => {
+    let isEnded = false;
+    await using server = await serve(async function* () {
+      try {
+        for (;;) yield { id: 'a'.repeat(500) };
+      } finally {
+        isEnded = true;
+      }
+    });
+    using operator = new HttpOperator(new URL(server.url));
+    for await (const _ of operator.list({})) break;
+    await until(() => isEnded);
+  });
+
+  it('reports an error that occurs after the first line', async () => {
+    await using server = await serve(async function* () {
+      yield { id: 'a' };
+      throw new ClosedError('the listing');
+    });
+    using operator = new HttpOperator(new URL(server.url));
+    expect((await errorOf(all(operator.list({})))).code).to.equal('SYNOD_CLOSED');
+  });
+});
