@@ -3,7 +3,7 @@ import type { JournalKey, JournalView, JournalWrite } from '../../../actors/stor
 import { isCommand } from '../commands.ts';
 import { DataCodec } from '../data/data-codec.ts';
 import { isOutcome } from '../executor/child-events.ts';
-import type { ChildPath, Operation } from '../operations.ts';
+import type { ActorKey, ChildPath, Operation } from '../operations.ts';
 import { MailboxEntries } from './mailbox-entries.ts';
 import { put, remove, TABLES } from './records.ts';
 import { Sessions } from './sessions.ts';
@@ -62,6 +62,14 @@ export function upgradeFromFormat4(journal: JournalView, nodes: readonly string[
   }
   for (const [node, first] of firstUnacknowledged) writes.push(put([TABLES.forwarded, node], first - 1));
   return writes;
+}
+
+/** Returns the number of operations that wait for an actor in a journal that has not been converted. */
+export function mailboxDepthInFormat4(journal: JournalView, [machine, id]: ActorKey): number {
+  const codec = new DataCodec(undefined, { isLenient: true });
+  return Array.from(journal.range(['inputs']), ([, bytes]) => codec.unpack(bytes) as readonly LegacyEntry[])
+    .flat()
+    .filter((entry) => entry[1] === machine && entry[2] === id).length;
 }
 
 function operationOf(entry: LegacyEntry, codec: DataCodec): Operation {

@@ -10,6 +10,7 @@ import type {
 import type { Notice } from '../../../machines/actor-system/messages.ts';
 import { type ActorKey, uniqueName } from '../../../machines/actor-system/operations.ts';
 import { describeRecord } from '../../../machines/actor-system/shard/descriptions.ts';
+import { mailboxDepthInFormat4 } from '../../../machines/actor-system/shard/format-4.ts';
 import { readHistory } from '../../../machines/actor-system/shard/histories.ts';
 import { type IndexProgress, newGroup } from '../../../machines/actor-system/shard/index/index-records.ts';
 import { pageOf, readPage, type Scanned } from '../../../machines/actor-system/shard/index/index-scans.ts';
@@ -76,7 +77,7 @@ export class FolderShard implements InquiredShard {
         return describeRecord(record, {
           summary: this.#isIndexed ? this.#records.summary(key) : undefined,
           isStranded: this.#records.strandedIn(key) !== undefined,
-          mailboxDepth: new MailboxEntries(journal).recovered.get(uniqueName(key))?.sequences.length ?? 0,
+          mailboxDepth: new MailboxEntries(journal).recovered.get(uniqueName(key))?.sequences.length ?? mailboxDepthInFormat4(journal, key),
           nowMs,
         });
       },

@@ -54,7 +54,7 @@ export async function withOperator<Result>(
       { ...network, members: connect, onNodeEnded: () => {}, onWarning },
       { check: (found) => assertProtocol(undefined, found), followsRestore: false },
     )) as Cluster;
-    const settings = { application, machines: {}, clientId: randomUUID(), onWarning, onActorFailed() {} };
+    const settings = { application, machines: {}, clientId: randomUUID(), onWarning, ignoresNotices: true };
     return await work(new LocalOperator(connectActors(await cluster.client(), settings)));
   }
   if (Object.keys(network).length > 0)

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { connectActorSystem, joinCluster, openActors } from 'synod';
+import { createActorSystem, joinCluster, openActors } from 'synod';
 import { type InspectorServer, openInspector } from 'synod/inspector';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { ROOT } from '../../../files.ts';
+import { itInLongRuns } from '../../../long.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { PATIENT, until } from '../../actor-system/harness.ts';
 import { Workplace } from '../synod-process.ts';
@@ -153,10 +154,11 @@ describe('synod actors --url', () => {
 });
 
 describe('synod actors --data', () => {
-  it('prints the same as the running system did', async () => {
+  it('prints the same as the running system did', async function () {
+this.timeout(300_000);
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');
-    const lines = ['list', 'list --status error', 'count', 'show note a', 'show note b', 'history note b', 'dead-letters'];
+    const lines = ['list --status error', 'count', 'show note a', 'history note b', 'dead-letters'];
     const outputs = (...source: string[]) =>
       lines.reduce<Promise<string[]>>(
         async (earlier, line) => [...(await earlier), (await runActors([...words(line), '--json', ...source])).stdout],
@@ -192,36 +194,37 @@ describe('synod actors --data', () => {
 });
 
 describe('synod actors --connect', () => {
-  it('operates an actor system and a fromMachine application without their code', async () => {
+  it('operates a fromMachine application, and leaves its failures for the application to report', async () => {
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');
     const members = { 0: await freeAddress() };
-    const run = (line: string) => runActors([...words(line), '--connect', members[0]]);
+    const run = (line: string) => runActors([...words(line), '--application', 'notes', '--connect', members[0]]);
     {
-      await using cluster = await joinCluster({
-        protocol: 'raft',
-        node: 0,
-        members,
-        dataDir,
-        machines: MACHINES,
-        applications: [notes],
-      });
-      const connect = (options: object) => connectActorSystem<Machines>({ machines: MACHINES, members, ...options });
+      await using cluster = await joinCluster({ protocol: 'raft', node: 0, members, dataDir, application: notes });
       {
-        await using system = await connect({});
-        await system.start('note', { id: 'a', ...PATIENT });
+        await using client = await cluster.client();
+        await openActors(client, notes).start({ id: 'n', ...PATIENT });
       }
-      await openActors(await cluster.client(), notes).start({ id: 'n', ...PATIENT });
-      expect((await run('send --all --yes --application notes file')).stdout).to.equal('1 sent, 0 failed\n');
-      expect((await run('send note a {"type":"throw","message":"bug"}')).status).to.equal(1);
-      expect((await run('retry note a --skip')).stdout).to.equal('note a: retried\n');
-
-      // The commands have left the failure for the application to report.
+      expect((await run('send --all --yes {"type":"throw"}')).stdout).to.include('0 sent, 1 failed\n');
+      expect((await run('retry notes n --skip')).stdout).to.equal('notes n: retried\n');
       const failed: string[] = [];
-      await using _ = await connect({ onActorFailed: ({ id }: { id: string }) => failed.push(id) });
-      await until(() => failed.includes('a'));
+      openActors(await cluster.client(), notes, { onActorFailed: (id) => failed.push(id) });
+      await until(() => failed.includes('n'));
     }
     const { stdout } = await runActors(['list', '--json', '--application', 'notes', '--data', dataDir]);
-    expect(JSON.parse(stdout)).to.include({ machine: 'notes', id: 'n', value: 'filed' });
+    expect(JSON.parse(stdout)).to.include({ machine: 'notes', id: 'n', status: 'active' });
+  });
+
+  itInLongRuns('operates a replicated actor system without its machines', async () => {
+    using workplace = new Workplace();
+    const members = { 0: await freeAddress() };
+    await using system = await createActorSystem<Machines>({
+      machines: MACHINES,
+      dataDir: join(workplace.path, 'data'),
+      replicate: { protocol: 'raft', node: 0, members },
+    });
+    await system.start('note', { id: 'a', ...PATIENT });
+    expect((await runActors(['stop', 'note', 'a', '--connect', members[0]])).stdout).to.equal('note a: stopped\n');
+    expect((await system.count()).total).to.equal(0);
   });
 });

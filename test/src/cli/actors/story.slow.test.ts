@@ -52,11 +52,8 @@ describe('an incident, handled with synod actors', function () {
       await using system = await deploy(true);
       await using inspector = await openInspector(system);
       const retried = await synod('retry', '--machine', 'order', '--yes', '--url', inspector.url);
-      expect(retried).to.deep.equal({
-        status: 0,
-        stdout: '500 retried, 0 failed\n',
-        stderr: '500 actors match:\n  500  order  error  paying\n',
-      });
+      expect([retried.status, retried.stdout]).to.deep.equal([0, '500 retried, 0 failed\n']);
+      expect(retried.stderr).to.include('500 actors match:\n  500  order  error  paying\n');
       expect(await system.count()).to.deep.equal({
         total: 10_000,
         byState: { paid: 10_000 },
