@@ -3,6 +3,7 @@ import { uniqueName } from '../../../machines/actor-system/operations.ts';
 import type { ActorStatus } from '../../../machines/actor-system/summary.ts';
 import { forEachActor } from '../../actor-system/operating/for-each-actor.ts';
 import type { ActorFilter } from '../../actor-system/operating/types.ts';
+import { describeActor } from '../../actor-system/outcomes.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import type { ActorName, Operator } from '../../tools/inspector/api/operator.ts';
 import { type ApiError, apiErrorOf } from '../../tools/inspector/api/routes.ts';
@@ -11,7 +12,7 @@ import { noteNoMatch } from './read-commands.ts';
 import type { Run } from './subcommand.ts';
 import { aligned } from './table.ts';
 import { confirm, note, print, printJson } from './terminal.ts';
-import { actorsText, actorText, nameText, stateText } from './wording.ts';
+import { actorsText, nameText, stateText } from './wording.ts';
 
 const GROUPS_SHOWN = 10;
 const FAILURES_SHOWN = 20;
@@ -136,8 +137,9 @@ async function* stillMatching(
 }
 
 function failureLines(failures: readonly Failure[], count: number): string[] {
-  const lines = failures.map(
-    ({ error, ...actor }) => `${actorText(actor)}: ${error.message} (${error.code})`,
-  );
+  const lines = failures.map(({ machine, id, error: { code, message } }) => {
+    const name = describeActor([machine, id]);
+    return `${message.startsWith(name) ? '' : `${name}: `}${message} (${code})`;
+  });
   return count > lines.length ? [...lines, `and ${count - lines.length} more; --json prints all`] : lines;
 }
