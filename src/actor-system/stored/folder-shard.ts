@@ -77,7 +77,9 @@ export class FolderShard implements InquiredShard {
         return describeRecord(record, {
           summary: this.#isIndexed ? this.#records.summary(key) : undefined,
           isStranded: this.#records.strandedIn(key) !== undefined,
-          mailboxDepth: new MailboxEntries(journal).recovered.get(uniqueName(key))?.sequences.length ?? mailboxDepthInFormat4(journal, key),
+          mailboxDepth:
+            new MailboxEntries(journal).recovered.get(uniqueName(key))?.sequences.length ??
+            mailboxDepthInFormat4(journal, key),
           nowMs,
         });
       },

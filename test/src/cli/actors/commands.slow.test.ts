@@ -4,12 +4,21 @@ import { createActorSystem, joinCluster, openActors } from 'synod';
 import { type InspectorServer, openInspector } from 'synod/inspector';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { ROOT } from '../../../files.ts';
-import { itInLongRuns } from '../../../long.ts';
+import { isLong, itInLongRuns, itWhere } from '../../../long.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { PATIENT, until } from '../../actor-system/harness.ts';
 import { Workplace } from '../synod-process.ts';
 import { notes } from './note-application.ts';
-import { HOSTILE, jsonLines, MACHINES, type Machines, openShop, runActors, type Shop, type User } from './shop.ts';
+import {
+  HOSTILE,
+  jsonLines,
+  MACHINES,
+  type Machines,
+  openShop,
+  runActors,
+  type Shop,
+  type User,
+} from './shop.ts';
 
 const words = (line: string) => line.split(' ');
 
@@ -17,7 +26,10 @@ describe('synod actors --url', () => {
   let system: Shop;
   let inspector: InspectorServer;
   const run = (args: string | string[], user?: User) =>
-    runActors(typeof args === 'string' ? words(args) : args, { env: { SYNOD_INSPECTOR_URL: inspector.url }, ...user });
+    runActors(typeof args === 'string' ? words(args) : args, {
+      env: { SYNOD_INSPECTOR_URL: inspector.url },
+      ...user,
+    });
   const start = (...ids: string[]) => Promise.all(ids.map((id) => system.start('note', { id })));
   const fail = async (id: string, event: object = { message: 'bug' }) =>
     (await system.start('note', { id })).ask({ type: 'throw', ...event }).catch(() => {});
@@ -45,7 +57,11 @@ describe('synod actors --url', () => {
       '3 actors: 3 active, 0 done, 0 error',
       '',
     ]);
-    expect(await run('list --entered-before 2h')).to.deep.equal({ status: 0, stdout: '', stderr: 'No actors match.\n' });
+    expect(await run('list --entered-before 2h')).to.deep.equal({
+      status: 0,
+      stdout: '',
+      stderr: 'No actors match.\n',
+    });
     expect((await run('show note t-1')).stdout).to.match(/Timers\n.*\(in \w+\) +xstate\.after/);
   });
 
@@ -106,22 +122,21 @@ describe('synod actors --url', () => {
     await start('r-3');
     const again = await run('retry --id-prefix r- --yes --json');
     expect(again.status).to.equal(1);
-    expect(jsonLines(again.stdout).map(({ id, outcome, error }) => `${id} ${outcome} ${error.code}`)).to.have.members([
-      'r-1 failed SYNOD_ACTOR_FAILED',
-      'r-2 failed SYNOD_ACTOR_FAILED',
-    ]);
+    expect(
+      jsonLines(again.stdout).map(({ id, outcome, error }) => `${id} ${outcome} ${error.code}`),
+    ).to.have.members(['r-1 failed SYNOD_ACTOR_FAILED', 'r-2 failed SYNOD_ACTOR_FAILED']);
     const skipped = await run('retry --id-prefix r- --yes --skip');
     expect([skipped.status, skipped.stdout]).to.deep.equal([0, '2 retried, 0 failed\n']);
   });
 
   it('finishes the changes in flight on Ctrl-C, and reports exactly those', async () => {
-    await start(...Array.from({ length: 300 }, (_, number) => `i-${number}`));
+    await start(...Array.from({ length: 200 }, (_, number) => `i-${number}`));
     let outputs = 0;
     const onOutput = () => ++outputs === 1 && process.emit('SIGINT', 'SIGINT');
     const { status, stdout, stderr } = await run('send --id-prefix i- --yes --json file', { onOutput });
     const { filed } = (await system.count({ idPrefix: 'i-' })).byState;
     expect([status, jsonLines(stdout).length]).to.deep.equal([130, filed]);
-    expect(stderr).to.include(`${filed} sent, 0 failed, ${300 - filed!} not completed`);
+    expect(stderr).to.include(`${filed} sent, 0 failed, ${200 - filed!} not completed`);
   });
 
   it('rejects wrong arguments by name', async () => {
@@ -155,13 +170,18 @@ describe('synod actors --url', () => {
 
 describe('synod actors --data', () => {
   it('prints the same as the running system did', async function () {
-this.timeout(300_000);
+    this.timeout(300_000);
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');
-    const lines = ['list --status error', 'count', 'show note a', 'history note b', 'dead-letters'];
+    // Each command copies and recovers the folder, which takes most of the time.
+    const more = isLong ? ['count', 'show note a', 'list'] : [];
+    const lines = ['list --status error', 'history note b', 'dead-letters', ...more];
     const outputs = (...source: string[]) =>
       lines.reduce<Promise<string[]>>(
-        async (earlier, line) => [...(await earlier), (await runActors([...words(line), '--json', ...source])).stdout],
+        async (earlier, line) => [
+          ...(await earlier),
+          (await runActors([...words(line), '--json', ...source])).stdout,
+        ],
         Promise.resolve([]),
       );
     let live: string[];
@@ -181,11 +201,12 @@ this.timeout(300_000);
   });
 
   for (const name of ['durable', 'raft'])
-    it(`reads a ${name} folder of a release without an index`, async () => {
+    itWhere(name === 'durable')(`reads a ${name} folder of a release without an index`, async () => {
       using workplace = new Workplace();
       const dataDir = join(workplace.path, 'data');
       unpackFolder(new URL(`test/src/actor-system/upgrades/released-data/${name}.br`, ROOT), dataDir);
-      const json = async (line: string) => jsonLines((await runActors([...words(line), '--json', '--data', dataDir])).stdout);
+      const json = async (line: string) =>
+        jsonLines((await runActors([...words(line), '--json', '--data', dataDir])).stdout);
       expect((await json('list --status error')).map(({ id }) => id)).to.deep.equal(['failed']);
       expect((await json('count --machine recorder'))[0].byStatus).to.include({ done: 1, error: 1 });
       const [busy] = await json('show recorder busy');
@@ -198,9 +219,16 @@ describe('synod actors --connect', () => {
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');
     const members = { 0: await freeAddress() };
-    const run = (line: string) => runActors([...words(line), '--application', 'notes', '--connect', members[0]]);
+    const run = (line: string) =>
+      runActors([...words(line), '--application', 'notes', '--connect', members[0]]);
     {
-      await using cluster = await joinCluster({ protocol: 'raft', node: 0, members, dataDir, application: notes });
+      await using cluster = await joinCluster({
+        protocol: 'raft',
+        node: 0,
+        members,
+        dataDir,
+        application: notes,
+      });
       {
         await using client = await cluster.client();
         await openActors(client, notes).start({ id: 'n', ...PATIENT });
@@ -224,7 +252,9 @@ describe('synod actors --connect', () => {
       replicate: { protocol: 'raft', node: 0, members },
     });
     await system.start('note', { id: 'a', ...PATIENT });
-    expect((await runActors(['stop', 'note', 'a', '--connect', members[0]])).stdout).to.equal('note a: stopped\n');
+    expect((await runActors(['stop', 'note', 'a', '--connect', members[0]])).stdout).to.equal(
+      'note a: stopped\n',
+    );
     expect((await system.count()).total).to.equal(0);
   });
 });

@@ -28,7 +28,10 @@ export interface User {
 }
 
 /** Runs `synod actors` in this process. */
-export async function runActors(args: readonly string[], { answer, onOutput, env = {} }: User = {}): Promise<Ended> {
+export async function runActors(
+  args: readonly string[],
+  { answer, onOutput, env = {} }: User = {},
+): Promise<Ended> {
   const ended = { status: 0, stdout: '', stderr: '' };
   const stdin = Object.assign(new PassThrough(), { isTTY: answer !== undefined });
   const output = (name: 'stdout' | 'stderr') =>

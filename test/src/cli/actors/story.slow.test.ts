@@ -43,7 +43,9 @@ describe('an incident, handled with synod actors', function () {
       const failed = jsonLines(listed.stdout).map(({ id }) => id);
       expect(failed.toSorted()).to.deep.equal(IDS.filter(hasCoupon).sort());
       const history = await synod('history', 'order', failed[0], '--url', inspector.url);
-      expect(history.stdout).to.match(/xstate\.done\.actor\.charge +paying +TypeError: unknown coupon SPRING\n$/);
+      expect(history.stdout).to.match(
+        /xstate\.done\.actor\.charge +paying +TypeError: unknown coupon SPRING\n$/,
+      );
       const shown = await synod('show', 'order', failed[0], '--url', inspector.url);
       expect(shown.stdout).to.match(/TypeError: unknown coupon SPRING\n +at .*shop-machines/);
     }

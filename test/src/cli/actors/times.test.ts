@@ -5,7 +5,9 @@ import { ageText, clockText } from '../../../../src/cli/actors/wording.ts';
 describe('times in synod actors', () => {
   it('accepts durations, dates with a zone, and the local times that tables show', () => {
     const now = 1_800_000_000_000;
-    expect(['500ms', '1.5m', '1d12h'].map((text) => now - timeIn(text, now))).to.deep.equal([500, 90_000, 129_600_000]);
+    expect(['500ms', '1.5m', '1d12h'].map((text) => now - timeIn(text, now))).to.deep.equal([
+      500, 90_000, 129_600_000,
+    ]);
     expect(timeIn('2026-01-31T12:00Z', now)).to.equal(Date.UTC(2026, 0, 31, 12));
     expect(timeIn('2026-01-31', now)).to.equal(new Date(2026, 0, 31).getTime());
     expect(timeIn(clockText(now), 0)).to.equal(now);

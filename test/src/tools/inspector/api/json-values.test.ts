@@ -5,12 +5,18 @@ import { fromJson, toJson } from '../../../../../src/tools/inspector/api/json-va
 describe('the JSON form of values', () => {
   it('converts values that JSON lacks in both directions', () => {
     for (const [value, json] of [
-      [[undefined, Number.NaN, -0], [{ $undefined: true }, { $number: 'NaN' }, { $number: '-0' }]],
+      [
+        [undefined, Number.NaN, -0],
+        [{ $undefined: true }, { $number: 'NaN' }, { $number: '-0' }],
+      ],
       [new Map([[1n, new Set(['a'])]]), { $map: [[{ $bigint: '1' }, { $set: ['a'] }]] }],
       [new Date(0), { $date: '1970-01-01T00:00:00.000Z' }],
       [Buffer.of(1, 2, 3), { $bytes: 'AQID' }],
       [new RemoteActor('order', 'a'), { $actor: { machine: 'order', id: 'a', path: [] } }],
-      [{ $date: 1, $$: 2, $: 3 }, { $$date: 1, $$$: 2, $$: 3 }],
+      [
+        { $date: 1, $$: 2, $: 3 },
+        { $$date: 1, $$$: 2, $$: 3 },
+      ],
       [JSON.parse('{"__proto__":{"a":1}}'), JSON.parse('{"__proto__":{"a":1}}')],
     ]) {
       expect(toJson(value)).to.deep.equal(json);
@@ -41,7 +47,9 @@ describe('the JSON form of values', () => {
     for (let level = 0; level < 60; level++) shared = [shared, shared];
     for (let level = 0; level < 100_000; level++) deep = [deep];
     for (const value of [shared, deep, new Array(1e9), Buffer.alloc(1e5)])
-      expect(JSON.stringify(toJson(value, 1000))).to.include('$truncated').and.have.length.below(3000);
+      expect(JSON.stringify(toJson(value, 1000)))
+        .to.include('$truncated')
+        .and.have.length.below(3000);
   });
 
   it('rejects malformed and unknown tags with their path', () => {

@@ -13,7 +13,11 @@ import { HOSTILE, jsonLines, openShop, type Shop } from '../../../cli/actors/sho
 
 const TOKEN = 'a-token_of-sufficient-length-0123';
 
-async function respond(url: string, body?: unknown, headers: Record<string, string> = {}): Promise<IncomingMessage> {
+async function respond(
+  url: string,
+  body?: unknown,
+  headers: Record<string, string> = {},
+): Promise<IncomingMessage> {
   const sent = request(url, { headers, method: body === undefined ? 'GET' : 'POST' });
   sent.end(typeof body === 'string' ? body : JSON.stringify(body));
   return (await once(sent, 'response'))[0];
@@ -44,9 +48,14 @@ describe('the HTTP API', () => {
       const query = new URLSearchParams(name);
       await call('send', { ...name, event: { type: 'set', value: { $bigint: '7' } } });
       expect((await actor.getSnapshot()).context.value).to.equal(7n);
-      expect((await call(`show?${query}`)).body).to.deep.include({ id, context: { value: { $bigint: '7' } } });
+      expect((await call(`show?${query}`)).body).to.deep.include({
+        id,
+        context: { value: { $bigint: '7' } },
+      });
       expect((await call(`history?${query}`)).lines.at(-1).event).to.deep.equal({ type: 'set' });
-      expect([(await call('stop', name)).status, (await call(`show?${query}`)).status]).to.deep.equal([200, 404]);
+      expect([(await call('stop', name)).status, (await call(`show?${query}`)).status]).to.deep.equal([
+        200, 404,
+      ]);
     }
   });
 
@@ -63,10 +72,16 @@ describe('the HTTP API', () => {
     expect((await call('count?status=error')).body.groups).to.deep.equal([
       { machine: 'note', status: 'error', value: { open: 'draft' }, count: 1 },
     ]);
-    expect((await call('dead-letters?id=r')).body).to.deep.include({ event: { type: 'throw', message: 'bug' } });
+    expect((await call('dead-letters?id=r')).body).to.deep.include({
+      event: { type: 'throw', message: 'bug' },
+    });
     const { body } = await call('retry-all', { filter: {} });
     expect([body.failed, body.failures[0].id]).to.deep.equal([1, 'r']);
-    expect((await call('retry-all', { filter: {}, skip: true })).body).to.deep.equal({ retried: 1, failed: 0, failures: [] });
+    expect((await call('retry-all', { filter: {}, skip: true })).body).to.deep.equal({
+      retried: 1,
+      failed: 0,
+      failures: [],
+    });
   });
 
   it('responds to a bad request with a status, a code and the name of the argument', async () => {
@@ -90,7 +105,10 @@ describe('the HTTP API', () => {
     ] as const) {
       const response = await call(target, body);
       const { code, message } = response.body.error;
-      expect([response.status, `${code} ${message}`.slice(0, start.length)], target).to.deep.equal([status, start]);
+      expect([response.status, `${code} ${message}`.slice(0, start.length)], target).to.deep.equal([
+        status,
+        start,
+      ]);
     }
   });
 
@@ -106,7 +124,9 @@ describe('the HTTP API', () => {
     ] as const)
       expect((await call('/api/count', undefined, headers)).status).to.equal(status);
     const { message } = await errorOf(openInspector(system, { token: 'short-secret' }));
-    expect(message).to.match(/^token: /).and.not.include('short-secret');
+    expect(message)
+      .to.match(/^token: /)
+      .and.not.include('short-secret');
   });
 
   it("rejects all changes with readOnly, including the page's orders", async () => {
@@ -115,14 +135,20 @@ describe('the HTTP API', () => {
       const { status, body } = await call(`${readOnly.url}api/${name}`, {});
       expect([status, body.error.code]).to.deep.equal([403, 'SYNOD_READ_ONLY']);
     }
-    expect((await respond(`${readOnly.url}order`, { do: 'crash', node: '0' })).resume().statusCode).to.equal(403);
+    expect((await respond(`${readOnly.url}order`, { do: 'crash', node: '0' })).resume().statusCode).to.equal(
+      403,
+    );
     expect((await call(`${readOnly.url}api/count`)).status).to.equal(200);
   });
 });
 
 describe('a listing over HTTP', () => {
   const serve = (list: () => AsyncGenerator<object>) =>
-    Server.open({ async [Symbol.asyncDispose]() {} } as never, {}, new ApiRoutes({ reader: { list } } as never));
+    Server.open(
+      { async [Symbol.asyncDispose]() {} } as never,
+      {},
+      new ApiRoutes({ reader: { list } } as never),
+    );
 
   it('is streamed, and ends when the client stops reading', async () => {
     let isEnded = false;
