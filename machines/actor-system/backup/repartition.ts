@@ -124,7 +124,7 @@ export class Repartition {
     }
   }
 
-  /** Keeps all dead letters, and the failures that the application has not been told of. */
+  /** Keeps all dead letters, and the failures that no client has reported yet. */
   #addNotices(): void {
     const reported: Notice[] = [];
     const unreported: Notice[] = [];

@@ -20,7 +20,7 @@ import {
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { moduleBeside } from '../../../files.ts';
-import { itInLongRuns } from '../../../long.ts';
+import { itWhere } from '../../../long.ts';
 import { all, errorOf } from '../operating/systems.ts';
 import { PLAYERS, player } from './machines.ts';
 
@@ -180,13 +180,11 @@ async function checkSeed(seed: number): Promise<void> {
 }
 
 describe('a backup of several threads', () => {
-  for (const seed of [1, 4])
-    it(`delivers every event exactly once after a restore to another shape: seed ${seed}`, () =>
-      checkSeed(seed));
-
-  itInLongRuns('delivers every event exactly once after a restore, for many seeds', async () => {
-    for (let seed = 1; seed <= 40; seed++) await checkSeed(seed);
-  });
+  for (let seed = 1; seed <= 40; seed++)
+    itWhere(seed === 1 || seed === 4)(
+      `delivers every event exactly once after a restore to another shape: seed ${seed}`,
+      () => checkSeed(seed),
+    );
 
   it('loses or repeats events if the threads come from different cuts', async () => {
     await using game = new Game(1);

@@ -1,5 +1,7 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import {
   type ActorSystem,
@@ -10,7 +12,7 @@ import {
   restoreBackup,
 } from 'synod';
 import { backUpFolder } from '../../../../src/actor-system/backup/back-up-folder.ts';
-import { moduleBeside } from '../../../files.ts';
+import { moduleBeside, ROOT } from '../../../files.ts';
 import { itInLongRuns } from '../../../long.ts';
 import { codeOf, linesOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
 import { all } from '../operating/systems.ts';
@@ -124,6 +126,22 @@ describe('moving an actor system with a backup', () => {
     }
     expect((await rejectionOf(restoreBackup({ file, dataDir, threads: 1 }))).message).to.include('"kv"');
     expect(existsSync(dataDir)).to.equal(false);
+  });
+
+  itInLongRuns('changes the number of threads of a closed folder on the command line', async () => {
+    const [source, file, dataDir] = [newPath(), newPath(), newPath()];
+    {
+      await using system = await createActorSystem<Machines>({ ...COMMON, dataDir: source, threads: 1 });
+      for (const id of ['a', 'b', 'c']) await system.start('bank', { id });
+    }
+    const main = fileURLToPath(new URL('dist/src/cli/main.js', ROOT));
+    const synod = (...args: string[]): string =>
+      execFileSync(process.execPath, [main, ...args], { encoding: 'utf8' });
+    synod('backup', file, '--data', source);
+    expect(synod('restore', file, '--data', dataDir, '--threads', '2')).to.include('threads: 2');
+    await using system = await createActorSystem<Machines>({ ...COMMON, dataDir, threads: 2 });
+    for (const id of ['a', 'b', 'c'])
+      expect((await system.get('bank', id).getSnapshot()).value).to.equal('closed');
   });
 
   itInLongRuns('keeps the previous file if the system closes during a backup', async () => {
