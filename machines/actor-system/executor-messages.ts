@@ -1,5 +1,5 @@
 import type { WorkerEnd } from '../../actors/core/worker.ts';
-import type { Sample } from './measurements.ts';
+import type { Total } from './measurements.ts';
 import type { ActorKey, InputOperation, MachineOperation, Operation } from './operations.ts';
 import type { StateText } from './summary.ts';
 import type { TraceContext } from './trace-context.ts';
@@ -145,7 +145,8 @@ export type Report =
   | readonly [kind: 'machines', machines: readonly MachineSummary[]]
   /** A snapshot has a version that is older than the history of its machine. */
   | readonly [kind: 'earlierVersion', machine: string, version: string | undefined]
-  | readonly [kind: 'samples', samples: readonly Sample[]]
+  /** What the executor has counted since its last frame. */
+  | readonly [kind: 'totals', totals: readonly Total[]]
   | readonly [kind: 'drained'];
 
 export type ReportFrame = readonly [run: number, reports: readonly Report[]];

@@ -13,11 +13,6 @@ export const RETRY_KINDS = ['operator', 'restart', 'attempt'] as const;
 
 export type RetryKind = (typeof RETRY_KINDS)[number];
 
-/** An observation that only an executor can make. */
-export type Sample =
-  | readonly [kind: HistogramName, machine: string, ms: number]
-  | readonly [kind: Exclude<RetryKind, 'restart'>, machine: string];
-
 export type TotalName = 'events' | 'failures' | 'deadLetters' | RetryKind | HistogramName;
 
 /**
@@ -43,9 +38,16 @@ export class Totals {
   readonly #values = new Map<TotalName, Map<string, number[]>>();
 
   get all(): Total[] {
-    return [...this.#values].flatMap(([name, byLabel]) =>
-      Array.from(byLabel, ([label, values]): Total => [name, label, [...values]]),
-    );
+    const all: Total[] = [];
+    for (const [name, byLabel] of this.#values) for (const [label, values] of byLabel) all.push([name, label, values.slice()]);
+    return all;
+  }
+
+  /** Returns all totals, and starts again from 0. */
+  take(): Total[] {
+    const { all } = this;
+    this.#values.clear();
+    return all;
   }
 
   /** Returns the values of a total by label. */

@@ -8,7 +8,7 @@ import { checkMigrations } from '../check-migrations.ts';
 import { UncaughtError } from '../errors.ts';
 import { ADAPTING, type Report, type ReportFrame, type Task, type TaskFrame } from '../executor-messages.ts';
 import type { UserCode } from '../machines-module.ts';
-import type { Sample } from '../measurements.ts';
+import { Totals } from '../measurements.ts';
 import type { ActorKey, ChildPath } from '../operations.ts';
 import { Queue } from '../queue.ts';
 import { noResponseTo, requesterOf } from '../responses.ts';
@@ -54,6 +54,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly logic: LogicLocator;
   readonly data: UserData;
   readonly versions: DeployedVersions;
+  readonly totals: Totals = new Totals();
   readonly tracing: ExecutorTracing;
   readonly isDurable: boolean;
   readonly alarm: Alarm;
@@ -68,8 +69,6 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Activations whose promises are held back until the journal is durable up to `sequence`. */
   readonly #held = new Queue<{ readonly activation: Activation; readonly sequence: number }>();
   #reports: Report[] = [];
-  /** Observations for the metrics. They are posted with the next reports. */
-  readonly #samples: Sample[] = [];
   /**
    * Buffers the events sent during a step. They must reach the shard together with the step's result, or they
    * could be sent twice.
@@ -149,10 +148,6 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#schedule();
   }
 
-  sample(sample: Sample): void {
-    this.#samples.push(sample);
-  }
-
   /**
    * Reports an outgoing event to the shard.
    * @throws TypeError if the value is not an event, since it would make the receiver fail.
@@ -207,7 +202,8 @@ export class Executor implements WorkerProgram, ActivationHost {
 
   #post(): void {
     if (this.#reports.length === 0) return;
-    if (this.#samples.length > 0) this.#reports.push(['samples', this.#samples.splice(0)]);
+    const totals = this.totals.take();
+    if (totals.length > 0) this.#reports.push(['totals', totals]);
     this.#context.post(pack([this.#run, this.#reports] satisfies ReportFrame));
     this.#reports = [];
   }
@@ -227,7 +223,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#activations.delete(load.previous ?? 0);
       const activation = new Activation(number, load, this);
       this.#activations.set(number, activation);
-      if (load.retry !== undefined) this.sample(['operator', load.key[0]]);
+      if (load.retry !== undefined) this.totals.increment('operator', load.key[0]);
       return this.#inStep(activation, 0, [], () => {
         activation.load(load, previous);
         return true;

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../actors/core/world.ts';
-import type { Sample } from '../measurements.ts';
+import type { Totals } from '../measurements.ts';
 import type { ActorKey } from '../operations.ts';
 import { isLastResult } from '../retry/attempt.ts';
 import { ATTEMPT_ENDED } from '../retry/attempt-host.ts';
@@ -8,7 +8,7 @@ import type { Input, Instance } from './instance.ts';
 export interface MonitorHost {
   readonly clock: Pick<Clock, 'now'>;
   readonly timeMs: () => number;
-  sample(sample: Sample): void;
+  readonly totals: Totals;
 }
 
 /** Measures the steps of an activation. */
@@ -28,7 +28,7 @@ export class StepMonitor {
   begin(delivery: Input | { readonly input: unknown }, instance: Instance | undefined): void {
     const dueMs = 'timer' in delivery ? instance?.dueMsOf(delivery.timer) : undefined;
     if (dueMs !== undefined)
-      this.#host.sample(['lateness', this.#machine, Math.max(0, this.#host.timeMs() - dueMs)]);
+      this.#host.totals.observe('lateness', this.#machine, Math.max(0, this.#host.timeMs() - dueMs));
     this.#spentMs = 0;
     this.resume();
   }
@@ -48,12 +48,12 @@ export class StepMonitor {
 
   end(): void {
     if (this.#sinceMs === undefined) return;
-    this.#host.sample(['processing', this.#machine, this.#spentMs + this.#host.clock.now() - this.#sinceMs]);
+    this.#host.totals.observe('processing', this.#machine, this.#spentMs + this.#host.clock.now() - this.#sinceMs);
     this.#sinceMs = undefined;
   }
 
   noteArrived(input: Input): void {
     if ('event' in input && input.event.type === ATTEMPT_ENDED && !isLastResult(input.event))
-      this.#host.sample(['attempt', this.#machine]);
+      this.#host.totals.increment('attempt', this.#machine);
   }
 }

@@ -1,4 +1,4 @@
-import { type Measurement, type Sample, Totals } from '../measurements.ts';
+import { type Measurement, type Total, Totals } from '../measurements.ts';
 import type { Directory } from './directory.ts';
 import type { Executors } from './executors.ts';
 import type { MailboxEntries } from './mailbox-entries.ts';
@@ -26,11 +26,9 @@ export class ShardMetrics {
     if (willRestart) this.#totals.increment('restart', machine);
   }
 
-  noteSamples(samples: readonly Sample[]): void {
-    for (const sample of samples) {
-      if (sample.length === 3) this.#totals.observe(...sample);
-      else this.#totals.increment(...sample);
-    }
+  /** Adds what an executor has counted. */
+  add(totals: readonly Total[]): void {
+    for (const total of totals) this.#totals.add(total);
   }
 
   measure({ directory, entries, executors, notices, timeMs }: MeasuredParts): Omit<Measurement, 'groups'> {

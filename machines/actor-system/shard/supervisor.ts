@@ -67,8 +67,8 @@ export class Supervisor {
       case 'warning':
         warn(new SynodError(report[1], report[2]));
         return;
-      case 'samples':
-        this.#parts.metrics.noteSamples(report[1]);
+      case 'totals':
+        this.#parts.metrics.add(report[1]);
         return;
       case 'arrived':
         this.#addInput(report[3], report[1], report[2]);
