@@ -39,7 +39,8 @@ export class Totals {
 
   get all(): Total[] {
     const all: Total[] = [];
-    for (const [name, byLabel] of this.#values) for (const [label, values] of byLabel) all.push([name, label, values.slice()]);
+    for (const [name, byLabel] of this.#values)
+      for (const [label, values] of byLabel) all.push([name, label, values.slice()]);
     return all;
   }
 

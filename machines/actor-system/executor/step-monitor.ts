@@ -48,7 +48,11 @@ export class StepMonitor {
 
   end(): void {
     if (this.#sinceMs === undefined) return;
-    this.#host.totals.observe('processing', this.#machine, this.#spentMs + this.#host.clock.now() - this.#sinceMs);
+    this.#host.totals.observe(
+      'processing',
+      this.#machine,
+      this.#spentMs + this.#host.clock.now() - this.#sinceMs,
+    );
     this.#sinceMs = undefined;
   }
 

@@ -76,6 +76,8 @@ describeEachSystem('tracing', (open) => {
       'repair > order bug',
       'repair > order bug',
     ]);
+    await sdk.inSpan('skip', () => order.retry({ skip: true }));
+    expect(sdk.paths).to.include('skip > order synod.retry');
   });
 
   it('passes on an unsampled context without recording, and keeps untraced events out of traces', async () => {
