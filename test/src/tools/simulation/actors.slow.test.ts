@@ -3,14 +3,19 @@ import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';
 
-const SEEDS = isLong ? 500 : 30;
+/** An action rarely runs twice, so the short run includes a seed in which one does. */
+const REPEATS_AN_ACTION = 32;
+const SEEDS = new Set([
+  ...Array.from({ length: isLong ? 500 : 30 }, (_, index) => index + 1),
+  REPEATS_AN_ACTION,
+]);
 
 describe('simulated actor systems', function () {
   this.timeout(isLong ? 3_600_000 : 300_000);
 
-  it(`violate no invariant in ${SEEDS} seeds, and reach every counted situation`, async () => {
+  it(`violate no invariant in ${SEEDS.size} seeds, and reach every counted situation`, async () => {
     const totals: Record<string, number> = { durable: 0, raft: 0, paxos: 0 };
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const { counts } = await experiment({ protocol: actors, seed }).catch((cause: unknown) => {
         throw new Error(`seed ${seed}: ${cause}`, { cause });
       });
