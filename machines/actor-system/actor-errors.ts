@@ -30,7 +30,7 @@ export class ActorFailedError extends SynodError {
   constructor(actor: string, cause: unknown) {
     super(
       'SYNOD_ACTOR_FAILED',
-      `${actor} has failed: ${describeFailure(cause)}. Fix the machine; \`supervision\` determines whether the actor restarts`,
+      `${actor} has failed: ${describeFailure(cause)}. Fix the machine, and call retry() unless \`supervision\` restarts the actor`,
       { cause },
     );
     this.detail = stackOf(cause);

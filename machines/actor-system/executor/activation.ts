@@ -192,6 +192,7 @@ export class Activation implements InstanceOptions {
     }
     this.#observations = undefined;
     this.#monitor.cancel();
+    this.#instance?.endStep();
     this.#host.report(['skipped', this.number]);
     return false;
   }

@@ -49,7 +49,10 @@ export function forRetry<Saved extends SavedInstance>(
   if (!child) return base;
   // `withRetry` receives its own result, so it has to stay active.
   const changes = isAttempt && !isSkipping ? { hasResult: true } : { status: 'done' };
-  return { ...base, snapshot: withChanges(base.snapshot as SavedMachine, child, changes) };
+  const snapshot = withChanges(base.snapshot as SavedMachine, child, changes);
+  if (!isSkipping) return { ...base, snapshot };
+  // A promise that ran again after a crash may have a second outcome in the mailbox, which names it by number.
+  return { ...base, snapshot, children: base.children?.filter(([, number]) => number !== source) };
 }
 
 function withChanges(saved: SavedMachine, [name, ...rest]: readonly string[], changes: object): SavedMachine {
