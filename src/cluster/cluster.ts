@@ -8,6 +8,7 @@ import {
   abortSignal,
   checkOption,
   checkOptions,
+  milliseconds,
   optionsOf,
   required,
   text,
@@ -26,8 +27,9 @@ import {
   TimeoutError,
   UnsupportedError,
 } from '../errors.ts';
-import { backUp } from './backup/back-up.ts';
+import { type BackupLimits, backUp } from './backup/back-up.ts';
 import type { BackupDescription } from './backup/backup-file.ts';
+import { checkTarget } from './backup/backup-target.ts';
 import {
   type ClusterStatus,
   differencesIn,
@@ -289,19 +291,28 @@ export class Cluster extends NodeGroup {
    * Writes a backup of all data to a file while the cluster keeps running. The backup reflects a single log
    * position, and includes every operation that was acknowledged before this call. An existing file is
    * replaced only when the backup is complete. Use `restoreBackup` to create a new cluster from the file.
+   * @throws BadOptionError if `file` is not a usable path, or is among a data folder's own files.
    * @throws TimeoutError or NoQuorumError if the nodes do not respond, or a disk error if the file cannot be
    * written.
    * @example
    * const { position } = await cluster.backUp('monday.backup');
    */
-  backUp(file: string, options?: { readonly signal?: AbortSignal | undefined }): Promise<BackupDescription> {
+  backUp(file: string, options?: BackupLimits): Promise<BackupDescription> {
     return this.calls.run('the backup', async () => {
       checkOption(required(text), file, 'file');
-      checkOptions(optionsOf<{ signal?: AbortSignal }>({ signal: abortSignal }), options);
+      checkOptions(
+        optionsOf<BackupLimits>({
+          signal: abortSignal,
+          timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY),
+        }),
+        options,
+      );
+      checkTarget(file);
+      const { signal, timeoutMs } = options ?? {};
       const startMs = this.host.clock.now();
       const time = new Date(timeMs()).toISOString();
       // Opening a session requires a majority, and ensures that the log has a position to back up.
-      await using _ = await this.client();
+      await using _ = await this.client(timeoutMs === undefined ? {} : { timeoutMs });
       const reports = await this.#observe(this.host.nodes);
       const leader = leaderOf(reports)?.node;
       const others = reports.map(({ node }) => node).filter((node) => node !== leader);
@@ -310,7 +321,8 @@ export class Cluster extends NodeGroup {
         protocol: this.protocol,
         time,
         source: this.host.roster,
-        ...(options?.signal && { signal: options.signal }),
+        signal,
+        timeoutMs,
       });
       if (backup === undefined) throw this.#unanswered('the backup', this.host.clock.now() - startMs);
       return backup;

@@ -1,6 +1,6 @@
 import type { AnyActorRef, StateValue } from 'xstate';
 import type { ActorKey } from '../operations.ts';
-import { ATTEMPT_ENDED } from '../retry/attempt-host.ts';
+import { ATTEMPT_ENDED, type AttemptTrace } from '../retry/attempt-host.ts';
 import type { TraceContext } from '../trace-context.ts';
 import type { ExecutorTracing } from '../tracing/executor-tracing.ts';
 import type { ActorSpan } from '../tracing/types.ts';
@@ -110,11 +110,23 @@ export class ActivationTracer {
     const start = child.start.bind(child);
     child.start = () => {
       if (child.getSnapshot().status === 'active') invocation.span ??= this.#startInvocation(child, cause);
-      return this.inChild(child, start);
+      return this.#inChild(child, start);
     };
   }
 
-  inChild<Result>(child: AnyActorRef, code: () => Result): Result {
+  /** An attempt has its own span, because that of the invocation is exported only after all back-offs. */
+  traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace {
+    const parent = this.#invocations?.get(child)?.span?.context;
+    const span =
+      parent && this.#startChildSpan('attempt', child, parent).setAttribute('synod.attempt', attempt);
+    return {
+      run: (code) => this.#inChild(child, code),
+      fail: (error) => span?.fail(error),
+      end: () => span?.end(),
+    };
+  }
+
+  #inChild<Result>(child: AnyActorRef, code: () => Result): Result {
     return this.#tracing.run(this.#invocations?.get(child)?.span, code);
   }
 
@@ -124,15 +136,19 @@ export class ActivationTracer {
     this.#open = undefined;
   }
 
-  #startInvocation(child: AnyActorRef, cause: TraceContext): ActorSpan {
+  #startChildSpan(verb: 'invoke' | 'attempt', child: AnyActorRef, cause: TraceContext): ActorSpan {
     // XState names inline logic after the state that invokes it.
-    const name = `${this.#key[0]} invoke ${typeof child.src === 'string' ? child.src : 'child'}`;
-    const span = this.#tracing.startSpan(
+    const name = `${this.#key[0]} ${verb} ${typeof child.src === 'string' ? child.src : 'child'}`;
+    return this.#tracing.startSpan(
       name,
       'internal',
       cause,
       this.#with({ 'synod.invocation.id': String(child.id) }),
     );
+  }
+
+  #startInvocation(child: AnyActorRef, cause: TraceContext): ActorSpan {
+    const span = this.#startChildSpan('invoke', child, cause);
     const end = (status: string): void => {
       this.#open?.delete(span);
       span.setAttribute('synod.invocation.status', status).end();

@@ -14,6 +14,7 @@ import type { UserCode } from '../machines-module.ts';
 import type { ActorKey, InputOperation, MachineOperation } from '../operations.ts';
 import type { Outgoing } from '../remote-actor.ts';
 import { isInvocationPath } from '../responses.ts';
+import type { AttemptTrace } from '../retry/attempt-host.ts';
 import { ATTEMPT_ENDED } from '../retry/attempt-host.ts';
 import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../stored-snapshot.ts';
 import { stateTextOf } from '../summary.ts';
@@ -298,8 +299,8 @@ export class Activation implements InstanceOptions {
     this.#tracer.noteChild(child, number);
   }
 
-  inChild(child: AnyActorRef, code: () => void): void {
-    this.#tracer.inChild(child, code);
+  traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace {
+    return this.#tracer.traceAttempt(child, attempt);
   }
 
   arrived(input: Input): void {

@@ -2,7 +2,7 @@ import type { AnyActor, AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import type { Claim } from '../executor-messages.ts';
 import type { ActorKey } from '../operations.ts';
-import type { AttemptHost } from '../retry/attempt-host.ts';
+import type { AttemptHost, AttemptTrace } from '../retry/attempt-host.ts';
 import { staticPathOf } from './children.ts';
 import type { LogicLocator } from './logic-locator.ts';
 
@@ -11,8 +11,7 @@ export interface InstanceAttemptsOptions {
   readonly logic: LogicLocator;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
-  /** Runs code of a child that no step has caused. */
-  inChild?(child: AnyActorRef, code: () => void): void;
+  traceAttempt?(child: AnyActorRef, attempt: number): AttemptTrace;
 }
 
 /** The operations that the instance performs on its children. */
@@ -63,12 +62,15 @@ export class InstanceAttempts implements AttemptHost {
     this.#children.post(child, event);
   }
 
+  traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace | undefined {
+    return this.#options.traceAttempt?.(child, attempt);
+  }
+
   acquire(child: AnyActorRef, attempt: number, limit: number, start: () => void): Cancel {
     const ticket = `${this.#children.numberOf(child)}.${attempt}`;
-    const options = this.#options;
     this.#requests.set(ticket, {
       claim: [ticket, this.#poolOf(child), limit],
-      start: () => (options.inChild === undefined ? start() : options.inChild(child, start)),
+      start,
     });
     return () => void this.#requests.delete(ticket);
   }

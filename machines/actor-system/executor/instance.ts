@@ -67,7 +67,7 @@ export type Input = {
     }
 );
 
-export interface InstanceOptions extends Pick<InstanceAttemptsOptions, 'inChild'> {
+export interface InstanceOptions extends Pick<InstanceAttemptsOptions, 'traceAttempt'> {
   readonly key: ActorKey;
   /**
    * Distinguishes successive actors with the same id. Empty for actors started in format 4, whose idempotency

@@ -4,6 +4,15 @@ import type { Cancel } from '../../../actors/core/world.ts';
 /** The type of the event that carries the result of an attempt to its actor. It is stored in mailboxes. */
 export const ATTEMPT_ENDED = 'synod.retry.ended';
 
+/** Traces one attempt. */
+export interface AttemptTrace {
+  /** Runs the attempt's code in the context of its invocation, whichever step or permit has started it. */
+  run(code: () => void): void;
+  fail(error: unknown): void;
+  /** Later calls have no effect. */
+  end(): void;
+}
+
 /** The services that `withRetry` needs, which differ between an actor system and plain XState. */
 export interface AttemptHost {
   /** Starts a timer that does not survive a restart. */
@@ -17,6 +26,7 @@ export interface AttemptHost {
   acquire(actor: AnyActorRef, attempt: number, limit: number, start: () => void): Cancel;
   /** Restarts the back-off of a restored actor by calling `schedule`, or ends it by sending `due`. */
   resumeBackOff(actor: AnyActorRef, schedule: () => void, due: EventObject): void;
+  traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
 }
 
 /** The type of the action that inspectors see when an attempt starts. */

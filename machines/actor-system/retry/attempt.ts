@@ -3,7 +3,7 @@ import type { Cancel } from '../../../actors/core/world.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import { describeThrown } from '../thrown.ts';
-import { ATTEMPT_ENDED, ATTEMPT_STARTED, type AttemptHost } from './attempt-host.ts';
+import { ATTEMPT_ENDED, ATTEMPT_STARTED, type AttemptHost, type AttemptTrace } from './attempt-host.ts';
 import type { RetryPolicy } from './policy.ts';
 
 /** The function that was passed to `fromPromise`. */
@@ -61,6 +61,7 @@ export class Attempt {
   #controller: AbortController | undefined;
   #release: Cancel | undefined;
   #cancelTimeout: Cancel | undefined;
+  #trace: AttemptTrace | undefined;
   #hasEnded = false;
   #isDisposed = false;
 
@@ -82,10 +83,18 @@ export class Attempt {
   dispose(): void {
     this.#isDisposed = true;
     if (this.#end()) this.#controller?.abort();
+    this.#trace?.end();
     this.#release?.();
   }
 
   #run(): void {
+    const { host, scope, number } = this.#options;
+    this.#trace = host.traceAttempt?.(scope.self, number);
+    if (this.#trace === undefined) this.#call();
+    else this.#trace.run(() => this.#call());
+  }
+
+  #call(): void {
     const { create, policy, host, scope, input, number } = this.#options;
     const { self, system, emit } = scope;
     const controller = new AbortController();
@@ -115,6 +124,7 @@ export class Attempt {
   /** Calls `retryIf` before the error is stored, because a stored error may lose its class. */
   #fail(error: unknown): void {
     const { policy, number } = this.#options;
+    this.#trace?.fail(error);
     const lastError = describeError(error);
     const giveUp = (error: unknown): void => this.#post({ kind: 'error', lastError, error });
     const decide = (willRetry: boolean): void =>
@@ -131,6 +141,7 @@ export class Attempt {
   }
 
   #post(result: AttemptResult): void {
+    this.#trace?.end();
     // The invocation may have been stopped by an abort listener, or while `retryIf` was deciding.
     if (this.#isDisposed) return;
     const { host, scope, number } = this.#options;

@@ -11,7 +11,7 @@ export interface SpanClock {
 /** The span of a step or an invocation. Calls after `end` have no effect. */
 export interface ActorSpan {
   readonly context: TraceContext;
-  setAttribute(key: string, value: string): this;
+  setAttribute(key: string, value: string | number): this;
   fail(thrown: unknown): void;
   end(): void;
 }

@@ -4,6 +4,7 @@ import type { JournalKey, JournalView } from '../../../actors/storage/journal.ts
 import { readPage } from '../../../machines/actor-system/backup/pages.ts';
 import { ACTORS } from '../../../machines/actor-system/replicated.ts';
 import { type ThreadPage, writeBackup } from '../../cluster/backup/backup-file.ts';
+import { checkTarget } from '../../cluster/backup/backup-target.ts';
 import { BadOptionError } from '../../errors.ts';
 import { type CopyOptions, FolderCopy } from '../stored/folder-copy.ts';
 import type { ActorBackup } from './back-up.ts';
@@ -21,6 +22,7 @@ export async function backUpFolder(folder: string, file: string, options: CopyOp
       folder,
       'the data folder of an actor system without `replicate` (back up a cluster while it runs)',
     );
+  checkTarget(file);
   const time = new Date(timeMs()).toISOString();
   await using copy = await FolderCopy.open(folder, cluster, 'refuse', options);
   const journals = copy.nodes.map(({ journal }) => journal);

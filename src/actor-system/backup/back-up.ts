@@ -2,6 +2,7 @@ import type { Host } from '../../../actors/core/host.ts';
 import { timeMs } from '../../../actors/platform/real-time.ts';
 import { checkOption, required, text } from '../../../actors/support/options.ts';
 import { writeBackup } from '../../cluster/backup/backup-file.ts';
+import { checkTarget } from '../../cluster/backup/backup-target.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { Actors } from '../actors.ts';
 import { limitsOf } from '../call-limits.ts';
@@ -9,8 +10,8 @@ import type { WaitOptions } from '../types.ts';
 import { readThreads, type ThreadsLink } from './read-threads.ts';
 
 /**
- * Options for `system.backUp`. `timeoutMs` limits each wait for the threads of a durable system, not the whole
- * backup. A replicated system tries the next node after 15 seconds without a response.
+ * Options for `system.backUp`. `timeoutMs` limits each wait for a thread, a majority or a node, not the whole
+ * backup. A node always has at least 15 seconds to write its state to disk.
  */
 export type BackUpOptions = WaitOptions;
 
@@ -29,6 +30,7 @@ export interface Backups {
    * `restoreBackup` creates a data folder from the file, with any number of threads or for a replicated system.
    *
    * @throws SynodError with the code `SYNOD_UNSUPPORTED` if the system has neither `dataDir` nor `replicate`.
+   * @throws BadOptionError if `file` is not a usable path, or is among a data folder's own files.
    * @throws TimeoutError if a thread stays down, or NoQuorumError if a majority of the nodes does.
    * @throws GivenUpError if `signal` is aborted, or a disk error if the file cannot be written.
    *
@@ -47,6 +49,7 @@ export function backUpThreads(
   return system.calls.run('the backup', async () => {
     checkOption(required(text), file, 'file');
     const limits = limitsOf(options);
+    checkTarget(file);
     const time = new Date(timeMs()).toISOString();
     const header = { threads: system.host.nodes.length, time };
     await readThreads(system, limits, (pages) => writeBackup(file, header, pages, limits.signal));
@@ -59,6 +62,7 @@ export async function backUpReplicated(
   file: string,
   options?: BackUpOptions,
 ): Promise<ActorBackup> {
-  const { time } = await cluster.backUp(file, { signal: limitsOf(options).signal });
+  const { signal } = limitsOf(options);
+  const { time } = await cluster.backUp(file, { signal, timeoutMs: options?.timeoutMs ?? options?.timeout });
   return { time };
 }

@@ -14,7 +14,7 @@ import { leafPathsOf } from '../operating/counts.ts';
 
 /** The result of one scrape. */
 export interface Scrape {
-  /** Whether every shard has responded. Undefined on a follower, which does not ask. */
+  /** Whether every shard has responded. Undefined on a follower that knows a leader. */
   readonly isUp: boolean | undefined;
   /** Undefined unless every shard has responded, because a partial sum would look like a real decrease. */
   readonly shards: readonly Measurement[] | undefined;

@@ -51,7 +51,8 @@ export class Scraper {
     const { memberState, measure } = this.#options;
     if (memberState === undefined) return measure();
     const before = await memberState();
-    if (!before.leads) return undefined;
+    // Without a leader, no member would otherwise report that the system is down.
+    if (!before.leads) return before.problem === undefined ? undefined : [undefined];
     const measured = await measure();
     const after = await memberState();
     return after.leads && after.term === before.term ? measured : undefined;

@@ -4,6 +4,12 @@ import { type BackupDescription, type ClusterHeader, writeBackup } from './backu
 import { throwIfAborted } from './progress.ts';
 import { NodeSilentError, readSnapshot } from './read-snapshot.ts';
 
+export interface BackupLimits {
+  readonly signal?: AbortSignal | undefined;
+  /** Limits the wait for a majority (default: 10 s) and for each response (default: 15 s), not the whole backup. */
+  readonly timeoutMs?: number | undefined;
+}
+
 /**
  * Writes a backup from the first of `nodes` that keeps responding until the transfer is complete. Returns
  * undefined if no node does.
@@ -12,11 +18,11 @@ export async function backUp(
   file: string,
   gateway: Gateway,
   nodes: readonly string[],
-  { protocol, time, source, signal }: Omit<ClusterHeader, 'position'> & { readonly signal?: AbortSignal },
+  { protocol, time, source, signal, timeoutMs }: Omit<ClusterHeader, 'position'> & BackupLimits,
 ): Promise<BackupDescription | undefined> {
   for (const node of nodes) {
     throwIfAborted(signal, 'backup');
-    const pieces = readSnapshot(gateway, node, signal);
+    const pieces = readSnapshot(gateway, node, signal, timeoutMs);
     try {
       const { value: first } = await pieces.next();
       const description = { protocol, position: (first as SnapshotChunk).index, time };

@@ -3,11 +3,12 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { Roster } from '../../../actors/network/identity/roster.ts';
+import { FolderNotWritableError } from '../../../actors/platform/thread-errors.ts';
 import { diskErrorOf } from '../../../actors/storage/disk/disk-errors.ts';
 import { flushFolder } from '../../../actors/storage/folder/files.ts';
 import { isError } from '../../../actors/support/realms.ts';
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
-import { BadBackupError } from '../../errors.ts';
+import { BadBackupError, BadOptionError } from '../../errors.ts';
 import type { ProtocolName } from '../protocols.ts';
 import { type Progress, throwIfAborted } from './progress.ts';
 
@@ -90,7 +91,7 @@ export async function writeBackup(
     // Closing can fail on a full disk, which must not leave the draft behind.
     await file.close().catch(() => {});
     await rm(draft, { force: true });
-    throw fileError(path, error);
+    throw fileError(path, error, 'write');
   }
 }
 
@@ -101,7 +102,7 @@ async function openDraft(path: string): Promise<{ readonly draft: string; readon
       // A backup contains all data, so only its owner may access it.
       return { draft, file: await open(draft, 'wx', 0o600) };
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw fileError(path, error);
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw fileError(path, error, 'write');
     }
   }
 }
@@ -141,7 +142,7 @@ async function* framesOf(
   { signal, onProgress }: Progress,
   onDigest?: (digest: string) => void,
 ): AsyncGenerator<Uint8Array> {
-  const file = await open(path).catch((error: unknown) => Promise.reject(fileError(path, error)));
+  const file = await open(path).catch((error: unknown) => Promise.reject(fileError(path, error, 'read')));
   try {
     const { size } = await file.stat();
     const reader = new CheckedReader(path, file);
@@ -161,7 +162,7 @@ async function* framesOf(
     const digest = await reader.checkDigest();
     onDigest?.(digest);
   } catch (error) {
-    throw fileError(path, error);
+    throw fileError(path, error, 'read');
   } finally {
     await file.close();
   }
@@ -171,8 +172,11 @@ async function* framesOf(
  * Converts a file system error to an error with a code. Errors from the source of the chunks pass through
  * unchanged.
  */
-function fileError(path: string, error: unknown): unknown {
-  return isError(error) && 'syscall' in error ? diskErrorOf(path, error) : error;
+function fileError(path: string, error: unknown, access: 'read' | 'write'): unknown {
+  if (!(isError(error) && 'syscall' in error)) return error;
+  const diskError = diskErrorOf(path, error);
+  if (!(diskError instanceof FolderNotWritableError)) return diskError;
+  return new BadOptionError('file', path, `a backup file that this user can ${access} (${error.message})`);
 }
 
 class CheckedReader {

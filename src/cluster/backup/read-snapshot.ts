@@ -4,7 +4,7 @@ import type { SnapshotChunk, SnapshotCursor } from '../../../machines/replicatio
 import type { Gateway } from '../../client/gateway.ts';
 import { Requests } from '../../client/requests.ts';
 
-/** Timeout for each response. A node writes the commands it has applied to disk within a few seconds. */
+/** Default timeout for each response. A node writes the commands it has applied to disk within a few seconds. */
 const RESPONSE_MS_MAX = 15_000;
 
 /** The node has stopped or does not respond. The caller may try another node. */
@@ -20,6 +20,7 @@ export async function* readSnapshot(
   gateway: Gateway,
   node: string,
   signal?: AbortSignal,
+  timeoutMs: number = RESPONSE_MS_MAX,
 ): AsyncGenerator<SnapshotChunk> {
   const ticket = `backup-${gateway.random.integer(0, 2 ** 31 - 1)}`;
   const requests = new Requests<Answers | ReplicaStatus | SnapshotOffer | SnapshotPiece>(gateway, ticket);
@@ -30,18 +31,20 @@ export async function* readSnapshot(
     // A node that has answered a linearizable query, even an empty one, has applied every acknowledged
     // operation.
     const query = (id: number) => ({ type: 'query', id, linearizable: true, questions: [] }) as const;
-    requireResponse(await requests.ask(node, query, 'answers', RESPONSE_MS_MAX));
+    requireResponse(await requests.ask(node, query, 'answers', timeoutMs));
     const status = (id: number) => ({ type: 'status', id }) as const;
     const { applied: atLeast } = requireResponse(
-      await requests.ask(node, status, 'replicaStatus', RESPONSE_MS_MAX),
+      await requests.ask(node, status, 'replicaStatus', timeoutMs),
     );
     const backup = (id: number) => ({ type: 'backup', id, ticket, atLeast }) as const;
-    const { index } = requireResponse(await requests.ask(node, backup, 'snapshotOffer', RESPONSE_MS_MAX));
+    // A healthy node responds only after its next write to disk, which a short timeout must not interrupt.
+    const offerMs = Math.max(timeoutMs, RESPONSE_MS_MAX);
+    const { index } = requireResponse(await requests.ask(node, backup, 'snapshotOffer', offerMs));
     for (let cursor: SnapshotCursor | null = null; ; ) {
       const request = requestAt(index, cursor);
       const sender = `snapshotSender/${ticket}`;
       const { piece }: SnapshotPiece = requireResponse(
-        await requests.ask(node, request, 'snapshotPiece', RESPONSE_MS_MAX, sender),
+        await requests.ask(node, request, 'snapshotPiece', timeoutMs, sender),
       );
       yield piece;
       if (piece.next === null) return;

@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { rename, rm, rmdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { JOURNAL_BYTES_MAX } from '../../../actors/hosts/threads/thread-host-options.ts';
@@ -106,7 +106,7 @@ const SESSIONS_SKIPPED = 1_000_000;
  * spans several machines, restore every node before you start the first one.
  *
  * @throws BadBackupError if the file is not a complete, intact backup. Nothing is created in that case.
- * @throws BadOptionError if an option is invalid, if `dataDir` already contains data, or if the new system cannot
+ * @throws BadOptionError if an option is invalid, if `file` cannot be read, if `dataDir` already contains data, or if the new system cannot
  * hold everything in the backup.
  * @example
  * await restoreBackup({ file: 'monday.backup', dataDir: './restored', protocol: 'raft' });
@@ -208,7 +208,10 @@ async function createFolder(
   write: (draft: string) => Promise<void>,
 ): Promise<void> {
   const created: string[] = [];
-  for (let path = folder; !pathExists(path); path = dirname(path)) created.push(path);
+  let ancestor = folder;
+  for (; !pathExists(ancestor); ancestor = dirname(ancestor)) created.push(ancestor);
+  if (!statSync(ancestor).isDirectory())
+    throw new BadOptionError('dataDir', folder, `a new or empty folder (${ancestor} is a file)`);
   makeFolder(folder);
   // Move `cluster.json` last, because it marks the folder as a data folder.
   const names = [...nodes.map(folderNameOf), 'cluster.json'];

@@ -1,12 +1,19 @@
 import type { FlushTimes } from '../../../actors/storage/disk/flush-times.ts';
 import type { MetricsServer } from './metrics-server.ts';
 
+interface MemberState {
+  readonly leads?: boolean;
+  readonly term?: number;
+  /** Why the node is not serving, for example because it knows no leader. */
+  readonly problem?: string | undefined;
+}
+
 /** The sources and the consumers of a cluster's metrics in this process. Closes with the cluster. */
 export class Monitoring implements AsyncDisposable {
   /** Returns the flush times of the journals in this process, or undefined if there are none on disk. */
   flushTimes: () => FlushTimes | undefined = () => undefined;
   /** Returns the state of this process's node. Set only if the other nodes run in other processes. */
-  memberState: (() => Promise<{ readonly leads?: boolean; readonly term?: number }>) | undefined;
+  memberState: (() => Promise<MemberState>) | undefined;
   server: MetricsServer | undefined;
   readonly #closers = new Set<() => void>();
 

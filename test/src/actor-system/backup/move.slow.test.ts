@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -56,7 +56,12 @@ describe('moving an actor system with a backup', () => {
       await until(async () => (await bank.getSnapshot()).value === 'asked' && linesOf(keys).length === 1);
       await until(async () => (await system.count()).byStatus.error === 1);
       facts = await factsOf(system);
-      expect(await codeOf(system.backUp(join(newPath(), 'no folder')))).to.match(/^SYNOD_/);
+      const link = newPath();
+      symlinkSync(join(first, '0'), link, 'junction');
+      const own = ['cluster.json', 'in-use.lock', '7', '0/journal/data.mdb'].map((name) => join(first, name));
+      for (const target of [...own, join(link, 'new'), first, join(newPath(), 'no folder')])
+        expect((await rejectionOf(system.backUp(target))).message, target).to.include('file: expected');
+      await system.backUp(join(first, 'monday.backup'));
       await Promise.all([system.backUp(file), system.backUp(file)]);
     }
     const mismatch = await rejectionOf(createActorSystem({ ...COMMON, dataDir: first, threads: 2 }));
@@ -69,7 +74,10 @@ describe('moving an actor system with a backup', () => {
       expect(await factsOf(system)).to.deep.equal(facts);
       await until(() => linesOf(keys).length >= 2);
       expect(await codeOf(system.backUp(file, { signal: AbortSignal.abort() }))).to.equal('SYNOD_GIVEN_UP');
-      await system.backUp(file);
+      expect(await codeOf(system.backUp(join(second, 'cluster.json')))).to.equal('SYNOD_BAD_OPTION');
+      await system.backUp(file, { timeoutMs: Number.POSITIVE_INFINITY });
+      await system.cluster.crash(0);
+      expect((await rejectionOf(system.backUp(file, { timeoutMs: 20 }))).message).to.match(/\b20 ms/);
     }
 
     expect(await restoreBackup({ file, dataDir: third, threads: 1 })).to.include({ threads: 1 });
@@ -93,6 +101,14 @@ describe('moving an actor system with a backup', () => {
       await system.start('bank', { id });
     }
     await backUpFolder(source, file, {});
+    expect(await codeOf(backUpFolder(source, join(source, 'cluster.json'), {}))).to.equal('SYNOD_BAD_OPTION');
+    for (const [name, options] of [
+      ['file', { file: newPath(), dataDir: parent }],
+      ['file', { file: source, dataDir: parent }],
+      ['dataDir', { file, dataDir: file }],
+      ['dataDir', { file, dataDir: join(file, 'data') }],
+    ] as const)
+      expect((await rejectionOf(restoreBackup(options))).message).to.include(`${name}: expected`);
     mkdirSync(parent);
     const dataDir = join(parent, 'new', 'data');
     expect((await rejectionOf(restoreBackup({ file, dataDir, nodes: 1 }))).message).to.include(

@@ -26,15 +26,17 @@ const charge = fromPromise(async () => {
   });
 });
 
-const flaky = withRetry(
-  fromPromise(async ({ self }) => {
-    tracer()
-      .startSpan(`attempt ${attemptOf(self)}`)
-      .end();
-    if (attemptOf(self) === 1) throw new Error('unavailable');
-  }),
-  { concurrencyMax: 1 },
-);
+const failOnce = fromPromise(async ({ self }) => {
+  tracer()
+    .startSpan(`attempt ${attemptOf(self)}`)
+    .end();
+  if (attemptOf(self) === 1) throw new Error('unavailable');
+});
+const flaky = withRetry(failOnce, { concurrencyMax: 1 });
+
+export const unlimited = setup({ actors: { flaky: withRetry(failOnce) } }).createMachine({
+  invoke: { src: 'flaky' },
+});
 
 export const stock = setup({}).createMachine({
   initial: 'open',

@@ -120,6 +120,18 @@ describe('registerMetrics', () => {
     expect(registry.getMetricsAsArray()).to.have.length(1);
   });
 
+  it('reports that the system is down on a follower that knows no leader', async () => {
+    const problems = [undefined, 'no leader is known'];
+    const scraper = new Scraper({
+      machines: [],
+      measure: () => expect.fail('a follower must not measure'),
+      flushTimes: () => undefined,
+      memberState: async () => ({ leads: false, problem: problems.shift() }),
+    });
+    for (const isUp of [undefined, false])
+      expect(await scraper.scrape()).to.include({ isUp, shards: undefined });
+  });
+
   it('reports the actors of a cluster member only while it leads', async () => {
     const states = [{ leads: false }, { leads: true, term: 1 }, { leads: true, term: 2 }];
     const measurement = {

@@ -63,6 +63,25 @@ describeEachSystem('tracing', (open) => {
     );
   });
 
+  it('records the number and the error of each attempt under its invocation', async () => {
+    using sdk = new TestSdk();
+    await using system = await open({ machines });
+    const actor = await sdk.inSpan('call', () => system.start('unlimited', { id: 'u' }));
+    await system.advance(60_000);
+    await actor.getSnapshot();
+    const invocation = 'call > unlimited xstate.init > unlimited invoke flaky';
+    expect(sdk.paths).to.include.members(
+      ['attempt 1', 'attempt 2', 'unlimited attempt flaky'].map((name) => `${invocation} > ${name}`),
+    );
+    const attempts = sdk.spans.filter(({ name }) => name === 'unlimited attempt flaky');
+    expect(
+      attempts.map(({ attributes, status }) => [attributes['synod.attempt'], status.message]),
+    ).to.deep.equal([
+      [1, 'unavailable'],
+      [2, undefined],
+    ]);
+  });
+
   it('records the error of a step, and traces its retry', async () => {
     using sdk = new TestSdk();
     const { system, order } = await openOrder();
