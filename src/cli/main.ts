@@ -9,11 +9,11 @@ import { SynodError } from '../../actors/support/errors.ts';
 import { isError } from '../../actors/support/realms.ts';
 import { BadBackupError, BadOptionError, UnreadableTextError } from '../errors.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from '../support/exit-status.ts';
-import { raiseSignal } from '../support/raise-signal.ts';
 import { versionOfPackage } from '../support/version.ts';
 import { BadHistoryError } from '../tools/checks/history.ts';
 import { BadScenarioError } from '../tools/scenario/errors.ts';
 import { BadTraceError, NotReplayableError } from '../traces/errors.ts';
+import { exitOnClosedOutput } from './closed-output.ts';
 import { rejectEmptyPaths } from './empty-paths.ts';
 import { messageWithCode } from './output/service-log.ts';
 
@@ -77,10 +77,7 @@ function exit(status: number): void {
   process.stdout.write('', () => process.stderr.write('', () => process.exit(status)));
 }
 
-// The reader of the output has exited (`synod run … | head`) or the terminal was closed, so nothing more can
-// be printed.
-for (const stream of [process.stdout, process.stderr])
-  stream.on('error', () => (stream.isTTY ? raiseSignal('SIGHUP') : process.exit(EXIT_FAILED)));
+exitOnClosedOutput();
 
 let status = EXIT_OK;
 const setExitStatus = (outcome: number) => {

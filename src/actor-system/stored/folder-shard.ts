@@ -26,6 +26,7 @@ import {
 import {
   type GroupCount,
   groupMatcher,
+  type Summary,
   type SummaryFilter,
   summaryOfStored,
 } from '../../../machines/actor-system/summary.ts';
@@ -42,6 +43,8 @@ export interface FolderShardOptions {
   readonly isReplicated: boolean;
   /** The entry time of actors that were stored without one. */
   readonly nowMs: number;
+  /** Called when such an actor is listed or described. */
+  readonly onMissingTime?: () => void;
 }
 
 /** Responds to inquiries from the journal of a shard that is not running. */
@@ -54,7 +57,7 @@ export class FolderShard implements InquiredShard {
   #allGroups: readonly GroupCount[] | undefined;
 
   constructor(options: FolderShardOptions) {
-    const { journal, isReplicated, nowMs } = options;
+    const { journal, isReplicated, nowMs, onMissingTime } = options;
     const progress = readValue<IndexProgress>(journal.get([TABLES.indexed]));
     this.#options = options;
     this.#records = new ActorRecords(journal);
@@ -63,7 +66,7 @@ export class FolderShard implements InquiredShard {
       progress?.isBuilt === true && !progress.position && (journal.lastRun ?? progress.run) === progress.run;
     this.#handlers = {
       list: (filter, from, countMax) => {
-        if (!this.#isIndexed) return pageOf(this.#scan(from), filter, countMax);
+        if (!this.#isIndexed) return pageOf(this.#scan(from, onMissingTime), filter, countMax);
         const groups = this.#groups(filter).map(([machine, status, state, count]) => ({
           ...newGroup(machine, status, state),
           count,
@@ -75,7 +78,7 @@ export class FolderShard implements InquiredShard {
         const record = this.#record(key);
         if (record === undefined) return null;
         return describeRecord(record, {
-          summary: this.#isIndexed ? this.#records.summary(key) : undefined,
+          summary: this.#isIndexed ? this.#records.summary(key) : this.#derivedSummary(record, onMissingTime),
           isStranded: this.#records.strandedIn(key) !== undefined,
           mailboxDepth:
             new MailboxEntries(journal).recovered.get(uniqueName(key))?.sequences.length ??
@@ -123,12 +126,19 @@ export class FolderShard implements InquiredShard {
     return [...groups.values()];
   }
 
-  *#scan(from: ListCursor | undefined): IterableIterator<Scanned> {
-    const { journal, nowMs } = this.#options;
+  #derivedSummary(record: ActorRecord, onMissingTime: (() => void) | undefined): Summary {
+    const { nowMs } = this.#options;
+    const summary = summaryOfStored(record, nowMs);
+    if (summary[2] === Math.floor(nowMs)) onMissingTime?.();
+    return summary;
+  }
+
+  *#scan(from: ListCursor | undefined, onMissingTime?: () => void): IterableIterator<Scanned> {
+    const { journal } = this.#options;
     for (const [[, machine, id]] of journal.range([TABLES.actor], from && [TABLES.actor, from[1], from[2]])) {
       const key: ActorKey = [String(machine), String(id)];
       yield [
-        [...key, ...summaryOfStored(this.#records.actor(key)!.record, nowMs)],
+        [...key, ...this.#derivedSummary(this.#records.actor(key)!.record, onMissingTime)],
         ['id', ...key],
       ];
     }

@@ -25,9 +25,10 @@ export interface StoredActors extends AsyncDisposable {
   readonly shards: readonly StoredShard[];
   /**
    * Returns a reader for the actors of an application, by default those of the actor system.
+   * @param onMissingTime Called for each actor that is read with the current time, because it has no entry time.
    * @throws BadOptionError if the folder has no such application.
    */
-  reader(application?: string): ActorReader;
+  reader(application?: string, onMissingTime?: () => void): ActorReader;
 }
 
 /** The actors of one thread of a durable system, or of one replicated application. */
@@ -90,12 +91,17 @@ export async function openStoredActors(
     if (journals.length === 0) throw notAnActorFolder(folder);
     return {
       shards: journals.map(([application, journal]) => new StoredShard(application, journal)),
-      reader(wanted = ACTORS) {
+      reader(wanted = ACTORS, onMissingTime = () => {}) {
         const shards = journals
           .filter(([application]) => application === wanted)
           .map(
             ([, journal]) =>
-              new FolderShard({ journal, isReplicated: protocol !== undefined, nowMs: Date.now() }),
+              new FolderShard({
+                journal,
+                isReplicated: protocol !== undefined,
+                nowMs: Date.now(),
+                onMissingTime,
+              }),
           );
         if (shards.length === 0) throw notAnActorFolder(folder);
         const data = new UserData({

@@ -8,10 +8,11 @@ import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import type { ActorName, Operator } from '../../tools/inspector/api/operator.ts';
 import { type ApiError, apiErrorOf } from '../../tools/inspector/api/routes.ts';
 import { ActorsProgress } from '../output/actors-progress.ts';
-import { noteNoMatch } from './read-commands.ts';
+import { withCommands } from './remedies.ts';
 import type { Run } from './subcommand.ts';
 import { aligned } from './table.ts';
 import { confirm, note, print, printJson } from './terminal.ts';
+import { noteNoMatch, unknownMachine } from './unknown-names.ts';
 import { actorsText, nameText, stateText } from './wording.ts';
 
 const GROUPS_SHOWN = 10;
@@ -29,11 +30,16 @@ const FATAL_CODES: readonly string[] = [
 ];
 
 export interface Change {
-  readonly outcome: 'sent' | 'retried' | 'stopped';
+  readonly outcome: 'sent' | 'retried' | 'skipped' | 'stopped';
   /** The only status for which the change is possible. */
   readonly status?: ActorStatus;
   readonly question: (actors: string) => string;
   readonly apply: (operator: Operator, actor: ActorName) => Promise<void>;
+}
+
+/** `skipped` alone would suggest that the actor was left as it is. */
+export function outcomeText(outcome: Change['outcome']): string {
+  return outcome === 'skipped' ? 'resumed (failed event skipped)' : outcome;
 }
 
 type Failure = ActorName & { readonly error: ApiError };
@@ -48,6 +54,8 @@ export async function changeMatching(
   const { terminal, signal } = run;
   const selected = await select(run, filter);
   if (selected.size === 0) {
+    const unknown = await unknownMachine(run, filter.machine);
+    if (unknown !== undefined) throw new UsageError(`nothing was changed, because ${unknown}`);
     await noteNoMatch(run, filter);
   } else if (!isConfirmed) {
     const actors = actorsText(selected.size);
@@ -103,7 +111,7 @@ async function applyToSelected(
         changed += 1;
       } catch (thrown) {
         if (!isSynodError(thrown) || FATAL_CODES.includes(thrown.code)) throw thrown;
-        error = apiErrorOf(thrown);
+        error = withCommands(apiErrorOf(thrown));
         if (++failed <= FAILURES_SHOWN) failures.push({ ...actor, error });
       }
       progress.update((changed + failed) / total, `${changed + failed} of ${total} actors, ${failed} failed`);
@@ -113,9 +121,9 @@ async function applyToSelected(
   } finally {
     const rest = total - changed - failed;
     const remainder = rest === 0 ? '' : `, ${rest} ${isComplete ? 'no longer matched' : 'not completed'}`;
-    const summary = `${changed} ${outcome}, ${failed} failed${remainder}`;
-    if (isJson) note(terminal, summary);
-    else await print(terminal, [...failureLines(failures, failed), summary]);
+    const summary = `${changed} ${outcomeText(outcome)}, ${failed} failed${remainder}`;
+    const isPrinted = !isJson && (await print(terminal, [...failureLines(failures, failed), summary]));
+    if (!isPrinted) note(terminal, summary);
   }
   return failed === 0 ? EXIT_OK : EXIT_FAILED;
 }

@@ -1,14 +1,17 @@
 import { Command } from 'commander';
 import { BadOptionError } from '../../errors.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
-import { fromJson, type Json } from '../../tools/inspector/api/json-values.ts';
-import { readOnlyFolder } from '../../tools/inspector/api/local-operator.ts';
+import type { Json } from '../../tools/inspector/api/json-values.ts';
+import { eventFromJson, readOnlyFolder } from '../../tools/inspector/api/local-operator.ts';
 import type { ActorName, JsonEvent } from '../../tools/inspector/api/operator.ts';
-import { type Change, changeMatching } from './bulk-change.ts';
+import { apiErrorOf } from '../../tools/inspector/api/routes.ts';
+import { type Change, changeMatching, outcomeText } from './bulk-change.ts';
 import { type FilterArguments, filterOf, withFilterOptions } from './filter-arguments.ts';
+import { withCommands } from './remedies.ts';
 import { addSubcommand, type CommandGroup, type CommonArguments, type Work } from './subcommand.ts';
 import { print, printJson } from './terminal.ts';
-import { actorText, nameText } from './wording.ts';
+import { checkingMachine } from './unknown-names.ts';
+import { actorText, nameText, stateText } from './wording.ts';
 
 interface ChangeArguments extends FilterArguments {
   readonly all?: boolean;
@@ -43,7 +46,7 @@ export function addChangeCommands(group: CommandGroup): void {
     if (status !== 'error')
       throw new BadOptionError('status', status, "'error', because only failed actors can be retried");
     return workOf(options, operands, {
-      outcome: 'retried',
+      outcome: skip ? 'skipped' : 'retried',
       status,
       question: (actors) => `Retry ${actors}${skip ? ' and drop the events that failed' : ''}?`,
       apply: (operator, actor) => operator.retry({ ...actor, skip }),
@@ -79,11 +82,24 @@ function workOf(options: ChangeArguments & CommonArguments, names: readonly stri
 }
 
 function changeOne(actor: ActorName, { outcome, apply }: Change): Work {
-  return async ({ operator, terminal, isJson }) => {
-    await apply(operator, actor);
+  return async (run) => {
+    const { operator, terminal, signal, isJson } = run;
+    try {
+      await checkingMachine(run, actor.machine, apply(operator, actor));
+    } catch (error) {
+      if (isJson)
+        await printJson(terminal, { ...actor, outcome: 'failed', error: withCommands(apiErrorOf(error)) });
+      throw error;
+    }
+    // The state reveals an event that was ignored. The event was sent even if the state cannot be read.
+    const now =
+      outcome === 'sent'
+        ? await operator.show({ ...actor, valueBytesMax: 100 }, signal).catch(() => undefined)
+        : undefined;
+    const state = now === undefined ? '' : `, now in state ${stateText(now.value)}`;
     await (isJson
-      ? printJson(terminal, { ...actor, outcome })
-      : print(terminal, [`${actorText(actor)}: ${outcome}`]));
+      ? printJson(terminal, { ...actor, outcome, value: now?.value })
+      : print(terminal, [`${actorText(actor)}: ${outcomeText(outcome)}${state}`]));
     return EXIT_OK;
   };
 }
@@ -101,7 +117,7 @@ function eventIn(text: string): JsonEvent {
     throw new UsageError(
       'the event must be a type such as cancel, or JSON such as {"type":"pay","cents":100}',
     );
-  // Rejects a malformed tag before the user is asked to confirm.
-  fromJson(event, 'event');
+  // Rejects an invalid event before the user is asked to confirm.
+  eventFromJson(event);
   return event as JsonEvent;
 }

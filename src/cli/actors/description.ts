@@ -4,7 +4,7 @@ import { aligned } from './table.ts';
 import { actorText, errorLines, eventText, nameText, stateText, timeText } from './wording.ts';
 
 /** Formats the result of `synod actors show`. */
-export function descriptionLines(actor: JsonDescription): string[] {
+export function descriptionLines(actor: JsonDescription, lastError?: Json): string[] {
   const { status, failedEvent, restartAt, error } = actor;
   const facts = [
     ['Actor', actorText(actor)],
@@ -26,6 +26,7 @@ export function descriptionLines(actor: JsonDescription): string[] {
   return [
     ...aligned(facts),
     ...section('Error', error === undefined ? [] : errorLines(error)),
+    ...section('Last error', lastError === undefined ? [] : errorLines(lastError)),
     ...section(`Timers${suspended}`, aligned(timers)),
     ...section(`Invocations${suspended}`, aligned(invocations)),
     ...section('Context', jsonLines(actor.context)),

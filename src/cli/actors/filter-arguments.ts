@@ -3,6 +3,7 @@ import type { StateValue } from 'xstate';
 import { ACTOR_STATUSES, type ActorStatus } from '../../../machines/actor-system/summary.ts';
 import type { ActorFilter } from '../../actor-system/operating/types.ts';
 import { BadOptionError } from '../../errors.ts';
+import { isIsoDate } from '../../tools/inspector/api/json-values.ts';
 import { stateValueIn } from '../../tools/inspector/api/query.ts';
 
 const UNIT_MS: Readonly<Record<string, number>> = {
@@ -64,9 +65,7 @@ export function timeIn(text: string, nowMs: number): number {
       nowMs,
     );
   const [, day, clock = '00:00'] = DATE.exec(text) ?? [];
-  const time = Date.parse(`${day}T${clock}`);
-  // Date.parse moves a day such as February 30 into the next month.
-  if (day !== undefined && !Number.isNaN(time) && new Date(day).toISOString().startsWith(day)) return time;
+  if (isIsoDate(`${day}T${clock}`)) return Date.parse(`${day}T${clock}`);
   const expected = 'a duration such as 90s, 2h or 1d12h, or a date such as 2026-01-31 or 2026-01-31T12:00Z';
   throw new BadOptionError('enteredBefore', text, expected);
 }

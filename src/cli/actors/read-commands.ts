@@ -2,13 +2,24 @@ import { Command, Option } from 'commander';
 import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/dead-letters.ts';
 import type { ActorFilter, DeadLetterFilter } from '../../actor-system/operating/types.ts';
 import { EXIT_OK } from '../../support/exit-status.ts';
+import type { Json } from '../../tools/inspector/api/json-values.ts';
 import type { ActorName } from '../../tools/inspector/api/operator.ts';
 import { descriptionLines } from './description.ts';
 import { type FilterArguments, filterOf, withFilterOptions } from './filter-arguments.ts';
 import { addSubcommand, type CommandGroup, type Run, type Work } from './subcommand.ts';
 import { printTable } from './table.ts';
 import { note, print, printJson } from './terminal.ts';
-import { actorsText, ageText, clockText, errorText, eventText, nameText, stateText } from './wording.ts';
+import { checkingMachine, noteNoMatch, warnOfUnknownNames } from './unknown-names.ts';
+import {
+  actorsText,
+  ageText,
+  clockText,
+  errorText,
+  eventText,
+  nameText,
+  payloadText,
+  stateText,
+} from './wording.ts';
 
 /** Adds the commands that change nothing. */
 export function addReadCommands(group: CommandGroup): void {
@@ -22,7 +33,9 @@ export function addReadCommands(group: CommandGroup): void {
     addSubcommand(
       group,
       new Command(name).description(description).arguments('<machine> <id>'),
-      (_, [machine = '', id = '']) => work({ machine, id }),
+      (_, [machine = '', id = '']) =>
+        (run) =>
+          checkingMachine(run, machine, work({ machine, id })(run)),
     );
   filtered('list', 'List actors, in no particular order.', list);
   filtered('count', 'Count actors by machine, status and state.', count);
@@ -40,20 +53,6 @@ export function addReadCommands(group: CommandGroup): void {
       ),
     ({ machine, id, reason }) => deadLetters({ machine, id, reason } as DeadLetterFilter),
   );
-}
-
-/** Says that no actor matches. A process without the machines cannot reject a misspelled name, so this helps to spot one. */
-export async function noteNoMatch(
-  { operator, terminal, signal }: Run,
-  { machine }: ActorFilter,
-): Promise<void> {
-  const groups = machine === undefined ? [] : (await operator.count({}, signal)).groups;
-  const machines = new Set(groups.map((group) => group.machine));
-  const hint =
-    machines.size === 0 || machines.has(machine!)
-      ? ''
-      : ` The machines that have actors are: ${[...machines].map(nameText).join(', ')}.`;
-  note(terminal, `No actors match.${hint}`);
 }
 
 function list(filter: ActorFilter): Work {
@@ -98,20 +97,29 @@ function count(filter: ActorFilter): Work {
 function show(name: ActorName): Work {
   return async ({ operator, terminal, signal, isJson }) => {
     const actor = await operator.show(name, signal);
-    await (isJson ? printJson(terminal, actor) : print(terminal, descriptionLines(actor)));
+    if (isJson) {
+      await printJson(terminal, actor);
+      return EXIT_OK;
+    }
+    // Only the history has the error of an actor that waits for a restart.
+    let lastError: Json | undefined;
+    if (actor.restartAt !== undefined)
+      for await (const { error } of operator.history(name, signal))
+        if (error !== undefined) lastError = error;
+    await print(terminal, descriptionLines(actor, lastError));
     return EXIT_OK;
   };
 }
 
 function history(name: ActorName): Work {
   return async (run) => {
-    const heading = ['TIME', 'AGE', 'EVENT', 'STATE', 'ERROR'];
+    const heading = ['TIME', 'AGE', 'EVENT', 'STATE', 'DETAILS'];
     const printed = await printItems(run, heading, run.operator.history(name, run.signal), (entry) => [
       clockText(entry.at),
       ageText(entry.at),
-      eventText(entry.event, entry.child),
+      eventText({ type: entry.event.type }, entry.child),
       stateText(entry.value),
-      entry.error === undefined ? '' : errorText(entry.error),
+      `${entry.error === undefined ? '' : errorText(entry.error)}  ${payloadText(entry.event)}`.trim(),
     ]);
     if (printed === 0) note(run.terminal, 'The actor has no recorded history.');
     return EXIT_OK;
@@ -129,7 +137,9 @@ function deadLetters(filter: DeadLetterFilter): Work {
       letter.reason,
       eventText(letter.event),
     ]);
-    if (printed === 0) note(run.terminal, 'No dead letters match.');
+    if (printed > 0) return EXIT_OK;
+    note(run.terminal, 'No dead letters match.');
+    if (filter.machine !== undefined) await warnOfUnknownNames(run, { machine: filter.machine });
     return EXIT_OK;
   };
 }

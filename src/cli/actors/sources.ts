@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
-import { ACTORS } from '../../../machines/actor-system/replicated.ts';
+import { ACTORS, type ActorsApplication } from '../../../machines/actor-system/replicated.ts';
 import { connectActors } from '../../actor-system/replicated-actors.ts';
 import { openStoredActors, type StoredActors } from '../../actor-system/stored/stored-actors.ts';
+import type { Client } from '../../client/client.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { assertProtocol, connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
@@ -19,6 +20,9 @@ import {
 import { ActorsProgress } from '../output/actors-progress.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { note, type Terminal } from './terminal.ts';
+
+const NO_ENTRY_TIMES =
+  'an earlier release wrote this folder, and did not store when some actors entered their state. They are shown with the current time, so --entered-before does not find them';
 
 export interface SourceArguments extends NetworkArguments {
   readonly url?: string;
@@ -55,13 +59,20 @@ export async function withOperator<Result>(
       { check: (found) => assertProtocol(undefined, found), followsRestore: false },
     )) as Cluster;
     const settings = { application, machines: {}, clientId: randomUUID(), onWarning, ignoresNotices: true };
-    return await work(new LocalOperator(connectActors(await cluster.client(), settings)));
+    const client = await cluster.client();
+    await assertRunsActors(client, application);
+    return await work(new LocalOperator(connectActors(client, settings)));
   }
   if (Object.keys(network).length > 0)
     throw new UsageError('--cluster, --tls, --insecure and --nats can only be used with --connect');
   if (data !== undefined) {
     await using stored = await openFolder(data, application, signal);
-    return await work(new LocalOperator({ reader: stored.reader(application) }));
+    let hasWarned = false;
+    const reader = stored.reader(application, () => {
+      if (!hasWarned) note(terminal, `synod: warning: ${NO_ENTRY_TIMES}`);
+      hasWarned = true;
+    });
+    return await work(new LocalOperator({ reader }));
   }
   if (url === undefined)
     throw new UsageError('say where the actors are: use --url (or SYNOD_INSPECTOR_URL), --connect or --data');
@@ -72,6 +83,11 @@ export async function withOperator<Result>(
     throw new UsageError('--url or SYNOD_INSPECTOR_URL must have the form http://127.0.0.1:PORT/TOKEN/');
   using operator = new HttpOperator(new URL(url));
   return await work(operator);
+}
+
+/** A query fails immediately if the cluster lacks the application, whereas a connection waits for it. */
+async function assertRunsActors(client: Client, name: string): Promise<void> {
+  await client.query({ name } as ActorsApplication, ['look', ['', '']], { consistency: 'stale' });
 }
 
 async function openFolder(folder: string, application: string, signal: AbortSignal): Promise<StoredActors> {

@@ -3,7 +3,8 @@ import { isSynodError } from '../../../actors/support/errors.ts';
 import { describeThrown } from '../../../machines/actor-system/thrown.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, interruptible, UsageError } from '../../support/exit-status.ts';
 import type { Operator } from '../../tools/inspector/api/operator.ts';
-import { messageWithCode } from '../output/service-log.ts';
+import { untilOutputCloses } from '../closed-output.ts';
+import { withCommands } from './remedies.ts';
 import { type SourceArguments, withOperator, withSourceOptions } from './sources.ts';
 import { inert, note, type Terminal } from './terminal.ts';
 
@@ -25,6 +26,8 @@ export interface Run {
   readonly terminal: Terminal;
   readonly signal: AbortSignal;
   readonly isJson: boolean;
+  /** Whether the source has the machines, and so rejects the names of unknown machines and states. */
+  readonly hasMachines: boolean;
 }
 
 /** Resolves with the exit status. */
@@ -49,12 +52,17 @@ export function addSubcommand<Options>(
       writeErr: (text) => terminal.stderr.write(text),
       outputError: (text, write) => write(text.split('\n').map(inert).join('\n')),
     });
+  const repeated = repeatedOptionsOf(withSourceOptions(command));
   const act = async (): Promise<number> => {
+    if (repeated.size > 0) throw new UsageError(`${[...repeated].join(' and ')} can only be given once`);
     const options = command.opts() as Options & CommonArguments;
     const work = prepare(options, command.args);
-    return interruptible((signal) =>
-      withOperator(options, terminal, signal, (operator) =>
-        work({ operator, terminal, signal, isJson: options.json }),
+    const hasMachines = options.connect === undefined && options.data === undefined;
+    return interruptible((interruption) =>
+      untilOutputCloses([terminal.stdout, terminal.stderr], interruption, (signal) =>
+        withOperator(options, terminal, signal, (operator) =>
+          work({ operator, terminal, signal, isJson: options.json, hasMachines }),
+        ),
       ),
     );
   };
@@ -63,13 +71,29 @@ export function addSubcommand<Options>(
     const isBadInput = isSynodError(error) && BAD_INPUT_CODES.includes(error.code);
     return isBadInput || error instanceof UsageError ? EXIT_BAD_INPUT : EXIT_FAILED;
   };
-  parent.addCommand(withSourceOptions(command).action(async () => setExitStatus(await act().catch(report))));
+  parent.addCommand(command.action(async () => setExitStatus(await act().catch(report))));
+}
+
+/** Returns a set to which parsing adds each option that gets several values. Commander keeps only the last value. */
+function repeatedOptionsOf(command: Command): ReadonlySet<string> {
+  const repeated = new Set<string>();
+  for (const option of command.options.filter(({ required }) => required)) {
+    let count = 0;
+    command.on(`option:${option.name()}`, () => {
+      if (++count > 1) repeated.add(`--${option.name()}`);
+    });
+  }
+  return repeated;
 }
 
 /** Returns the message of an error, in which an invalid option has the name of its flag. */
 function messageOf(error: unknown, command: Command): string {
   if (error instanceof UsageError) return error.message;
   if (!isSynodError(error)) return describeThrown(error);
-  const flagOf = (name: string) => command.options.find((option) => option.attributeName() === name)?.long;
-  return messageWithCode(error).replace(/^\w+(?=: expected )/, (name) => flagOf(name) ?? name);
+  const flagOf = (name: string) =>
+    command.options.find((option) => option.attributeName() === name && name in command.opts())?.long;
+  return `${withCommands(error).message} (${error.code})`.replace(
+    /^\w+(?=: expected )/,
+    (name) => flagOf(name) ?? name,
+  );
 }

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { escaped, revealed } from '../../support/text.ts';
 import { jsonLine } from '../../tools/inspector/http.ts';
@@ -16,13 +15,18 @@ export function inert(text: string): string {
   return revealed(text, escaped);
 }
 
-/** Prints inert lines, and waits for a slow reader so that the output does not accumulate in memory. */
-export async function print({ stdout }: Terminal, lines: readonly string[]): Promise<void> {
-  if (!stdout.write(lines.map((line) => `${inert(line)}\n`).join(''))) await once(stdout, 'drain');
+/** Prints inert lines. Resolves with false if the output is closed. */
+export function print(terminal: Terminal, lines: readonly string[]): Promise<boolean> {
+  return write(terminal, lines.map((line) => `${inert(line)}\n`).join(''));
 }
 
-export async function printJson({ stdout }: Terminal, value: unknown): Promise<void> {
-  if (!stdout.write(jsonLine(value))) await once(stdout, 'drain');
+export function printJson(terminal: Terminal, value: unknown): Promise<boolean> {
+  return write(terminal, jsonLine(value));
+}
+
+/** Waits for a slow reader, so that the output does not accumulate in memory. */
+function write({ stdout }: Terminal, text: string): Promise<boolean> {
+  return new Promise((resolve) => stdout.write(text, (error) => resolve(!error)));
 }
 
 /** Writes an inert line to standard error. */

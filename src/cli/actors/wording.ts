@@ -52,13 +52,18 @@ export function timeText(timeMs: number): string {
 }
 
 /** Formats an event as its type, followed by the start of its payload. */
-export function eventText({ type, ...payload }: JsonEvent, child?: readonly string[]): string {
-  const details = Object.keys(payload).length === 0 ? '' : ` ${shortened(JSON.stringify(payload))}`;
-  return `${nameText(type)}${details}${child === undefined ? '' : ` (child ${child.map(nameText).join('/')})`}`;
+export function eventText(event: JsonEvent, child?: readonly string[]): string {
+  const receiver = child === undefined ? '' : `(child ${child.map(nameText).join('/')})`;
+  return [nameText(event.type), payloadText(event), receiver].filter(Boolean).join(' ');
+}
+
+export function payloadText({ type: _, ...payload }: JsonEvent): string {
+  return Object.keys(payload).length === 0 ? '' : shortened(JSON.stringify(payload));
 }
 
 /** Formats a thrown value on one line. */
 export function errorText(thrown: Json): string {
+  if ((thrown as JsonObject | null)?.$undefined === true) return 'undefined';
   const error = errorIn(thrown);
   return typeof error?.message === 'string' ? `${error.name}: ${error.message}` : JSON.stringify(thrown);
 }

@@ -9,6 +9,12 @@ const LINE_INTERVAL_MS = 10_000;
 export class ActorsProgress implements Disposable {
   readonly #bar = progressBar(STEPS, '');
   #nextLineMs = realClock.now() + LINE_INTERVAL_MS;
+  readonly #stop = () => this.#bar?.stop();
+
+  constructor() {
+    // The bar hides the cursor and turns line wrapping off, and `process.exit` disposes of nothing.
+    process.once('exit', this.#stop);
+  }
 
   /** @param part The fraction of the current phase that is done, from 0 to 1. */
   update(part: number, what: string): void {
@@ -21,6 +27,7 @@ export class ActorsProgress implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#bar?.stop();
+    process.off('exit', this.#stop);
+    this.#stop();
   }
 }

@@ -22,9 +22,9 @@ export class HttpOperator implements Operator, Disposable {
   readonly #protocol: typeof http | typeof https;
   readonly #agent: http.Agent;
 
-  /** @param url The `url` of the inspector. */
+  /** @param url The `url` of the inspector, with or without `api` at its end. */
   constructor(url: URL) {
-    this.#url = new URL(url.pathname.replace(/\/?$/, '/'), url);
+    this.#url = new URL(url.pathname.replace(/(\/api)?\/?$/, '/'), url);
     this.#protocol = url.protocol === 'https:' ? https : http;
     // An agent closes idle connections before the server does only if it has a timeout.
     this.#agent = new this.#protocol.Agent({ keepAlive: true, timeout: 5000 });

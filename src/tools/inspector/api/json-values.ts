@@ -120,6 +120,14 @@ interface Tag {
 
 const matching = (pattern: RegExp) => (json: unknown) => typeof json === 'string' && pattern.test(json);
 
+/** `Date.parse` also accepts other formats, and moves a day such as February 30 into the next month. */
+export function isIsoDate(text: string): boolean {
+  const [, day] = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)(?:T.+)?$/.exec(text) ?? [];
+  return (
+    day !== undefined && !Number.isNaN(Date.parse(text)) && new Date(day).toJSON()?.startsWith(day) === true
+  );
+}
+
 const TAGS: Readonly<Record<string, Tag>> = {
   $undefined: { expected: 'true', accepts: (json) => json === true, read: () => undefined },
   $number: {
@@ -134,7 +142,7 @@ const TAGS: Readonly<Record<string, Tag>> = {
   },
   $date: {
     expected: 'a date in ISO 8601 format',
-    accepts: (json) => json === null || (typeof json === 'string' && !Number.isNaN(Date.parse(json))),
+    accepts: (json) => json === null || (typeof json === 'string' && isIsoDate(json)),
     read: (json: string | null) => new Date(json ?? Number.NaN),
   },
   $bytes: {

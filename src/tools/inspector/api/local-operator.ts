@@ -50,6 +50,11 @@ const EVENT: Rule = required({
   expected: 'an event: an object with a `type`',
   accepts: (value) => typeof (value as Partial<RecordedEvent> | null | undefined)?.type === 'string',
 });
+/** XState acts on its own events without a transition: `xstate.stop` ends an actor in any state, for example. */
+const EVENT_TYPE: Rule = {
+  expected: "a type that is not empty or '*', and does not start with 'xstate.'",
+  accepts: (type) => !/^(\*?$|xstate\.)/.test(type as string),
+};
 
 /** The actors of a running system, or of a data folder, which has no client. */
 export interface OperatedActors {
@@ -88,14 +93,15 @@ export class LocalOperator implements Operator {
   }
 
   async show(request: ActorName & ValueLimit, signal?: AbortSignal): Promise<JsonDescription> {
-    const actor = await this.#actors.reader.describe(keyOf(READ, request), waitOf(signal));
+    const key = keyOf(READ, request);
+    const actor = await this.#actors.reader.describe(key, waitOf(signal)).catch(this.#explain(key));
     const { valueBytesMax } = request;
     const json = (value: unknown) => (value === undefined ? undefined : toJson(value, valueBytesMax));
     return {
       ...actor,
       context: json(actor.context),
       output: json(actor.output),
-      error: json(actor.error),
+      error: actor.status === 'error' ? toJson(actor.error, valueBytesMax) : json(actor.error),
       failedEvent: actor.failedEvent && eventJson(actor.failedEvent, valueBytesMax),
       timers: actor.timers.map((timer) => ({ ...timer, event: eventJson(timer.event, valueBytesMax) })),
       invocations: actor.invocations.map((child) => ({ ...child, context: json(child.context) })),
@@ -103,13 +109,18 @@ export class LocalOperator implements Operator {
   }
 
   async *history(request: ActorName & ValueLimit, signal?: AbortSignal): AsyncGenerator<JsonHistoryEntry> {
-    for await (const entry of this.#actors.reader.history(keyOf(READ, request), waitOf(signal))) {
-      const { error, ...others } = entry;
-      yield {
-        ...others,
-        event: eventJson(entry.event, request.valueBytesMax),
-        ...('error' in entry && { error: toJson(error, request.valueBytesMax) }),
-      };
+    const key = keyOf(READ, request);
+    try {
+      for await (const entry of this.#actors.reader.history(key, waitOf(signal))) {
+        const { error, ...others } = entry;
+        yield {
+          ...others,
+          event: eventJson(entry.event, request.valueBytesMax),
+          ...('error' in entry && { error: toJson(error, request.valueBytesMax) }),
+        };
+      }
+    } catch (error) {
+      await this.#explain(key)(error);
     }
   }
 
@@ -118,27 +129,46 @@ export class LocalOperator implements Operator {
     signal?: AbortSignal,
   ): AsyncGenerator<JsonDeadLetter> {
     checkOption(VALUE_BYTES, valueBytesMax, 'valueBytesMax');
-    for await (const letter of this.#actors.reader.deadLetters(filter, waitOf(signal)))
+    let isEmpty = true;
+    for await (const letter of this.#actors.reader.deadLetters(filter, waitOf(signal))) {
+      isEmpty = false;
       yield { ...letter, event: eventJson(letter.event, valueBytesMax) };
+    }
+    // The name is checked last, because an event for an unknown machine is a dead letter too.
+    if (isEmpty && filter.machine !== undefined) await this.#checkMachine(filter.machine);
   }
 
   async send(request: ActorName & { readonly event: Json }): Promise<void> {
     const client = this.#client;
     const key = keyOf(SEND, request);
-    const event = fromJson(request.event, 'event');
-    checkOption(EVENT, event, 'event');
-    await call(client, ['ask', ...key, client.pack(key, 'event', event), []]);
+    const event = client.pack(key, 'event', eventFromJson(request.event));
+    await call(client, ['ask', ...key, event, []]).catch(this.#explain(key));
   }
 
   async retry(request: ActorName & { readonly skip?: boolean }): Promise<void> {
-    await call(this.#client, ['retry', ...keyOf(RETRY, request), request.skip ?? false]);
+    const client = this.#client;
+    const key = keyOf(RETRY, request);
+    await call(client, ['retry', ...key, request.skip ?? false]).catch(this.#explain(key));
   }
 
   async stop(request: ActorName): Promise<void> {
     const client = this.#client;
     const key = keyOf(STOP, request);
-    await this.#actors.reader.describe(key);
+    await this.#actors.reader.describe(key).catch(this.#explain(key));
     await call(client, ['stop', ...key]);
+  }
+
+  /** Returns a handler that rethrows an error, but reports an unknown machine in place of a missing actor. */
+  #explain([machine]: ActorKey): (error: unknown) => Promise<never> {
+    return async (error) => {
+      if (isSynodError(error) && error.code === 'SYNOD_NO_SUCH_ACTOR') await this.#checkMachine(machine);
+      throw error;
+    };
+  }
+
+  /** @throws BadOptionError if this process has the machines, and neither they nor any actor have the name. */
+  async #checkMachine(machine: string): Promise<void> {
+    await this.#actors.reader.groups({ machine, limit: 0 });
   }
 
   get #client(): ActorClient {
@@ -146,6 +176,14 @@ export class LocalOperator implements Operator {
     if (client === undefined) throw readOnlyFolder();
     return client;
   }
+}
+
+/** @throws BadOptionError unless the JSON is an event that an operator may send. */
+export function eventFromJson(json: Json): RecordedEvent {
+  const event = fromJson(json, 'event') as RecordedEvent;
+  checkOption(EVENT, event, 'event');
+  checkOption(EVENT_TYPE, event.type, 'event.type');
+  return event;
 }
 
 export function readOnlyFolder(): ReadOnlyError {

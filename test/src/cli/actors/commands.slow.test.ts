@@ -46,7 +46,7 @@ describe('synod actors --url', () => {
 
   it('prints tables of the actors that match a filter', async () => {
     await start('t-1', 't-2', 't-3');
-    expect((await run('send note t-3 file')).stdout).to.equal('note t-3: sent\n');
+    expect((await run('send note t-3 file')).stdout).to.equal('note t-3: sent, now in state filed\n');
     expect((await run('list --id-prefix t- --matches {"open":"draft"} --limit 1')).stdout).to.match(
       /^MACHINE {2}ID {3}STATUS {2}STATE {7}ENTERED {14}AGE\nnote {5}t-1 {2}active {2}open.draft {2}[\d-]{10} [\d:]{8} {2}\w+\n$/,
     );
@@ -126,7 +126,10 @@ describe('synod actors --url', () => {
       jsonLines(again.stdout).map(({ id, outcome, error }) => `${id} ${outcome} ${error.code}`),
     ).to.have.members(['r-1 failed SYNOD_ACTOR_FAILED', 'r-2 failed SYNOD_ACTOR_FAILED']);
     const skipped = await run('retry --id-prefix r- --yes --skip');
-    expect([skipped.status, skipped.stdout]).to.deep.equal([0, '2 retried, 0 failed\n']);
+    expect([skipped.status, skipped.stdout]).to.deep.equal([
+      0,
+      '2 resumed (failed event skipped), 0 failed\n',
+    ]);
   });
 
   it('finishes the changes in flight on Ctrl-C, and reports exactly those', async () => {
@@ -137,6 +140,22 @@ describe('synod actors --url', () => {
     const { filed } = (await system.count({ idPrefix: 'i-' })).byState;
     expect([status, jsonLines(stdout).length]).to.deep.equal([130, filed]);
     expect(stderr).to.include(`${filed} sent, 0 failed, ${200 - filed!} not completed`);
+  });
+
+  it('stops a bulk change when its output is closed, and prints the counts to standard error', async () => {
+    await start(...Array.from({ length: 200 }, (_, number) => `p-${number}`));
+    const { status, stderr } = await run('send --id-prefix p- --yes --json file', { isPipeClosed: true });
+    const { filed } = (await system.count({ idPrefix: 'p-' })).byState;
+    expect(status).to.equal(1);
+    expect(stderr).to.include(`${filed} sent, 0 failed, ${200 - filed!} not completed`);
+  });
+
+  it('prints a failed change as JSON, and shows a thrown undefined', async () => {
+    await start('u');
+    const { status, stdout, stderr } = await run('send note u throwUndefined --json');
+    expect([status, JSON.parse(stdout).error.code]).to.deep.equal([1, 'SYNOD_ACTOR_FAILED']);
+    expect(stderr).to.include('run `synod actors retry`');
+    expect((await run('show note u')).stdout).to.include('\nError\n  undefined\n');
   });
 
   it('rejects wrong arguments by name', async () => {
@@ -155,6 +174,10 @@ describe('synod actors --url', () => {
       ['stop --yes --id-prefix=', 2, '--id-prefix: expected'],
       ['stop note a --data folder', 2, 'read-only'],
       ['stop note missing', 1, 'SYNOD_NO_SUCH_ACTOR'],
+      ['stop --machine order --machine note --yes', 2, '--machine can only be given once'],
+      ['show nte a', 2, 'synod: machine: expected'],
+      ['send --all xstate.init', 2, 'event.type: expected'],
+      [`show note missing --url ${inspector.url}api`, 1, '`synod actors list`'],
       ['retry --status done', 2, '--status: expected'],
       ['send note a {"secret"', 2, 'not valid JSON'],
       [`list --url ${new URL('/secret/', inspector.url)}`, 1, 'SYNOD_UNAUTHORIZED'],
@@ -196,7 +219,7 @@ describe('synod actors --data', () => {
     expect(live).not.to.include('');
     expect(await outputs('--data', dataDir)).to.deep.equal(live);
     expect((await runActors(['list', '--machine', 'nte', '--data', dataDir])).stderr).to.equal(
-      'No actors match. The machines that have actors are: note.\n',
+      'No actors match.\nsynod: warning: no actor has the machine nte. The machines that have actors are: note\n',
     );
   });
 
@@ -207,7 +230,9 @@ describe('synod actors --data', () => {
       unpackFolder(new URL(`test/src/actor-system/upgrades/released-data/${name}.br`, ROOT), dataDir);
       const json = async (line: string) =>
         jsonLines((await runActors([...words(line), '--json', '--data', dataDir])).stdout);
-      expect((await json('list --status error')).map(({ id }) => id)).to.deep.equal(['failed']);
+      const listed = await runActors(['list', '--status', 'error', '--json', '--data', dataDir]);
+      expect(jsonLines(listed.stdout).map(({ id }) => id)).to.deep.equal(['failed']);
+      expect(listed.stderr).to.match(/^synod: warning: .*--entered-before.*\n$/);
       expect((await json('count --machine recorder'))[0].byStatus).to.include({ done: 1, error: 1 });
       const [busy] = await json('show recorder busy');
       expect([busy.context.log, busy.mailboxDepth]).to.deep.equal([['first old'], 3]);
@@ -234,7 +259,19 @@ describe('synod actors --connect', () => {
         await openActors(client, notes).start({ id: 'n', ...PATIENT });
       }
       expect((await run('send --all --yes {"type":"throw"}')).stdout).to.include('0 sent, 1 failed\n');
-      expect((await run('retry notes n --skip')).stdout).to.equal('notes n: retried\n');
+      expect((await run('retry notes n --skip')).stdout).to.equal(
+        'notes n: resumed (failed event skipped)\n',
+      );
+      const misspelled = await run('stop --machine nte --yes');
+      expect(misspelled.status).to.equal(2);
+      expect(misspelled.stderr).to.include('The machines that have actors are: notes\n');
+      for (const line of ['show nte n', 'dead-letters --machine nte'])
+        expect((await run(line)).stderr).to.include('warning: no actor has the machine nte');
+      expect((await run('count --matches opn')).stderr).to.include(
+        'The states that have actors are: open.draft\n',
+      );
+      const unknown = await runActors(['list', '--application', 'foo', '--connect', members[0]]);
+      expect(unknown.stderr).to.include('SYNOD_UNKNOWN_APPLICATION');
       const failed: string[] = [];
       openActors(await cluster.client(), notes, { onActorFailed: (id) => failed.push(id) });
       await until(() => failed.includes('n'));

@@ -37,6 +37,11 @@ export const note = setup({}).createMachine({
   initial: 'open',
   on: {
     set: { actions: assign({ value: ({ event }) => event.value }) },
+    throwUndefined: {
+      actions: () => {
+        throw undefined;
+      },
+    },
     throw: {
       actions: ({ event }) => {
         throw Object.assign(new Error(event.message), event.code && { code: event.code });

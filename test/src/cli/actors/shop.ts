@@ -24,19 +24,22 @@ export interface User {
   /** Answers the request for confirmation. Without it, standard input is not a terminal. */
   readonly answer?: () => Promise<string>;
   readonly onOutput?: () => void;
+  /** Whether standard output is a pipe whose reader has exited. */
+  readonly isPipeClosed?: boolean;
   readonly env?: Readonly<Record<string, string>>;
 }
 
 /** Runs `synod actors` in this process. */
 export async function runActors(
   args: readonly string[],
-  { answer, onOutput, env = {} }: User = {},
+  { answer, onOutput, isPipeClosed, env = {} }: User = {},
 ): Promise<Ended> {
   const ended = { status: 0, stdout: '', stderr: '' };
   const stdin = Object.assign(new PassThrough(), { isTTY: answer !== undefined });
   const output = (name: 'stdout' | 'stderr') =>
     new Writable({
       write(chunk, _, done) {
+        if (name === 'stdout' && isPipeClosed) return done(new Error('write EPIPE'));
         ended[name] += chunk;
         if (name === 'stdout') onOutput?.();
         if (String(chunk).endsWith('[y/N] ')) void answer!().then((line) => stdin.write(line));
