@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { openInspector } from 'synod/inspector';
-import { PATIENT } from '../../actor-system/harness.ts';
+import { PATIENT, until } from '../../actor-system/harness.ts';
 import { ended, Workplace } from '../synod-process.ts';
 import { jsonLines, openShop, type Shop } from './shop.ts';
 
@@ -19,22 +19,24 @@ describe('an incident, handled with synod actors', function () {
   it('finds, explains and repairs 500 failed orders among 10,000 without a duplicate payment', async () => {
     using workplace = new Workplace();
     const [dataDir, ledger] = [join(workplace.path, 'data'), workplace.file('ledger', '')];
-    const deploy = (isFixed: boolean) =>
-      openShop({ dataDir, threads: 2, listenMetrics: 0, config: { isFixed, ledger } });
+    const deploy = (isFixed: boolean) => openShop({ dataDir, listenMetrics: 0, config: { isFixed, ledger } });
     const synod = (...args: string[]) => workplace.run(['actors', ...args]);
 
     {
       await using system = await deploy(false);
       await using inspector = await openInspector(system);
       expect(await metricsOf(system)).to.include('synod_actor_failures_total{machine="order"} 0\n');
-      for (let first = 0; first < IDS.length; first += 500)
+      for (let first = 0; first < IDS.length; first += 1000)
         await Promise.all(
-          IDS.slice(first, first + 500).map(async (id) => {
-            const input = { id, ...(hasCoupon(id) && { coupon: 'SPRING' }) };
-            const order = await system.start('order', { id, input, ...PATIENT });
-            await order.output(PATIENT).catch(() => {});
-          }),
+          IDS.slice(first, first + 1000).map((id) =>
+            system.start('order', {
+              id,
+              input: { id, ...(hasCoupon(id) && { coupon: 'SPRING' }) },
+              ...PATIENT,
+            }),
+          ),
         );
+      await until(async () => (await system.count({ status: 'active' }, PATIENT)).total === 0);
       expect(await metricsOf(system))
         .to.include('synod_actor_failures_total{machine="order"} 500\n')
         .and.include('synod_actors{machine="order",state="paying",status="error"} 500\n');
