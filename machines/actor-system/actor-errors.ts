@@ -1,4 +1,5 @@
 import { SynodError } from '../../actors/support/errors.ts';
+import type { RetryRejection } from './messages.ts';
 import { describeFailure, stackOf } from './thrown.ts';
 
 // The errors that both callers and machines receive from an actor.
@@ -44,5 +45,21 @@ export class UnhandledRequestError extends SynodError {
       'SYNOD_UNHANDLED_REQUEST',
       `${actor} has no transition for the request in its current state: add one that calls \`reply\`, or send the request again later`,
     );
+  }
+}
+
+const WHY_NO_RETRY: Readonly<Record<RetryRejection, string>> = {
+  notFailed: 'has not failed, so there is nothing to retry. Use describe() to see what it is waiting for',
+  restarting: 'is waiting for a supervised restart, which resumes it without a retry',
+  noSnapshot:
+    'failed while it initialized, so it has no state from which to continue. Retry it without skip, or stop it',
+  noInput:
+    'failed under a release that did not store what a safe retry needs, such as its input or the idempotency keys of its children. Read its state with describe(), stop it, and start it again',
+};
+
+/** `retry` was rejected, and the actor is unchanged. */
+export class CannotRetryError extends SynodError {
+  constructor(actor: string, reason: RetryRejection) {
+    super('SYNOD_CANNOT_RETRY', `${actor} ${WHY_NO_RETRY[reason]}`);
   }
 }

@@ -8,6 +8,9 @@ const PAYLOAD_BYTES_MAX = 64 * 1024;
 /** The type under which the history records a failure that no event has caused. */
 export const NO_EVENT = 'synod.error';
 
+/** The type under which the history records that a retry has dropped the failed event. */
+export const SKIPPED = 'synod.skip';
+
 /** Describes an event beyond its type. */
 export interface EventDetails {
   /** The descendant that received the event. */

@@ -68,7 +68,7 @@ export type Rejection =
  * The reason why an actor cannot be resumed. `noSnapshot` and `noInput` concern an actor that failed while it
  * initialized: its start cannot be skipped, and format 4 did not store its input.
  */
-export type RetryRejection = 'notFailed' | 'noSnapshot' | 'noInput';
+export type RetryRejection = 'notFailed' | 'restarting' | 'noSnapshot' | 'noInput';
 
 /**
  * The shard's immediate result for an operation: null if it is stored, `pending` if a {@link Reply} will

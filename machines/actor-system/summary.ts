@@ -1,4 +1,4 @@
-import { matchesState, type StateValue } from 'xstate';
+import type { StateValue } from 'xstate';
 import { DataCodec } from './data/data-codec.ts';
 import type { SavedMachine } from './executor/saved-machine.ts';
 import { fromStored } from './stored-snapshot.ts';
@@ -48,7 +48,30 @@ export function groupMatcher(
   return (machine, status, state) =>
     (filter.machine ?? machine) === machine &&
     (filter.status ?? status) === status &&
-    (wanted === undefined || (state !== NO_STATE && matchesState(wanted, stateValueOf(state)!)));
+    (wanted === undefined || (state !== NO_STATE && hasStates(stateValueOf(state)!, wanted, activeChild)));
+}
+
+/**
+ * Returns whether a tree has all the states that a value names. Unlike XState's `matchesState`, it also finds
+ * a state with a dot in its name.
+ */
+export function hasStates<Node>(
+  node: Node,
+  wanted: StateValue,
+  childOf: (node: Node, name: string) => Node | undefined,
+): boolean {
+  const has = (name: string, inner: StateValue): boolean => {
+    const child = childOf(node, name);
+    return child !== undefined && hasStates(child, inner, childOf);
+  };
+  if (typeof wanted !== 'string') return Object.entries(wanted).every(([name, inner]) => has(name, inner!));
+  const [, name = '', rest] = /^((?:\\.|[^.\\])*)(?:\.(.+))?$/s.exec(wanted) ?? [];
+  return has(wanted, {}) || has(name.replace(/\\(.)/gs, '$1'), rest ?? {});
+}
+
+function activeChild(value: StateValue, name: string): StateValue | undefined {
+  if (typeof value === 'string') return value === name ? {} : undefined;
+  return Object.hasOwn(value, name) ? value[name] : undefined;
 }
 
 /** Returns whether an actor satisfies the parts of a filter that {@link groupMatcher} ignores. */

@@ -142,16 +142,24 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>>
     return this.#started.get(machine, id);
   }
 
-  list(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): AsyncGenerator<ActorSummary> {
-    return this.#started.reader.list(filter, options);
+  list(
+    filter?: ActorFilter<MachineName<Module>>,
+    options?: WaitOptions,
+  ): AsyncGenerator<ActorSummary<MachineName<Module>>> {
+    return this.#started.reader.list(filter, options) as AsyncGenerator<ActorSummary<MachineName<Module>>>;
   }
 
   count(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): Promise<ActorCounts> {
     return this.#started.reader.count(filter, options);
   }
 
-  deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter> {
-    return this.#started.reader.deadLetters(filter, options);
+  deadLetters(
+    filter?: DeadLetterFilter,
+    options?: WaitOptions,
+  ): AsyncGenerator<DeadLetter<MachineName<Module>>> {
+    return this.#started.reader.deadLetters(filter, options) as AsyncGenerator<
+      DeadLetter<MachineName<Module>>
+    >;
   }
 
   retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {

@@ -1,9 +1,9 @@
 import { SynodError } from '../../actors/support/errors.ts';
-import type { RetryRejection } from '../../machines/actor-system/messages.ts';
 
 export {
   ActorEndedError,
   ActorFailedError,
+  CannotRetryError,
   NoSuchActorError,
 } from '../../machines/actor-system/actor-errors.ts';
 
@@ -17,21 +17,6 @@ export class MailboxFullError extends SynodError {
       'SYNOD_MAILBOX_FULL',
       `${actor} already has mailboxMax unprocessed events: send fewer at a time, or raise mailboxMax`,
     );
-  }
-}
-
-const WHY_NO_RETRY: Readonly<Record<RetryRejection, string>> = {
-  notFailed: 'has not failed, so there is nothing to retry. Use describe() to see what it is waiting for',
-  noSnapshot:
-    'failed while it initialized, so it has no state from which to continue. Retry it without skip, or stop it',
-  noInput:
-    'failed under a release that did not store what a safe retry needs, such as its input or the idempotency keys of its children. Read its state with describe(), stop it, and start it again',
-};
-
-/** `retry` was rejected, and the actor is unchanged. */
-export class CannotRetryError extends SynodError {
-  constructor(actor: string, reason: RetryRejection) {
-    super('SYNOD_CANNOT_RETRY', `${actor} ${WHY_NO_RETRY[reason]}`);
   }
 }
 

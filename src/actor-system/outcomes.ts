@@ -42,6 +42,7 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'failed':
       return isSynodError(cause) ? cause : new ActorFailedError(actor, cause);
     case 'notFailed':
+    case 'restarting':
     case 'noSnapshot':
     case 'noInput':
       return new CannotRetryError(actor, rejection);

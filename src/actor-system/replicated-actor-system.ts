@@ -100,16 +100,24 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
     return this.#actors.get(machine, id);
   }
 
-  list(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): AsyncGenerator<ActorSummary> {
-    return this.#actors.reader.list(filter, options);
+  list(
+    filter?: ActorFilter<MachineName<Module>>,
+    options?: WaitOptions,
+  ): AsyncGenerator<ActorSummary<MachineName<Module>>> {
+    return this.#actors.reader.list(filter, options) as AsyncGenerator<ActorSummary<MachineName<Module>>>;
   }
 
   count(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): Promise<ActorCounts> {
     return this.#actors.reader.count(filter, options);
   }
 
-  deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter> {
-    return this.#actors.reader.deadLetters(filter, options);
+  deadLetters(
+    filter?: DeadLetterFilter,
+    options?: WaitOptions,
+  ): AsyncGenerator<DeadLetter<MachineName<Module>>> {
+    return this.#actors.reader.deadLetters(filter, options) as AsyncGenerator<
+      DeadLetter<MachineName<Module>>
+    >;
   }
 
   retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {

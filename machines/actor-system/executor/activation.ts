@@ -1,6 +1,7 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Alarm } from '../../../actors/core/world.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
+import { CannotRetryError } from '../actor-errors.ts';
 import {
   ChildLostError,
   DelayLostError,
@@ -29,7 +30,7 @@ import type { LogicLocator } from './logic-locator.ts';
 import { INIT, type PureEvents } from './pure-events.ts';
 import { releaseAbandonedWatches } from './reconcile/abandoned-watches.ts';
 import { type Reconciled, reconcile } from './reconcile/reconcile.ts';
-import { forRetry, withoutError } from './resumption.ts';
+import { forRetry, hasInvocations, withoutError } from './resumption.ts';
 import type { SavedInstance } from './saved-machine.ts';
 import { type MonitorHost, StepMonitor } from './step-monitor.ts';
 
@@ -365,14 +366,14 @@ export class Activation implements InstanceOptions {
     };
     try {
       if (refusal?.of === 'decoding') refuse();
-      if (snapshot !== undefined)
-        stored = this.#unpacked ?? withoutError(fromStored(this.#host.data.unpack(snapshot)));
+      if (snapshot !== undefined) stored = this.#unpacked ?? fromStored(this.#host.data.unpack(snapshot));
+      const resumable = withoutError(stored);
       if (this.#entry === undefined) throw new NotExportedError(this.key[0]);
       const { code, versions } = this.#host;
       if (versions.ageOf(this.key[0], stored.version, this.machine.version) === 'newer')
         this.#version = stored.version;
       reconciled = reconcile(
-        { ...stored, lastChild: Math.max(lastChild, stored.lastChild ?? 0) },
+        { ...resumable, lastChild: Math.max(lastChild, stored.lastChild ?? 0) },
         {
           name: this.key[0],
           code,
@@ -382,6 +383,10 @@ export class Activation implements InstanceOptions {
           beforeAdapting: refuse,
         },
       );
+      if (resumable !== stored && hasInvocations(this.machine, reconciled.saved)) {
+        this.#refuseLoad(new CannotRetryError(`${this.key[0]} '${this.key[1]}'`, 'noInput'));
+        return undefined;
+      }
       if (retry !== undefined) {
         const saved = forRetry(reconciled.saved, retry, (input) => this.#host.data.eventOf(input, true));
         reconciled = { ...reconciled, saved };
@@ -433,7 +438,12 @@ export class Activation implements InstanceOptions {
   }
 
   #reportUnreadable(stored: StoredSnapshot, cause: unknown): void {
-    const error = new UnreadableActorError(this.key.join('/'), stored, this.#entry?.machine.version, cause);
+    this.#refuseLoad(
+      new UnreadableActorError(this.key.join('/'), stored, this.#entry?.machine.version, cause),
+    );
+  }
+
+  #refuseLoad(error: SynodError): void {
     this.#tracer.failStep(error);
     this.stop();
     this.#host.report(['unreadable', this.number, this.#host.data.packThrown(error)]);

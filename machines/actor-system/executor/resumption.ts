@@ -1,8 +1,9 @@
-import type { EventObject } from 'xstate';
+import type { AnyStateMachine, EventObject } from 'xstate';
 import type { Load } from '../executor-messages.ts';
 import type { InputOperation } from '../operations.ts';
 import { type AttemptEnded, isLastResult } from '../retry/attempt.ts';
 import { isOutcome } from './child-events.ts';
+import { activeStatesOf } from './reconcile/state-tree.ts';
 import { addressNameOf, type SavedInstance, type SavedMachine } from './saved-machine.ts';
 
 /**
@@ -16,6 +17,14 @@ export function withoutError<Saved extends SavedInstance>(saved: Saved): Saved {
   const snapshot = saved.snapshot as SavedMachine | undefined;
   if (snapshot?.status !== 'error') return saved;
   return { ...saved, snapshot: { ...snapshot, status: 'active', error: undefined } };
+}
+
+/**
+ * Returns whether an active state invokes anything. Format 4 dropped a child that had failed, along with its
+ * idempotency key, so such an invocation could only start again under a new key.
+ */
+export function hasInvocations({ root }: AnyStateMachine, { snapshot }: SavedInstance): boolean {
+  return activeStatesOf(root, (snapshot as SavedMachine).value).some(({ invoke }) => invoke.length > 0);
 }
 
 /** Returns whether an event reports that a promise, or the last attempt of `withRetry`, has rejected. */

@@ -24,6 +24,9 @@ import type { Stream } from './streams.ts';
  */
 const LOADING_BYTES_MAX = 32 * 1024 * 1024;
 
+/** A retry waits this long for a supervised restart. After a longer wait, its caller would no longer expect an effect. */
+const RESTART_WAIT_MS_MAX = 5000;
+
 export interface IntakeOptions {
   readonly isReplicated: boolean;
   /** Unique across all runs of all shards. */
@@ -85,6 +88,8 @@ export class Intake {
         if (actor?.exists !== true) return 'noActor';
         if (actor.state === 'unreadable' && actor.stops === 0)
           return this.#reply(caller!, ['failed', actor.result]);
+        if (actor.state === 'backingOff' && actor.stops === 0 && this.#isRestartFar(actor))
+          return 'restarting';
         return this.#enqueue(actor, operation, caller);
       case 'read': {
         if (actor === undefined) return 'noActor';
@@ -106,6 +111,10 @@ export class Intake {
         // The operation is a `start` for an actor that already exists.
         return null;
     }
+  }
+
+  #isRestartFar({ record }: ManagedActor): boolean {
+    return record!.restartMs - this.#parts.timeMs() > RESTART_WAIT_MS_MAX;
   }
 
   #acceptEvent(

@@ -5,6 +5,15 @@ import { put, readTable, readValue, remove, TABLES, type Writes } from './record
 import type { Caller } from './replies.ts';
 import type { Subscription } from './streams.ts';
 
+/** What a retry must remember until it has succeeded. */
+export interface Retry {
+  readonly isSkipping: boolean;
+  /** The error with which the actor had failed. */
+  readonly error: Uint8Array;
+  /** The operation that had failed, unless the entry repeats it. */
+  readonly unrepeated: MachineOperation | undefined;
+}
+
 /** An operation in the mailbox of its actor. */
 export interface Entry {
   /** The position of the entry in the order of all entries of the shard. */
@@ -20,7 +29,7 @@ export interface Entry {
    */
   readonly afterTimersMs?: number | undefined;
   /** Set once a `retry` has resumed the actor. `operation` is then the one that had failed, or a read. */
-  retry?: { readonly isSkipping: boolean; readonly skipped: MachineOperation | undefined } | undefined;
+  retry?: Retry | undefined;
 
   // The remaining fields are not stored.
 

@@ -1,6 +1,7 @@
 import { eventOfOperation } from '../event-type.ts';
 import { isRejection } from '../executor/resumption.ts';
 import { EVENT_CAUSE, type Load } from '../executor-messages.ts';
+import { SKIPPED } from '../history.ts';
 import type { Reply } from '../messages.ts';
 import {
   type EndOperation,
@@ -14,7 +15,7 @@ import { isResponse } from '../responses.ts';
 import { NO_STATE } from '../summary.ts';
 import { traceOf, withTrace } from '../trace-context.ts';
 import { recoverFormat4Failure } from './format-4-failures.ts';
-import type { Entry } from './mailbox-entries.ts';
+import type { Entry, Retry } from './mailbox-entries.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import type { ShardParts } from './shard-parts.ts';
 
@@ -54,12 +55,12 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
   if (!recoverFormat4Failure(record)) return ['noInput'];
 
   const entry = actor.mailbox.at(0)!;
-  entry.retry = { isSkipping, skipped: isSkipping ? failed : undefined };
   // A stored rejection would fail the actor again even if the promise was fixed. The load runs the promise again.
   const isRepeated =
     failed !== undefined &&
     !isSkipping &&
     !(failed[0] === 'outcome' && isRejection(eventOfOperation(failed)));
+  entry.retry = { isSkipping, error: record.error!, unrepeated: isRepeated ? undefined : failed };
   // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
   const trace = traceOf(entry.operation) ?? (failed && traceOf(failed));
   const repeated: Operation = isRepeated ? withoutSender(failed) : ['read', ...actor.key];
@@ -76,6 +77,23 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
   index.update(actor, 'active', actor.summary?.[1] ?? NO_STATE);
   directory.noteChanged(actor);
   return undefined;
+}
+
+/** Completes a retry that has no operation to repeat, once the actor is loaded. */
+export function endRetry({ histories, directory }: ShardParts, actor: ManagedActor, retry: Retry): void {
+  if (!retry.isSkipping || retry.unrepeated === undefined) return;
+  histories.add(actor, SKIPPED, undefined);
+  directory.noteChanged(actor);
+}
+
+/** Restores the failure of an actor that could not be loaded for the retry in its first mailbox entry. */
+export function undoRetry({ directory, index }: ShardParts, actor: ManagedActor): void {
+  const head = actor.mailbox.at(0)!;
+  const record = actor.record!;
+  record.error = head.retry!.error;
+  record.failedOperation = failedOperationOf(head);
+  index.update(actor, 'error', actor.summary?.[1] ?? NO_STATE);
+  directory.noteChanged(actor);
 }
 
 /** An invocation takes its first response, so a held one takes the place of a later one that is already queued. */
@@ -106,7 +124,7 @@ function withoutSender(operation: MachineOperation): MachineOperation {
 
 /** Returns the operation that a retry repeats or drops. */
 export function failedOperationOf({ operation, retry }: Entry): MachineOperation | undefined {
-  return operation[0] === 'read' ? retry?.skipped : (operation as MachineOperation);
+  return operation[0] === 'read' ? retry?.unrepeated : (operation as MachineOperation);
 }
 
 /** Returns the parts of a load that depend on whether it begins a retry. */
@@ -119,7 +137,7 @@ export function retryPartsOf({
   // Any other event would reuse the idempotency keys of the event that has failed.
   const reservations = record!.reservations?.filter(([cause]) => isRepeating || cause !== EVENT_CAUSE);
   if (head?.retry === undefined) return { reservations };
-  const failed = failedOperationOf(head);
+  const failed = isRepeating || head.retry.isSkipping ? failedOperationOf(head) : undefined;
   return {
     reservations,
     retry: [head.retry.isSkipping, failed && isInput(failed) ? failed : undefined],

@@ -17,7 +17,7 @@ import type { Entry } from './mailbox-entries.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { Parking } from './parking.ts';
 import { newRecord } from './records.ts';
-import { beginRetry, holdResponse, retryPartsOf } from './repairs.ts';
+import { beginRetry, endRetry, holdResponse, retryPartsOf } from './repairs.ts';
 import { rejectRequest, unwatchOf } from './requests.ts';
 import type { ShardParts } from './shard-parts.ts';
 
@@ -135,12 +135,11 @@ export class Runner {
 
   /**
    * Rejects the waiting callers of an actor that turned out to be unreadable. Events that were already
-   * acknowledged stay in the mailbox, and so do a `start`, whose actor already has a record, and a retried event.
+   * acknowledged stay in the mailbox, and so does a `start`, whose actor already has a record.
    */
   rejectWaiting(actor: ManagedActor): void {
     const head = actor.mailbox.at(0);
-    if (head?.retry !== undefined) this.#acknowledge(head, ['failed', actor.result]);
-    else if (head?.operation[0] === 'start') this.#acknowledge(head);
+    if (head?.operation[0] === 'start') this.#acknowledge(head);
     const entries = Array.from({ length: actor.mailbox.length }, () => actor.shift());
     const { exists } = actor;
     let isBeforeStop = true;
@@ -217,6 +216,7 @@ export class Runner {
       if (record !== undefined) this.#parts.directory.noteChanged(actor);
       if (actor.state === 'done' || actor.state === 'failed') this.#notifyWatchers(actor);
     }
+    if (entry.retry !== undefined) endRetry(this.#parts, actor, entry.retry);
     if (entry.retry !== undefined) this.#finish(entry, null);
     else this.#finish(entry, this.read(actor) ?? ['snapshot', record?.snapshot, undefined]);
   }
@@ -361,10 +361,10 @@ export class Runner {
         this.#acknowledge(entry);
   }
 
-  #acknowledge(entry: Entry, reply: Reply = null): void {
+  #acknowledge(entry: Entry): void {
     const { replies, entries, transaction } = this.#parts;
     if (entry.caller === undefined) return;
-    replies.resolve(entry.caller, reply);
+    replies.resolve(entry.caller, null);
     entry.caller = undefined;
     entries.update(entry);
     transaction.require();

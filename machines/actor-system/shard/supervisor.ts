@@ -7,12 +7,12 @@ import { ADAPTING, EVENT_CAUSE, type Report, type State } from '../executor-mess
 import type { Notification } from '../messages.ts';
 import { detached, type InputOperation, keyOf, type MachineOperation } from '../operations.ts';
 import { isResponse } from '../responses.ts';
-import { NO_STATE } from '../summary.ts';
+import { NO_STATE, summaryOfStored } from '../summary.ts';
 import { traceOf, withTrace } from '../trace-context.ts';
 import type { ActorViews } from './actor-views.ts';
 import type { ExecutorLink } from './executors.ts';
 import type { ManagedActor } from './managed-actor.ts';
-import { failedOperationOf } from './repairs.ts';
+import { failedOperationOf, undoRetry } from './repairs.ts';
 import { rejectRequest, releaseLink, updateLinks, watchForRequester } from './requests.ts';
 import type { Runner } from './runner.ts';
 import type { ShardParts } from './shard-parts.ts';
@@ -135,6 +135,10 @@ export class Supervisor {
         true,
         report[5] && detached(report[5]),
       );
+    } else if (report[0] === 'unreadable' && actor.mailbox.at(0)?.retry !== undefined) {
+      undoRetry(this.#parts, actor);
+      runner.complete(actor, ['failed', new Uint8Array(report[2])]);
+      runner.change(actor, 'fail');
     } else if (report[0] === 'unreadable') {
       actor.result = new Uint8Array(report[2]);
       runner.change(actor, 'unreadable');
@@ -161,7 +165,15 @@ export class Supervisor {
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
     if (snapshot !== undefined) record.snapshot = new Uint8Array(snapshot);
-    index.update(actor, output === undefined ? 'active' : 'done', value);
+    const status = output === undefined ? 'active' : 'done';
+    // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.
+    const isAdapted = !isStep && value !== actor.summary?.[1] && status === actor.summary?.[0];
+    index.update(
+      actor,
+      status,
+      value,
+      isAdapted ? summaryOfStored(record, this.#parts.timeMs())[2] : undefined,
+    );
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
     if (isStep) histories.add(actor, type, operation);
     if (isStep) this.#parts.metrics.noteEvent(actor.key[0]);

@@ -19,7 +19,7 @@ import { describeActor } from '../outcomes.ts';
 import type { WaitOptions } from '../types.ts';
 import { countsOf } from './counts.ts';
 import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf } from './decoding.ts';
-import { checkFilter, DEAD_LETTER_FILTER, hasStates, summaryFilterOf } from './filters.ts';
+import { checkFilter, DEAD_LETTER_FILTER, declaresStates, summaryFilterOf } from './filters.ts';
 import type {
   ActorCounts,
   ActorDescription,
@@ -110,16 +110,19 @@ export class ActorReader {
     const limits = limitsOf(options);
     const logs = this.#options.shards.map((shard) => deadLettersOf(shard, limits));
     const heads = await Promise.all(logs.map(async (log) => (await log.next()).value));
+    let hasMachine = false;
     for (;;) {
       const times = heads.map((head) => (head === undefined ? Number.POSITIVE_INFINITY : (head[3] ?? 0)));
       const earliest = times.indexOf(Math.min(...times));
       const notice = heads[earliest];
-      if (notice === undefined) return;
+      if (notice === undefined) break;
       const [, operation, given] = notice;
+      hasMachine ||= operation[1] === machine;
       if ((machine ?? operation[1]) === operation[1] && (id ?? operation[2]) === operation[2])
         if ((reason ?? given) === given) yield deadLetterOf(this.#options.data, notice);
       heads[earliest] = (await logs[earliest]!.next()).value;
     }
+    if (machine !== undefined && !hasMachine) await this.#resolve({ machine }, limits);
   }
 
   async *#pages(
@@ -170,7 +173,7 @@ export class ActorReader {
         `the name of an exported machine: '${known.join("', '")}'`,
       );
     if (matches === undefined || names.length === 0) return wanted;
-    if (names.some((name) => hasStates(machines[name]!.root, matches))) return wanted;
+    if (names.some((name) => declaresStates(machines[name]!.root, matches))) return wanted;
     if (await isStored({ machine, matches: wanted.matches })) return wanted;
     const states = new Set(names.flatMap((name) => Object.keys(machines[name]!.root.states)));
     throw new BadOptionError(

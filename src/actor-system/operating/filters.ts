@@ -3,7 +3,12 @@ import type { AnyStateNode, StateValue } from 'xstate';
 import { checkOption, countMax, oneOf, optionsOf, type Rule, text } from '../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../machines/actor-system/actor-id.ts';
 import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/dead-letters.ts';
-import { ACTOR_STATUSES, type SummaryFilter, stateTextOf } from '../../../machines/actor-system/summary.ts';
+import {
+  ACTOR_STATUSES,
+  hasStates,
+  type SummaryFilter,
+  stateTextOf,
+} from '../../../machines/actor-system/summary.ts';
 import type { ActorFilter, DeadLetterFilter } from './types.ts';
 
 const STATE_DEPTH_MAX = 100;
@@ -60,15 +65,9 @@ function isStateValue(value: unknown, depth: number): boolean {
   return Object.values(value as object).every((inner) => isStateValue(inner, depth + 1));
 }
 
-/** Returns whether a machine or a state has all the states that a value names. */
-export function hasStates({ states }: AnyStateNode, value: StateValue): boolean {
-  if (typeof value !== 'string')
-    return Object.entries(value).every(
-      ([name, inner]) => Object.hasOwn(states, name) && hasStates(states[name]!, inner!),
-    );
-  if (Object.hasOwn(states, value.replaceAll('\\.', '.'))) return true;
-  const [, name, rest] = /^((?:\\.|[^.\\])*)\.(.+)$/s.exec(value) ?? [];
-  return (
-    name !== undefined && hasStates({ states } as AnyStateNode, { [name.replaceAll('\\.', '.')]: rest! })
+/** Returns whether a machine has all the states that a value names. */
+export function declaresStates(root: AnyStateNode, value: StateValue): boolean {
+  return hasStates(root, value, ({ states }, name) =>
+    Object.hasOwn(states, name) ? states[name] : undefined,
   );
 }

@@ -45,7 +45,7 @@ export async function retryActors(
     const operation: Operation = ['retry', actor.machine, actor.id, skip];
     const reply: Reply = await client.submit(operation, limits);
     // Someone else has retried or stopped the actor since it was listed.
-    if (reply?.[0] === 'notFailed' || reply?.[0] === 'noActor') return;
+    if (reply?.[0] === 'notFailed' || reply?.[0] === 'restarting' || reply?.[0] === 'noActor') return;
     const error = client.errorOf(operation, reply);
     counts[error === undefined ? 'retried' : 'failed'] += 1;
     onProgress?.({ ...counts }, actor, error);

@@ -20,8 +20,8 @@ export interface ActorFilter<Name extends string = string> {
 }
 
 /** An actor, as `list` yields it. */
-export interface ActorSummary {
-  readonly machine: string;
+export interface ActorSummary<Name extends string = string> {
+  readonly machine: Name;
   readonly id: string;
   /** The state value. For a failed actor, the last good one. Undefined if the machine has not initialized. */
   readonly value: StateValue | undefined;
@@ -105,10 +105,10 @@ export interface DeadLetterFilter {
 }
 
 /** An event that was not processed. */
-export interface DeadLetter {
+export interface DeadLetter<Name extends string = string> {
   /** Undefined if a release that did not store the time has recorded the dead letter. */
   readonly at: number | undefined;
-  readonly machine: string;
+  readonly machine: Name;
   readonly id: string;
   readonly event: RecordedEvent;
   readonly reason: DeadLetterReason;
@@ -150,7 +150,7 @@ export interface ActorOperations<Name extends string = string> {
    * const stuck = system.list({ machine: 'order', matches: 'paying', enteredBefore: Date.now() - 3_600_000 });
    * for await (const { id, enteredAt } of stuck) console.log(id, new Date(enteredAt));
    */
-  list(filter?: ActorFilter<Name>, options?: WaitOptions): AsyncGenerator<ActorSummary>;
+  list(filter?: ActorFilter<Name>, options?: WaitOptions): AsyncGenerator<ActorSummary<Name>>;
 
   /**
    * Counts the actors that match a filter. The counts are stored, so the time that this takes does not depend on
@@ -162,7 +162,7 @@ export interface ActorOperations<Name extends string = string> {
   count(filter?: ActorFilter<Name>, options?: WaitOptions): Promise<ActorCounts>;
 
   /** Yields the most recent events that were not processed, oldest first. */
-  deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter>;
+  deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter<Name>>;
 
   /**
    * Calls `retry` on each failed actor that matches a filter. An actor that fails again is counted, and does not

@@ -121,10 +121,14 @@ function inferInvocations(
     const unknown = { code: UNKNOWN, input: UNKNOWN, handlers: UNKNOWN };
     return { ...unknown, ...(isUnmoved && same), id, name, kind: kindOfChild(child, same) };
   });
-  // An action can stop an invocation by its id, which leaves no trace.
+  // An action can stop an invocation by its id, which leaves no trace. Nor does any invocation whose failure made
+  // a supervised actor restart in format 4. Starting that one again would repeat its work under a new key.
   const stopped = current.invocations.filter(
     ({ id }) =>
-      !isNewVersion && stored.lastChild !== 0 && !GENERATED_ID.test(id) && past.children?.[id] === undefined,
+      !isNewVersion &&
+      stored.lastChild !== 0 &&
+      (found.length === 0 || !GENERATED_ID.test(id)) &&
+      past.children?.[id] === undefined,
   );
   return [...found, ...stopped];
 }

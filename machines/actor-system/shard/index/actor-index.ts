@@ -49,11 +49,11 @@ export class ActorIndex {
     return [...this.#groups.values()].filter(({ machine, status, state }) => matches(machine, status, state));
   }
 
-  update(actor: ManagedActor, status: ActorStatus, state: StateText): void {
+  update(actor: ManagedActor, status: ActorStatus, state: StateText, enteredAt?: number): void {
     const before = actor.summary;
     if (before?.[0] === status && before[1] === state) return;
     // An actor never moves backwards in time, so a listing in time order cannot pass it unnoticed.
-    actor.summary = [status, state, Math.max(Math.floor(this.#timeMs()), before?.[2] ?? 0)];
+    actor.summary = [status, state, Math.max(enteredAt ?? Math.floor(this.#timeMs()), before?.[2] ?? 0)];
     this.replace(actor.key, before, actor.summary, actor.name);
   }
 

@@ -531,6 +531,15 @@ describe('reconciling an actor with a changed machine', () => {
       ]);
     });
 
+    it('does not start an invocation again that has vanished after it used an idempotency key', () => {
+      actor.start(waiting({ invoke: { src: 'x' } }, named('x'))).stop(true);
+      // A cancelled invocation leaves the same snapshot as one that failed under supervision in format 4.
+      actor.deploy(waiting({}));
+      expect(actor.stop(true).deploy(waiting({ invoke: { src: 'x' } }, named('x'))).changes).to.deep.equal(
+        [],
+      );
+    });
+
     it('reports inline logic that may have shifted', () => {
       const of = (...names: string[]) =>
         waiting({ invoke: names.map((name) => ({ src: actor.promise(name) })) });

@@ -153,6 +153,7 @@ describeEachSystem('deadLetters', (open) => {
     await system.crash();
     expect(await all(system.deadLetters({ machine: 'idle' }))).to.deep.equal(expected);
     expect((await all(system.deadLetters({ reason: 'threw' }))).map(({ id }) => id)).to.deep.equal(['o']);
+    expect((await errorOf(all(system.deadLetters({ machine: 'x' })))).message).to.match(/^machine: /);
     expect((await errorOf(all(system.deadLetters({ reason: 'x' as never })))).message).to.match(/^reason: /);
   });
 });

@@ -131,6 +131,30 @@ describeEachSystem('list and count', (open) => {
     expect(await idsOf(system.list({ idPrefix: '😀' }))).to.deep.equal(['😀'.repeat(128)]);
   });
 
+  it('match the paths that count reports, also of states with dots in their names', async () => {
+    const dotted = createMachine({
+      initial: 'a.b',
+      states: { 'a.b': { initial: 'c.d', states: { 'c.d': {} } } },
+    });
+    await using system = await open({ machines: { dotted } });
+    await system.start('dotted', { id: 'd' });
+    const [path] = Object.keys((await system.count()).byState);
+    for (const matches of [path!, 'a.b', { 'a.b': 'c.d' }])
+      expect(await idsOf(system.list({ matches }))).to.deep.equal(['d']);
+  });
+
+  it('keep the entry time of a state that a migration renames', async () => {
+    const named = (version: string) =>
+      createMachine({ version, initial: version, states: { [version]: {} } });
+    await using system = await open({ machines: { m: named('old') } });
+    await system.start('m', { id: 'm' });
+    const enteredAt = system.now();
+    await system.advance(60_000);
+    const migrations = { m: (snapshot: object) => ({ ...snapshot, value: 'new' }) };
+    await system.deploy({ machines: { m: named('new'), migrations } as never });
+    expect((await all(system.list()))[0]).to.include({ value: 'new', enteredAt });
+  });
+
   it('reject a wrong argument by its name', async () => {
     await using system = await open({ machines });
     const wrong = {

@@ -112,6 +112,23 @@ describeEachSystem('retry', (open) => {
     expect(await t.actor.describe()).to.include({ status: 'error' });
   });
 
+  it('rejects immediately while the actor waits for a supervised restart', async () => {
+    const { machines } = codeWithBug();
+    await using system = await open({ machines, supervision: { restartsMax: 1, backOffMs: 3_600_000 } });
+    const actor = await system.start('order', { id: 'o' });
+    for (const type of ['bug', 'note']) await actor.send({ type });
+    expect(await errorOf(actor.retry())).to.include({ code: 'SYNOD_CANNOT_RETRY' });
+  });
+
+  it('records a skip in the history', async () => {
+    await using t = await failedAfter('bug');
+    await t.actor.retry({ skip: true });
+    expect((await all(t.actor.history())).at(-1)).to.deep.include({
+      event: { type: 'synod.skip' },
+      value: 'open',
+    });
+  });
+
   it('initializes an actor again, but cannot skip its start', async () => {
     await using t = await failedAfter(undefined);
     t.world.isFixed = true;
@@ -272,7 +289,7 @@ describeEachSystem('retry', (open) => {
     expect((await actor.getSnapshot()).context.notes).to.deep.equal([42]);
   });
 
-  it('keeps the event while the new code strands the actor', async () => {
+  it('leaves the actor failed if the new code cannot load it', async () => {
     await using t = await failedAfter('bug', { onWarning: () => {} });
     const { world, machines } = codeWithBug();
     world.isFixed = true;
@@ -281,6 +298,11 @@ describeEachSystem('retry', (open) => {
     });
     expect(await errorOf(t.actor.retry())).to.include({ code: 'SYNOD_ACTOR_UNREADABLE' });
     await t.system.deploy({ machines });
+    expect(await t.actor.describe()).to.deep.include({
+      status: 'error',
+      failedEvent: { type: 'bug', note: 'first' },
+    });
+    await t.actor.retry();
     expect(await t.state()).to.deep.equal(['open', 'first']);
   });
 

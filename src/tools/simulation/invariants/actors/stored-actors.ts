@@ -1,5 +1,5 @@
 import { INIT } from '../../../../../machines/actor-system/executor/pure-events.ts';
-import { chunksOf } from '../../../../../machines/actor-system/history.ts';
+import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/history.ts';
 import { idOfMember, newGroup } from '../../../../../machines/actor-system/shard/index/index-records.ts';
 import { readTable, TABLES } from '../../../../../machines/actor-system/shard/records.ts';
 import type { GroupCount } from '../../../../../machines/actor-system/summary.ts';
@@ -82,7 +82,7 @@ function* differencesFromLog({ name, context, steps }: StoredActor, isWhole: boo
   const recorded = steps
     .filter(
       ([, type, state, details]) =>
-        !details?.error && (!type.startsWith('synod.retry') || state === '"idle"'),
+        !details?.error && type !== SKIPPED && (!type.startsWith('synod.retry') || state === '"idle"'),
     )
     .map(([, type]) => (type === INIT ? START : type.startsWith(WORK) ? type.slice(WORK.length) : END));
   const log = ((context as TicketContext | undefined)?.log ?? []).map((entry) =>
