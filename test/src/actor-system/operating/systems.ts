@@ -4,6 +4,7 @@ import {
   type TestSystem,
   type TestSystemOptions,
 } from '../../../../src/tools/testing/index.ts';
+import { describeShare } from '../../../long.ts';
 
 type Machines = Record<string, AnyStateMachine>;
 export type Open = (options: TestSystemOptions<Machines>) => Promise<TestSystem<Machines>>;
@@ -13,13 +14,17 @@ const KINDS = {
   replicated: { replicate: { protocol: 'raft', nodes: 3 } },
 } as const;
 
-/** Defines the same tests for a durable system with several threads and for a replicated system. */
+/**
+ * Defines the same tests for a durable system with several threads and for a replicated system. Elections make the
+ * latter several times slower, so only long runs execute all of those.
+ */
 export function describeEachSystem(title: string, define: (open: Open) => void): void {
   for (const [kind, settings] of Object.entries(KINDS))
-    describe(`${title} in a ${kind} system`, () =>
+    describeShare(kind === 'replicated' ? 3 : 1, `${title} in a ${kind} system`, () =>
       define(
         (options) => createTestSystem({ onActorFailed: () => {}, ...settings, ...options } as never) as never,
-      ));
+      ),
+    );
 }
 
 export async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {

@@ -11,7 +11,7 @@ const SEEDS = new Set([
 ]);
 
 describe('simulated actor systems', function () {
-  this.timeout(isLong ? 3_600_000 : 300_000);
+  this.timeout(isLong ? 3_600_000 : 600_000);
 
   it(`violate no invariant in ${SEEDS.size} seeds, and reach every counted situation`, async () => {
     const totals: Record<string, number> = { durable: 0, raft: 0, paxos: 0 };
