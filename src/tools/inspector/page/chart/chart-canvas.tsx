@@ -1,14 +1,12 @@
 import { useSignalEffect } from '@preact/signals';
-import { h, type VNode } from 'preact';
-import { memo } from 'preact/compat';
 import { useMemo, useRef } from 'preact/hooks';
-import { draw } from '../../drawing/draw.ts';
 import type { Drawing, StateBox } from '../../drawing/layout.ts';
 import type { Detail } from '../../drawing/text.ts';
 import { actors, chart, chooseActor, role } from '../state.ts';
 import { colourOf, focusedActor, isUserMachine, labelOf } from '../timeline/lanes.ts';
 import type { ActorTrack } from '../timeline/timeline.ts';
 import { Lit, Plates } from './active-arrows.tsx';
+import { StaticLayer } from './static-layer.tsx';
 import { activeStates } from './taken-transitions.ts';
 import { measure } from './text-width.ts';
 import { type Size, useZoom } from './zoom.ts';
@@ -55,12 +53,6 @@ export function ChartCanvas({
     </svg>
   );
 }
-
-const StaticLayer = memo(
-  ({ drawing, part }: { readonly drawing: Drawing; readonly part: 'shapes' | 'labels' }) => (
-    <g>{draw<VNode>(drawing, (name, attributes, ...children) => h(name, attributes, ...children))[part]}</g>
-  ),
-);
 
 /**
  * A marker for an actor in a state. If the state has many actors, one token counts all but the focused actor.

@@ -1,4 +1,5 @@
 import type { Chart, ChartState, ChartTransition } from '../../../../../actors/core/inspection/chart.ts';
+import type { Arrow, Drawing } from '../../drawing/layout.ts';
 
 /*
  * A trace records the event that an actor processed and its states before and after, but not its transitions.
@@ -55,12 +56,33 @@ export function takenTransitions(
   statePaths: StatePaths,
   { on, before, after }: { readonly on: string; readonly before: unknown; readonly after: unknown },
 ): TakenTransition[] {
-  const goal = keyOf(activeStates(chart, after));
+  const idsOf = (value: unknown) => new Set(activeStates(chart, value).map(({ id }) => id));
+  return transitionsBetween(chart, statePaths, {
+    event: on,
+    from: before === null ? new Set() : idsOf(before),
+    to: idsOf(after),
+  });
+}
+
+/** Like {@link takenTransitions}, for sets of state ids. `from` is empty if the actor has just started. */
+export function transitionsBetween(
+  chart: Chart,
+  statePaths: StatePaths,
+  {
+    event: on,
+    from,
+    to,
+  }: { readonly event: string; readonly from: ReadonlySet<string>; readonly to: ReadonlySet<string> },
+): TakenTransition[] {
+  const statesOf = (ids: ReadonlySet<string>) => [
+    ...new Set([...ids].flatMap((id) => statePaths.get(id) ?? [])),
+  ];
+  const goal = keyOf(statesOf(to));
   let candidates: { readonly active: readonly ChartState[]; readonly taken: readonly TakenTransition[] }[] = [
-    { active: before === null ? entered(chart) : activeStates(chart, before), taken: [] },
+    { active: from.size === 0 ? entered(chart) : statesOf(from), taken: [] },
   ];
   const seen = new Set<string>();
-  for (let step = before === null ? 1 : 0; step < STEPS_MAX; step++) {
+  for (let step = from.size === 0 ? 1 : 0; step < STEPS_MAX; step++) {
     const next: typeof candidates = [];
     for (const { active, taken } of candidates) {
       for (const state of active.toReversed()) {
@@ -81,6 +103,13 @@ export function takenTransitions(
     candidates = step === 0 ? [...next, ...candidates] : next;
   }
   return [];
+}
+
+/** Returns the arrows that represent a transition. A transition with several targets can have several. */
+export function arrowsOf({ arrows }: Drawing, { source, transition }: TakenTransition): Arrow[] {
+  return arrows.filter(({ transitions }) =>
+    transitions.some((one) => one.source === source && one.transition === transition),
+  );
 }
 
 /**
