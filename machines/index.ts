@@ -4,6 +4,7 @@
  */
 import './legacy-names.ts';
 
+export { shardMachine as shard } from './actor-system/shard/shard-machine.ts';
 export { eventualProgram } from './eventual/program.ts';
 export { replica as eventualReplica } from './eventual/replica/replica.ts';
 export { syncSender } from './eventual/replica/sync-sender.ts';
@@ -16,8 +17,17 @@ export { scout } from './paxos/leader/scout.ts';
 export { paxosProgram } from './paxos/program.ts';
 export { replica } from './paxos/replica/replica.ts';
 export { PAXOS_DEFAULTS, type PaxosSettings } from './paxos/settings.ts';
+export { coordinator as paxosCommitCoordinator } from './paxos-commit/coordinator.ts';
+export { groupCoordinatorAmong as paxosCommitGroupCoordinatorAmong } from './paxos-commit/group-coordinator.ts';
+export { groupParticipantAmong as paxosCommitGroupParticipantAmong } from './paxos-commit/group-participant.ts';
+export { participantAmong as paxosCommitParticipantAmong } from './paxos-commit/participant.ts';
 export { paxosCommitProgram } from './paxos-commit/program.ts';
 export { PAXOS_COMMIT_DEFAULTS, type PaxosCommitSettings } from './paxos-commit/settings.ts';
+export { raftProgram } from './raft/program.ts';
+export { replica as raftReplica } from './raft/replica.ts';
+export { server as raftServer } from './raft/server.ts';
+export { RAFT_DEFAULTS, type RaftSettings } from './raft/settings.ts';
+export { primary } from './replication/primary/primary.ts';
 export { snapshotSender } from './replication/snapshots/snapshot-sender.ts';
 export {
   WATCHDOG_DEFAULTS,

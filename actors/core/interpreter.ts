@@ -1,7 +1,11 @@
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
-import type { Address } from './address.ts';
-import type { Effect, Effects } from './effects.ts';
+import { isError } from '../support/realms.ts';
+import { takeResult } from './action-results.ts';
+import { type Address, roleOf } from './address.ts';
+import type { Effect } from './effects.ts';
 import { QuietEvents } from './quiet-events.ts';
+import { RoleSelf, type SelfOwner } from './role-self.ts';
+import { featureOfTarget, type UnsupportedFeature, unsupported } from './role-support.ts';
 
 /** An event type that no role handles, because XState reserves the `xstate.` prefix. */
 const SETTLE = 'xstate.settle';
@@ -13,7 +17,7 @@ const quietEvents = new WeakMap<AnyStateMachine, QuietEvents>();
 export interface ActionSink {
   effect(effect: Effect): void;
   /** Schedules a delayed event, which `cancelTimer(id)` cancels. */
-  startTimer(id: string, delayMs: number, event: EventObject): void;
+  startTimer(id: string | undefined, delayMs: number, event: EventObject): void;
   cancelTimer(id: string): void;
   /** Reports an executed action to the inspector. */
   action?(type: string, params: unknown): void;
@@ -39,6 +43,14 @@ interface PlannedAction {
   readonly exec: ((info: unknown, params: unknown) => unknown) | undefined;
 }
 
+/** The resolved parameters of XState's `raise` and `sendTo`. */
+interface Delivery {
+  readonly to?: unknown;
+  readonly event: EventObject;
+  readonly delay?: unknown;
+  readonly id?: string;
+}
+
 /**
  * Runs machines through XState's transition function, with a custom actor scope that turns actions into
  * effects. It never starts an XState actor, so the runtime controls IDs, time and randomness, and a step
@@ -47,39 +59,54 @@ interface PlannedAction {
 export class Interpreter {
   readonly #scope: AnyActorScope;
   #sink: ActionSink | undefined;
-  #settling: EventObject | undefined;
+  #self: RoleSelf | undefined;
+  /** Called after the next microstep. */
+  #afterMicrostep: (() => void) | undefined;
+  /** The events of `sendTo(self)`, which XState sends when the step has ended. */
+  readonly #deferred: EventObject[] = [];
 
   constructor() {
-    const self = { id: '', sessionId: '' as string };
     const scope = {
-      self,
+      self: undefined,
       id: '',
       sessionId: '',
-      logger: () => {},
+      logger: (...values: unknown[]) => console.log(...values),
       defer: (run: () => void) => run(),
       emit: () => {},
       stopChild: () => {},
-      system: { _sendInspectionEvent: (event: InspectedMicrostep) => this.#microstep(event) },
+      system: {
+        // Only child actors can have a `systemId`.
+        get: () => undefined,
+        getAll: () => ({}),
+        // XState calls this first when it creates a child actor.
+        _bookId: () => this.#reject('spawn'),
+        _sendInspectionEvent: (event: InspectedMicrostep) => this.#microstep(event),
+      },
       actionExecutor: (action: PlannedAction) => this.#execute(action),
     };
     // XState's scope type includes a whole actor system, but `transition` uses only the members above.
     this.#scope = scope as unknown as AnyActorScope;
   }
 
+  /** Creates the `self` of a new actor, which identifies it in {@link start} and {@link step}. */
+  createSelf(address: Address, owner: SelfOwner): RoleSelf {
+    return new RoleSelf(address, this.#scope.system, owner);
+  }
+
   /** Returns the machine's initial snapshot, and passes its entry actions to `sink`. */
-  start(machine: AnyStateMachine, input: unknown, address: Address, sink: ActionSink): AnyMachineSnapshot {
-    return this.#within(address, sink, () => machine.getInitialSnapshot(this.#scope, input));
+  start(machine: AnyStateMachine, input: unknown, self: RoleSelf, sink: ActionSink): AnyMachineSnapshot {
+    return this.#within(self, sink, () => machine.getInitialSnapshot(this.#scope, input));
   }
 
   /** Returns the snapshot after an event, and passes the transition's actions to `sink`. */
   step(
     snapshot: AnyMachineSnapshot,
     event: EventObject,
-    address: Address,
+    self: RoleSelf,
     sink: ActionSink,
   ): AnyMachineSnapshot {
     return this.#within(
-      address,
+      self,
       sink,
       () =>
         this.#stepInPlace(snapshot, event, sink) ?? snapshot.machine.transition(snapshot, event, this.#scope),
@@ -102,67 +129,91 @@ export class Interpreter {
     if (actions === undefined) return undefined;
     const { self, system } = this.#scope;
     const info = { context: snapshot.context, event, self, system };
-    for (const { type, exec, params } of actions) this.#execute({ type, info, params: params?.(info), exec });
-    if (quiet.isStable(snapshot, event)) return snapshot;
-    // An unhandled event makes XState run the eventless transitions. Their actions receive the original
-    // event.
-    this.#settling = event;
+    let raised: EventObject[] | undefined;
+    for (const { type, exec, params: paramsOf } of actions) {
+      const params = paramsOf?.(info) as Delivery | undefined;
+      // XState raises an event at once if its delay function does not return a number.
+      if (params?.event !== undefined && typeof params.delay !== 'number')
+        raised = [...(raised ?? []), params.event];
+      else this.#execute({ type, info, params, exec });
+    }
+    let next = quiet.isStable(snapshot, event) ? snapshot : this.#settle(snapshot, event);
+    if (raised === undefined) return next;
+    for (const each of raised)
+      if (next.status === 'active') next = next.machine.transition(next, each, this.#scope);
+    return next;
+  }
+
+  /** Takes the eventless transitions that follow an event whose own transitions have already been taken. */
+  #settle(snapshot: AnyMachineSnapshot, event: EventObject): AnyMachineSnapshot {
+    // XState first finds no transition for this type. The guards and actions that follow need the real type.
+    const copy = { ...event, type: SETTLE };
+    this.#afterMicrostep = () => {
+      copy.type = event.type;
+    };
     try {
-      return snapshot.machine.transition(snapshot, { ...event, type: SETTLE }, this.#scope);
+      return snapshot.machine.transition(snapshot, copy, this.#scope);
     } finally {
-      this.#settling = undefined;
+      this.#afterMicrostep = undefined;
     }
   }
 
-  #within<T extends AnyMachineSnapshot>(address: Address, sink: ActionSink, run: () => T): T {
+  #within<T extends AnyMachineSnapshot>(self: RoleSelf, sink: ActionSink, run: () => T): T {
     this.#sink = sink;
-    this.#scope.self.id = address;
-    this.#scope.self.sessionId = address;
+    this.#self = self;
+    this.#scope.self = self as unknown as AnyActorScope['self'];
     try {
       const next = run();
       if (next.status === 'error') throw next.error;
+      if (this.#deferred.length > 0) for (const event of this.#deferred.splice(0)) self.send(event);
       return next;
+    } catch (error) {
+      this.#deferred.length = 0;
+      // XState looks up a computed target among the children before it passes the action to the scope.
+      const [, target] =
+        (isError(error) && /^Unable to send event to actor '(.*)' from/.exec(error.message)) || [];
+      if (target !== undefined) this.#reject(featureOfTarget(target) ?? 'sendTo');
+      throw error;
     } finally {
       this.#sink = undefined;
     }
   }
 
-  #execute(action: PlannedAction): void {
+  #execute({ type, info, params, exec }: PlannedAction): void {
     const sink = this.#sink!;
-    switch (action.type) {
-      case 'xstate.raise': {
-        const { event, delay, id } = action.params as { event: EventObject; delay?: number; id?: string };
-        // XState has already queued an event without a delay within this step.
-        if (delay !== undefined) sink.startTimer(id ?? event.type, delay, event);
+    switch (type) {
+      case 'xstate.raise':
+      case 'xstate.sendTo': {
+        const { to, event, delay, id } = params as Delivery;
+        const isSent = type === 'xstate.sendTo';
+        if (isSent && to !== this.#self) this.#reject('sendTo');
+        // XState has already queued a raised event without a delay within this step.
+        if (typeof delay === 'number') sink.startTimer(id, Number.isNaN(delay) ? 0 : delay, event);
+        else if (isSent) this.#deferred.push(event);
         return;
       }
       case 'xstate.cancel':
-        sink.cancelTimer((action.params as { sendId: string }).sendId);
+        sink.cancelTimer((params as { sendId: string }).sendId);
         return;
-      case 'xstate.assign':
-      case 'xstate.log':
-      case 'xstate.emit':
+      case 'xstate.spawnChild':
+      case 'xstate.stopChild':
+        this.#reject(type === 'xstate.stopChild' ? 'stopChild' : 'spawn');
         return;
       default:
+        takeResult(exec?.(info, params), sink, this.#self!.id, type);
+        sink.action?.(type, params);
     }
-    if (action.type.startsWith('xstate.')) {
-      throw new TypeError(
-        `a role cannot use the action ${action.type}. Return a send or spawn effect instead`,
-      );
-    }
-    const info = this.#settling === undefined ? action.info : { ...action.info, event: this.#settling };
-    const effects = action.exec?.(info, action.params) as Effects;
-    if (effects !== undefined) {
-      if ('effect' in effects) sink.effect(effects);
-      else for (const effect of effects) sink.effect(effect);
-    }
-    sink.action?.(action.type, action.params);
+  }
+
+  #reject(feature: UnsupportedFeature): never {
+    const { id } = this.#self!;
+    throw unsupported(roleOf(id), id, feature);
   }
 
   #microstep(event: InspectedMicrostep): void {
-    if (event.type === '@xstate.microstep') {
-      this.#sink?.microstep?.(event.event, event.snapshot, event._transitions);
-    }
+    if (event.type !== '@xstate.microstep') return;
+    this.#afterMicrostep?.();
+    this.#sink?.microstep?.(event.event, event.snapshot, event._transitions);
   }
 }
 

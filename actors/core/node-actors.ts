@@ -1,11 +1,13 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
-import { RoleFailedError } from '../support/errors.ts';
+import { RoleFailedError, RoleUnsupportedError } from '../support/errors.ts';
 import { type Address, addressOf } from './address.ts';
 import type { Effect } from './effects.ts';
 import { ActorReports } from './inspection/actor-reports.ts';
 import { type ActionSink, Interpreter } from './interpreter.ts';
 import type { Program } from './program.ts';
-import { type Timer, Timers } from './timers.ts';
+import type { RoleSelf, SelfOwner } from './role-self.ts';
+import { checkRole } from './role-support.ts';
+import { type OwnTimers, type Timer, Timers } from './timers.ts';
 import type { World } from './world.ts';
 
 interface Actor {
@@ -13,7 +15,8 @@ interface Actor {
   readonly role: string;
   readonly parent: Address | undefined;
   input: unknown;
-  readonly timerIds: Set<string>;
+  readonly self: RoleSelf;
+  readonly timers: OwnTimers;
   readonly children: Set<Actor>;
   snapshot: AnyMachineSnapshot | undefined;
 }
@@ -28,6 +31,8 @@ export interface ActorsListener {
   carryOut(actor: Address, effect: OutwardEffect): void;
   /** Called when an actor reaches a final state. The listener must pass the output to the parent. */
   done(actor: Address, parent: Address, output: unknown): void;
+  /** Called when an event is posted between steps. The listener must call `deliverPosted` in a new turn. */
+  posted(): void;
 }
 
 /** The actors of one node and their timers. Events are processed one at a time. */
@@ -41,6 +46,17 @@ export class NodeActors {
   readonly #actors = new Map<Address, Actor>();
   /** Children spawned by the current step. They start after the step completes. */
   readonly #spawned: Actor[] = [];
+  /** The events that actors have sent through `self`. */
+  readonly #posted: { readonly self: RoleSelf; readonly event: EventObject }[] = [];
+  readonly #owner: SelfOwner = {
+    snapshotOf: (self) => this.#actorOf(self)?.snapshot,
+    post: (self, event) => {
+      if (this.#actorOf(self) === undefined) return;
+      this.#posted.push({ self, event });
+      if (!this.#isStepping) this.#listener.posted();
+    },
+  };
+  #isStepping = false;
   #program: Program | undefined;
 
   constructor(node: string, world: World, listener: ActorsListener) {
@@ -50,8 +66,13 @@ export class NodeActors {
     this.#reports = new ActorReports(node, world);
   }
 
-  /** Creates the program's initial actors without starting them. */
+  /**
+   * Creates the program's initial actors without starting them.
+   * @throws RoleUnsupportedError if a role uses a feature of XState that a node cannot run.
+   */
   load(program: Program): void {
+    for (const [role, machine] of Object.entries(program.roles))
+      if (machine !== undefined) checkRole(role, machine);
     this.#program = program;
     for (const { role, input } of program.start)
       this.#create(addressOf(this.#node, role), role, undefined, input);
@@ -63,6 +84,7 @@ export class NodeActors {
    */
   begin(): void {
     for (const actor of [...this.#actors.values()]) this.#start(actor);
+    this.deliverPosted();
   }
 
   /** All actors, in creation order. */
@@ -93,9 +115,7 @@ export class NodeActors {
    * Removes and returns the most overdue of the first `started` timers, or undefined if none of them is due.
    */
   takeDue(nowMs: number, started: number): Timer | undefined {
-    const timer = this.#timers.takeDue(nowMs, started);
-    if (timer !== undefined) this.#actors.get(timer.address)?.timerIds.delete(timer.id);
-    return timer;
+    return this.#timers.takeDue(nowMs, started);
   }
 
   /** Announces the running actors to a newly attached inspector. */
@@ -109,11 +129,29 @@ export class NodeActors {
    * that it has stopped.
    */
   deliver(to: Address, event: EventObject, from: Address | undefined): void {
-    const actor = this.#actors.get(to);
+    this.#deliver(this.#actors.get(to), event, from);
+    this.deliverPosted();
+  }
+
+  /** Delivers the events that actors have sent through `self`, including those that these events cause. */
+  deliverPosted(): void {
+    while (this.#posted.length > 0) {
+      const { self, event } = this.#posted.shift()!;
+      this.#deliver(this.#actorOf(self), event, self.id);
+    }
+  }
+
+  /** Returns undefined if the actor has stopped, even if another actor now has its address. */
+  #actorOf(self: RoleSelf): Actor | undefined {
+    const actor = this.#actors.get(self.id);
+    return actor?.self === self ? actor : undefined;
+  }
+
+  #deliver(actor: Actor | undefined, event: EventObject, from: Address | undefined): void {
     const before = actor?.snapshot;
     if (actor === undefined || before === undefined) return;
     this.#reports.received(actor, event, from);
-    this.#step(actor, event, (sink) => this.#interpreter.step(before, event, actor.address, sink));
+    this.#step(actor, event, (sink) => this.#interpreter.step(before, event, actor.self, sink));
   }
 
   #create(address: Address, role: string, parent: Address | undefined, input: unknown): Actor {
@@ -122,7 +160,8 @@ export class NodeActors {
       role,
       parent,
       input,
-      timerIds: new Set(),
+      self: this.#interpreter.createSelf(address, this.#owner),
+      timers: new Map(),
       children: new Set(),
       snapshot: undefined,
     };
@@ -137,16 +176,20 @@ export class NodeActors {
       throw new TypeError(`${actor.address}: the program has no role "${actor.role}"`);
     this.#reports.announce(actor);
     this.#step(actor, { type: 'xstate.init' }, (sink) =>
-      this.#interpreter.start(machine, actor.input, actor.address, sink),
+      this.#interpreter.start(machine, actor.input, actor.self, sink),
     );
   }
 
   #step(actor: Actor, event: EventObject, run: (sink: ActionSink) => AnyMachineSnapshot): void {
     const before: unknown = actor.snapshot?.value;
+    this.#isStepping = true;
     try {
       actor.snapshot = run(this.#sinkOf(actor));
     } catch (cause) {
+      if (cause instanceof RoleUnsupportedError) throw cause;
       throw new RoleFailedError(actor.address, JSON.stringify(actor.snapshot?.value ?? 'starting'), cause);
+    } finally {
+      this.#isStepping = false;
     }
     this.#reports.stepped(actor, event, before);
     if (actor.snapshot.status === 'done') {
@@ -163,14 +206,9 @@ export class NodeActors {
   #sinkOf(actor: Actor): ActionSink {
     const sink: ActionSink = {
       effect: (effect) => this.#apply(actor, effect),
-      startTimer: (id, delayMs, event) => {
-        actor.timerIds.add(id);
-        this.#timers.start(actor.address, id, this.#dueMs(delayMs), event);
-      },
-      cancelTimer: (id) => {
-        actor.timerIds.delete(id);
-        this.#timers.cancel(actor.address, id);
-      },
+      startTimer: (id, delayMs, event) =>
+        this.#timers.start(actor.timers, actor.address, id, this.#dueMs(delayMs), event),
+      cancelTimer: (id) => this.#timers.cancel(actor.timers, id),
     };
     const steps = this.#reports.stepsOf(actor);
     return steps === undefined ? sink : { ...sink, ...steps };
@@ -197,7 +235,7 @@ export class NodeActors {
   }
 
   #remove(actor: Actor): void {
-    this.#timers.cancelAll(actor.address, actor.timerIds);
+    this.#timers.cancelAll(actor.timers);
     this.#actors.delete(actor.address);
     this.#reports.removed(actor);
     if (actor.parent !== undefined) this.#actors.get(actor.parent)?.children.delete(actor);

@@ -117,6 +117,10 @@ export class Node {
         const message: Omit<DoneEvent, 'from'> = { type: 'done', output };
         this.#local.push({ to, from, message });
       },
+      posted: () => {
+        this.#idleWatch?.noteInjected();
+        this.#requestTurn();
+      },
     });
     this.#releases = new Releases(
       (destination, envelopes) => this.#post(destination, envelopes),
@@ -124,7 +128,10 @@ export class Node {
     );
   }
 
-  /** Loads a program without starting its actors. */
+  /**
+   * Loads a program without starting its actors.
+   * @throws RoleUnsupportedError if a role uses a feature of XState that a node cannot run.
+   */
   load(program: Program): void {
     this.#program = program;
     const world = this.#world;
@@ -298,6 +305,7 @@ export class Node {
     this.#guarded(() => {
       this.#takeFrames();
       this.#world.turnStep?.('taken');
+      this.#actors.deliverPosted();
       this.#deliverLocal();
       // Timers fire after the frames, because a queued message may cancel a timer that is due.
       this.#fireTimers(nowMs);

@@ -185,6 +185,6 @@ function hasNoTarget({ target = [] }: AnyTransitionDefinition): boolean {
   return target.length === 0;
 }
 
-function withDescendants(node: AnyStateNode): AnyStateNode[] {
+export function withDescendants(node: AnyStateNode): AnyStateNode[] {
   return [node, ...Object.values<AnyStateNode>(node.states).flatMap(withDescendants)];
 }

@@ -66,11 +66,10 @@ export function timerAction(machine: AnyStateMachine, action: unknown): PlainAct
   if (typeof event !== 'object' || typeof id !== 'string') return undefined;
   const known: unknown = typeof delay === 'string' ? machine.implementations.delays[delay] : delay;
   if (typeof known !== 'number' && typeof known !== 'function') return undefined;
-  const params = (info: unknown) => {
-    const ms: unknown = typeof known === 'function' ? known(info, undefined) : known;
-    if (typeof ms !== 'number')
-      throw new TypeError(`the delay ${String(delay)} is ${String(ms)}, not a number`);
-    return { event, id, delay: ms };
-  };
+  const params = (info: unknown) => ({
+    event,
+    id,
+    delay: typeof known === 'function' ? known(info, undefined) : known,
+  });
   return { type: 'xstate.raise', exec: undefined, params };
 }

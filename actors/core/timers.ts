@@ -2,16 +2,20 @@ import type { EventObject } from 'xstate';
 import type { Address } from './address.ts';
 
 export interface Timer {
-  readonly id: string;
+  /** The id that the role gave the timer. Several timers of an actor may have the same id. */
+  readonly id: string | undefined;
   readonly dueMs: number;
   readonly sequence: number;
   readonly address: Address;
   readonly event: EventObject;
 }
 
+/** The active timers of one actor. The key is the id that cancels the timer, or the timer if no id does. */
+export type OwnTimers = Map<string | Timer, Timer>;
+
 /** The timers of one node as data: each has a recipient, an event and a deadline. */
 export class Timers {
-  readonly #timers = new Map<string, Timer>();
+  readonly #timers = new Map<Timer, OwnTimers>();
   #sequence = 0;
   /** A lower bound on the next deadline. Cancelling a timer does not update it, so it may be too early. */
   #nextDueMs = Number.POSITIVE_INFINITY;
@@ -28,23 +32,30 @@ export class Timers {
 
   /** The active timers, in the order in which they were started. */
   get all(): readonly Timer[] {
-    return [...this.#timers.values()];
+    return [...this.#timers.keys()];
   }
 
-  /** Starts a timer, replacing any timer with the same actor and id. */
-  start(address: Address, id: string, dueMs: number, event: EventObject): void {
-    this.#timers.set(`${address} ${id}`, { id, dueMs, sequence: this.#sequence++, address, event });
+  /** Starts a timer. As in XState, an earlier timer with the same id keeps running, but loses the id. */
+  start(own: OwnTimers, address: Address, id: string | undefined, dueMs: number, event: EventObject): void {
+    const timer: Timer = { id, dueMs, sequence: this.#sequence++, address, event };
+    if (id !== undefined) releaseId(own, id);
+    own.set(id ?? timer, timer);
+    this.#timers.set(timer, own);
     if (dueMs < this.#nextDueMs) this.#nextDueMs = dueMs;
     if (dueMs > this.#lastDueMs && dueMs !== Number.POSITIVE_INFINITY) this.#lastDueMs = dueMs;
   }
 
-  cancel(address: Address, id: string): void {
-    this.#timers.delete(`${address} ${id}`);
+  cancel(own: OwnTimers, id: string): void {
+    const timer = own.get(id);
+    if (timer === undefined) return;
+    own.delete(id);
+    this.#timers.delete(timer);
   }
 
-  /** Cancels the timers of a stopped actor. `ids` lists the timers that may still be active. */
-  cancelAll(address: Address, ids: Iterable<string>): void {
-    for (const id of ids) this.cancel(address, id);
+  /** Cancels the timers of a stopped actor. */
+  cancelAll(own: OwnTimers): void {
+    for (const timer of own.values()) this.#timers.delete(timer);
+    own.clear();
   }
 
   /** The number of timers started so far. */
@@ -59,7 +70,7 @@ export class Timers {
     if (nowMs < this.#nextDueMs) return undefined;
     let due: Timer | undefined;
     let next = Number.POSITIVE_INFINITY;
-    for (const timer of this.#timers.values()) {
+    for (const timer of this.#timers.keys()) {
       if (timer.dueMs <= nowMs && timer.sequence < started && (due === undefined || isBefore(timer, due))) {
         if (due !== undefined) next = Math.min(next, due.dueMs);
         due = timer;
@@ -68,9 +79,25 @@ export class Timers {
       }
     }
     this.#nextDueMs = next;
-    if (due !== undefined) this.#timers.delete(`${due.address} ${due.id}`);
+    if (due !== undefined) this.#removeDue(due);
     return due;
   }
+
+  #removeDue(timer: Timer): void {
+    const own = this.#timers.get(timer)!;
+    this.#timers.delete(timer);
+    if (!own.delete(timer)) own.delete(timer.id!);
+    // XState forgets an id when any of its timers fires.
+    else if (timer.id !== undefined) releaseId(own, timer.id);
+  }
+}
+
+/** Keeps the timer with this id running, but makes it impossible to cancel. */
+function releaseId(own: OwnTimers, id: string): void {
+  const timer = own.get(id);
+  if (timer === undefined) return;
+  own.delete(id);
+  own.set(timer, timer);
 }
 
 function isBefore(a: Timer, b: Timer): boolean {

@@ -6,6 +6,7 @@ import {
   FROM_A_COPY,
   RecordTooLargeError,
   RoleFailedError,
+  RoleUnsupportedError,
   SynodError,
 } from '../support/errors.ts';
 import { isError } from '../support/realms.ts';
@@ -125,6 +126,7 @@ const CLASSES = [
   ProcessLimitError,
   RecordTooLargeError,
   RoleFailedError,
+  RoleUnsupportedError,
   WrongFolderError,
 ];
 

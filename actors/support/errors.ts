@@ -166,6 +166,14 @@ export class RoleFailedError extends SynodError {
   }
 }
 
+/** A role uses a feature of XState that a node cannot run. */
+export class RoleUnsupportedError extends SynodError {
+  /** @param problem The reason and the remedy. */
+  constructor(role: string, problem: string) {
+    super('SYNOD_ROLE_UNSUPPORTED', `role "${role}": ${problem}`);
+  }
+}
+
 /** A module that the nodes or a test need cannot be imported. */
 export class ModuleFailedError extends SynodError {
   /** @param diagnosis The problem and its remedy, if they are known. */

@@ -2,10 +2,11 @@ import type { AnyMachineSnapshot, AnyStateMachine, EventObject, StateValue } fro
 import type { Address, Message } from '../../actors/core/address.ts';
 import type { Effect } from '../../actors/core/effects.ts';
 import { Interpreter } from '../../actors/core/interpreter.ts';
+import type { RoleSelf } from '../../actors/core/role-self.ts';
 import type { JournalWrite } from '../../actors/storage/journal.ts';
 
 interface DrivenTimer {
-  readonly id: string;
+  readonly id: string | undefined;
   readonly dueMs: number;
   readonly event: EventObject;
 }
@@ -19,14 +20,21 @@ export class RoleDriver {
   /** The effects of starting the machine. */
   readonly started: readonly Effect[];
   readonly #interpreter = new Interpreter();
+  readonly #self: RoleSelf;
   #snapshot: AnyMachineSnapshot;
   #timers: DrivenTimer[] = [];
   #nowMs = 0;
 
   constructor(machine: AnyStateMachine, address: Address, input: unknown) {
     this.address = address;
+    this.#self = this.#interpreter.createSelf(address, {
+      snapshotOf: () => this.#snapshot,
+      post: () => {
+        throw new Error('the driver does not deliver events that a role sends to itself');
+      },
+    });
     const effects: Effect[] = [];
-    this.#snapshot = this.#interpreter.start(machine, input, address, this.#sink(effects));
+    this.#snapshot = this.#interpreter.start(machine, input, this.#self, this.#sink(effects));
     this.started = effects;
   }
 
@@ -71,15 +79,14 @@ export class RoleDriver {
 
   #step(event: EventObject): readonly Effect[] {
     const effects: Effect[] = [];
-    this.#snapshot = this.#interpreter.step(this.#snapshot, event, this.address, this.#sink(effects));
+    this.#snapshot = this.#interpreter.step(this.#snapshot, event, this.#self, this.#sink(effects));
     return effects;
   }
 
   #sink(effects: Effect[]) {
     return {
       effect: (effect: Effect) => void effects.push(effect),
-      startTimer: (id: string, delayMs: number, event: EventObject) => {
-        this.#timers = this.#timers.filter((timer) => timer.id !== id);
+      startTimer: (id: string | undefined, delayMs: number, event: EventObject) => {
         this.#timers.push({ id, dueMs: this.#nowMs + delayMs, event });
       },
       cancelTimer: (id: string) => {

@@ -168,9 +168,10 @@ function run(machine: AnyStateMachine, events: readonly Event[], inspecting: boo
     cancelTimer: (id) => seen.push(['cancel', id]),
     ...(inspecting ? { microstep: () => {} } : {}),
   };
-  let snapshot = interpreter.start(machine, undefined, 'a/role', sink);
+  const self = interpreter.createSelf('a/role', { snapshotOf: () => undefined, post: () => {} });
+  let snapshot = interpreter.start(machine, undefined, self, sink);
   for (const event of events) {
-    snapshot = interpreter.step(snapshot, event, 'a/role', sink);
+    snapshot = interpreter.step(snapshot, event, self, sink);
     seen.push(structuredClone({ value: snapshot.value, context: snapshot.context }));
   }
   return seen;

@@ -47,12 +47,13 @@ export function maxBy(
 
 /**
  * Formats a state value up to `depth` levels. For example, `{ candidate: { vote: 'asking' } }` becomes
- * `candidate.vote`. Returns an empty string for a parallel state.
+ * `candidate.vote`. Returns an empty string for a parallel state, and for a machine without child states.
  */
 export function stateOf({ value }: LiveActor, depth = 2): string {
   if (typeof value !== 'object' || value === null) return String(value);
-  const [[name, inner], ...others] = Object.entries(value) as [[string, unknown], ...unknown[]];
-  if (others.length > 0) return '';
+  const [only, ...others] = Object.entries(value);
+  if (only === undefined || others.length > 0) return '';
+  const [name, inner] = only;
   const rest = depth > 1 ? stateOf({ value: inner, context: undefined }, depth - 1) : '';
   return rest === '' ? name : `${name}.${rest}`;
 }
