@@ -25,6 +25,7 @@ export type { InspectedActor, InspectedSnapshot, InspectionEvent } from './core/
 export type { NodeTally } from './core/inspection/tally.ts';
 export type { LoadProgram, Program, ProgramContext, ProgramReference } from './core/program.ts';
 export type { Cancel, Clock, Random } from './core/world.ts';
+export { decode, encode } from './encoding/record-values.ts';
 export { ThreadHost } from './hosts/threads/thread-host.ts';
 export type { ThreadHostOptions } from './hosts/threads/thread-host-options.ts';
 export type { Journal, JournalKey, JournalView, JournalWrite } from './storage/journal.ts';

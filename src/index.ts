@@ -122,6 +122,8 @@ export type {
   ClusterEvents as EventualClusterEvents,
   NodeGroupOptions,
 } from './cluster/node-group.ts';
+export type { ProgramCluster, RequestOptions } from './cluster/programs/program-cluster.ts';
+export { type StartProgramOptions, startProgram } from './cluster/programs/start-program.ts';
 export type { ProtocolName } from './cluster/protocols.ts';
 export type { CreateTransactionClusterOptions } from './cluster/transactions/create-transaction-cluster.ts';
 export type {

@@ -8,6 +8,7 @@ import { type Explained, explain } from '../../tools/simulation/search/explain.t
 import { guidedSwarm } from '../../tools/simulation/search/guided-swarm.ts';
 import { readKeptRuns, writeKeptRuns } from '../../tools/simulation/search/kept-runs.ts';
 import type { Failing } from '../../tools/simulation/search/shrink.ts';
+import { replayCommandFor } from '../../tools/simulation/swarm/commands.ts';
 import type { SwarmSettings } from '../../tools/simulation/swarm/swarm.ts';
 import { SearchProgress } from '../output/search-progress.ts';
 import {
@@ -102,7 +103,7 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
   process.stdout.write(
     json
       ? `${JSON.stringify({ ...tally, seconds: Number(progress.seconds.toFixed(1)), violation })}\n`
-      : `${[...(explained ? explanationOf(explained, file) : []), lineOf(tally, progress.seconds, found)].join('\n')}\n`,
+      : `${[...(explained ? explanationOf(explained, replayCommandFor(protocol, file)) : []), lineOf(tally, progress.seconds, found)].join('\n')}\n`,
   );
   return found === undefined ? EXIT_OK : EXIT_FAILED;
 }
@@ -122,10 +123,11 @@ function lineOf(
   return `${protocol}: ${runCount} runs reached ${reached} states, ${kept} runs kept; ${end}; ${seconds.toFixed(1)} s`;
 }
 
-function explanationOf({ message, strikes, strikesBefore, lines }: Explained, file: string): string[] {
+function explanationOf({ message, strikes, strikesBefore, lines }: Explained, replay: string): string[] {
   return [
     message.split('\n', 1)[0]!,
     ...lines.map((line) => `  ${line}`),
-    `${strikes} of ${strikesBefore} injected faults are needed; reproduce: npx synod replay ${file}`,
+    `inspect: ${replay} --inspect`,
+    `${strikes} of ${strikesBefore} injected faults are needed; reproduce: ${replay}`,
   ];
 }

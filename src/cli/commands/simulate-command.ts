@@ -1,8 +1,11 @@
 import { Command } from 'commander';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import type { Session } from '../../tools/inspector/session.ts';
 import { simulatedClusterSession } from '../../tools/inspector/simulated-cluster-session.ts';
+import { simulatedProgramSession } from '../../tools/inspector/simulated-program-session.ts';
 import { pagePrompt } from '../../tools/shell/page-prompt.ts';
 import { FAULT_NAMES, type Strengths } from '../../tools/simulation/faults/index.ts';
+import { isDefinedProtocol } from '../../tools/simulation/own-protocol/define-protocol.ts';
 import { SIMULATED_PROTOCOL_NAMES } from '../../tools/simulation/protocols/index.ts';
 import { type RecordOptions, recordExperiment } from '../../tools/simulation/record.ts';
 import { inspectCommandFor, simulateCommandFor } from '../../tools/simulation/swarm/commands.ts';
@@ -70,19 +73,20 @@ export function simulateCommand(setExitStatus: (status: number) => void): Comman
 }
 
 async function inspect(options: SimulateArguments, signal: AbortSignal): Promise<number> {
-  const { protocol, seed = 1, nodes = 3 } = options;
+  await showPage(await sessionOf(options), options, signal);
+  return EXIT_OK;
+}
+
+async function sessionOf({ protocol, seed = 1, nodes }: SimulateArguments): Promise<Session> {
   const inspected = SIMULATED_PROTOCOL_NAMES.filter((name) => name !== 'actors');
   const known = inspected.find((name) => name === protocol);
-  if (known === undefined)
-    throw new UsageError(
-      `--inspect supports ${inspected.join(', ')}. For other protocols, inspect a trace with synod replay`,
-    );
-  await showPage(
-    simulatedClusterSession({ protocol: known, seed, nodes, prompt: pagePrompt }),
-    options,
-    signal,
+  if (known !== undefined)
+    return simulatedClusterSession({ protocol: known, seed, nodes: nodes ?? 3, prompt: pagePrompt });
+  const loaded = await protocolOf(protocol);
+  if (isDefinedProtocol(loaded)) return simulatedProgramSession(loaded, seed, nodes);
+  throw new UsageError(
+    `--inspect supports ${inspected.join(', ')}, and protocols from defineProtocol. For other protocols, inspect a trace with synod replay`,
   );
-  return EXIT_OK;
 }
 
 async function simulate(options: SimulateArguments, signal: AbortSignal): Promise<number> {

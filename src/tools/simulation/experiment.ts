@@ -1,5 +1,5 @@
-import { SimulationLimitError } from '../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
+import { isSynodError } from '../../../actors/support/errors.ts';
 import {
   callback,
   checkOption,
@@ -280,7 +280,7 @@ async function within<Result>(
   try {
     return await runner.runWhile(promise, limitMs);
   } catch (error) {
-    if (!(error instanceof SimulationLimitError)) throw error;
+    if (!isSynodError(error) || error.code !== 'SYNOD_SIMULATION_LIMIT') throw error;
     throw new Violation('liveness', `timed out after ${limitMs} ms waiting for ${goal}`);
   }
 }

@@ -1,9 +1,11 @@
-import {
-  type SimulatedHost,
-  SimulationLimitError,
-  SimulationStuckError,
-} from '../../../actors/hosts/simulated/index.ts';
+import type { SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
+import { isSynodError } from '../../../actors/support/errors.ts';
 import type { ViolationRecorder } from './watch/violation-recorder.ts';
+
+/** Compares codes, because the host of a user's protocol may come from a second copy of Synod's modules. */
+function isOutOfTime(error: unknown): boolean {
+  return isSynodError(error) && ['SYNOD_SIMULATION_LIMIT', 'SYNOD_SIMULATION_STUCK'].includes(error.code);
+}
 
 /** Runs a simulated world and stops as soon as a violation is recorded. */
 export class Runner {
@@ -24,7 +26,7 @@ export class Runner {
       await this.host.runUntil(() => this.violations.hasViolation, ms);
     } catch (error) {
       // The event queue is empty if all nodes are down and no client is waiting.
-      if (!(error instanceof SimulationLimitError || error instanceof SimulationStuckError)) throw error;
+      if (!isOutOfTime(error)) throw error;
     }
     this.violations.throwFirst();
   }

@@ -1,3 +1,5 @@
+const BRAND = Symbol.for('synod/violation');
+
 /** Thrown when a safety invariant is violated, or when the system fails to make progress in time. */
 export class Violation extends Error {
   /** The name of the violated invariant. */
@@ -7,6 +9,14 @@ export class Violation extends Error {
     super(`${invariant}: ${detail}`);
     this.name = 'Violation';
     this.invariant = invariant;
+    Object.defineProperty(this, BRAND, { value: true });
+  }
+
+  /** Also recognizes violations from a second copy of this module, which a loader such as tsx may create. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // biome-ignore lint/complexity/noThisInStatic: subclasses inherit this method, and keep the ordinary check.
+    if (this !== Violation) return Function.prototype[Symbol.hasInstance].call(this, value);
+    return typeof value === 'object' && value !== null && BRAND in value;
   }
 }
 

@@ -1,3 +1,4 @@
+import { isTypeScript } from '../../../../actors/support/module-files.ts';
 import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from '../faults/index.ts';
 
 /**
@@ -20,8 +21,30 @@ export function inspectCommandFor(settings: SeedSettings, seed: number): string 
   return `${commandFor('replay', settings, seed)} --inspect`;
 }
 
+/** Returns the command that replays a trace of this protocol. */
+export function replayCommandFor(protocol: string, file: string): string {
+  return `${synodFor(protocol)} replay ${quoted(file)}`;
+}
+
+/** Matches a Node.js option that can register a loader, and its value. */
+const LOADER = /(?<=^| )(?:--import|--require|-r|--loader|--experimental-loader)[= ](?:"[^"]*"|\S+)/g;
+
+/** Returns the start of a command. A TypeScript protocol also needs the loaders of this process, if it has any. */
+function synodFor(protocol: string): string {
+  const flags = process.execArgv.map((flag) => (flag.includes(' ') ? JSON.stringify(flag) : flag));
+  const loaders = [process.env.NODE_OPTIONS ?? '', ...flags].join(' ').match(LOADER);
+  if (loaders === null || !isTypeScript(protocol)) return 'npx synod';
+  return `NODE_OPTIONS=${quoted([...new Set(loaders)].join(' '))} npx synod`;
+}
+
+/** Quotes an argument for the shell of this platform, if necessary. */
+function quoted(argument: string): string {
+  if (process.platform === 'win32') return /[\s&()^;,']/.test(argument) ? `"${argument}"` : argument;
+  return /^[\w%+,./:=@-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
+}
+
 function commandFor(command: string, { protocol, faults, nodes }: SeedSettings, seed: number): string {
-  const parts = [`npx synod ${command} --protocol`, protocol, '--seed', String(seed)];
+  const parts = [synodFor(protocol), command, '--protocol', quoted(protocol), '--seed', String(seed)];
   if (faults !== undefined) {
     const on = FAULT_NAMES.filter((name) => (faults[name] ?? 0) > 0);
     parts.push('--faults', on.map((name) => nameAndStrength(name, faults[name]!)).join(','));

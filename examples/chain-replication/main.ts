@@ -1,0 +1,9 @@
+import { startProgram } from 'synod';
+
+const program = new URL('./chain.ts', import.meta.url);
+await using cluster = await startProgram({ name: 'chain', program, nodes: 3 });
+
+await cluster.request('0/replica', { type: 'write', value: 7 });
+await cluster.crash(2);
+await cluster.restart(2);
+console.log(await cluster.request('2/replica', { type: 'read' })); // { type: 'value', value: 7 }

@@ -1,0 +1,29 @@
+import type { DefinedProtocol } from '../simulation/own-protocol/define-protocol.ts';
+import { ProgramSystem } from '../simulation/own-protocol/program-system.ts';
+import { chartsOf } from './protocol-charts.ts';
+import { viewOf } from './protocol-views.ts';
+import { SimulatedSession } from './simulated-session.ts';
+
+/**
+ * Creates a session for a user's protocol, whose only faults are those that the user injects. The clients run
+ * the protocol's workload.
+ * @throws The error of a program that cannot start.
+ */
+export async function simulatedProgramSession(
+  protocol: DefinedProtocol,
+  seed: number,
+  size: number = protocol.sizes({})[0]!,
+): Promise<SimulatedSession> {
+  const view = viewOf(protocol.name, Object.keys(await chartsOf(protocol)));
+  const nodes = Array.from({ length: size }, (_, node) => String(node));
+  return new SimulatedSession({
+    introduction: { title: view.title, subtitle: `seed ${seed}`, view },
+    make: (trace) => {
+      const world = { seed, trace, skipIdle: false };
+      const system = new ProgramSystem(protocol.definition, { seed, nodes, world, instruments: [] });
+      // The session starts the cluster, and the clients repeat their requests until the nodes are up.
+      void system.work();
+      return { cluster: system.cluster, world: system.host };
+    },
+  });
+}

@@ -1,0 +1,56 @@
+import { moduleUrlOf } from '../../../actors/support/module-files.ts';
+import { checkOption, checkOptions, optionsOf, whole } from '../../../actors/support/options.ts';
+import { MODULE } from '../../cluster/programs/start-program.ts';
+import { DRAWN_RULES, experiment } from './experiment.ts';
+import { loadProtocol } from './protocols/index.ts';
+import { inspectCommandFor } from './swarm/commands.ts';
+import { failureOf } from './swarm/examine.ts';
+import { Violation } from './violation.ts';
+
+/** Options for {@link checkProtocol}. */
+export interface CheckProtocolOptions {
+  /** The number of seeds. Defaults to 100. */
+  readonly seeds?: number;
+  /** The first seed. Defaults to 1. */
+  readonly seedFrom?: number;
+  /** The number of nodes. Drawn from each seed by default. */
+  readonly nodes?: number;
+}
+
+const CHECK_OPTIONS = optionsOf<CheckProtocolOptions>({
+  seeds: whole(1),
+  seedFrom: whole(0),
+  nodes: DRAWN_RULES.nodes,
+});
+
+/**
+ * Runs the experiments of `synod simulate` on this thread, for use in any test runner.
+ *
+ * @param module The URL or path of a module that exports `protocol`.
+ * @throws Violation for the first seed that fails. Its message has a command that opens the run in the
+ * inspector, and its `cause` is the original error.
+ * @example
+ * ```ts
+ * it('survives faults', () => checkProtocol(new URL('./protocol.ts', import.meta.url), { seeds: 50 }));
+ * ```
+ */
+export async function checkProtocol(module: URL | string, options: CheckProtocolOptions = {}): Promise<void> {
+  checkOption(MODULE, module, 'module');
+  checkOptions(CHECK_OPTIONS, options);
+  const { seeds = 100, seedFrom = 1, nodes } = options;
+  const url = moduleUrlOf(module);
+  const protocol = await loadProtocol(url);
+  const size = nodes === undefined ? {} : { nodes };
+  for (let seed = seedFrom; seed < seedFrom + seeds; seed++) {
+    try {
+      await experiment({ protocol, seed, ...size });
+    } catch (cause) {
+      const { invariant, message } = failureOf(cause, []);
+      const detail = cause instanceof Violation ? message.slice(`${invariant}: `.length) : message;
+      const command = inspectCommandFor({ protocol: url, ...size }, seed);
+      throw Object.assign(new Violation(invariant, `${detail}\nseed ${seed} failed; inspect: ${command}`), {
+        cause,
+      });
+    }
+  }
+}

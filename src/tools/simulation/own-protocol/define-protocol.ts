@@ -1,0 +1,89 @@
+import {
+  callback,
+  checkOptions,
+  listOf,
+  milliseconds,
+  oneOf,
+  optionsOf,
+  type Rule,
+  required,
+  text,
+  whole,
+} from '../../../../actors/support/options.ts';
+import { PROGRAM_RULES } from '../../../cluster/programs/start-program.ts';
+import { FAULT_NAMES } from '../faults/index.ts';
+import { FILE_LOSSES, RECOVERY_MS_MAX } from '../protocols/experiment-defaults.ts';
+import type { SimulatedProtocol, SystemOptions } from '../system.ts';
+import type { ProtocolDefinition } from './definition.ts';
+import { INVARIANTS } from './invariant-checker.ts';
+import { ProgramSystem } from './program-system.ts';
+
+/** The result of {@link defineProtocol}. */
+export interface DefinedProtocol extends SimulatedProtocol {
+  readonly definition: ProtocolDefinition;
+}
+
+/** The other faults need to know when a protocol can afford to lose a node's files, or how it changes members. */
+const FAULTS = FAULT_NAMES.filter((name) => name !== 'members' && !FILE_LOSSES.includes(name));
+
+function nonEmptyListOf(what: string, accepts: Rule['accepts']): Rule {
+  const list = listOf(what, accepts);
+  return {
+    expected: `a non-empty array of ${what}`,
+    accepts: (value) => list.accepts(value) && (value as readonly unknown[]).length > 0,
+  };
+}
+
+const DEFINITION = required(
+  optionsOf<ProtocolDefinition>({
+    ...PROGRAM_RULES,
+    messages: required(nonEmptyListOf('message types', text.accepts)),
+    workload: required(callback),
+    invariants: {
+      ...INVARIANTS,
+      isRequired: false,
+      accepts: (value) => callback.accepts(value) || INVARIANTS.accepts(value),
+    },
+    model: oneOf(['register', 'kv']),
+    sizes: nonEmptyListOf('positive integers', whole(1).accepts),
+    clients: whole(1),
+    faults: listOf(`the faults ${FAULTS.join(', ')}`, oneOf(FAULTS).accepts),
+    recoveryMsMax: milliseconds(1),
+  }),
+);
+
+/**
+ * Describes how to test a program in the simulator. Export the result as `protocol`, and pass the module to
+ * `synod simulate`, `synod search` or `checkProtocol`.
+ *
+ * @throws BadOptionError if an option is invalid.
+ * @example
+ * ```ts
+ * export const protocol = defineProtocol({
+ *   name: 'election',
+ *   program: new URL('./election.ts', import.meta.url),
+ *   messages: ['vote'],
+ *   workload: ({ request }) => request('0/server', { type: 'getLeader' }),
+ *   invariants: {
+ *     'at most one leader': ({ actors }) => actors('server').filter(({ value }) => value === 'leader').length <= 1,
+ *   },
+ * });
+ * ```
+ */
+export function defineProtocol(definition: ProtocolDefinition): DefinedProtocol {
+  checkOptions(DEFINITION, definition);
+  const { name, messages, sizes = [3], faults = FAULTS, recoveryMsMax = RECOVERY_MS_MAX } = definition;
+  return {
+    name,
+    faults,
+    steps: messages,
+    recoveryMsMax,
+    definition,
+    sizes: () => sizes,
+    create: (options: SystemOptions) => new ProgramSystem(definition, options),
+  };
+}
+
+export function isDefinedProtocol(protocol: SimulatedProtocol): protocol is DefinedProtocol {
+  return 'definition' in protocol;
+}
