@@ -7,7 +7,7 @@ import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { chartsOf } from '../../tools/inspector/protocol-charts.ts';
 import { loadProtocol, SIMULATED_PROTOCOL_NAMES } from '../../tools/simulation/protocols/index.ts';
 
-/** The module is loaded from a bundle that includes the layout library, so only its type is imported here. */
+/** The module is loaded from a bundle next to the layout engine, so only its type is imported here. */
 type Formats = typeof import('../../tools/inspector/drawing/formats.ts');
 const FORMATS_BUNDLE = new URL('../../../inspector/formats.js', import.meta.url);
 
@@ -40,7 +40,7 @@ export function chartCommand(setExitStatus: (status: number) => void): Command {
     .action(async (machine: string, { format, detail }: ChartArguments) => {
       const chart = await findChart(machine);
       const { CHART_FORMATS } = (await import(FORMATS_BUNDLE.href)) as Formats;
-      process.stdout.write(CHART_FORMATS[format](chart, detail));
+      process.stdout.write(await CHART_FORMATS[format](chart, detail));
       setExitStatus(EXIT_OK);
     });
 }

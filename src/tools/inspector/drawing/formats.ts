@@ -6,5 +6,5 @@ import { toSvg } from './to-svg.ts';
 
 /** The output formats of `synod chart`. To add a format, add its name and render function here. */
 export const CHART_FORMATS = { svg: toSvg, mermaid: toMermaid, dot: toDot } as const satisfies Readonly<
-  Record<string, (chart: Chart, detail: Detail) => string>
+  Record<string, (chart: Chart, detail: Detail) => string | Promise<string>>
 >;

@@ -30,10 +30,19 @@ export interface Level {
 
 /**
  * Returns the state whose children are drawn. That is the machine itself, or a synthetic parent if the
- * machine has no states or has rows of its own to show.
+ * machine has no states, has rows of its own to show, or is the target of a transition.
  */
 export function aroundStates(chart: Chart, detail: Detail): ChartState {
-  if (chart.states.length > 0 && rowsOf(chart, detail).length === 0) return chart;
+  const isBare = chart.states.length > 0 && rowsOf(chart, detail).length === 0;
+  return isBare && !chart.states.some((state) => targets(state, chart.id)) ? chart : parentOf(chart);
+}
+
+function targets({ transitions, states }: ChartState, id: string): boolean {
+  return transitions.some(({ target }) => target?.includes(id)) || states.some((inner) => targets(inner, id));
+}
+
+/** Returns a synthetic state that contains only the machine. */
+function parentOf(chart: Chart): ChartState {
   const nothing = { entry: [], exit: [], invoke: [], transitions: [] };
   return { id: '', key: '', type: 'compound', ...nothing, states: [chart] };
 }
@@ -45,7 +54,8 @@ interface LocatedState {
 }
 
 /**
- * Groups the transitions of a chart by the state in which they are drawn. Each level is a separate graph. A
+ * Groups the transitions of a chart by the state in which they are drawn. In Mermaid and DOT, each level is a
+ * separate graph. A
  * transition that crosses state boundaries is drawn between the ancestors that are siblings, and its label
  * names the nested states.
  */
@@ -98,7 +108,8 @@ function draftOf(
     return { level: parent.id, from: undefined, to: to.state.id, line: wholeLine(transition) };
   }
   let depth = 0;
-  while (from.path[depth] === to.path[depth]) depth++;
+  // A transition to an ancestor becomes a loop on that ancestor.
+  while (depth < to.path.length - 1 && from.path[depth] === to.path[depth]) depth++;
   const [one, other] = [from.path[depth]!, to.path[depth]!];
   const within = from.path.slice(depth + 1);
   const line = [

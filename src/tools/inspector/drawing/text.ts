@@ -98,6 +98,18 @@ export function wholeLine(transition: ChartTransition): Part[] {
   return [...triggerLine(transition), ...(done.length === 0 ? [] : [plain(' / '), actions(done)])];
 }
 
+/** Breaks a long line before its guard or its actions. */
+export function wrapped(line: Line): Line[] {
+  const lines: Part[][] = [[]];
+  for (const [index, part] of line.entries()) {
+    const last = lines.at(-1)!;
+    const isSeparator = part.kind === 'plain' && part.text.startsWith(' ');
+    if (!isSeparator || textOf([...last, ...line.slice(index, index + 2)]).length <= CHARACTERS_MAX) last.push(part);
+    else lines.push(part.text === ' ' ? [] : [plain(part.text.trimStart())]);
+  }
+  return lines;
+}
+
 /** Truncates a label to {@link LINES_MAX} lines. */
 export function shortened(lines: readonly Line[]): readonly Line[] {
   if (lines.length <= LINES_MAX) return lines;

@@ -1,6 +1,6 @@
 import type { Chart } from '../../../../actors/core/inspection/chart.ts';
 import { draw, type MakeElement } from './draw.ts';
-import { layoutChart } from './layout.ts';
+import { bestFit, layoutsOf } from './layout.ts';
 import type { Detail, Measure } from './text.ts';
 
 const MARGIN = 14;
@@ -23,10 +23,15 @@ const CHARACTERS: readonly (readonly [width: number, characters: string])[] = [
 const WIDTHS = new Map(CHARACTERS.flatMap(([width, all]) => [...all].map((one) => [one, width] as const)));
 const FONTS = { text: { size: 11.5, weight: 1 }, title: { size: 13, weight: 1.08 } };
 
+/** Estimates generously: an emoji is wider than the font size, and other characters are at most as wide. */
+function otherWidth(character: string): number {
+  return /\p{Extended_Pictographic}/u.test(character) ? 1300 : 1000;
+}
+
 const measure: Measure = (text, style) => {
   const { size, weight } = FONTS[style];
   return (
-    ([...text].reduce((sum, character) => sum + (WIDTHS.get(character) ?? 1000), 0) * size * weight) / 1000
+    ([...text].reduce((sum, character) => sum + (WIDTHS.get(character) ?? otherWidth(character)), 0) * size * weight) / 1000
   );
 };
 
@@ -63,8 +68,8 @@ function roundNumbers(value: string): string {
 }
 
 /** Renders a chart as an SVG image that supports light and dark themes. */
-export function toSvg(chart: Chart, detail: Detail): string {
-  const drawing = layoutChart(chart, { measure, detail, tokens: 0, area: AREA });
+export async function toSvg(chart: Chart, detail: Detail): Promise<string> {
+  const drawing = bestFit(await layoutsOf(chart, { measure, detail, tokens: 0 }), AREA);
   const { shapes, labels } = draw(drawing, element);
   const [width, height] = [drawing.width, drawing.height].map((side) => Math.ceil(side) + 2 * MARGIN);
   const content = [

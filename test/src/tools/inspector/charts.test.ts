@@ -41,7 +41,7 @@ describe('chart export', () => {
       // Skip this protocol: its charts depend on the seed, and include the machine of the workload.
       if (name === 'actors') continue;
       for (const [role, chart] of Object.entries(await chartsOf(protocol))) {
-        const picture = toSvg(chart, 'all');
+        const picture = await toSvg(chart, 'all');
         // Report a role only once, even if several protocols share it.
         if (!pictures.has(picture) && !current.has(picture))
           outdated.push(`npx synod chart ${name}/${role} > docs/charts/${name}-${role}.svg`);
@@ -52,8 +52,8 @@ describe('chart export', () => {
     expect(pictures.size, 'number of charts in docs/charts').to.equal(current.size);
   });
 
-  it('escapes markup characters of event names in SVG', () => {
-    const picture = toSvg(lamp, 'events');
+  it('escapes markup characters of event names in SVG', async () => {
+    const picture = await toSvg(lamp, 'events');
     expect(picture).to.include('a &#60;b&#62; &#34;c&#34;;').and.not.include('<b>');
   });
 
@@ -74,6 +74,12 @@ describe('chart export', () => {
     s2 --> s1: a #60;b#62; #34;c#34;#59;
   }
 `);
+  });
+
+  it('renders a transition to an ancestor as a loop in Mermaid and Graphviz', () => {
+    const chart = chartOf(setup({}).createMachine({ id: 'm', initial: 'a', states: { a: { on: { reset: '#m' } } } }));
+    expect(toMermaid(chart, 'all')).to.include('s0 --> s0: a#58; reset');
+    expect(toDot(chart, 'all')).to.include('label="a: reset"');
   });
 
   it('renders a chart as a Graphviz graph', () => {

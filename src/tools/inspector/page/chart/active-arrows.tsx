@@ -1,14 +1,13 @@
 import { computed } from '@preact/signals';
 import type { ChartTransition } from '../../../../../actors/core/inspection/chart.ts';
 import { pathThrough } from '../../drawing/draw.ts';
-import type { SourcedTransition } from '../../drawing/graph.ts';
-import type { Arrow, Drawing } from '../../drawing/layout.ts';
+import type { Arrow, Drawing } from '../../drawing/geometry.ts';
 import { triggerLine } from '../../drawing/text.ts';
 import { actors, chart, introduction, moment, places } from '../state.ts';
 import { colourOf } from '../timeline/lanes.ts';
 import type { ActorTrack, StateChange } from '../timeline/timeline.ts';
 import { placeBeside, writtenOn } from './label-positions.ts';
-import { takenTransitions } from './taken-transitions.ts';
+import { arrowsOf, takenTransitions } from './taken-transitions.ts';
 import { measure } from './text-width.ts';
 
 /** The number of recent state changes highlighted per actor. Older changes are fainter. */
@@ -53,13 +52,8 @@ const litTransitions = computed(() => {
 
 function litArrows(drawing: Drawing): LitArrow[] {
   return litTransitions.value.flatMap(({ source, transition, age, change, track }) => {
-    const matches = (one: SourcedTransition) =>
-      one.source === source &&
-      one.transition.on === transition.on &&
-      one.transition.guard === transition.guard;
-    const arrow = drawing.arrows.find(({ transitions }) => transitions.some(matches));
     const key = `${track.address} ${change.at} ${source} ${transition.on}`;
-    return arrow === undefined ? [] : [{ key, colour: colourOf(track), arrow, transition, age }];
+    return arrowsOf(drawing, { source, transition }).map((arrow) => ({ key: `${key} ${arrow.target}`, colour: colourOf(track), arrow, transition, age }));
   });
 }
 
@@ -83,7 +77,7 @@ export function Lit({ drawing }: { readonly drawing: Drawing }) {
 export function Plates({ drawing }: { readonly drawing: Drawing }) {
   const occupied = writtenOn(drawing);
   const isUnlabelled = ({ arrow, age }: LitArrow) =>
-    age === 0 && arrow.label === undefined && arrow.origin?.lines.length !== 2;
+    age === 0 && arrow.label === undefined;
   const plates = litArrows(drawing)
     .filter(isUnlabelled)
     // Several actors may have taken the same transition.

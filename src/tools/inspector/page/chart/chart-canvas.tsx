@@ -1,6 +1,6 @@
 import { useSignalEffect } from '@preact/signals';
 import { useMemo, useRef } from 'preact/hooks';
-import type { Drawing, StateBox } from '../../drawing/layout.ts';
+import type { Drawing, Size, StateBox } from '../../drawing/geometry.ts';
 import type { Detail } from '../../drawing/text.ts';
 import { actors, chart, chooseActor, role } from '../state.ts';
 import { colourOf, focusedActor, isUserMachine, labelOf } from '../timeline/lanes.ts';
@@ -9,7 +9,7 @@ import { Lit, Plates } from './active-arrows.tsx';
 import { StaticLayer } from './static-layer.tsx';
 import { activeStates } from './taken-transitions.ts';
 import { measure } from './text-width.ts';
-import { type Size, useZoom } from './zoom.ts';
+import { useZoom } from './zoom.ts';
 
 /** The maximum number of node tokens in one state. Beyond this, a count is shown. */
 const TOKENS_MAX = 7;
@@ -72,7 +72,7 @@ function Tokens({ drawing }: { readonly drawing: Drawing }) {
     if (box !== undefined) at.set(box, [...(at.get(box) ?? []), track]);
   }
   const tokens = [...at].flatMap(([box, tracks]) => {
-    let right = box.x + box.width - 5;
+    let right = box.x + (box.state.states.length === 0 ? box.width : box.head.width) - 5;
     return tokensOf(tracks, box.state.id)
       .toReversed()
       .map((token) => {

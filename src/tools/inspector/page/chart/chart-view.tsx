@@ -4,6 +4,7 @@ import type { Detail } from '../../drawing/text.ts';
 import { chart, chooseRole, introduction, nodes, role } from '../state.ts';
 import { isUserMachine } from '../timeline/lanes.ts';
 import { ChartCanvas } from './chart-canvas.tsx';
+import { StartButton } from './start-button.tsx';
 import { useDrawing, useSize } from './use-drawing.ts';
 
 const DETAILS: readonly { readonly detail: Detail; readonly name: string; readonly title: string }[] = [
@@ -22,11 +23,12 @@ export function ChartView() {
   const area = useRef<HTMLDivElement>(null);
   const size = useSize(area);
   const tokens = isUserMachine() ? ACTOR_TOKENS : nodes.value.length;
-  const { drawing, detail } = useDrawing(chart.value, size, tokens, chosenDetail.value);
+  const { drawing, detail, problem } = useDrawing(chart.value, size, tokens, chosenDetail.value);
   return (
     <main class="chart">
       <nav class="tools">
         <Roles />
+<StartButton />
         <fieldset class="choice" aria-label="Level of detail">
           {DETAILS.map(({ detail: one, name, title }) => (
             <button
@@ -45,6 +47,7 @@ export function ChartView() {
         </fieldset>
       </nav>
       <div ref={area}>
+{problem === undefined ? null : <p role="alert">{problem}</p>}
         {drawing === undefined ? null : <ChartCanvas drawing={drawing} size={size} detail={detail} />}
       </div>
     </main>

@@ -1,22 +1,11 @@
-import type { Drawing } from '../../drawing/layout.ts';
-import type { Box, Point } from '../../drawing/route.ts';
+import type { Box, Drawing, Point } from '../../drawing/geometry.ts';
 
 /** Candidate distances between a label and its arrow. The gap keeps the arrow visible. */
 const DISTANCES = [5, 14, 26];
-const TITLE_HEIGHT = 26;
 
 /** Returns the areas of a chart that contain text: atomic states, titles of compound states, and notes. */
-export function writtenOn({ states, arrows }: Drawing): Box[] {
-  const boxes = states.map(({ state, x, y, width, height }) => ({
-    x,
-    y,
-    width,
-    height: state.states.length === 0 ? height : TITLE_HEIGHT,
-  }));
-  return [
-    ...boxes,
-    ...arrows.flatMap(({ label, origin }) => [label, origin].filter((note) => note !== undefined)),
-  ];
+export function writtenOn({ states, arrows, origins }: Drawing): Box[] {
+  return [...states.map(({ x, y, head }) => ({ x, y, ...head })), ...origins, ...arrows.flatMap(({ label }) => label ?? [])];
 }
 
 /** Returns the position next to an arrow where a label covers the least text. */

@@ -2,12 +2,12 @@ import './chart.css';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
 import { pathThrough } from '../../drawing/draw.ts';
-import type { Drawing, StateBox } from '../../drawing/layout.ts';
+import type { Drawing, Size, StateBox } from '../../drawing/geometry.ts';
 import { StaticLayer } from './static-layer.tsx';
 import { arrowsOf, statePathsOf, transitionsBetween } from './taken-transitions.ts';
 import { measure } from './text-width.ts';
 import { useDrawing, useSize } from './use-drawing.ts';
-import { type Size, useZoom } from './zoom.ts';
+import { useZoom } from './zoom.ts';
 
 /** The two badges of a state are at most as wide as this many tokens. */
 const BADGE_TOKENS = 7;
@@ -36,9 +36,10 @@ export interface StateChartProps {
 export function StateChart(props: StateChartProps) {
   const area = useRef<HTMLDivElement>(null);
   const size = useSize(area);
-  const { drawing } = useDrawing(props.chart, size, props.counts === undefined ? 0 : BADGE_TOKENS, 'events');
+  const { drawing, problem } = useDrawing(props.chart, size, props.counts === undefined ? 0 : BADGE_TOKENS, 'events');
   return (
     <div class="state-chart" ref={area}>
+{problem === undefined ? null : <p role="alert">{problem}</p>}
       {drawing === undefined ? null : <Canvas {...props} drawing={drawing} size={size} />}
     </div>
   );
@@ -117,7 +118,7 @@ function Badges({ box, count }: { readonly box: StateBox; readonly count: StateC
     { kind: 'total', text: COMPACT.format(count.total) },
     ...(count.failed === 0 ? [] : [{ kind: 'failed', text: `${COMPACT.format(count.failed)} failed` }]),
   ];
-  let x = box.x + box.width - 2;
+  let x = box.x + (box.state.states.length === 0 ? box.width : box.head.width) - 2;
   return (
     <g data-counts={box.state.id}>
       {badges.map(({ kind, text }) => {

@@ -1,7 +1,7 @@
 import { h, type VNode } from 'preact';
 import { memo } from 'preact/compat';
 import { draw } from '../../drawing/draw.ts';
-import type { Drawing } from '../../drawing/layout.ts';
+import type { Drawing } from '../../drawing/geometry.ts';
 
 /** The shapes or the labels of a chart. Highlighted arrows are drawn between these two layers. */
 export const StaticLayer = memo(

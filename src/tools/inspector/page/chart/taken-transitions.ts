@@ -1,5 +1,5 @@
 import type { Chart, ChartState, ChartTransition } from '../../../../../actors/core/inspection/chart.ts';
-import type { Arrow, Drawing } from '../../drawing/layout.ts';
+import type { Arrow, Drawing } from '../../drawing/geometry.ts';
 
 /*
  * A trace records the event that an actor processed and its states before and after, but not its transitions.

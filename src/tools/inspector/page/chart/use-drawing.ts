@@ -1,9 +1,10 @@
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
-import { type Drawing, layoutChart } from '../../drawing/layout.ts';
+import type { Drawing, Size } from '../../drawing/geometry.ts';
+import { bestFit, type LayoutOptions, layoutsOf } from '../../drawing/layout.ts';
 import type { Detail } from '../../drawing/text.ts';
 import { measure } from './text-width.ts';
-import { type Size, scaleIn } from './zoom.ts';
+import { scaleIn } from './zoom.ts';
 
 /** Text is hard to read below this scale. */
 const SCALE_MIN = 0.78;
@@ -11,7 +12,13 @@ const SCALE_MIN = 0.78;
 export interface FittedDrawing {
   readonly drawing?: Drawing;
   readonly detail: Detail;
+  /** The reason why the chart could not be laid out. */
+  readonly problem?: string;
 }
+
+const NOTHING: FittedDrawing = { detail: 'states' };
+/** Layouts do not depend on the area, so resizing only chooses among them. */
+const layouts = new WeakMap<Chart, Map<string, Promise<Drawing[]>>>();
 
 /** Returns the current size of an element. */
 export function useSize(element: { readonly current: Element | null }): Size {
@@ -31,19 +38,34 @@ export function useSize(element: { readonly current: Element | null }): Size {
  * Lays out the chart at the chosen level of detail. By default, shows events if they are legible in `area`,
  * and otherwise only states.
  */
-export function useDrawing(
-  chart: Chart | undefined,
-  area: Size,
-  tokens: number,
-  chosen: Detail | undefined,
-): FittedDrawing {
-  return useMemo((): FittedDrawing => {
-    if (chart === undefined || area.width < 50 || area.height < 50) return { detail: 'states' };
-    for (const detail of chosen === undefined ? (['events', 'states'] as const) : [chosen]) {
-      const drawing = layoutChart(chart, { measure, detail, tokens, area });
-      if (detail === chosen || detail === 'states' || scaleIn(drawing, area) >= SCALE_MIN)
-        return { drawing, detail };
-    }
-    return { detail: 'states' };
+export function useDrawing(chart: Chart | undefined, area: Size, tokens: number, chosen: Detail | undefined): FittedDrawing {
+  const [result, setResult] = useState<{ readonly chart: Chart; readonly fitted: FittedDrawing }>();
+  useEffect(() => {
+    if (chart === undefined || area.width < 50 || area.height < 50) return;
+    let isCurrent = true;
+    void fit(chart, area, tokens, chosen)
+      .catch((error: unknown) => ({ ...NOTHING, problem: `The chart cannot be drawn: ${String(error)}` }))
+      .then((fitted) => {
+        if (isCurrent) setResult({ chart, fitted });
+      });
+    return () => {
+      isCurrent = false;
+    };
   }, [chart, area, tokens, chosen]);
+  return result !== undefined && result.chart === chart ? result.fitted : NOTHING;
+}
+
+async function fit(chart: Chart, area: Size, tokens: number, chosen: Detail | undefined): Promise<FittedDrawing> {
+  const detail = chosen ?? 'events';
+  const drawing = bestFit(await cachedLayouts(chart, { measure, detail, tokens }), area);
+  if (chosen !== undefined || scaleIn(drawing, area) >= SCALE_MIN) return { drawing, detail };
+  return fit(chart, area, tokens, 'states');
+}
+
+function cachedLayouts(chart: Chart, options: LayoutOptions): Promise<Drawing[]> {
+  const known = layouts.get(chart) ?? new Map<string, Promise<Drawing[]>>();
+  layouts.set(chart, known);
+  const key = `${options.detail} ${options.tokens}`;
+  if (!known.has(key)) known.set(key, layoutsOf(chart, options));
+  return known.get(key)!;
 }

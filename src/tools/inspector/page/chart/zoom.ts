@@ -1,14 +1,10 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { Size } from '../../drawing/geometry.ts';
 
 /** The maximum scale of a drawing that is fitted to its area. */
 const SCALE_MAX = 1.25;
 /** The zoom limits, as multiples of the width of the full view. */
 const [FAR, NEAR] = [1.5, 1 / 6];
-
-export interface Size {
-  readonly width: number;
-  readonly height: number;
-}
 
 interface View extends Size {
   readonly x: number;
