@@ -60,6 +60,7 @@ const API_URL = /^(\/[^/?]*)?\/api\//;
 const FILES: Readonly<Record<string, readonly [name: string, type: string]>> = {
   '': ['index.html', 'text/html; charset=utf-8'],
   'page.js': ['page.js', 'text/javascript; charset=utf-8'],
+  'elk.js': ['elk.js', 'text/javascript; charset=utf-8'],
   'page.css': ['page.css', 'text/css; charset=utf-8'],
 };
 

@@ -76,6 +76,22 @@ export function combined({ width, height }: Size, parts: readonly Drawing[]): Dr
   };
 }
 
+/** Returns the bounding box of each segment of a path. */
+export function segmentsOf(points: readonly Point[]): Box[] {
+  return points.slice(1).map((to, index) => {
+    const { x, y } = points[index]!;
+    return { x: Math.min(x, to.x), y: Math.min(y, to.y), width: Math.abs(x - to.x), height: Math.abs(y - to.y) };
+  });
+}
+
+/** Returns the size of the intersection of two boxes. A negative side is the gap between them. */
+export function intersection(one: Box, other: Box): Size {
+  return {
+    width: Math.min(one.x + one.width, other.x + other.width) - Math.max(one.x, other.x),
+    height: Math.min(one.y + one.height, other.y + other.height) - Math.max(one.y, other.y),
+  };
+}
+
 /** Returns whether a path of horizontal and vertical segments passes through the interior of a box. */
 export function crosses(points: readonly Point[], { x, y, width, height }: Box): boolean {
   return points.slice(1).some((to, index) => {

@@ -12,6 +12,8 @@ export interface Link {
   readonly container: ChartState;
   /** The states inside the container whose borders the arrow crosses or reaches from the inside. */
   readonly crossed: readonly ChartState[];
+  /** Whether the arrow runs against the order of the states. */
+  readonly isBackward: boolean;
   readonly lines: readonly Line[];
   readonly transitions: SourcedTransition[];
 }
@@ -30,7 +32,7 @@ export function linksOf(top: ChartState, detail: Detail): Link[] {
   };
   visit(top, []);
 
-  const links = new Map<string, Link>();
+  const links = new Map<string, Draft>();
   for (const from of paths.values()) {
     const source = from.at(-1)!;
     for (const transition of source.transitions) {
@@ -44,12 +46,39 @@ export function linksOf(top: ChartState, detail: Detail): Link[] {
       }
     }
   }
-  return [...links.values()];
+  const drafts = [...links.values()];
+  const order = [...paths.values()].flatMap((path) => inReadingOrder(path.at(-1)!, drafts));
+  return drafts.map(({ siblings, ...link }) => ({
+    ...link,
+    isBackward: siblings !== undefined && order.indexOf(siblings[0]) > order.indexOf(siblings[1]),
+  }));
 }
 
-function between(from: readonly ChartState[], to: readonly ChartState[]): Omit<Link, 'lines' | 'transitions'> {
+interface Draft extends Omit<Link, 'isBackward'> {
+  /** The children of the container that the arrow leaves and enters. Undefined if one end contains the other. */
+  readonly siblings: readonly [ChartState, ChartState] | undefined;
+}
+
+function between(from: readonly ChartState[], to: readonly ChartState[]): Omit<Draft, 'lines' | 'transitions'> {
   const [source, target] = [from.at(-1)!, to.at(-1)!];
   const depth = to.slice(0, -1).findLastIndex((state) => from.includes(state));
   const crossed = [...from.slice(depth + 1, -1), ...to.slice(depth + 1, -1)];
-  return { source, target, isInward: to.includes(source), container: to[depth]!, crossed };
+  const isInward = to.includes(source);
+  const siblings = isInward || from.includes(target) ? undefined : ([from[depth + 1]!, to[depth + 1]!] as const);
+  return { source, target, isInward, container: to[depth]!, crossed, siblings };
+}
+
+/** Sorts the children of a state so that the chart reads from the initial state onwards. */
+function inReadingOrder({ states, initial }: ChartState, drafts: readonly Draft[]): ChartState[] {
+  const seen = new Set<ChartState>();
+  const order: ChartState[] = [];
+  const visit = (state: ChartState) => {
+    if (seen.has(state)) return;
+    seen.add(state);
+    const targets = new Set(drafts.flatMap(({ siblings }) => (siblings?.[0] === state ? [siblings[1]] : [])));
+    for (const next of states) if (targets.has(next)) visit(next);
+    order.unshift(state);
+  };
+  for (const state of [...states.filter(({ id }) => id === initial), ...states]) visit(state);
+  return order;
 }

@@ -98,14 +98,20 @@ export function wholeLine(transition: ChartTransition): Part[] {
   return [...triggerLine(transition), ...(done.length === 0 ? [] : [plain(' / '), actions(done)])];
 }
 
-/** Breaks a long line before its guard or its actions. */
+/** Breaks a long line before its guard, before its actions, or between actions. */
 export function wrapped(line: Line): Line[] {
-  const lines: Part[][] = [[]];
-  for (const [index, part] of line.entries()) {
+  const words: Part[][] = [[]];
+  for (const part of line) {
+    if (part.kind === 'plain' && part.text.startsWith(' ')) words.push([]);
+    const [first, ...others] = part.kind === 'action' ? part.text.split(/(?<=,)(?= )/) : [part.text];
+    words.at(-1)!.push({ ...part, text: first! });
+    words.push(...others.map((text) => [{ ...part, text }]));
+  }
+  const lines = words.slice(0, 1);
+  for (const word of words.slice(1)) {
     const last = lines.at(-1)!;
-    const isSeparator = part.kind === 'plain' && part.text.startsWith(' ');
-    if (!isSeparator || textOf([...last, ...line.slice(index, index + 2)]).length <= CHARACTERS_MAX) last.push(part);
-    else lines.push(part.text === ' ' ? [] : [plain(part.text.trimStart())]);
+    if (textOf([...last, ...word]).length <= CHARACTERS_MAX) last.push(...word);
+    else lines.push(word.with(0, { ...word[0]!, text: word[0]!.text.trimStart() }));
   }
   return lines;
 }

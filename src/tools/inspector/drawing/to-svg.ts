@@ -4,8 +4,8 @@ import { bestFit, layoutsOf } from './layout.ts';
 import type { Detail, Measure } from './text.ts';
 
 const MARGIN = 14;
-/** The target area of the layout, in landscape proportions to suit a web page. */
-const AREA = { width: 1000, height: 600 };
+/** The target area of the layout, which is square because a web page limits width more than height. */
+const AREA = { width: 1000, height: 1000 };
 
 /** Character widths of Arial and metric-compatible fonts, in thousandths of the font size. */
 const CHARACTERS: readonly (readonly [width: number, characters: string])[] = [

@@ -4,7 +4,7 @@ import { layoutsOf } from '../../../../src/tools/inspector/drawing/layout.ts';
 import type { Detail, Measure } from '../../../../src/tools/inspector/drawing/text.ts';
 import { chartsOf } from '../../../../src/tools/inspector/protocol-charts.ts';
 import { SIMULATED_PROTOCOLS } from '../../../../src/tools/simulation/protocols/index.ts';
-import { describeShare, isLong } from '../../../long.ts';
+import { describeShare, isLong, itWhere } from '../../../long.ts';
 import { SPECIMENS } from '../../../machines/actor-system/specimens/index.ts';
 import { faultsOf } from './drawing-faults.ts';
 import * as drawn from './drawn-machines.ts';
@@ -32,14 +32,10 @@ describe('chart layout', () => {
     expect(arrows.map(({ transitions }) => transitions.length)).to.deep.equal([1, 1, 1, 1, 1]);
   });
 
-  it('draws every built-in role legibly', async () => {
-    const charts = new Map<string, Chart>();
-    for (const protocol of Object.values(SIMULATED_PROTOCOLS))
-      for (const chart of Object.values(await chartsOf(protocol))) charts.set(JSON.stringify(chart), chart);
-    const faults: string[] = [];
-    for (const chart of charts.values()) faults.push(...(await faultsIn(chart)));
-    expect(faults).to.deep.equal([]);
-  });
+  for (const [name, protocol] of Object.entries(SIMULATED_PROTOCOLS))
+    itWhere(name === 'raft')(`draws every role of ${name} legibly`, async () => {
+      for (const chart of Object.values(await chartsOf(protocol))) expect(await faultsIn(chart)).to.deep.equal([]);
+    });
 
   describeShare(8, 'of the machines of the differential tests', () => {
     for (const [name, { machine }] of Object.entries(SPECIMENS))

@@ -1,4 +1,4 @@
-import type { Box, Drawing, Point } from '../../drawing/geometry.ts';
+import { type Box, type Drawing, intersection, type Point } from '../../drawing/geometry.ts';
 
 /** Candidate distances between a label and its arrow. The gap keeps the arrow visible. */
 const DISTANCES = [5, 14, 26];
@@ -36,7 +36,6 @@ export function placeBeside(
 }
 
 function overlap(one: Box, other: Box): number {
-  const width = Math.min(one.x + one.width, other.x + other.width) - Math.max(one.x, other.x);
-  const height = Math.min(one.y + one.height, other.y + other.height) - Math.max(one.y, other.y);
+  const { width, height } = intersection(one, other);
   return Math.max(0, width) * Math.max(0, height);
 }
