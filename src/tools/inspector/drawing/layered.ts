@@ -1,4 +1,4 @@
-import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
+import type { ELK, ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import type { ChartState } from '../../../../actors/core/inspection/chart.ts';
 import { type Arrow, type Box, combined, crosses, type Drawing, EMPTY, intersection, segmentsOf, movedBy, type Note, type Size, type StateBox } from './geometry.ts';
 import type { Link } from './links.ts';
@@ -153,7 +153,7 @@ async function run({ parent, closed, links, boxOf, measure }: LayeredGraph, down
     'elk.json.shapeCoords': 'ROOT',
     'elk.json.edgeCoords': 'ROOT',
   };
-  const { elk } = await import('./elk.js');
+  const elk = await loadEngine();
   const root: ElkNode = await elk.layout({ id: 'root', layoutOptions, children, edges });
 
   const paint = (node: ElkNode): Drawing[] => [painters.get(node.id)!(boxFrom(node)), ...(node.children ?? []).flatMap(paint)];
@@ -165,6 +165,18 @@ async function run({ parent, closed, links, boxOf, measure }: LayeredGraph, down
     return { points: isBackward ? points.toReversed() : points, target: target.id, label, transitions };
   });
   return combined(boxFrom(root), [...root.children!.flatMap(paint), { ...EMPTY, arrows: routed }]);
+}
+
+let engine: Promise<ELK> | undefined;
+
+/**
+ * The build keeps the engine in a file of its own, `elk.js`, because it is large, has its own license, and is
+ * shared by the page and `synod chart`.
+ */
+function loadEngine(): Promise<ELK> {
+  // The package declares an ES default export, but assigns the class to `module.exports`.
+  engine ??= import('elkjs/lib/elk.bundled.js').then((loaded) => new (loaded.default as unknown as new () => ELK)());
+  return engine;
 }
 
 function startOf({ source, isInward }: Link): string {

@@ -66,7 +66,7 @@ async function leadersOn(page: Page): Promise<{ readonly header: string[]; reado
     tokens.map(async (token) => [token, await token.boundingBox()] as const),
   );
   const within = tokenBoxes.filter(
-    ([, tokenBox]) => box && tokenBox && tokenBox.x > box.x && tokenBox.y > box.y,
+    ([, tokenBox]) => box && tokenBox && tokenBox.x > box.x && tokenBox.y > box.y && tokenBox.x < box.x + box.width && tokenBox.y < box.y + box.height,
   );
   const leader = page.locator('span', { hasText: /^leader/ });
   return {
@@ -125,6 +125,12 @@ describe('the inspector page', () => {
 
     while ((await leadersOn(page)).header[0] !== expected.node) await page.keyboard.press('Shift+ArrowLeft');
     expect(await leadersOn(page)).to.deep.equal({ header: [expected.node], chart: [expected.node] });
+
+    await page.keyboard.press('End');
+    const start = page.getByRole('button', { name: 'The simulation is paused' });
+    await start.click();
+    await start.waitFor({ state: 'detached' });
+    await page.getByTitle('Pause (Space)').waitFor();
     expect([...faults, ...late.faults]).to.deep.equal([]);
   });
 
