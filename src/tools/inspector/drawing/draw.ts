@@ -1,4 +1,12 @@
-import { type Arrow, type Drawing, type Note, PADDING, type Point, type StateBox, TITLE_HEIGHT } from './geometry.ts';
+import {
+  type Arrow,
+  type Drawing,
+  type Note,
+  PADDING,
+  type Point,
+  type StateBox,
+  TITLE_HEIGHT,
+} from './geometry.ts';
 import { LINE_HEIGHT, type Line } from './text.ts';
 
 /** Creates an SVG element in the caller's representation, such as a Preact node or a markup string. */
@@ -42,10 +50,14 @@ export function draw<Element>(
         'data-arrow': index,
       }),
     ),
-    ...dots.map(({ x, y, width }) => make('circle', { cx: x + width / 2, cy: y + width / 2, r: width / 2, class: 'head' })),
+    ...dots.map(({ x, y, width }) =>
+      make('circle', { cx: x + width / 2, cy: y + width / 2, r: width / 2, class: 'head' }),
+    ),
   ];
   const labels = [
-    ...arrows.flatMap(({ label }, index) => (label === undefined ? [] : [drawNote(label, 'label', index, make)])),
+    ...arrows.flatMap(({ label }, index) =>
+      label === undefined ? [] : [drawNote(label, 'label', index, make)],
+    ),
     ...origins.map((origin) => drawNote(origin, 'origin', undefined, make)),
   ];
   return { shapes, labels };
@@ -55,19 +67,39 @@ function drawState<Element>(box: StateBox, make: MakeElement<Element>): Element 
   const { x, y, width, height, state, rows, head, isRegion } = box;
   const kind = state.states.length > 0 ? 'compound' : 'atomic';
   const children = [
-    make('rect', { x, y, width, height, rx: kind === 'compound' ? 9 : 7, class: 'box', 'stroke-dasharray': isRegion ? '6 3' : undefined }),
+    make('rect', {
+      x,
+      y,
+      width,
+      height,
+      rx: kind === 'compound' ? 9 : 7,
+      class: 'box',
+      'stroke-dasharray': isRegion ? '6 3' : undefined,
+    }),
     ...(state.type === 'final'
       ? [make('rect', { x: x + 3, y: y + 3, width: width - 6, height: height - 6, rx: 5, class: 'inner' })]
       : []),
     make('text', { x: x + PADDING, y: y + 17.5, class: 'title' }, state.key),
-    ...(rows.length > 0 ? [make('path', { d: `M${x},${y + TITLE_HEIGHT}h${kind === 'atomic' ? width : head.width}`, class: 'rule' })] : []),
+    ...(rows.length > 0
+      ? [
+          make('path', {
+            d: `M${x},${y + TITLE_HEIGHT}h${kind === 'atomic' ? width : head.width}`,
+            class: 'rule',
+          }),
+        ]
+      : []),
     ...drawLines(rows, x + PADDING, y + TITLE_HEIGHT + 3, make),
   ];
   const description = state.description === undefined ? [] : [make('title', {}, state.description)];
   return make('g', { class: `state ${kind}`, 'data-state': state.id }, ...description, ...children);
 }
 
-function drawNote<Element>(note: Note, kind: string, arrow: number | undefined, make: MakeElement<Element>): Element {
+function drawNote<Element>(
+  note: Note,
+  kind: string,
+  arrow: number | undefined,
+  make: MakeElement<Element>,
+): Element {
   const { x, y, width, height, lines } = note;
   return make(
     'g',

@@ -55,11 +55,19 @@ export interface Drawing extends Size {
 export const EMPTY: Drawing = { width: 0, height: 0, states: [], arrows: [], origins: [], dots: [] };
 
 export function movedBy(drawing: Drawing, by: Point): Drawing {
-  const move = <Placed extends Point>(placed: Placed): Placed => ({ ...placed, x: placed.x + by.x, y: placed.y + by.y });
+  const move = <Placed extends Point>(placed: Placed): Placed => ({
+    ...placed,
+    x: placed.x + by.x,
+    y: placed.y + by.y,
+  });
   return {
     ...drawing,
     states: drawing.states.map(move),
-    arrows: drawing.arrows.map((arrow) => ({ ...arrow, points: arrow.points.map(move), label: arrow.label && move(arrow.label) })),
+    arrows: drawing.arrows.map((arrow) => ({
+      ...arrow,
+      points: arrow.points.map(move),
+      label: arrow.label && move(arrow.label),
+    })),
     origins: drawing.origins.map(move),
     dots: drawing.dots.map(move),
   };
@@ -80,7 +88,12 @@ export function combined({ width, height }: Size, parts: readonly Drawing[]): Dr
 export function segmentsOf(points: readonly Point[]): Box[] {
   return points.slice(1).map((to, index) => {
     const { x, y } = points[index]!;
-    return { x: Math.min(x, to.x), y: Math.min(y, to.y), width: Math.abs(x - to.x), height: Math.abs(y - to.y) };
+    return {
+      x: Math.min(x, to.x),
+      y: Math.min(y, to.y),
+      width: Math.abs(x - to.x),
+      height: Math.abs(y - to.y),
+    };
   });
 }
 
@@ -97,8 +110,10 @@ export function crosses(points: readonly Point[], { x, y, width, height }: Box):
   return points.slice(1).some((to, index) => {
     const from = points[index]!;
     return (
-      Math.max(from.x, to.x) > x + 0.5 && Math.min(from.x, to.x) < x + width - 0.5 &&
-      Math.max(from.y, to.y) > y + 0.5 && Math.min(from.y, to.y) < y + height - 0.5
+      Math.max(from.x, to.x) > x + 0.5 &&
+      Math.min(from.x, to.x) < x + width - 0.5 &&
+      Math.max(from.y, to.y) > y + 0.5 &&
+      Math.min(from.y, to.y) < y + height - 0.5
     );
   });
 }

@@ -1,6 +1,19 @@
 import type { ELK, ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import type { ChartState } from '../../../../actors/core/inspection/chart.ts';
-import { type Arrow, type Box, combined, crosses, type Drawing, EMPTY, intersection, segmentsOf, movedBy, type Note, type Size, type StateBox } from './geometry.ts';
+import {
+  type Arrow,
+  type Box,
+  combined,
+  crosses,
+  type Drawing,
+  EMPTY,
+  intersection,
+  movedBy,
+  type Note,
+  type Size,
+  type StateBox,
+  segmentsOf,
+} from './geometry.ts';
 import type { Link } from './links.ts';
 import { LINE_HEIGHT, type Line, type Measure, plain, widthOfAll } from './text.ts';
 
@@ -26,7 +39,10 @@ const LEVEL_OPTIONS = {
 const LINE_GAP_MIN = 3;
 /** The variations that are tried in turn until a layout has no clashes. */
 const ATTEMPTS = [1, 2, 3, 4].flatMap((seed) =>
-  ['NETWORK_SIMPLEX', 'BRANDES_KOEPF'].map((strategy) => ({ 'elk.randomSeed': `${seed}`, 'elk.layered.nodePlacement.strategy': strategy })),
+  ['NETWORK_SIMPLEX', 'BRANDES_KOEPF'].map((strategy) => ({
+    'elk.randomSeed': `${seed}`,
+    'elk.layered.nodePlacement.strategy': strategy,
+  })),
 );
 
 type Attempt = (typeof ATTEMPTS)[number];
@@ -77,14 +93,20 @@ async function withClearHeads(graph: LayeredGraph, down: boolean, attempt: Attem
   for (;;) {
     const drawing = await run(graph, down, attempt, beside);
     const crossed = drawing.states.filter(
-      ({ state, x, y, head }) => !beside.has(state) && drawing.arrows.some(({ points }) => crosses(points, { x, y, ...head })),
+      ({ state, x, y, head }) =>
+        !beside.has(state) && drawing.arrows.some(({ points }) => crosses(points, { x, y, ...head })),
     );
     if (crossed.length === 0) return drawing;
     for (const { state } of crossed) beside.add(state);
   }
 }
 
-async function run({ parent, closed, links, boxOf, measure }: LayeredGraph, down: boolean, attempt: Attempt, beside: ReadonlySet<ChartState>): Promise<Drawing> {
+async function run(
+  { parent, closed, links, boxOf, measure }: LayeredGraph,
+  down: boolean,
+  attempt: Attempt,
+  beside: ReadonlySet<ChartState>,
+): Promise<Drawing> {
   /** For each node, a function that returns what to draw once the node is placed. */
   const painters = new Map<string, (box: Box) => Drawing>();
   const arrows = new Map<string, Edge>();
@@ -94,7 +116,11 @@ async function run({ parent, closed, links, boxOf, measure }: LayeredGraph, down
     const id = `edge ${edges.length}`;
     arrows.set(id, link);
     // ELK ignores a label that has no text.
-    const label = { text: id, ...noteSize(link.lines, measure), layoutOptions: { 'elk.edgeLabels.inline': 'true' } };
+    const label = {
+      text: id,
+      ...noteSize(link.lines, measure),
+      layoutOptions: { 'elk.edgeLabels.inline': 'true' },
+    };
     // Left to itself, ELK routes a backward arrow between nested states around the outside of both.
     const to = `state ${link.target.id}`;
     const [source, target] = link.isBackward ? [to, from] : [from, to];
@@ -116,7 +142,12 @@ async function run({ parent, closed, links, boxOf, measure }: LayeredGraph, down
       connect(id, { target: initial, lines: [], transitions: [], isBackward: false });
     }
     if (links.some(({ source, isInward }) => isInward && source === state))
-      markers.push(leaf(`any ${state.id}`, noteSize(ANYWHERE, measure), (box) => ({ ...EMPTY, origins: [{ ...box, lines: ANYWHERE }] })));
+      markers.push(
+        leaf(`any ${state.id}`, noteSize(ANYWHERE, measure), (box) => ({
+          ...EMPTY,
+          origins: [{ ...box, lines: ANYWHERE }],
+        })),
+      );
     return [...markers, ...state.states.map(nodeOf)];
   };
   const nodeOf = (state: ChartState): ElkNode => {
@@ -132,7 +163,8 @@ async function run({ parent, closed, links, boxOf, measure }: LayeredGraph, down
     painters.set(id, (box) => ({ ...EMPTY, states: [{ ...own, ...box }] }));
     const [top, left] = beside.has(state) ? [INSET, width + 4] : [height + 8, INSET];
     const layoutOptions = {
-      ...LEVEL_OPTIONS, ...attempt,
+      ...LEVEL_OPTIONS,
+      ...attempt,
       'elk.padding': `[top=${top},left=${left},bottom=${INSET},right=${INSET}]`,
       'elk.nodeSize.constraints': 'MINIMUM_SIZE',
       // ELK applies the minimum size of a nested graph before it rotates the graph.
@@ -144,7 +176,8 @@ async function run({ parent, closed, links, boxOf, measure }: LayeredGraph, down
   const children = childrenOf(parent);
   for (const link of links) connect(startOf(link), link);
   const layoutOptions = {
-    ...LEVEL_OPTIONS, ...attempt,
+    ...LEVEL_OPTIONS,
+    ...attempt,
     'elk.algorithm': 'layered',
     'elk.direction': down ? 'DOWN' : 'RIGHT',
     'elk.edgeRouting': 'ORTHOGONAL',
@@ -156,7 +189,10 @@ async function run({ parent, closed, links, boxOf, measure }: LayeredGraph, down
   const elk = await loadEngine();
   const root: ElkNode = await elk.layout({ id: 'root', layoutOptions, children, edges });
 
-  const paint = (node: ElkNode): Drawing[] => [painters.get(node.id)!(boxFrom(node)), ...(node.children ?? []).flatMap(paint)];
+  const paint = (node: ElkNode): Drawing[] => [
+    painters.get(node.id)!(boxFrom(node)),
+    ...(node.children ?? []).flatMap(paint),
+  ];
   const routed = root.edges!.map(({ id, sections, labels }): Arrow => {
     const { target, lines, transitions, isBackward } = arrows.get(id)!;
     const { startPoint, bendPoints = [], endPoint } = sections![0]!;
@@ -175,7 +211,9 @@ let engine: Promise<ELK> | undefined;
  */
 function loadEngine(): Promise<ELK> {
   // The package declares an ES default export, but assigns the class to `module.exports`.
-  engine ??= import('elkjs/lib/elk.bundled.js').then((loaded) => new (loaded.default as unknown as new () => ELK)());
+  engine ??= import('elkjs/lib/elk.bundled.js').then(
+    (loaded) => new (loaded.default as unknown as new () => ELK)(),
+  );
   return engine;
 }
 

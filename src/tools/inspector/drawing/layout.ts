@@ -1,5 +1,14 @@
 import type { Chart, ChartState } from '../../../../actors/core/inspection/chart.ts';
-import { combined, type Drawing, EMPTY, movedBy, PADDING, type Size, type StateBox, TITLE_HEIGHT } from './geometry.ts';
+import {
+  combined,
+  type Drawing,
+  EMPTY,
+  movedBy,
+  PADDING,
+  type Size,
+  type StateBox,
+  TITLE_HEIGHT,
+} from './geometry.ts';
 import { aroundStates } from './graph.ts';
 import { layered } from './layered.ts';
 import { linksOf } from './links.ts';
@@ -33,11 +42,16 @@ export async function layoutsOf(chart: Chart, options: LayoutOptions): Promise<D
 
   const contentsOf = async (parent: ChartState): Promise<Drawing[]> => {
     const members = membersOf(parent);
-    const own = links.filter(({ container }) => container === parent || (open.has(container) && members.includes(container)));
+    const own = links.filter(
+      ({ container }) => container === parent || (open.has(container) && members.includes(container)),
+    );
     const inner = new Map<ChartState, Drawing[]>();
     for (const state of members.filter((member) => !open.has(member))) {
       const contents = state.states.length === 0 ? [EMPTY] : await contentsOf(state);
-      inner.set(state, contents.map((content) => around(boxOf(state), content)));
+      inner.set(
+        state,
+        contents.map((content) => around(boxOf(state), content)),
+      );
     }
     const isUnconnected = own.length === 0 && parent.initial === undefined;
     if (isUnconnected && inner.size === 1) return [...inner.values()][0]!;
@@ -47,7 +61,11 @@ export async function layoutsOf(chart: Chart, options: LayoutOptions): Promise<D
     for (const index of hasChoice ? [0, -1] : [0]) {
       const closed = new Map([...inner].map(([state, drawings]) => [state, drawings.at(index)!]));
       for (const down of [true, false])
-        found.push(isUnconnected ? shelves([...closed.values()], down ? 1.2 : 4) : await layered({ parent, closed, links: own, boxOf, measure }, down));
+        found.push(
+          isUnconnected
+            ? shelves([...closed.values()], down ? 1.2 : 4)
+            : await layered({ parent, closed, links: own, boxOf, measure }, down),
+        );
     }
     return withoutDominated(found);
   };
@@ -68,9 +86,14 @@ function regionsIn(state: ChartState): ChartState[] {
   return [...(state.type === 'parallel' ? state.states : []), ...state.states.flatMap(regionsIn)];
 }
 
-function emptyBox(state: ChartState, isRegion: boolean, { measure, detail, tokens = 2 }: LayoutOptions): StateBox {
+function emptyBox(
+  state: ChartState,
+  isRegion: boolean,
+  { measure, detail, tokens = 2 }: LayoutOptions,
+): StateBox {
   const rows = state.type === 'history' ? [[plain('history')]] : rowsOf(state, detail);
-  const title = measure(state.key, 'title') + (tokens === 0 ? 0 : 8 + Math.min(tokens, TOKENS_MAX) * TOKEN_WIDTH);
+  const title =
+    measure(state.key, 'title') + (tokens === 0 ? 0 : 8 + Math.min(tokens, TOKENS_MAX) * TOKEN_WIDTH);
   const head = {
     width: Math.ceil(Math.max(title, widthOfAll(rows, measure))) + 2 * PADDING,
     height: TITLE_HEIGHT + rows.length * LINE_HEIGHT + (rows.length > 0 ? 6 : 0),
@@ -83,7 +106,10 @@ function around(own: StateBox, content: Drawing): Drawing {
   const width = Math.max(own.width, content.width + 2 * PADDING);
   const height = own.height + (content === EMPTY ? 0 : 6 + content.height + PADDING);
   const box = { ...own, width, height, head: { width, height: own.height } };
-  return combined(box, [{ ...EMPTY, states: [box] }, movedBy(content, { x: (width - content.width) / 2, y: own.height + 6 })]);
+  return combined(box, [
+    { ...EMPTY, states: [box] },
+    movedBy(content, { x: (width - content.width) / 2, y: own.height + 6 }),
+  ]);
 }
 
 /** Packs parallel regions into rows, aiming for a width-to-height ratio of `aspect`. */

@@ -36,7 +36,12 @@ export function linksOf(top: ChartState, detail: Detail): Link[] {
   for (const from of paths.values()) {
     const source = from.at(-1)!;
     for (const transition of source.transitions) {
-      const lines = detail === 'states' ? [] : detail === 'events' ? eventLines([transition]) : wrapped(wholeLine(transition));
+      const lines =
+        detail === 'states'
+          ? []
+          : detail === 'events'
+            ? eventLines([transition])
+            : wrapped(wholeLine(transition));
       for (const id of transition.target ?? []) {
         const to = paths.get(id);
         if (to === undefined || to === from) continue;
@@ -59,12 +64,16 @@ interface Draft extends Omit<Link, 'isBackward'> {
   readonly siblings: readonly [ChartState, ChartState] | undefined;
 }
 
-function between(from: readonly ChartState[], to: readonly ChartState[]): Omit<Draft, 'lines' | 'transitions'> {
+function between(
+  from: readonly ChartState[],
+  to: readonly ChartState[],
+): Omit<Draft, 'lines' | 'transitions'> {
   const [source, target] = [from.at(-1)!, to.at(-1)!];
   const depth = to.slice(0, -1).findLastIndex((state) => from.includes(state));
   const crossed = [...from.slice(depth + 1, -1), ...to.slice(depth + 1, -1)];
   const isInward = to.includes(source);
-  const siblings = isInward || from.includes(target) ? undefined : ([from[depth + 1]!, to[depth + 1]!] as const);
+  const siblings =
+    isInward || from.includes(target) ? undefined : ([from[depth + 1]!, to[depth + 1]!] as const);
   return { source, target, isInward, container: to[depth]!, crossed, siblings };
 }
 

@@ -31,7 +31,10 @@ function otherWidth(character: string): number {
 const measure: Measure = (text, style) => {
   const { size, weight } = FONTS[style];
   return (
-    ([...text].reduce((sum, character) => sum + (WIDTHS.get(character) ?? otherWidth(character)), 0) * size * weight) / 1000
+    ([...text].reduce((sum, character) => sum + (WIDTHS.get(character) ?? otherWidth(character)), 0) *
+      size *
+      weight) /
+    1000
   );
 };
 

@@ -77,7 +77,9 @@ describe('chart export', () => {
   });
 
   it('renders a transition to an ancestor as a loop in Mermaid and Graphviz', () => {
-    const chart = chartOf(setup({}).createMachine({ id: 'm', initial: 'a', states: { a: { on: { reset: '#m' } } } }));
+    const chart = chartOf(
+      setup({}).createMachine({ id: 'm', initial: 'a', states: { a: { on: { reset: '#m' } } } }),
+    );
     expect(toMermaid(chart, 'all')).to.include('s0 --> s0: a#58; reset');
     expect(toDot(chart, 'all')).to.include('label="a: reset"');
   });

@@ -6,12 +6,19 @@ import { type Measure, widthOfAll } from '../../../../src/tools/inspector/drawin
 const GAP_MIN = 3;
 
 function overlap(one: Box, other: Box): boolean {
-  return one.x < other.x + other.width && other.x < one.x + one.width && one.y < other.y + other.height && other.y < one.y + one.height;
+  return (
+    one.x < other.x + other.width &&
+    other.x < one.x + one.width &&
+    one.y < other.y + other.height &&
+    other.y < one.y + one.height
+  );
 }
 
 function contains(outer: Box, inner: Box): boolean {
   const { x, y, width, height } = grown(outer, 0.01);
-  return inner.x >= x && inner.y >= y && inner.x + inner.width <= x + width && inner.y + inner.height <= y + height;
+  return (
+    inner.x >= x && inner.y >= y && inner.x + inner.width <= x + width && inner.y + inner.height <= y + height
+  );
 }
 
 function grown({ x, y, width, height }: Box, by: number): Box {
@@ -21,7 +28,12 @@ function grown({ x, y, width, height }: Box, by: number): Box {
 function segmentsOf({ points }: Arrow): Box[] {
   return points.slice(1).map((to, index) => {
     const { x, y } = points[index]!;
-    return { x: Math.min(x, to.x), y: Math.min(y, to.y), width: Math.abs(x - to.x), height: Math.abs(y - to.y) };
+    return {
+      x: Math.min(x, to.x),
+      y: Math.min(y, to.y),
+      width: Math.abs(x - to.x),
+      height: Math.abs(y - to.y),
+    };
   });
 }
 
@@ -67,10 +79,16 @@ export function faultsOf(chart: Chart, drawing: Drawing, measure: Measure): stri
   for (const { id, initial, transitions } of familyOf(chart)) {
     check(boxes.has(id) || id === chart.id, `${id} is missing`);
     if (initial !== undefined)
-      check(arrows.some((arrow) => arrow.target === initial && arrow.transitions.length === 0), `${id} has no initial marker`);
+      check(
+        arrows.some((arrow) => arrow.target === initial && arrow.transitions.length === 0),
+        `${id} has no initial marker`,
+      );
     for (const transition of transitions)
       for (const target of transition.target ?? []) {
-        const isDrawn = arrows.some((arrow) => arrow.target === target && arrow.transitions.some((one) => one.transition === transition));
+        const isDrawn = arrows.some(
+          (arrow) =>
+            arrow.target === target && arrow.transitions.some((one) => one.transition === transition),
+        );
         check(isDrawn === (target !== id), `${id} ${transition.on} → ${target} is missing`);
       }
   }
@@ -79,18 +97,30 @@ export function faultsOf(chart: Chart, drawing: Drawing, measure: Measure): stri
     const { state, x, y, rows } = box;
     const head = { x, y, ...box.head };
     check(contains(whole, box), `${state.id} is outside the drawing`);
-    check(contains(box, head) && head.width >= Math.max(measure(state.key, 'title'), widthOfAll(rows, measure)), `${state.id} is too small for its text`);
+    check(
+      contains(box, head) && head.width >= Math.max(measure(state.key, 'title'), widthOfAll(rows, measure)),
+      `${state.id} is too small for its text`,
+    );
     for (const other of states.slice(index + 1))
-      check(isAncestor(state, other.state.id) ? contains(box, other) && !overlap(head, other) : !overlap(box, other), `${state.id} overlaps ${other.state.id}`);
+      check(
+        isAncestor(state, other.state.id)
+          ? contains(box, other) && !overlap(head, other)
+          : !overlap(box, other),
+        `${state.id} overlaps ${other.state.id}`,
+      );
     for (const mark of marks)
-      check(!overlap(box, mark) || (state.states.length > 0 && contains(box, mark) && !overlap(head, mark)), `a label or marker overlaps ${state.id}`);
+      check(
+        !overlap(box, mark) || (state.states.length > 0 && contains(box, mark) && !overlap(head, mark)),
+        `a label or marker overlaps ${state.id}`,
+      );
     for (const arrow of arrows) {
       const isRelated = isAncestor(state, arrow.target) || isAncestor(state, arrow.transitions[0]?.source);
       check(!touches(arrow, grown(isRelated ? head : box, -1.1)), `${nameOf(arrow)} crosses ${state.id}`);
     }
   }
 
-  for (const note of notes) check(note.width >= widthOfAll(note.lines, measure), 'a label is too small for its text');
+  for (const note of notes)
+    check(note.width >= widthOfAll(note.lines, measure), 'a label is too small for its text');
   for (const [index, mark] of marks.entries()) {
     check(contains(whole, mark), 'a label or marker is outside the drawing');
     check(!marks.slice(index + 1).some((other) => overlap(mark, other)), 'labels or markers overlap');
@@ -100,18 +130,37 @@ export function faultsOf(chart: Chart, drawing: Drawing, measure: Measure): stri
     const { points, label, target, transitions } = arrow;
     const name = nameOf(arrow);
     const source = boxes.get(transitions[0]?.source ?? '');
-    const starts = transitions.length === 0 ? dots : source === undefined || isAncestor(source.state, target) ? origins : [source];
+    const starts =
+      transitions.length === 0
+        ? dots
+        : source === undefined || isAncestor(source.state, target)
+          ? origins
+          : [source];
     const start = starts.find((box) => isOnBorder(points[0]!, box));
     check(start !== undefined, `${name} does not start at its source`);
     check(isOnBorder(points.at(-1)!, boxes.get(target)!), `${name} does not end at its target`);
-    check(segmentsOf(arrow).every(({ width, height }) => Math.min(width, height) < 0.01), `${name} is not orthogonal`);
-    check(label === undefined || touches(arrow, grown(label, -2)), `the label of ${name} is not on its arrow`);
-    check(!marks.some((mark) => mark !== label && mark !== start && touches(arrow, grown(mark, 1))), `${name} crosses a label or marker`);
+    check(
+      segmentsOf(arrow).every(({ width, height }) => Math.min(width, height) < 0.01),
+      `${name} is not orthogonal`,
+    );
+    check(
+      label === undefined || touches(arrow, grown(label, -2)),
+      `the label of ${name} is not on its arrow`,
+    );
+    check(
+      !marks.some((mark) => mark !== label && mark !== start && touches(arrow, grown(mark, 1))),
+      `${name} crosses a label or marker`,
+    );
     for (const other of arrows.slice(index + 1)) {
-      const isShared = segmentsOf(arrow).some((one) => segmentsOf(other).some((two) => runTogether(one, two)));
+      const isShared = segmentsOf(arrow).some((one) =>
+        segmentsOf(other).some((two) => runTogether(one, two)),
+      );
       check(!isShared, `${name} shares a segment with ${nameOf(other)}`);
       if (transitions.length === 0 || other.transitions.length === 0)
-        check(!segmentsOf(other).some((segment) => touches(arrow, grown(segment, 1))), `${name} touches ${nameOf(other)}`);
+        check(
+          !segmentsOf(other).some((segment) => touches(arrow, grown(segment, 1))),
+          `${name} touches ${nameOf(other)}`,
+        );
     }
   }
   return faults;

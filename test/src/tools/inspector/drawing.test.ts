@@ -34,7 +34,8 @@ describe('chart layout', () => {
 
   for (const [name, protocol] of Object.entries(SIMULATED_PROTOCOLS))
     itWhere(name === 'raft')(`draws every role of ${name} legibly`, async () => {
-      for (const chart of Object.values(await chartsOf(protocol))) expect(await faultsIn(chart)).to.deep.equal([]);
+      for (const chart of Object.values(await chartsOf(protocol)))
+        expect(await faultsIn(chart)).to.deep.equal([]);
     });
 
   describeShare(8, 'of the machines of the differential tests', () => {

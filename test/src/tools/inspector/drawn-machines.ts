@@ -18,7 +18,13 @@ export const player = createMachine({
   initial: 'off',
   on: { unplug: '.off' },
   states: {
-    off: { on: { power: 'on', resume: 'on.track.last', preview: { target: ['on.track.playing', 'on.sound.muted'] } } },
+    off: {
+      on: {
+        power: 'on',
+        resume: 'on.track.last',
+        preview: { target: ['on.track.playing', 'on.sound.muted'] },
+      },
+    },
     on: {
       type: 'parallel',
       on: { power: 'off' },
@@ -31,7 +37,10 @@ export const player = createMachine({
             last: { type: 'history' },
           },
         },
-        sound: { initial: 'loud', states: { loud: { on: { mute: 'muted' } }, muted: { on: { mute: 'loud' } } } },
+        sound: {
+          initial: 'loud',
+          states: { loud: { on: { mute: 'muted' } }, muted: { on: { mute: 'loud' } } },
+        },
         light: {},
       },
     },
@@ -53,7 +62,9 @@ export const nested = createMachine({
           initial: 'first',
           states: {
             first: { on: { 次へ: '二番目の状態', parent: '#nested.outer.inner', root: '#nested' } },
-            二番目の状態: { on: { grandparent: '#nested.outer', ['a long event '.repeat(8)]: '#nested.größe 🚀' } },
+            二番目の状態: {
+              on: { grandparent: '#nested.outer', ['a long event '.repeat(8)]: '#nested.größe 🚀' },
+            },
           },
         },
       },

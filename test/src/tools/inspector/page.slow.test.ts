@@ -66,7 +66,13 @@ async function leadersOn(page: Page): Promise<{ readonly header: string[]; reado
     tokens.map(async (token) => [token, await token.boundingBox()] as const),
   );
   const within = tokenBoxes.filter(
-    ([, tokenBox]) => box && tokenBox && tokenBox.x > box.x && tokenBox.y > box.y && tokenBox.x < box.x + box.width && tokenBox.y < box.y + box.height,
+    ([, tokenBox]) =>
+      box &&
+      tokenBox &&
+      tokenBox.x > box.x &&
+      tokenBox.y > box.y &&
+      tokenBox.x < box.x + box.width &&
+      tokenBox.y < box.y + box.height,
   );
   const leader = page.locator('span', { hasText: /^leader/ });
   return {

@@ -53,7 +53,13 @@ const litTransitions = computed(() => {
 function litArrows(drawing: Drawing): LitArrow[] {
   return litTransitions.value.flatMap(({ source, transition, age, change, track }) => {
     const key = `${track.address} ${change.at} ${source} ${transition.on}`;
-    return arrowsOf(drawing, { source, transition }).map((arrow) => ({ key: `${key} ${arrow.target}`, colour: colourOf(track), arrow, transition, age }));
+    return arrowsOf(drawing, { source, transition }).map((arrow) => ({
+      key: `${key} ${arrow.target}`,
+      colour: colourOf(track),
+      arrow,
+      transition,
+      age,
+    }));
   });
 }
 
@@ -76,8 +82,7 @@ export function Lit({ drawing }: { readonly drawing: Drawing }) {
 /** Labels the most recently taken arrows with their triggers, unless the chart already shows them. */
 export function Plates({ drawing }: { readonly drawing: Drawing }) {
   const occupied = writtenOn(drawing);
-  const isUnlabelled = ({ arrow, age }: LitArrow) =>
-    age === 0 && arrow.label === undefined;
+  const isUnlabelled = ({ arrow, age }: LitArrow) => age === 0 && arrow.label === undefined;
   const plates = litArrows(drawing)
     .filter(isUnlabelled)
     // Several actors may have taken the same transition.

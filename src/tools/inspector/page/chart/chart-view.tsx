@@ -28,7 +28,7 @@ export function ChartView() {
     <main class="chart">
       <nav class="tools">
         <Roles />
-<StartButton />
+        <StartButton />
         <fieldset class="choice" aria-label="Level of detail">
           {DETAILS.map(({ detail: one, name, title }) => (
             <button
@@ -47,7 +47,7 @@ export function ChartView() {
         </fieldset>
       </nav>
       <div ref={area}>
-{problem === undefined ? null : <p role="alert">{problem}</p>}
+        {problem === undefined ? null : <p role="alert">{problem}</p>}
         {drawing === undefined ? null : <ChartCanvas drawing={drawing} size={size} detail={detail} />}
       </div>
     </main>

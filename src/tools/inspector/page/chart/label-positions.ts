@@ -1,14 +1,23 @@
-import { type Box, type Drawing, intersection, type Point } from '../../drawing/geometry.ts';
+import { type Box, type Drawing, intersection, type Point, segmentsOf } from '../../drawing/geometry.ts';
 
 /** Candidate distances between a label and its arrow. The gap keeps the arrow visible. */
-const DISTANCES = [5, 14, 26];
+const DISTANCES = [5, 14, 26, 40];
 
-/** Returns the areas of a chart that contain text: atomic states, titles of compound states, and notes. */
+/** Returns the areas of a chart that a label should not cover: the text of states, notes and arrows. */
 export function writtenOn({ states, arrows, origins }: Drawing): Box[] {
-  return [...states.map(({ x, y, head }) => ({ x, y, ...head })), ...origins, ...arrows.flatMap(({ label }) => label ?? [])];
+  return [
+    ...states.map(({ x, y, head }) => ({ x, y, ...head })),
+    ...origins,
+    ...arrows.flatMap(({ points }) => segmentsOf(points)).map(thickened),
+    ...arrows.flatMap(({ label }) => label ?? []),
+  ];
 }
 
-/** Returns the position next to an arrow where a label covers the least text. */
+function thickened({ x, y, width, height }: Box): Box {
+  return { x: x - 1, y: y - 1, width: width + 2, height: height + 2 };
+}
+
+/** Returns the position next to an arrow where a label covers the least. */
 export function placeBeside(
   points: readonly Point[],
   { width, height }: { readonly width: number; readonly height: number },

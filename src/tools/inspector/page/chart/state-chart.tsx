@@ -36,10 +36,15 @@ export interface StateChartProps {
 export function StateChart(props: StateChartProps) {
   const area = useRef<HTMLDivElement>(null);
   const size = useSize(area);
-  const { drawing, problem } = useDrawing(props.chart, size, props.counts === undefined ? 0 : BADGE_TOKENS, 'events');
+  const { drawing, problem } = useDrawing(
+    props.chart,
+    size,
+    props.counts === undefined ? 0 : BADGE_TOKENS,
+    'events',
+  );
   return (
     <div class="state-chart" ref={area}>
-{problem === undefined ? null : <p role="alert">{problem}</p>}
+      {problem === undefined ? null : <p role="alert">{problem}</p>}
       {drawing === undefined ? null : <Canvas {...props} drawing={drawing} size={size} />}
     </div>
   );

@@ -38,7 +38,12 @@ export function useSize(element: { readonly current: Element | null }): Size {
  * Lays out the chart at the chosen level of detail. By default, shows events if they are legible in `area`,
  * and otherwise only states.
  */
-export function useDrawing(chart: Chart | undefined, area: Size, tokens: number, chosen: Detail | undefined): FittedDrawing {
+export function useDrawing(
+  chart: Chart | undefined,
+  area: Size,
+  tokens: number,
+  chosen: Detail | undefined,
+): FittedDrawing {
   const [result, setResult] = useState<{ readonly chart: Chart; readonly fitted: FittedDrawing }>();
   useEffect(() => {
     if (chart === undefined || area.width < 50 || area.height < 50) return;
@@ -55,11 +60,22 @@ export function useDrawing(chart: Chart | undefined, area: Size, tokens: number,
   return result !== undefined && result.chart === chart ? result.fitted : NOTHING;
 }
 
-async function fit(chart: Chart, area: Size, tokens: number, chosen: Detail | undefined): Promise<FittedDrawing> {
-  const detail = chosen ?? 'events';
-  const drawing = bestFit(await cachedLayouts(chart, { measure, detail, tokens }), area);
-  if (chosen !== undefined || scaleIn(drawing, area) >= SCALE_MIN) return { drawing, detail };
-  return fit(chart, area, tokens, 'states');
+async function fit(
+  chart: Chart,
+  area: Size,
+  tokens: number,
+  chosen: Detail | undefined,
+): Promise<FittedDrawing> {
+  const at = async (detail: Detail) => ({
+    detail,
+    drawing: bestFit(await cachedLayouts(chart, { measure, detail, tokens }), area),
+  });
+  if (chosen !== undefined) return at(chosen);
+  const states = await at('states');
+  // Events only make a chart larger, and large charts are the slow ones to lay out.
+  if (scaleIn(states.drawing, area) < SCALE_MIN) return states;
+  const events = await at('events');
+  return scaleIn(events.drawing, area) < SCALE_MIN ? states : events;
 }
 
 function cachedLayouts(chart: Chart, options: LayoutOptions): Promise<Drawing[]> {
