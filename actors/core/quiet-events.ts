@@ -38,6 +38,11 @@ export class QuietEvents {
   readonly #machine: AnyStateMachine;
   /** Whether every guard of the machine can be evaluated without XState. */
   readonly #isPlain: boolean;
+  /**
+   * After a transition to a history state, XState may keep states active that the state value omits. The
+   * shortcuts that rely on the list of active states then give other results than XState.
+   */
+  readonly #hasHistory: boolean;
   /** States that have a wildcard transition. */
   readonly #wildcardStates = new Set<AnyStateNode>();
   /** The guards of each state's eventless transitions. An undefined entry is an unguarded transition. */
@@ -48,6 +53,7 @@ export class QuietEvents {
   constructor(machine: AnyStateMachine) {
     this.#machine = machine;
     const nodes = withDescendants(machine.root);
+    this.#hasHistory = nodes.some(({ type }) => type === 'history');
     for (const node of nodes) this.#read(node);
     for (const type of this.#types.keys()) this.#types.set(type, this.#candidatesOf(type, nodes));
     this.#isPlain = nodes.every(({ always = [], transitions }) =>
@@ -68,9 +74,11 @@ export class QuietEvents {
     // Usually only one active state handles the event, so no selection is needed.
     const active = snapshot._nodes.filter((node) => candidates.has(node));
     const taken =
-      active.length === 1 ? listOf(takenAt(active[0]!)) : select(this.#machine.root, snapshot.value, takenAt);
+      active.length === 1 && !this.#hasHistory
+        ? listOf(takenAt(active[0]!))
+        : select(this.#machine.root, snapshot.value, takenAt);
     const [first] = taken;
-    if (first !== undefined && taken.length === 1)
+    if (first !== undefined && taken.length === 1 && !this.#hasHistory)
       return first.chain === undefined || isWithin(snapshot, first.chain) ? first.actions : undefined;
     const actions: PlainAction[] = [];
     for (const candidate of taken) {

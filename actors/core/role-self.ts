@@ -39,6 +39,10 @@ export class RoleSelf {
     return snapshot;
   }
 
+  toJSON(): object {
+    return { xstate$$type: 1, id: this.id };
+  }
+
   static {
     for (const method of ['start', 'stop', 'subscribe', 'select', 'on', 'getPersistedSnapshot']) {
       Object.defineProperty(RoleSelf.prototype, method, {

@@ -82,14 +82,15 @@ function changedRegions(before: unknown, after: unknown): readonly [unknown, unk
 
 /** Formats a state value as dotted XState paths, with the regions of a parallel state separated by spaces. */
 export function showValue(value: unknown): string {
-  return pathsOf(value).join(' ');
+  return pathsOf(value).join(' ') || '(no child states)';
 }
 
 function pathsOf(value: unknown): string[] {
   if (!isRegions(value)) return [typeof value === 'string' ? value : JSON.stringify(value)];
-  return Object.entries(value).flatMap(([region, inner]) =>
-    pathsOf(inner).map((path) => `${region}.${path}`),
-  );
+  return Object.entries(value).flatMap(([region, inner]) => {
+    const paths = pathsOf(inner);
+    return paths.length === 0 ? [region] : paths.map((path) => `${region}.${path}`);
+  });
 }
 
 function isRegions(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -58,6 +58,11 @@ export function note(self: AnyActorRef, text: string): void {
   (self.system === plainSystem ? recorded.plain : recorded.ours).push(text);
 }
 
+/** Removes and returns the recorded calls, for tests that run specimens in another environment. */
+export function takeNotes(): string[] {
+  return recorded.ours.splice(0);
+}
+
 const COMPUTED = 'computed ';
 
 /** Records a call to a function that XState expects to be pure, such as `output`. */
