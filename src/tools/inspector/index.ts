@@ -4,6 +4,7 @@ import { ReplicatedActorSystem } from '../../actor-system/replicated-actor-syste
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
+import { ProgramCluster } from '../../cluster/programs/program-cluster.ts';
 import { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 import { BadOptionError } from '../../errors.ts';
 import { actorPrompt, pagePrompt } from '../shell/page-prompt.ts';
@@ -16,7 +17,7 @@ import { type InspectorOptions, InspectorServer } from './server.ts';
 export type { InspectorOptions, InspectorServer } from './server.ts';
 export { type InspectionObserver, toStately } from './to-stately.ts';
 
-/** A system that {@link openInspector} can show: the result of `createCluster` or `createActorSystem`. */
+/** A system that {@link openInspector} can show: the result of `startProgram`, `createCluster` or `createActorSystem`. */
 export type InspectedSystem = NodeGroup | { readonly cluster: Cluster };
 
 /**
@@ -56,5 +57,13 @@ async function sessionOf(system: InspectedSystem): Promise<LiveSession> {
   }
   if (system instanceof Cluster || system instanceof TransactionCluster || system instanceof EventualCluster)
     return liveClusterSession(system, pagePrompt(system));
-  throw new BadOptionError('system', system, 'the result of `createCluster` or `createActorSystem`');
+  if (system instanceof ProgramCluster) {
+    const view = viewOf(system.protocol, Object.keys(await system.charts()));
+    return new LiveSession({ introduction: { title: view.title, subtitle: 'live', view }, cluster: system });
+  }
+  throw new BadOptionError(
+    'system',
+    system,
+    'the result of `startProgram`, `createCluster` or `createActorSystem`',
+  );
 }

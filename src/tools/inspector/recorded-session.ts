@@ -25,13 +25,15 @@ export class RecordedSession implements Session {
   async introduce(): Promise<Introduction> {
     const { file, header, outcome } = this.#trace;
     const protocol = await loadProtocol(header.run.protocol).catch(() => undefined);
-    const view = viewOf(protocol?.name ?? header.run.protocol);
+    const charts = protocol === undefined ? {} : await chartsOf(protocol);
+    const hasUserMachines = Object.values(charts).some(({ isHosted }) => isHosted);
+    const view = viewOf(protocol?.name ?? header.run.protocol, hasUserMachines ? [] : Object.keys(charts));
     return {
       title: view.title,
       subtitle: file,
       world: 'recorded',
       view,
-      charts: protocol === undefined ? {} : await chartsOf(protocol),
+      charts,
       prompt: [],
       ...(outcome.violated && { violation: { invariant: outcome.invariant, message: outcome.message } }),
     };

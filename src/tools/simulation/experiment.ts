@@ -192,6 +192,7 @@ export async function experiment(options: ExperimentOptions): Promise<Experiment
     orders: protocol.orders ?? [],
     markedForCrash,
     recorded: options.recorded?.storm,
+    remainderMs: protocol.injectionGapMsMax,
     onEvent: (event) => emit({ atMs: system.host.clock.now(), ...event }),
   });
   try {

@@ -26,6 +26,8 @@ export interface FaultInjectorOptions {
   readonly markedForCrash: Set<string>;
   /** The faults of an earlier experiment, to inject instead of drawing new ones. */
   readonly recorded: RecordedFaults | undefined;
+  /** How long to continue after a recording that a failure cut short. */
+  readonly remainderMs?: number | undefined;
   readonly onEvent: (event: FaultEvent) => void;
 }
 
@@ -285,7 +287,7 @@ export class FaultInjector implements Injector {
         this.#possible.find((strike) => strike.fault === fault && strike.kind === kind) ?? NOTHING;
       await this.#inject(recorded, known.strike);
     }
-    if (calm === undefined) await runner.run(REMAINDER_MS);
+    if (calm === undefined) await runner.run(this.#options.remainderMs ?? REMAINDER_MS);
   }
 
   async #step(steps: number): Promise<void> {

@@ -19,6 +19,11 @@ export interface SimulatedProtocol {
   /** All client calls must complete within this time after the last fault, in ms of virtual time. */
   readonly recoveryMsMax: number;
   /**
+   * The longest virtual time between two fault injections. A recording that ends in a failure runs this much
+   * longer, so a lower value speeds up shrinking. Defaults to 60,000 ms.
+   */
+  readonly injectionGapMsMax?: number;
+  /**
    * Returns the cluster sizes that are possible under these faults. Each element is equally likely to be
    * drawn.
    */

@@ -26,6 +26,9 @@ export interface DefinedProtocol extends SimulatedProtocol {
 /** The other faults need to know when a protocol can afford to lose a node's files, or how it changes members. */
 const FAULTS = FAULT_NAMES.filter((name) => name !== 'members' && !FILE_LOSSES.includes(name));
 
+/** The injector waits for up to 600 ms and 12 events, and the clients cause an event at least every 40 ms. */
+const INJECTION_GAP_MS_MAX = 1200;
+
 function nonEmptyListOf(what: string, accepts: Rule['accepts']): Rule {
   const list = listOf(what, accepts);
   return {
@@ -78,6 +81,7 @@ export function defineProtocol(definition: ProtocolDefinition): DefinedProtocol 
     faults,
     steps: messages,
     recoveryMsMax,
+    injectionGapMsMax: INJECTION_GAP_MS_MAX,
     definition,
     sizes: () => sizes,
     create: (options: SystemOptions) => new ProgramSystem(definition, options),

@@ -45,7 +45,10 @@ export class Identities {
       hash.update(`${address} ${JSON.stringify(snapshot.value)}`);
       hash.update(this.#serialize(snapshot.context, nowMs, false));
     }
-    const timers = state.timers.map(({ address, id, dueMs }) => `${dueMs - nowMs} ${address} ${id}`);
+    const timers = state.timers.map(
+      ({ address, id, event, dueMs }) =>
+        `${dueMs - nowMs} ${address} ${id ?? this.#serialize(event, nowMs, false)}`,
+    );
     hash.update(timers.sort().join());
     return hash.digest('base64');
   }

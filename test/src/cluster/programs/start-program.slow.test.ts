@@ -1,0 +1,25 @@
+import { expect } from 'chai';
+import { startProgram } from 'synod';
+import { openInspector } from 'synod/inspector';
+import { moduleBeside } from '../../../files.ts';
+
+const program = moduleBeside('../../tools/simulation/own-protocol/forgetful-register', import.meta.url);
+const codeOf = (call: Promise<unknown>) => call.catch(({ code }: { code: string }) => code);
+
+describe('startProgram', () => {
+  it('serves requests and the inspector until it is closed', async () => {
+    await using cluster = await startProgram({ name: 'register', program, nodes: 1, journal: 'memory' });
+    const read = () => cluster.request('0/register', { type: 'read' });
+    expect((await read()).to).not.to.equal((await read()).to);
+    await using inspector = await openInspector(cluster);
+    expect(inspector.url).to.match(/^http:/);
+
+    const ignored = { type: 'other' };
+    expect(await codeOf(cluster.request('0/register', ignored, { timeoutMs: 1 }))).to.equal('SYNOD_TIMEOUT');
+    expect(await codeOf(cluster.request('7/register', ignored))).to.equal('SYNOD_NO_SUCH_NODE');
+    expect(await codeOf(cluster.request('register' as never, ignored))).to.equal('SYNOD_BAD_OPTION');
+    const pending = codeOf(cluster.request('0/register', ignored));
+    await cluster[Symbol.asyncDispose]();
+    expect(await pending).to.equal('SYNOD_CLOSED');
+  });
+});
