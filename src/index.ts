@@ -62,6 +62,7 @@ export {
 } from './actor-system/create-actor-system.ts';
 export * from './actor-system/errors.ts';
 export { fromReference } from './actor-system/from-reference.ts';
+export type { Inspect, InspectionObserver } from './actor-system/inspection/observer.ts';
 export type {
   ActorMetrics,
   ListenMetricsOptions,

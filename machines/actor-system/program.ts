@@ -8,7 +8,9 @@ import { type ShardHandle, type ShardInput, shardMachine } from './shard/shard-m
 import type { ShardSettings } from './shard/shard-parts.ts';
 
 /** Options for the program that runs on each thread of an actor system. They must be plain data. */
-export interface ActorSystemProgramOptions extends ActorSettings, Pick<ShardSettings, 'resultsWaitMs'> {
+export interface ActorSystemProgramOptions
+  extends ActorSettings,
+    Pick<ShardSettings, 'resultsWaitMs' | 'inspection'> {
   /** The URL of the module that exports the machines. */
   readonly machines: string;
   /** The argument for the module's `provide` function, from `packConfig`. */
@@ -21,8 +23,9 @@ export function actorSystemProgram(options: ActorSystemProgramOptions): ProgramR
 }
 
 export const program: LoadProgram = async (context, options) => {
-  const { machines, config, isDurable, resultsWaitMs, ...overrides } = options as ActorSystemProgramOptions;
-  const settings = { ...actorSettings(overrides), isDurable, resultsWaitMs };
+  const { machines, config, isDurable, resultsWaitMs, inspection, ...overrides } =
+    options as ActorSystemProgramOptions;
+  const settings = { ...actorSettings(overrides), isDurable, resultsWaitMs, inspection };
   if (context.startWorker === undefined) throw new TypeError('the host cannot start workers');
   const workers = [await context.startWorker(executorOf(machines, settings, config))];
   return shardProgram({ ...context, workers }, settings);
@@ -31,11 +34,15 @@ export const program: LoadProgram = async (context, options) => {
 /** Returns a reference to the executor worker that runs the machines from `source`. */
 export function executorOf(
   source: MachinesSource,
-  { isDurable, strictData, hungMs }: ShardSettings,
+  { isDurable, strictData, hungMs, inspection }: ShardSettings,
   config?: Uint8Array,
 ): WorkerReference {
   const module = new URL(`./executor/worker${extname(import.meta.url)}`, import.meta.url).href;
-  return { module, options: { source, config, isDurable, strictData } satisfies ExecutorOptions, hungMs };
+  return {
+    module,
+    options: { source, config, isDurable, strictData, inspection } satisfies ExecutorOptions,
+    hungMs,
+  };
 }
 
 /** Creates the program for a shard. The workers in `context` become its executors. */

@@ -14,7 +14,9 @@ export type ActorQuery = readonly [kind: 'look', actor: ActorKey];
 
 export type ActorsApplication = Application<never, unknown, ActorQuery, Reply>;
 
-export interface ReplicatedSettings extends ActorSettings, Pick<ShardSettings, 'resultsWaitMs'> {
+export interface ReplicatedSettings
+  extends ActorSettings,
+    Pick<ShardSettings, 'resultsWaitMs' | 'inspection'> {
   /** The number of executors on each node. Defaults to 1. */
   readonly threads?: number | undefined;
 }
@@ -37,7 +39,8 @@ export function replicatedActors({
   config,
   settings: overrides,
 }: ReplicatedActorsOptions): ActorsApplication {
-  const settings = { ...actorSettings(overrides), isDurable: true, resultsWaitMs: overrides.resultsWaitMs };
+  const { resultsWaitMs, inspection } = overrides;
+  const settings = { ...actorSettings(overrides), isDurable: true, resultsWaitMs, inspection };
   return replicatedProgram({
     name,
     module,

@@ -133,6 +133,11 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     );
   }
 
+  /** The machines by name. Empty if this process does not have them. */
+  get machines(): Readonly<Record<string, AnyStateMachine>> {
+    return this.#options.machines;
+  }
+
   get machineNames(): string[] {
     return Object.keys(this.#options.machines);
   }

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { availableParallelism } from 'node:os';
+import { type Chart, chartOf } from '../../actors/core/inspection/chart.ts';
 import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-host.ts';
 import { readClusterFile } from '../../actors/storage/folder/cluster-file.ts';
 import {
@@ -14,10 +15,12 @@ import { actorSystemProgram } from '../../machines/actor-system/program.ts';
 import { packConfig } from '../../machines/actor-system/provide/config.ts';
 import type { ConfigOf } from '../../machines/actor-system/provide/types.ts';
 import { ACTOR_RULES, type ActorSettings, actorSettings } from '../../machines/actor-system/settings.ts';
-import { GROUP_RULES } from '../cluster/node-group.ts';
+import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
 import { startOnThreads, THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
 import { ActorSystem, type ActorSystemEvents } from './actor-system.ts';
-import { loadMachines, URL_RULE } from './machines-module.ts';
+import { INSPECT_RULE, type Inspect, ObserverAdapter } from './inspection/observer.ts';
+import { InspectionReceiver } from './inspection/receiver.ts';
+import { loadMachines, type MachinesModule, URL_RULE } from './machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
 import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
@@ -45,6 +48,11 @@ export interface CreateActorSystemOptions<Config = never>
    */
   readonly config?: Config;
   /**
+   * An observer for the actors that run in this process and their children, as for XState's `createActor`. It
+   * receives copies of their events and snapshots asynchronously. See docs/stately-inspector.md.
+   */
+  readonly inspect?: Inspect | undefined;
+  /**
    * The number of threads across which the actors are partitioned. An existing data folder keeps the number
    * that it was created with. Otherwise the default is the number of processors minus one.
    *
@@ -70,6 +78,7 @@ const OPTIONS = required(
     ref: THREAD_RULES.ref,
     machines: required(URL_RULE),
     config: anything,
+    inspect: INSPECT_RULE,
     listenMetrics: LISTEN_METRICS,
     threads: whole(1),
     ...ACTOR_RULES,
@@ -111,12 +120,41 @@ export async function createActorSystem<Module>(
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   assertNotOnNodeThread();
   checkOptions(OPTIONS, given);
+  const { inspect, ...options } = given;
+  const module = await loadMachines(options.machines);
+  const receiver = new InspectionReceiver(options.onWarning);
+  if (inspect !== undefined) {
+    const charts = new Map<string, Chart>();
+    for (const [name, machine] of Object.entries(module.machines)) charts.set(name, chartOf(machine));
+    receiver.listen('option', new ObserverAdapter(inspect, (name) => charts.get(name)).listener);
+  }
+  try {
+    const system = await startSystem<Module>(options, module, receiver);
+    const group = 'cluster' in system ? system.cluster : system;
+    NodeGroup.inspectHostedWith(group, (listener) => receiver.listen('method', listener));
+    NodeGroup.monitoringOf(group).onClose(() => receiver.close());
+    return system;
+  } catch (error) {
+    receiver.close();
+    throw error;
+  }
+}
+
+function startSystem<Module>(
+  given: CreateActorSystemOptions<unknown> & Partial<CreateReplicatedActorSystemOptions<unknown>>,
+  { url, machines, codecs, provide }: MachinesModule,
+  { channel: inspection }: InspectionReceiver,
+): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   // Only the executors receive `config`.
   const { config, listenMetrics, ...options } = given;
   const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, strictData, replicate } = options;
-  const { url, machines, codecs, provide } = await loadMachines(options.machines);
   const isDurable = dataDir !== undefined;
-  const settings = { machines: url, config: packConfig(config, provide), ...actorSettings(options) };
+  const settings = {
+    machines: url,
+    config: packConfig(config, provide),
+    inspection,
+    ...actorSettings(options),
+  };
   const client = { codecs, strictData, onActorFailed, onDeadLetter };
   const hosted = { ...options, ...(!isDurable && { journal: 'memory' as const }) };
   if (replicate !== undefined) {

@@ -95,6 +95,7 @@ export abstract class NodeGroup implements AsyncDisposable {
   /** Nodes in other processes that have been reached at least once. */
   readonly #reached = new Set<string>();
   readonly #addedListeners = new Set<(node: number) => void>();
+  #inspectHosted: NodeGroup['inspect'] | undefined;
   #clientCount = 0;
   #closing: Promise<void> | undefined;
 
@@ -124,6 +125,11 @@ export abstract class NodeGroup implements AsyncDisposable {
   /** Not for direct use. */
   static monitoringOf(group: NodeGroup): Monitoring {
     return group.#monitoring;
+  }
+
+  /** Not for direct use. Passes the listener of {@link inspect} on to the source of the events of users' actors. */
+  static inspectHostedWith(group: NodeGroup, inspect: NodeGroup['inspect']): void {
+    group.#inspectHosted = inspect;
   }
 
   /** The numbers of all current nodes. */
@@ -252,6 +258,7 @@ export abstract class NodeGroup implements AsyncDisposable {
     if (listener !== undefined) this.calls.assertOpen('inspecting the cluster');
     checkOption(callback, listener, 'listener');
     this.host.inspect(listener);
+    this.#inspectHosted?.(listener);
   }
 
   /**

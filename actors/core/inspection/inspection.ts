@@ -3,6 +3,7 @@ import { unpack } from '../../encoding/codec.ts';
 import { isBinary } from '../../encoding/plain-data.ts';
 import { isError } from '../../support/realms.ts';
 import type { Address } from '../address.ts';
+import type { Chart } from './chart.ts';
 
 /**
  * Identifies an actor in inspection events. Contains the fields of an actor reference that the XState
@@ -17,6 +18,10 @@ export interface InspectedActor {
   readonly node: string;
   /** The actor that spawned this one. */
   readonly _parent?: { readonly sessionId: Address };
+  /** Marks a user's actor or its child. Its `src` names its machine, and its `node` is empty, because it can move. */
+  readonly isHosted?: true;
+  /** The chart of a child machine of a user's actor. */
+  readonly chart?: Chart;
 }
 
 /** A snapshot of an actor: its status, its state value and a depth-limited plain copy of its context. */
@@ -24,6 +29,8 @@ export interface InspectedSnapshot {
   readonly status: string;
   readonly value: unknown;
   readonly context: unknown;
+  readonly output?: unknown;
+  readonly error?: unknown;
 }
 
 /** An event in the format of XState's `inspect` API, as plain data that can be sent between threads. */

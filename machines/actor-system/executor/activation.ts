@@ -11,6 +11,7 @@ import {
   UnreadableActorError,
 } from '../errors.ts';
 import type { Load, Origin, Report, State } from '../executor-messages.ts';
+import { type InspectionSender, inspectedActorOf } from '../inspection/channel.ts';
 import type { UserCode } from '../machines-module.ts';
 import type { ActorKey, InputOperation, MachineOperation } from '../operations.ts';
 import type { Outgoing } from '../remote-actor.ts';
@@ -22,6 +23,7 @@ import { stateTextOf } from '../summary.ts';
 import { type TraceContext, withTrace } from '../trace-context.ts';
 import type { ExecutorTracing } from '../tracing/executor-tracing.ts';
 import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../user-data.ts';
+import { ActivationInspector } from './activation-inspector.ts';
 import { ActivationTracer } from './activation-tracer.ts';
 import { isOutcome, isSnapshotOfChild } from './child-events.ts';
 import type { DeployedVersions } from './deployed-versions.ts';
@@ -57,6 +59,7 @@ export interface ActivationHost extends Outgoing, MonitorHost {
   readonly data: UserData;
   readonly versions: DeployedVersions;
   readonly tracing: ExecutorTracing;
+  readonly inspection: InspectionSender | undefined;
   readonly isDurable: boolean;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
@@ -85,6 +88,8 @@ export class Activation implements InstanceOptions {
   readonly #monitor: StepMonitor;
   readonly #tracer: ActivationTracer;
   #instance: Instance | undefined;
+  /** Undefined until the system has an observer. */
+  #inspector: ActivationInspector | undefined;
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
   /** Collects snapshots and emitted events during a step. Undefined unless the actor has subscribers. */
@@ -111,6 +116,7 @@ export class Activation implements InstanceOptions {
     this.#tracer = new ActivationTracer(key, host.tracing);
     this.#entry = host.machineNamed(key[0]);
     this.#version = this.#entry?.machine.version;
+    this.#attachInspector();
   }
 
   /** Whether the actor has finished, failed or been unloaded. */
@@ -134,6 +140,11 @@ export class Activation implements InstanceOptions {
 
   get held(): Instance['held'] {
     return this.#instance?.held ?? 'none';
+  }
+
+  /** Reports the actor's current state to an observer that has just attached. */
+  announce(): void {
+    if (!this.#attachInspector() && this.#host.inspection?.isOn) this.#inspector?.announce();
   }
 
   /** Resumes the actor from its snapshot, if it has one. */
@@ -182,6 +193,7 @@ export class Activation implements InstanceOptions {
    */
   step(delivery: Delivery, mode: StepMode, isObserved: boolean, trace?: TraceContext): boolean {
     this.#observations = isObserved ? [] : undefined;
+    this.#attachInspector();
     this.#monitor.begin(delivery, this.#instance);
     if ('input' in delivery && this.#instance === undefined) {
       this.#tracer.beginStep(INIT, trace);
@@ -208,6 +220,7 @@ export class Activation implements InstanceOptions {
     this.#observations = isObserved ? [] : undefined;
     this.#eventType = this.#instance!.eventType(timer) ?? '';
     this.#firing = timer;
+    this.#attachInspector();
     this.#monitor.begin(timer, this.#instance);
     if (this.#deliver(timer, 'normal', undefined)) this.#reportState('fired', true);
     else this.#monitor.cancel();
@@ -244,6 +257,7 @@ export class Activation implements InstanceOptions {
     const timer = this.#firing && withTrace(this.#operationOf(this.#firing), this.stepTrace);
     this.#monitor.end();
     this.#tracer.failStep(error);
+    this.#inspector?.end({ status: 'error', error });
     this.stop();
     this.#host.report([kind, this.number, bytes, lastChild, reservations, timer]);
   }
@@ -251,6 +265,7 @@ export class Activation implements InstanceOptions {
   /** Aborts the actor's promises and runs its cleanups. Any resulting state changes are not saved. */
   stop(): void {
     const instance = this.#instance;
+    this.#inspector?.close();
     this.#instance = undefined;
     this.#observations = undefined;
     this.#isOver = true;
@@ -262,7 +277,14 @@ export class Activation implements InstanceOptions {
     this.#tracer.release();
   }
 
+  /** Stops the actor because its system closes. An in-memory actor never resumes. */
+  shutDown(): void {
+    if (!this.#host.isDurable) this.#inspector?.end({ status: 'stopped' });
+    this.stop();
+  }
+
   unload(): void {
+    this.#inspector?.close();
     if (this.#instance?.isIdle === false) this.stop();
     this.#instance?.release();
     this.#tracer.release();
@@ -274,6 +296,10 @@ export class Activation implements InstanceOptions {
 
   get machine(): AnyStateMachine {
     return this.#entry!.machine;
+  }
+
+  get inspect(): InstanceOptions['inspect'] {
+    return this.#inspector?.note;
   }
 
   get logic(): LogicLocator {
@@ -335,10 +361,21 @@ export class Activation implements InstanceOptions {
     console.log(`${this.key.join('/')}:`, ...values);
   }
 
+  /** Starts reporting to the system's observers, if there are any. Returns whether this call has started it. */
+  #attachInspector(): boolean {
+    const { inspection } = this.#host;
+    if (this.#inspector !== undefined || !inspection?.isOn || this.#isOver) return false;
+    const identity = inspectedActorOf(this.key, this.incarnation);
+    this.#inspector = new ActivationInspector(inspection, identity, () => this.#instance);
+    this.#inspector.announce();
+    return true;
+  }
+
   /** A step without a receiver has no span, because a span is exported only when it ends. */
   #deliver(input: Input, mode: StepMode, trace: TraceContext | undefined): boolean {
     const instance = this.#instance;
     if (instance === undefined) return false;
+    if (this.#inspector !== undefined) this.#inspector.source = input.between?.sender;
     this.#tracer.beginStep(this.#eventType, trace ?? this.#storedTraceOf(input, instance));
     if (this.#tracer.inStep(() => instance.deliver(input, mode))) return true;
     this.#tracer.beginStep(this.#eventType, undefined);
@@ -410,6 +447,7 @@ export class Activation implements InstanceOptions {
     try {
       this.#observations = isObserved ? [] : undefined;
       this.#tracer.restore(saved);
+      if (this.#inspector !== undefined) this.#inspector.isResuming = true;
       this.#tracer.beginStep('synod.retry', trace);
       this.#instance = this.#tracer.inStep(() => new Instance(this, { saved, reservations }));
       for (const type of lostDelays) this.#warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
@@ -445,6 +483,7 @@ export class Activation implements InstanceOptions {
 
   #refuseLoad(error: SynodError): void {
     this.#tracer.failStep(error);
+    this.#inspector?.end({ status: 'error', error });
     this.stop();
     this.#host.report(['unreadable', this.number, this.#host.data.packThrown(error)]);
   }
@@ -487,6 +526,7 @@ export class Activation implements InstanceOptions {
     if (kind !== 'loaded') instance.endStep();
     this.#monitor.end();
     this.#tracer.endStep(value);
+    this.#inspector?.flush();
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
     this.#host.report([kind, this.number, state]);

@@ -33,6 +33,10 @@ export class ChildTable {
     return entry.number;
   }
 
+  knownNumberOf(child: AnyActorRef): number | undefined {
+    return this.#children.get(child)?.number;
+  }
+
   restoreNumber(child: AnyActorRef, number: number): void {
     this.#entryOf(child).number = number;
   }

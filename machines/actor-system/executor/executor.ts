@@ -7,6 +7,7 @@ import type { SynodError } from '../../../actors/support/errors.ts';
 import { checkMigrations } from '../check-migrations.ts';
 import { UncaughtError } from '../errors.ts';
 import { ADAPTING, type Report, type ReportFrame, type Task, type TaskFrame } from '../executor-messages.ts';
+import { type InspectionChannel, InspectionSender } from '../inspection/channel.ts';
 import type { UserCode } from '../machines-module.ts';
 import { Totals } from '../measurements.ts';
 import type { ActorKey, ChildPath } from '../operations.ts';
@@ -30,6 +31,7 @@ const SLICE_MS = 4;
 export interface ExecutorSettings {
   readonly isDurable: boolean;
   readonly strictData: boolean;
+  readonly inspection?: InspectionChannel | undefined;
 }
 
 type DeliverTask = Extract<Task, { readonly 0: 'deliver' }>;
@@ -56,6 +58,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly versions: DeployedVersions;
   readonly totals: Totals = new Totals();
   readonly tracing: ExecutorTracing;
+  readonly inspection: InspectionSender | undefined;
   readonly isDurable: boolean;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
@@ -88,7 +91,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   constructor(
     context: WorkerContext,
     code: UserCode,
-    { isDurable, strictData }: ExecutorSettings,
+    { isDurable, strictData, inspection }: ExecutorSettings,
     config?: unknown,
   ) {
     this.#config = config;
@@ -98,6 +101,10 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.timeMs = context.timeMs;
     this.clock = context.clock;
     this.tracing = new ExecutorTracing(context);
+    this.inspection = inspection && new InspectionSender(inspection);
+    this.inspection?.onAttached(() => {
+      for (const activation of this.#activations.values()) activation.announce();
+    });
     this.code = code;
     this.logic = new LogicLocator(code.exported);
     this.versions = new DeployedVersions(code, (...earlier) => this.report(['earlierVersion', ...earlier]));
@@ -371,7 +378,8 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#held.takeAll();
     this.#suspended = undefined;
     this.#drainAtMs = undefined;
-    for (const activation of activations) this.#context.runAs(activation.number, 0, () => activation.stop());
+    for (const activation of activations)
+      this.#context.runAs(activation.number, 0, () => activation.shutDown());
     return hadRunningChildren;
   }
 }

@@ -80,7 +80,7 @@ export interface InstanceOptions extends Pick<InstanceAttemptsOptions, 'traceAtt
   readonly alarm: Alarm;
   readonly timeMs: () => number;
   /** Receives XState's inspection events, starting with the creation of the root actor. */
-  readonly inspect?: (event: InspectionEvent) => void;
+  readonly inspect?: ((event: InspectionEvent) => void) | undefined;
   /** Returns the name under which the machines module exports a child's machine. */
   exportNameOf?(machine: AnyStateMachine): string | undefined;
   /**
@@ -198,6 +198,19 @@ export class Instance implements EventGate, KnownChildren {
       this.#root.start();
       this.#restoredSnapshots = undefined;
     });
+  }
+
+  get root(): AnyActorRef {
+    return this.#root;
+  }
+
+  get isInStep(): boolean {
+    return this.#isInStep;
+  }
+
+  /** Returns the number of a child without assigning one, which would change the keys of later children. */
+  knownNumberOf(child: AnyActorRef): number | undefined {
+    return this.#childTable?.knownNumberOf(child);
   }
 
   get snapshot(): AnyMachineSnapshot {

@@ -304,6 +304,7 @@ export class Runner {
       case 'remove':
         for (const watcher of actor.takeWatchers()) this.#notify(key, watcher, 'done', undefined);
         streams.publish(name, ['stopped']);
+        this.#parts.inspectedEnds.stopped(actor);
         this.#parts.histories.clear(actor);
         this.#parts.index.remove(actor);
         actor.record = undefined;

@@ -1,4 +1,5 @@
 import type { Alarm, Clock } from '../../../actors/core/world.ts';
+import type { InspectionChannel } from '../inspection/channel.ts';
 import type { Operation } from '../operations.ts';
 import type { Queue } from '../queue.ts';
 import type { ResolvedSettings } from '../settings.ts';
@@ -6,6 +7,7 @@ import type { Directory } from './directory.ts';
 import type { Executors } from './executors.ts';
 import type { Histories } from './histories.ts';
 import type { ActorIndex } from './index/actor-index.ts';
+import type { InspectedEnds } from './inspected-ends.ts';
 import type { MailboxEntries } from './mailbox-entries.ts';
 import type { Notices } from './notices.ts';
 import type { Permits } from './permits/permits.ts';
@@ -19,6 +21,8 @@ export interface ShardSettings extends ResolvedSettings {
   readonly isDurable: boolean;
   /** How long a commit waits for the results of its operations. A test system, whose calls take no time, sets 0. */
   readonly resultsWaitMs?: number | undefined;
+  /** The channel to the observers of the system, if it runs on threads. */
+  readonly inspection?: InspectionChannel | undefined;
 }
 
 /** The state and services shared by the components of a shard. */
@@ -35,6 +39,7 @@ export interface ShardParts {
   readonly streams: Streams;
   readonly notices: Notices;
   readonly permits: Permits;
+  readonly inspectedEnds: InspectedEnds;
   /** Operations that actors have sent. The shard routes them before it commits. */
   readonly outgoing: Queue<Operation>;
   /** The callbacks of `clock` and `alarm` run in a turn of the shard. */

@@ -21,6 +21,7 @@ import { Histories } from './histories.ts';
 import { ActorIndex } from './index/actor-index.ts';
 import { IndexRepair } from './index/index-repair.ts';
 import { InquiryServer } from './inquiry-server.ts';
+import { InspectedEnds } from './inspected-ends.ts';
 import { Intake } from './intake.ts';
 import { MachineRecords } from './machine-records.ts';
 import { MailboxEntries } from './mailbox-entries.ts';
@@ -143,6 +144,7 @@ export class Shard {
       permits: new Permits({ node, nodes, run: origin, journal, transaction, executors, ...timers }),
       streams: new Streams(transaction, clock),
       notices: new Notices(journal, transaction, origin, queueWarning, timeMs),
+      inspectedEnds: new InspectedEnds(settings.inspection),
       outgoing: new Queue<Operation>(),
       ...timers,
       warn: queueWarning,

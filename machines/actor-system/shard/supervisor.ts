@@ -301,6 +301,7 @@ export class Supervisor {
       operation && this.#describe(operation),
       reason,
     );
+    this.#parts.inspectedEnds.failed(actor, error);
     this.#fail(actor, this.#codec.pack(error), operation !== undefined, false);
   }
 

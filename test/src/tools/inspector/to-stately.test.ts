@@ -4,8 +4,9 @@ import { createMachine } from 'xstate';
 import { chartOf } from '../../../../actors/core/inspection/chart.ts';
 import { coordinator, replica } from '../../../../machines/index.ts';
 import { server } from '../../../../machines/raft/server.ts';
+import { configOf } from '../../../../src/actor-system/inspection/machine-config.ts';
 import { kv } from '../../../../src/applications/key-value-store/application.ts';
-import { configOf, toStately } from '../../../../src/tools/inspector/to-stately.ts';
+import { toStately } from '../../../../src/tools/inspector/to-stately.ts';
 import { createSimulatedCluster } from '../../../../src/tools/simulation/simulated-cluster.ts';
 
 /** Creates Stately's own receiver, attached to a fake window. */

@@ -1,0 +1,188 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Chart } from '../../../actors/core/inspection/chart.ts';
+import type {
+  InspectedActor,
+  InspectedSnapshot,
+  InspectionEvent,
+} from '../../../actors/core/inspection/inspection.ts';
+import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
+import { having, type Rule } from '../../../actors/support/options.ts';
+import { bytesOf, jsonDataOf, withJson } from './json-data.ts';
+import { configOf, type FittedChart, fitChart } from './machine-config.ts';
+
+/**
+ * An observer of XState inspection events, such as the `inspect` property of an `@statelyai/inspect`
+ * inspector.
+ */
+export interface InspectionObserver {
+  // biome-ignore lint/suspicious/noExplicitAny: XState's events contain actors, and these contain only the parts that inspectors read.
+  next?: ((event: any) => void) | undefined;
+}
+
+/** The observers that XState's `createActor` accepts as `inspect`. */
+export type Inspect = InspectionObserver | NonNullable<InspectionObserver['next']>;
+
+const WITH_NEXT = having('an observer', 'next');
+export const INSPECT_RULE: Rule = {
+  expected: 'a function, or an object with `next` such as the `inspect` property of an inspector,',
+  accepts: (value) => typeof value === 'function' || WITH_NEXT.accepts(value),
+};
+
+/** The subset of an actor that XState inspectors read. */
+interface ActorLike {
+  readonly id: string;
+  readonly sessionId: string;
+  readonly src: string;
+  readonly node: string;
+  readonly _parent: { readonly sessionId: string } | undefined;
+  readonly logic: Logic;
+  getSnapshot(): unknown;
+}
+
+interface Logic {
+  readonly id: string;
+  readonly config: object;
+}
+
+/** An actor that the observer knows. */
+interface Registration {
+  readonly ref: ActorLike;
+  readonly rootId: string;
+  readonly isHosted: boolean;
+  readonly fitValue: FittedChart['fitValue'];
+  readonly parent: Registration | undefined;
+  children?: Set<Registration>;
+  /** The last snapshot as it was received, and as the observer sees it. */
+  received?: InspectedSnapshot;
+  shown: object;
+  bytes: number;
+}
+
+/** Beyond this estimated size, the least recently active actors are forgotten, and register again. */
+const BYTES_MAX = 64 * 1024 * 1024;
+const REGISTRATION_BYTES = 1024;
+const STOP = { type: 'xstate.stop' };
+
+/** Turns inspection events, which are plain data, into the events that an XState observer expects. */
+export class ObserverAdapter {
+  readonly #emit: (event: object) => void;
+  readonly #chartOf: (src: string) => Chart | undefined;
+  readonly #logics = new WeakMap<Chart, { readonly logic: Logic } & Pick<FittedChart, 'fitValue'>>();
+  /** By session id, least recently active first. */
+  readonly #actors = new Map<string, Registration>();
+  #bytes = 0;
+
+  constructor(observer: Inspect, chartOf: (src: string) => Chart | undefined) {
+    this.#chartOf = chartOf;
+    this.#emit = isolatedCallback('inspect', (event: object) =>
+      typeof observer === 'function' ? observer(event) : observer.next?.(event),
+    );
+  }
+
+  readonly listener = (inspected: InspectionEvent): void => {
+    const { type, rootId } = inspected;
+    if (type === '@synod.end') {
+      for (const actor of [...this.#actors.values()])
+        if (actor.ref.node === inspected.actorRef.node) this.#stop(actor);
+    } else if (type === '@xstate.actor') this.#register(inspected);
+    else if (type === '@xstate.event') {
+      const { sourceRef: source, event } = inspected;
+      const actorRef = this.#register(inspected).ref;
+      const sourceRef = source && (this.#actors.get(source.sessionId)?.ref ?? source);
+      this.#emit({ type, rootId, actorRef, sourceRef, event: withJson(event, () => jsonDataOf(event)) });
+    } else if (type === '@xstate.snapshot') {
+      const { event, snapshot } = inspected;
+      const actor = this.#register(inspected);
+      // Loading an evicted actor changes nothing that the observer can see.
+      if (event.type !== 'xstate.init' || !isDeepStrictEqual(snapshot, actor.received))
+        this.#change(actor, event, snapshot);
+    }
+  };
+
+  #register({ rootId, actorRef }: InspectionEvent): Registration {
+    const { sessionId } = actorRef;
+    const known = this.#actors.get(sessionId);
+    const actor = known ?? this.#create(actorRef, rootId);
+    this.#actors.delete(sessionId);
+    this.#actors.set(sessionId, actor);
+    if (known !== undefined) return known;
+    this.#resize(actor, REGISTRATION_BYTES);
+    this.#emit({ type: '@xstate.actor', rootId, actorRef: actor.ref });
+    return actor;
+  }
+
+  #create(inspected: InspectedActor, rootId: string): Registration {
+    const { sessionId, id, src, node, _parent, isHosted = false } = inspected;
+    const parent = _parent && this.#actors.get(_parent.sessionId);
+    const chart = isHosted && _parent !== undefined ? inspected.chart : this.#chartOf(src);
+    const { logic, fitValue } = this.#logicOf(chart, src);
+    const name = isHosted ? id : id === src ? `${src} ${node}` : `${src} ${id} of ${node}`;
+    const getSnapshot = () => actor.shown;
+    const ref = { id: name, sessionId, src, node, _parent: parent?.ref ?? _parent, logic, getSnapshot };
+    const shown = { status: 'active' };
+    const actor: Registration = { ref, rootId, isHosted, fitValue, parent, shown, bytes: 0 };
+    if (isHosted && parent !== undefined) parent.children = (parent.children ?? new Set()).add(actor);
+    return actor;
+  }
+
+  #logicOf(chart: Chart | undefined, id: string): { readonly logic: Logic } & Pick<FittedChart, 'fitValue'> {
+    if (chart === undefined) return { logic: { id, config: { id } }, fitValue: (value) => value };
+    const known = this.#logics.get(chart);
+    if (known !== undefined) return known;
+    const { config, fitValue } = fitChart(chart);
+    const made = { logic: { id: chart.id, config: withJson(configOf(chart), () => config) }, fitValue };
+    this.#logics.set(chart, made);
+    return made;
+  }
+
+  #change(actor: Registration, event: object, received: InspectedSnapshot, isFinal = true): void {
+    const { status, value, error } = received;
+    // A failed actor can be restarted or retried, and then resumes with its children.
+    const isOver = isFinal && status !== 'active' && !(status === 'error' && actor.children !== undefined);
+    // XState reports the children of an actor that is done. Nothing reports those of an evicted actor.
+    if (status === 'stopped' || status === 'error')
+      for (const child of [...(actor.children ?? [])]) this.#stop(child, isOver);
+    const snapshot = withJson({ ...received, ...(error !== undefined && { error: revived(error) }) }, () =>
+      jsonDataOf({ ...received, value: actor.fitValue(value) }),
+    );
+    actor.received = received;
+    actor.shown = snapshot;
+    const { ref: actorRef, rootId } = actor;
+    const shownEvent = withJson(event, () => jsonDataOf(event));
+    this.#emit({ type: '@xstate.snapshot', rootId, actorRef, event: shownEvent, snapshot });
+    // A user's actor that is done or failed stays in its system, and can be loaded again.
+    const staysStored = actor.isHosted && actorRef._parent === undefined && status !== 'stopped';
+    if (isOver && !staysStored) this.#forget(actor);
+    else this.#resize(actor, REGISTRATION_BYTES + bytesOf(received));
+  }
+
+  #stop(actor: Registration, isFinal = true): void {
+    const { received = { status: 'active', value: undefined, context: undefined } } = actor;
+    if (received.status === 'active') this.#change(actor, STOP, { ...received, status: 'stopped' }, isFinal);
+    else if (isFinal) this.#forget(actor);
+  }
+
+  #resize(actor: Registration, bytes: number): void {
+    if (this.#actors.get(actor.ref.sessionId) !== actor) return;
+    this.#bytes += bytes - actor.bytes;
+    actor.bytes = bytes;
+    if (this.#bytes <= BYTES_MAX) return;
+    for (const oldest of this.#actors.values()) {
+      if (this.#bytes <= BYTES_MAX * 0.9) return;
+      this.#forget(oldest);
+    }
+  }
+
+  #forget(actor: Registration): void {
+    if (this.#actors.get(actor.ref.sessionId) !== actor) return;
+    this.#actors.delete(actor.ref.sessionId);
+    this.#bytes -= actor.bytes;
+    actor.parent?.children?.delete(actor);
+  }
+}
+
+/** Errors travel as plain objects, because a structured clone drops their names and codes. */
+function revived(error: unknown): unknown {
+  const isCopy = typeof error === 'object' && error !== null && 'stack' in error && 'message' in error;
+  return isCopy ? Object.assign(new Error(), error) : error;
+}
