@@ -46,17 +46,17 @@ function isEffect(value: unknown): value is Effect {
   const effect = value as Effect;
   switch (effect.effect) {
     case 'send':
-      return 'to' in effect && 'message' in effect;
+      return effect.to !== undefined && effect.message !== undefined;
     case 'persist':
     case 'persistBehind':
-      return 'writes' in effect;
+      return effect.writes !== undefined;
     case 'awaitDurable':
-      return 'token' in effect;
+      return effect.token !== undefined;
     case 'spawn':
     case 'stop':
-      return 'role' in effect && 'key' in effect;
+      return effect.role !== undefined && effect.key !== undefined;
     case 'warn':
-      return 'error' in effect;
+      return effect.error !== undefined;
     default:
       effect satisfies never;
       return false;

@@ -132,7 +132,7 @@ export class Interpreter {
     let raised: EventObject[] | undefined;
     for (const { type, exec, params: paramsOf } of actions) {
       const params = paramsOf?.(info) as Delivery | undefined;
-      // XState raises an event at once if its delay function does not return a number.
+      // XState raises an event immediately if its delay function does not return a number.
       if (params?.event !== undefined && typeof params.delay !== 'number')
         raised = [...(raised ?? []), params.event];
       else this.#execute({ type, info, params, exec });
