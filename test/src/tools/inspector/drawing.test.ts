@@ -12,9 +12,9 @@ import * as drawn from './drawn-machines.ts';
 const measure: Measure = (text, style) => text.length * (style === 'title' ? 7.5 : 6.5);
 const DETAILS: readonly Detail[] = isLong ? ['states', 'events', 'all'] : ['events'];
 
-async function faultsIn(chart: Chart): Promise<string[]> {
+async function faultsIn(chart: Chart, details = DETAILS): Promise<string[]> {
   const faults: string[] = [];
-  for (const detail of DETAILS)
+  for (const detail of details)
     for (const drawing of await layoutsOf(chart, { measure, detail, tokens: detail === 'all' ? 0 : 7 }))
       faults.push(...faultsOf(chart, drawing, measure).map((fault) => `${chart.id}, ${detail}: ${fault}`));
   return faults;
@@ -26,6 +26,10 @@ describe('chart layout', () => {
       expect(await faultsIn(chartOf(machine))).to.deep.equal([]);
     });
 
+  it('separates lines that the first layout lets coincide', async () => {
+    expect(await faultsIn(chartOf(drawn.billing), ['states'])).to.deep.equal([]);
+  });
+
   it('gives each event between two states its own arrow', async () => {
     const [drawing] = await layoutsOf(chartOf(drawn.billing), { measure, detail: 'events' });
     const arrows = drawing!.arrows.filter(({ target }) => target === 'billing.cancelled');
@@ -33,12 +37,12 @@ describe('chart layout', () => {
   });
 
   for (const [name, protocol] of Object.entries(SIMULATED_PROTOCOLS))
-    itWhere(name === 'raft')(`draws every role of ${name} legibly`, async () => {
+    itWhere(name === 'eventual')(`draws every role of ${name} legibly`, async () => {
       for (const chart of Object.values(await chartsOf(protocol)))
         expect(await faultsIn(chart)).to.deep.equal([]);
     });
 
-  describeShare(8, 'of the machines of the differential tests', () => {
+  describeShare(12, 'of the machines of the differential tests', () => {
     for (const [name, { machine }] of Object.entries(SPECIMENS))
       it(name, async () => {
         expect(await faultsIn(chartOf(machine))).to.deep.equal([]);

@@ -48,7 +48,7 @@ export function useDrawing(
   useEffect(() => {
     if (chart === undefined || area.width < 50 || area.height < 50) return;
     let isCurrent = true;
-    void fit(chart, area, tokens, chosen)
+    void layoutToFit(chart, area, tokens, chosen)
       .catch((error: unknown) => ({ ...NOTHING, problem: `The chart cannot be drawn: ${String(error)}` }))
       .then((fitted) => {
         if (isCurrent) setResult({ chart, fitted });
@@ -60,7 +60,7 @@ export function useDrawing(
   return result !== undefined && result.chart === chart ? result.fitted : NOTHING;
 }
 
-async function fit(
+async function layoutToFit(
   chart: Chart,
   area: Size,
   tokens: number,
