@@ -15,13 +15,15 @@ export const HEADERS = {
 } as const;
 const BODY_BYTES_MAX = 1024 * 1024;
 
+type Replacer = (key: string, value: unknown) => unknown;
+
 /** Formats a value as one line of JSON that cannot control the terminal in which it is printed. */
-export function jsonLine(value: unknown): string {
-  return `${revealed(JSON.stringify(value), escaped)}\n`;
+export function jsonLine(value: unknown, replacer?: Replacer): string {
+  return `${revealed(JSON.stringify(value, replacer), escaped)}\n`;
 }
 
-export function sendJson(response: ServerResponse, value: unknown, status = 200): void {
-  const body = jsonLine(value);
+export function sendJson(response: ServerResponse, value: unknown, status = 200, replacer?: Replacer): void {
+  const body = jsonLine(value, replacer);
   response.writeHead(status, { ...HEADERS, 'content-type': 'application/json' }).end(body);
 }
 

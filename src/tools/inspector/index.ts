@@ -1,5 +1,6 @@
 /** The inspector: a web page that animates the statecharts of a running system and lets you inject faults. */
 import { ActorSystem } from '../../actor-system/actor-system.ts';
+import type { Actors } from '../../actor-system/actors.ts';
 import { ReplicatedActorSystem } from '../../actor-system/replicated-actor-system.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
@@ -23,7 +24,8 @@ export type InspectedSystem = NodeGroup | { readonly cluster: Cluster };
 /**
  * Starts a web server that shows the statecharts of a running system and lets you inject faults. Open the
  * `url` of the result in a browser. Disposing of the result stops the server and leaves the system running.
- * For an actor system, the server also has the HTTP API that `synod actors --url` uses.
+ * For an actor system, the page opens with a console for its actors, and the server also has the HTTP API that
+ * `synod actors --url` uses.
  * @param system A cluster or an actor system.
  * @param options The address to listen on, by default a free port on 127.0.0.1, and who may use it.
  * @throws BadOptionError if `system` or an option is invalid.
@@ -37,22 +39,24 @@ export async function openInspector(
   system: InspectedSystem,
   options: InspectorOptions = {},
 ): Promise<InspectorServer> {
-  return InspectorServer.open(await sessionOf(system), options, apiOf(system));
+  const actors = actorsOf(system);
+  return InspectorServer.open(sessionOf(system, actors), options, actors && new ApiRoutes(actors));
 }
 
-function apiOf(system: InspectedSystem): ApiRoutes | undefined {
-  if (system instanceof ReplicatedActorSystem) return new ApiRoutes(ReplicatedActorSystem.actorsOf(system));
-  return system instanceof ActorSystem ? new ApiRoutes(ActorSystem.actorsOf(system)) : undefined;
+function actorsOf(system: InspectedSystem): Actors | undefined {
+  if (system instanceof ReplicatedActorSystem) return ReplicatedActorSystem.actorsOf(system);
+  return system instanceof ActorSystem ? ActorSystem.actorsOf(system) : undefined;
 }
 
-async function sessionOf(system: InspectedSystem): Promise<LiveSession> {
+function sessionOf(system: InspectedSystem, actors: Actors | undefined): LiveSession {
   if (system instanceof ReplicatedActorSystem)
-    return liveClusterSession(system.cluster, actorPrompt(system), 'Actors');
+    return liveClusterSession(system.cluster, actorPrompt(system), actors);
   if (system instanceof ActorSystem) {
     return new LiveSession({
       introduction: { title: 'Actors', subtitle: 'live', view: viewOf('Actors', []) },
       cluster: system,
       prompt: actorPrompt(system),
+      actors,
     });
   }
   if (system instanceof Cluster || system instanceof TransactionCluster || system instanceof EventualCluster)

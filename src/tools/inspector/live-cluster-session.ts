@@ -1,3 +1,4 @@
+import type { Actors } from '../../actor-system/actors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
@@ -5,17 +6,17 @@ import type { Prompt } from '../shell/page-prompt.ts';
 import { LiveSession } from './live-session.ts';
 import { viewOf } from './protocol-views.ts';
 
-/** Creates an inspector session for a cluster that runs on threads. */
+/** Creates an inspector session for a cluster that runs on threads, and for its `actors` if it hosts any. */
 export function liveClusterSession(
   cluster: Cluster | TransactionCluster | EventualCluster,
   prompt: Prompt,
-  title?: string,
+  actors?: Actors,
 ): LiveSession {
   const isReplicated = cluster instanceof TransactionCluster && cluster.coordinator === 'replicated';
   const view = viewOf(isReplicated ? 'paxos-commit' : cluster.protocol);
   const names =
-    title === undefined
+    actors === undefined
       ? { title: view.title, subtitle: 'live' }
-      : { title, subtitle: `live, on ${view.title}` };
-  return new LiveSession({ introduction: { ...names, view }, cluster, prompt });
+      : { title: 'Actors', subtitle: `live, on ${view.title}` };
+  return new LiveSession({ introduction: { ...names, view }, cluster, prompt, actors });
 }

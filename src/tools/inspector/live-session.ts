@@ -1,10 +1,12 @@
 import type { TraceRecord } from '../../../actors/core/inspection/trace.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
+import type { Actors } from '../../actor-system/actors.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
 import type { Prompt } from '../shell/page-prompt.ts';
 import { isShown } from './events.ts';
 import { History } from './history.ts';
+import { lookAtActor } from './look-at-actor.ts';
 import type {
   ClockStatus,
   HistoryRecord,
@@ -29,6 +31,8 @@ export interface LiveSessionOptions {
   readonly introduction: Omit<Introduction, 'world' | 'charts' | 'prompt'>;
   readonly cluster: NodeGroup;
   readonly prompt?: Prompt;
+  /** Set for an actor system. */
+  readonly actors?: Actors | undefined;
 }
 
 /**
@@ -69,7 +73,9 @@ export class LiveSession implements Session {
   }
 
   async look({ at, ...selection }: LookRequest): Promise<LookAnswer | undefined> {
-    return at === undefined ? this.#options.cluster.actors(selection) : undefined;
+    if (at !== undefined) return undefined;
+    const { actors, cluster } = this.#options;
+    return (actors && (await lookAtActor(actors, selection))) ?? cluster.actors(selection);
   }
 
   /** Starts an order without waiting for it. Its outcome is added to the history later. */

@@ -17,6 +17,13 @@ export type OrderEvent =
 /** An event of the history that the page shows. */
 export type HistoryRecord = ExperimentRecord | At<OrderEvent>;
 
+/** What the server offers. The page reads this before it decides whether to subscribe to the events. */
+export interface Features {
+  /** Whether the system has actors, and therefore the HTTP API and the console. */
+  readonly hasConsole: boolean;
+  readonly isReadOnly: boolean;
+}
+
 /** Describes the inspected system. This is the first message that a page receives. */
 export interface Introduction {
   /** For example, `Raft`. */

@@ -19,7 +19,7 @@ import { Access } from './access.ts';
 import { BadRequestError, ReadOnlyError } from './api/errors.ts';
 import { type ApiRoutes, sendApiError } from './api/routes.ts';
 import { bodyOf, HEADERS, sendJson, signalOf } from './http.ts';
-import type { LookRequest } from './messages.ts';
+import type { Features, LookRequest } from './messages.ts';
 import { checkOrder } from './orders.ts';
 import { PageStream } from './page-stream.ts';
 import type { Session } from './session.ts';
@@ -133,6 +133,10 @@ export class InspectorServer implements AsyncDisposable {
     }
     const { method } = request;
     if (method === 'GET' && path === 'events') return this.#stream(response);
+    if (method === 'GET' && path === 'features') {
+      const features: Features = { hasConsole: this.#api !== undefined, isReadOnly: this.#isReadOnly };
+      return sendJson(response, features);
+    }
     if (method === 'POST' && path === 'order') {
       this.#assertWritable();
       const order = await bodyOf(request);
@@ -141,7 +145,8 @@ export class InspectorServer implements AsyncDisposable {
     }
     if (method === 'POST' && path === 'look') {
       const signal = signalOf(response);
-      return sendJson(response, (await this.#session.look(await lookOf(request), signal)) ?? {});
+      const answer = await this.#session.look(await lookOf(request), signal);
+      return sendJson(response, answer ?? {}, 200, bigIntAsText);
     }
     const file = FILES[path];
     if (method !== 'GET' || file === undefined)
@@ -187,6 +192,10 @@ async function lookOf(request: IncomingMessage): Promise<LookRequest> {
   const body = await bodyOf(request);
   checkOptions(LOOK, body);
   return body as LookRequest;
+}
+
+function bigIntAsText(_key: string, value: unknown): unknown {
+  return typeof value === 'bigint' ? `${value}n` : value;
 }
 
 /** The folder of the page's files, which `npm run build` creates. */

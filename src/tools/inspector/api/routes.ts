@@ -9,10 +9,12 @@ import type { ActorFilter } from '../../../actor-system/operating/types.ts';
 import { bodyOf, HEADERS, jsonLine, sendJson, signalOf } from '../http.ts';
 import { BadRequestError } from './errors.ts';
 import { LocalOperator } from './local-operator.ts';
+import { type MachineCharts, machineChartsOf } from './machine-charts.ts';
 import type { ActorName } from './operator.ts';
 import { argumentsOf } from './query.ts';
 
 const FAILURES_MAX = 100;
+const NO_ARGUMENTS = optionsOf({});
 const RETRY_ALL = required(optionsOf({ filter: anything, skip: flag }));
 
 const STATUSES: Readonly<Record<string, number>> = {
@@ -49,6 +51,7 @@ export class ApiRoutes {
   constructor(actors: Actors) {
     const operator = new LocalOperator(actors);
     this.#routes = new Map<string, Route>([
+      ['machines', ['GET', (request) => machines(actors, request)]],
       ['list', ['GET', operator.list.bind(operator)]],
       ['count', ['GET', operator.count.bind(operator)]],
       ['show', ['GET', operator.show.bind(operator)]],
@@ -123,6 +126,11 @@ async function sendLines(
   }
   begin();
   response.end();
+}
+
+async function machines(actors: Actors, request: object): Promise<MachineCharts> {
+  checkOptions(NO_ARGUMENTS, request);
+  return machineChartsOf(actors.machines);
 }
 
 async function retryAll(

@@ -2,16 +2,17 @@ import type { LookAnswer, LookRequest, PageOrder, ServerEvent } from '../message
 
 /**
  * Subscribes to the server's events and reports changes of the connection status. The browser reconnects
- * automatically.
+ * automatically. Returns a function that unsubscribes.
  */
 export function listen(
   onEvent: (event: ServerEvent) => void,
   onConnectionChange: (isConnected: boolean) => void,
-): void {
+): () => void {
   const source = new EventSource('events');
   source.onmessage = ({ data }) => onEvent(JSON.parse(data as string) as ServerEvent);
   source.onopen = () => onConnectionChange(true);
   source.onerror = () => onConnectionChange(false);
+  return () => source.close();
 }
 
 /**

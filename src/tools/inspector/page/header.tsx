@@ -1,7 +1,6 @@
-import { useEffect, useState } from 'preact/hooks';
-import { forgetColours, nodeColour } from './colours.ts';
+import { nodeColour } from './colours.ts';
+import { features } from './features.ts';
 import {
-  actors,
   chooseNode,
   focusedNode,
   introduction,
@@ -10,12 +9,11 @@ import {
   moment,
   nodes,
   order,
-  role,
   timeline,
-  version,
 } from './state.ts';
-import { isUserMachine } from './timeline/lanes.ts';
+import { Theme } from './theme.tsx';
 import { useLook } from './use-look.ts';
+import { ViewTabs } from './view-tabs.tsx';
 import { stateInWords } from './words.ts';
 
 /** With more nodes than this, the header has room only for their ids. */
@@ -30,6 +28,7 @@ export function Header() {
       <h1>
         {title} <small>{subtitle}</small>
       </h1>
+      <ViewTabs />
       <div class={nodes.value.length > NODES_WITH_WORDS_MAX ? 'nodes many' : 'nodes'}>
         {nodes.value.map(({ node, isUp }) => (
           <div
@@ -44,7 +43,7 @@ export function Header() {
               <span>{isUp ? stateOf(node) : 'down'}</span>
               <small>{isUp ? facts.get(node) : ''}</small>
             </button>
-            {world === 'recorded' ? null : (
+            {world === 'recorded' || features.value.isReadOnly ? null : (
               <button
                 type="button"
                 class="power"
@@ -68,10 +67,6 @@ export function Header() {
 /** Returns a short label for the state of a node. */
 function stateOf(node: string): string {
   const track = mainActor(node);
-  if (track === undefined && isUserMachine()) {
-    const count = actors.value.filter(({ track }) => track.node === node).length;
-    return `${count} ${role.value}${count === 1 ? '' : 's'}`;
-  }
   const change = track && timeline.stateAt(track, moment.value);
   const chart = track && introduction.value?.charts[track.role];
   if (change === undefined || chart === undefined) return 'up';
@@ -93,21 +88,4 @@ function useFacts(): ReadonlyMap<string, string> {
     return [node, words.join(' · ')] as const;
   });
   return new Map(lines);
-}
-
-function Theme() {
-  const [dark, setDark] = useState(() => matchMedia('(prefers-color-scheme: dark)').matches);
-  useEffect(() => {
-    document.documentElement.style.colorScheme = dark ? 'dark' : 'light';
-    forgetColours();
-    version.value += 1;
-  }, [dark]);
-  return (
-    <button type="button" class="theme" title={dark ? 'Light' : 'Dark'} onClick={() => setDark(!dark)}>
-      <svg viewBox="0 0 16 16" aria-hidden="true">
-        <path d="M8 2a6 6 0 1 0 0 12z" class="full" />
-        <circle cx="8" cy="8" r="6" />
-      </svg>
-    </button>
-  );
 }

@@ -11,9 +11,12 @@ const KEYS: Readonly<Record<string, () => void>> = {
   End: goToNow,
 };
 
-/** Installs the keyboard shortcuts. They are inactive while a form field has the focus. */
-export function listenToKeys(): void {
-  addEventListener('keydown', (event) => {
+/**
+ * Installs the keyboard shortcuts, and returns a function that removes them. They are inactive while a form field
+ * has the focus.
+ */
+export function listenToKeys(): () => void {
+  const listener = (event: KeyboardEvent) => {
     const { target, key, shiftKey, ctrlKey, altKey, metaKey } = event;
     if (ctrlKey || altKey || metaKey) return;
     if (target instanceof HTMLElement && target.matches('input, select, textarea')) return;
@@ -22,5 +25,7 @@ export function listenToKeys(): void {
       event.preventDefault();
       act();
     } else if (nodes.value.some(({ node }) => node === key)) chooseNode(key);
-  });
+  };
+  addEventListener('keydown', listener);
+  return () => removeEventListener('keydown', listener);
 }

@@ -1,14 +1,25 @@
 import './page.css';
+import './console/console.css';
 import { render } from 'preact';
+import { useLayoutEffect } from 'preact/hooks';
 import { ChartView } from './chart/chart-view.tsx';
+import { Console } from './console/console.tsx';
+import { features, loadFeatures } from './features.ts';
 import { Header } from './header.tsx';
 import { listenToKeys } from './keys.ts';
 import { Side } from './panels/side.tsx';
+import { route } from './route.ts';
 import { begin, introduction } from './state.ts';
 import { Strip } from './timeline/strip.tsx';
 import { TimeBar } from './timeline/time-bar.tsx';
 
 function Page() {
+  return features.value.hasConsole && route.value.view !== 'timeline' ? <Console /> : <TimelineView />;
+}
+
+function TimelineView() {
+  useLayoutEffect(begin, []);
+  useLayoutEffect(listenToKeys, []);
   if (introduction.value === undefined) return <p class="waiting">Connecting…</p>;
   return (
     <>
@@ -23,6 +34,7 @@ function Page() {
   );
 }
 
-begin();
-listenToKeys();
-render(<Page />, document.body);
+loadFeatures().then(
+  () => render(<Page />, document.body),
+  () => render(<p class="waiting">The inspector has stopped</p>, document.body),
+);

@@ -112,8 +112,9 @@ export async function order(pageOrder: PageOrder): Promise<void> {
   }
 }
 
-export function begin(): void {
-  listen(onServerEvent, (connected) => {
+/** Subscribes to the history, which makes a live system trace. Returns a function that unsubscribes. */
+export function begin(): () => void {
+  return listen(onServerEvent, (connected) => {
     isConnected.value = connected;
   });
 }

@@ -1,5 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { activeStates } from '../chart/taken-transitions.ts';
+import { features } from '../features.ts';
 import { actors, chart, chooseActor, focusedNode, introduction, promptLine, role } from '../state.ts';
 import { colourOf, focusedActor, isUserMachine } from '../timeline/lanes.ts';
 import type { ActorTrack } from '../timeline/timeline.ts';
@@ -25,7 +26,7 @@ export function ActorPanel() {
     return (
       <p class="hint">
         {isUserMachine()
-          ? `No ${role.value} has started yet.`
+          ? `No ${role.value} has been traced yet.`
           : `Node ${focusedNode.value} has no ${role.value} at this time.`}
       </p>
     );
@@ -35,7 +36,7 @@ export function ActorPanel() {
         {isUserMachine() ? `${track.role} ${track.key}` : track.address}
       </h2>
       <OtherActors track={track} />
-      {isUserMachine() && introduction.value!.prompt.length > 0 ? (
+      {isUserMachine() && introduction.value!.prompt.length > 0 && !features.value.isReadOnly ? (
         <Events track={track} value={change.after} />
       ) : null}
       {view === undefined ? (
@@ -67,7 +68,7 @@ function OtherActors({ track }: { readonly track: ActorTrack }) {
     <input
       list="actors"
       type="search"
-      placeholder={`Search ${others.length} actors`}
+      placeholder="Search traced actors"
       aria-label="Search actors"
       onChange={(event) => {
         const found = others.find((actor) => actor.track.key === event.currentTarget.value);

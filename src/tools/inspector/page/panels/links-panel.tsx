@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals';
 import { nodeColour } from '../colours.ts';
+import { features } from '../features.ts';
 import { moment, nodes, order, timeline, version } from '../state.ts';
 import { InFlight } from './in-flight.tsx';
 
@@ -35,8 +36,8 @@ export function LinksPanel() {
     .filter(([a, b]) => side.value.includes(a.node) !== side.value.includes(b.node))
     .map(([a, b]) => [a.node, b.node] as const);
   const [a, b] = chosenLink.value ?? [];
-  return (
-    <>
+  const { isReadOnly } = features.value;
+  const ring = (
       <svg class="ring" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} aria-label="Links between the nodes">
         {links.map(([one, other]) => (
           <Link key={`${one.node} ${other.node}`} one={one} other={other} />
@@ -45,6 +46,11 @@ export function LinksPanel() {
           <Node key={position.node} position={position} />
         ))}
       </svg>
+  );
+  if (isReadOnly) return <div inert>{ring}</div>;
+  return (
+    <>
+      {ring}
       {a !== undefined && b !== undefined ? (
         <div class="actions">
           <b>

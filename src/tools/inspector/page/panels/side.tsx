@@ -1,5 +1,7 @@
 import { signal } from '@preact/signals';
+import { features } from '../features.ts';
 import { introduction } from '../state.ts';
+import { isUserMachine } from '../timeline/lanes.ts';
 import { ActorList, ActorPanel } from './actor-panel.tsx';
 import { ContentsPanel } from './contents-panel.tsx';
 import { LinksPanel } from './links-panel.tsx';
@@ -48,11 +50,14 @@ export function Side() {
           <pre>{violation.message}</pre>
         </details>
       )}
+      {features.value.hasConsole && isUserMachine() ? (
+        <p class="hint scope">Only actors that were in memory while this tab was open appear here.</p>
+      ) : null}
       <section>
         <Panel />
       </section>
       <ActorList />
-      {prompt.length === 0 ? null : <Prompt />}
+      {prompt.length === 0 || features.value.isReadOnly ? null : <Prompt />}
     </aside>
   );
 }

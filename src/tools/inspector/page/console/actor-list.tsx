@@ -1,0 +1,80 @@
+import { useState } from 'preact/hooks';
+import type { ActorSummary } from '../../../../actor-system/operating/types.ts';
+import type { ActorGroup } from '../../api/operator.ts';
+import { changeRoute, linkTo, route } from '../route.ts';
+import { usePolledLines } from './api.ts';
+import { Failure, More, STATUS_NAMES, Status, Time } from './parts.tsx';
+import { leavesOf, matchesOf, parsePath, stateText } from './states.ts';
+
+const PAGE_ACTORS = 50;
+const ACTORS_MAX = 500;
+
+/** Lists the actors that match the filters in the URL. */
+export function ActorList({ machine, groups }: { readonly machine: string; readonly groups: readonly ActorGroup[] }) {
+  const { state, status, prefix } = route.value;
+  const path = parsePath(state);
+  const inState = groups.filter(
+    ({ value }) => path.length === 0 || leavesOf(value).some((leaf) => path.every((key, index) => leaf[index] === key)),
+  );
+  const countOf = (wanted: string | undefined) =>
+    inState.reduce((sum, group) => sum + ((wanted ?? group.status) === group.status ? group.count : 0), 0);
+  const filter = { machine, matches: matchesOf(path), status, idPrefix: prefix };
+  return (
+    <>
+      <div class="filters">
+        <input
+          type="search"
+          aria-label="Search by id"
+          placeholder="Search by the beginning of an id"
+          spellcheck={false}
+          value={prefix ?? ''}
+          onInput={(event) => changeRoute({ prefix: event.currentTarget.value })}
+        />
+        <fieldset class="segments" aria-label="Status">
+          {[[undefined, 'all'] as const, ...Object.entries(STATUS_NAMES)].map(([one, name]) => (
+            <button
+              key={name}
+              type="button"
+              class={one === 'error' && countOf(one) > 0 ? 'failing' : ''}
+              aria-pressed={one === status}
+              onClick={() => changeRoute({ status: one })}
+            >
+              {name} {prefix === undefined ? <b>{countOf(one).toLocaleString()}</b> : null}
+            </button>
+          ))}
+        </fieldset>
+        {path.length === 0 ? null : (
+          <div class="chips">
+            <button type="button" title="Show all states" aria-pressed onClick={() => changeRoute({ state: undefined })}>
+              In {path.join('.')} ✕
+            </button>
+          </div>
+        )}
+      </div>
+      <Rows key={JSON.stringify(filter)} filter={filter} />
+    </>
+  );
+}
+
+function Rows({ filter }: { readonly filter: Readonly<Record<string, string | undefined>> }) {
+  const [count, setCount] = useState(PAGE_ACTORS);
+  // One further actor tells whether there are more, without counting them.
+  const { data: actors, failure } = usePolledLines<ActorSummary>('list', { ...filter, limit: count + 1 });
+  const hasMore = actors !== undefined && actors.length > count;
+  return (
+    <section class="rows" aria-label="Actors">
+      <Failure failure={failure} />
+      {actors?.length === 0 ? <p class="hint">No actor matches.</p> : null}
+      {actors?.slice(0, count).map(({ id, status, value, enteredAt }) => (
+        <a key={id} class={`row row-${status}`} href={linkTo({ id })}>
+          <b>{id}</b>
+          <Status status={status} />
+          <span>{stateText(value)}</span>
+          <Time at={enteredAt} />
+        </a>
+      ))}
+      {hasMore && count < ACTORS_MAX ? <More onClick={() => setCount(count + PAGE_ACTORS)} /> : null}
+      {hasMore && count >= ACTORS_MAX ? <p class="hint">There are more actors. Search or filter to find them.</p> : null}
+    </section>
+  );
+}

@@ -1,0 +1,68 @@
+import { useEffect } from 'preact/hooks';
+import type { MachineCharts } from '../../api/machine-charts.ts';
+import type { ActorGroup, GroupedCounts } from '../../api/operator.ts';
+import { features } from '../features.ts';
+import { changeRoute, route } from '../route.ts';
+import { Theme } from '../theme.tsx';
+import { ViewTabs } from '../view-tabs.tsx';
+import { ActorView } from './actor-view.tsx';
+import { isConnectionLost, usePolled } from './api.ts';
+import { machineChart } from './charts.ts';
+import { Overview } from './overview.tsx';
+
+/** Charts change only when the system restarts. */
+const CHARTS_INTERVAL_MS = 30_000;
+
+/** Finds, explains and repairs the actors of a system, through its HTTP API. */
+export function Console() {
+  const charts = usePolled<MachineCharts>('machines', {}, CHARTS_INTERVAL_MS);
+  const counts = usePolled<GroupedCounts>('count', {});
+  const groups = counts.data?.groups;
+  // Stored actors can belong to a machine that the code no longer has.
+  const names = [...new Set([...Object.keys(charts.data?.machines ?? {}), ...(groups ?? []).map((group) => group.machine)])];
+  const groupsOf = (name: string) => groups?.filter((group) => group.machine === name) ?? [];
+  const { machine, id } = route.value;
+  const first = charts.data && groups && (names.find((name) => groupsOf(name).length > 0) ?? names[0]);
+  useEffect(() => {
+    if (machine === undefined && first !== undefined) changeRoute({ machine: first });
+    document.title = `${[machine ?? 'Actors', id ?? []].flat().join(' ')} · Synod`;
+  }, [machine, id, first]);
+  const problem = isConnectionLost.value ? 'Connection lost. Retrying…' : (counts.failure ?? charts.failure)?.message;
+  return (
+    <>
+      <header>
+        <h1>
+          Actors <small>{features.value.isReadOnly ? 'read-only' : 'live'}</small>
+        </h1>
+        <ViewTabs />
+        <nav class="machines" aria-label="Machine">
+          {names.map((name) => (
+            <MachineLink key={name} name={name} groups={groups && groupsOf(name)} />
+          ))}
+        </nav>
+        {problem === undefined ? null : <em role="alert">{problem}</em>}
+        <Theme />
+      </header>
+      <div class={problem === undefined ? 'console' : 'console stale'}>
+        {charts.data === undefined || machine === undefined ? (
+          <p class="hint blank">Loading…</p>
+        ) : id === undefined ? (
+          <Overview key={machine} machine={machine} chart={machineChart(charts.data, machine)?.chart} groups={groupsOf(machine)} />
+        ) : (
+          <ActorView key={JSON.stringify([machine, id])} machine={machine} id={id} charts={charts.data} />
+        )}
+      </div>
+    </>
+  );
+}
+
+function MachineLink({ name, groups }: { readonly name: string; readonly groups: readonly ActorGroup[] | undefined }) {
+  const total = groups?.reduce((sum, { count }) => sum + count, 0);
+  const failed = groups?.reduce((sum, { status, count }) => sum + (status === 'error' ? count : 0), 0);
+  return (
+    <a href={`#${new URLSearchParams({ machine: name })}`} aria-current={name === route.value.machine}>
+      <b>{name}</b> <span>{total?.toLocaleString()}</span>{' '}
+      {failed ? <span class="status status-error">{failed.toLocaleString()} failed</span> : null}
+    </a>
+  );
+}

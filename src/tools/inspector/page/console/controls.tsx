@@ -1,0 +1,135 @@
+/* The controls that change an actor. */
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
+import type { JsonDescription } from '../../api/operator.ts';
+import { changeRoute } from '../route.ts';
+import { post } from './api.ts';
+import { activeIds, eventTypesOf } from './states.ts';
+
+const REPAIRS = {
+  Retry: 'The actor resumes from its last good state, and processes the failed event again.',
+  Skip: 'The actor resumes from its last good state, and the failed event is dropped.',
+  Stop: 'The actor, its state and its history are deleted. This cannot be undone.',
+} as const;
+type Repair = keyof typeof REPAIRS;
+
+/** Runs one change at a time, and keeps its outcome for display. */
+function useChange() {
+  const [{ isBusy, message, hasFailed }, setOutcome] = useState({ isBusy: false, message: '', hasFailed: false });
+  const run = async (change: () => Promise<string>) => {
+    if (isBusy) return;
+    setOutcome({ isBusy: true, message: 'Waiting for the actor…', hasFailed: false });
+    try {
+      setOutcome({ isBusy: false, message: await change(), hasFailed: false });
+    } catch (error) {
+      setOutcome({ isBusy: false, message: (error as Error).message, hasFailed: true });
+    }
+  };
+  return { run, outcome: <output class={hasFailed ? 'failing' : ''}>{message}</output> };
+}
+
+export function Repairs({ actor }: { readonly actor: JsonDescription }) {
+  const [asked, setAsked] = useState<Repair | undefined>(undefined);
+  const isOffered = { Retry: actor.status === 'error', Skip: actor.failedEvent !== undefined, Stop: true };
+  return (
+    <div class="repairs">
+      {(Object.keys(REPAIRS) as Repair[])
+        .filter((repair) => isOffered[repair])
+        .map((repair) => (
+          <button key={repair} type="button" class={`command ${repair.toLowerCase()}`} onClick={() => setAsked(repair)}>
+            {repair}
+          </button>
+        ))}
+      {asked && <Confirmation repair={asked} actor={actor} onClose={() => setAsked(undefined)} />}
+    </div>
+  );
+}
+
+function Confirmation({
+  repair,
+  actor: { machine, id },
+  onClose,
+}: {
+  readonly repair: Repair;
+  readonly actor: JsonDescription;
+  readonly onClose: () => void;
+}) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const { run, outcome } = useChange();
+  useLayoutEffect(() => dialog.current!.showModal(), []);
+  const change = async () => {
+    if (repair === 'Stop') await post('stop', { machine, id });
+    else await post('retry', { machine, id, skip: repair === 'Skip' });
+    // The user may have closed the dialog and moved on to another actor.
+    if (repair === 'Stop' && dialog.current?.open) changeRoute({ id: undefined });
+    dialog.current?.close();
+    return '';
+  };
+  return (
+    <dialog ref={dialog} aria-labelledby="question" onClose={onClose}>
+      <h2 id="question">
+        {repair === 'Skip' ? 'Skip the failed event of' : repair} {machine} {id}?
+      </h2>
+      <p>{REPAIRS[repair]}</p>
+      {outcome}
+      <div class="repairs">
+        <button type="button" class="command" onClick={() => dialog.current!.close()}>
+          Cancel
+        </button>
+        <button type="button" class={`command primary ${repair.toLowerCase()}`} onClick={() => void run(change)}>
+          {repair}
+        </button>
+      </div>
+    </dialog>
+  );
+}
+
+export function SendForm({ actor, chart }: { readonly actor: JsonDescription; readonly chart: Chart | undefined }) {
+  const { machine, id, value } = actor;
+  const [type, setType] = useState('');
+  const [payload, setPayload] = useState('');
+  const { run, outcome } = useChange();
+  const types = chart === undefined ? [] : [...eventTypesOf(chart, activeIds(chart, value))];
+  const send = (event: Event) => {
+    event.preventDefault();
+    void run(async () => {
+      await post('send', { machine, id, event: { ...payloadOf(payload), type } });
+      return `Sent ${type}.`;
+    });
+  };
+  return (
+    <form class="send" aria-label="Send an event" onSubmit={send}>
+      <h2>Send an event</h2>
+      <div class="chips">
+        {types.map(([one, isHandled]) => (
+          <button
+            key={one}
+            type="button"
+            class={isHandled ? '' : 'unhandled'}
+            title={isHandled ? undefined : 'The current state does not handle this event'}
+            aria-pressed={one === type}
+            onClick={() => setType(one)}
+          >
+            {one}
+          </button>
+        ))}
+      </div>
+      <input aria-label="Event type" placeholder="Type" required spellcheck={false} value={type} onInput={(event) => setType(event.currentTarget.value)} />
+      <input aria-label="Payload" placeholder="Payload, as JSON" spellcheck={false} value={payload} onInput={(event) => setPayload(event.currentTarget.value)} />
+      <button type="submit" class="command primary">
+        Send
+      </button>
+      {outcome}
+    </form>
+  );
+}
+
+function payloadOf(text: string): object {
+  const expected = 'The payload must be a JSON object, such as {"amount": 12}.';
+  if (!/^\s*(\{|$)/.test(text)) throw new Error(expected);
+  try {
+    return JSON.parse(text.trim() || '{}');
+  } catch (cause) {
+    throw new Error(`${expected} ${(cause as Error).message}`, { cause });
+  }
+}

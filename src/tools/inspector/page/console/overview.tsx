@@ -1,0 +1,66 @@
+import { useMemo } from 'preact/hooks';
+import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
+import type { ActorGroup } from '../../api/operator.ts';
+import { StateChart } from '../chart/state-chart.tsx';
+import { changeRoute, linkTo, route } from '../route.ts';
+import { ActorList } from './actor-list.tsx';
+import { DeadLetters } from './dead-letters.tsx';
+import { Paged } from './parts.tsx';
+import { countStates, parsePath, pathTo, stateAt } from './states.ts';
+
+interface OverviewProps {
+  readonly machine: string;
+  /** Undefined if the code does not have the machine. */
+  readonly chart: Chart | undefined;
+  readonly groups: readonly ActorGroup[];
+}
+
+/** Shows how the actors of a machine are distributed over its states, and lists them. */
+export function Overview({ machine, chart, groups }: OverviewProps) {
+  const { known, unknown } = useMemo(() => countStates(chart, groups), [chart, groups]);
+  const { view, state } = route.value;
+  const select = (path: string) =>
+    changeRoute({ view: undefined, state: path === route.value.state || path === '[]' ? undefined : path });
+  return (
+    <>
+      <main>
+        <div class="canvas">
+          {chart === undefined ? (
+            <p class="hint blank">The machines module does not export {machine}.</p>
+          ) : (
+            <StateChart
+              chart={chart}
+              counts={known}
+              selected={state === undefined ? undefined : stateAt(chart, parsePath(state))?.id}
+              onSelectState={(id: string) => select(JSON.stringify(pathTo(chart, id) ?? []))}
+            />
+          )}
+        </div>
+        {unknown.size === 0 ? null : (
+          <section class="stored-states chips" aria-label="States that only stored actors have">
+            <h2>States that only stored actors have</h2>
+            <Paged items={[...unknown]}>
+              {([path, { total, failed }]) => (
+                <button key={path} type="button" aria-pressed={path === state} onClick={() => select(path)}>
+                  {parsePath(path).join('.')} <b>{total.toLocaleString()}</b>{' '}
+                  {failed > 0 ? <span class="status status-error">{failed.toLocaleString()} failed</span> : null}
+                </button>
+              )}
+            </Paged>
+          </section>
+        )}
+      </main>
+      <aside>
+        <nav class="panel-tabs" aria-label="List">
+          <a href={linkTo({ view: undefined })} aria-current={view !== 'dead-letters'}>
+            Actors
+          </a>
+          <a href={linkTo({ view: 'dead-letters' })} aria-current={view === 'dead-letters'}>
+            Dead letters
+          </a>
+        </nav>
+        {view === 'dead-letters' ? <DeadLetters /> : <ActorList machine={machine} groups={groups} />}
+      </aside>
+    </>
+  );
+}

@@ -1,0 +1,32 @@
+/* The URL fragment holds what the page shows, so that links and the browser's history work. */
+import { signal } from '@preact/signals';
+
+const NAMES = ['view', 'machine', 'id', 'state', 'status', 'prefix'] as const;
+
+/**
+ * `view` is `timeline`, `dead-letters`, or absent for the actors. `id` selects one actor. `state`, which is a
+ * path of keys as JSON, `status` and `prefix` filter the list.
+ */
+export type Route = { readonly [Name in (typeof NAMES)[number]]?: string | undefined };
+
+export const route = signal(currentRoute());
+addEventListener('hashchange', () => {
+  route.value = currentRoute();
+});
+
+/** Returns a link to the current route with some changes. */
+export function linkTo(changes: Route): string {
+  const entries = Object.entries({ ...route.value, ...changes });
+  return `#${new URLSearchParams(entries.filter((entry): entry is [string, string] => Boolean(entry[1])))}`;
+}
+
+/** Changes the route without adding an entry to the browser's history. */
+export function changeRoute(changes: Route): void {
+  history.replaceState(null, '', linkTo(changes));
+  route.value = currentRoute();
+}
+
+function currentRoute(): Route {
+  const parameters = new URLSearchParams(location.hash.slice(1));
+  return Object.fromEntries(NAMES.map((name) => [name, parameters.get(name) || undefined]));
+}
