@@ -40,7 +40,7 @@ export async function openInspector(
   options: InspectorOptions = {},
 ): Promise<InspectorServer> {
   const actors = actorsOf(system);
-  return InspectorServer.open(sessionOf(system, actors), options, actors && new ApiRoutes(actors));
+  return InspectorServer.open(await sessionOf(system, actors), options, actors && new ApiRoutes(actors));
 }
 
 function actorsOf(system: InspectedSystem): Actors | undefined {
@@ -48,7 +48,7 @@ function actorsOf(system: InspectedSystem): Actors | undefined {
   return system instanceof ActorSystem ? ActorSystem.actorsOf(system) : undefined;
 }
 
-function sessionOf(system: InspectedSystem, actors: Actors | undefined): LiveSession {
+async function sessionOf(system: InspectedSystem, actors: Actors | undefined): Promise<LiveSession> {
   if (system instanceof ReplicatedActorSystem)
     return liveClusterSession(system.cluster, actorPrompt(system), actors);
   if (system instanceof ActorSystem) {

@@ -1,0 +1,71 @@
+import { assign, createMachine, fromPromise, setup } from 'xstate';
+import { withRetry } from '../../../../machines/actor-system/retry/with-retry.ts';
+
+const DAY_MS = 24 * 60 * 60 * 1000;
+
+export const MARKUP = '<img src=x onerror=alert(1)>';
+
+const dunning = createMachine({
+  id: 'dunning',
+  initial: 'reminded',
+  states: { reminded: { after: { [DAY_MS]: 'warned' } }, warned: {} },
+});
+
+function book(): never {
+  throw new Error('the ledger rejected the refund');
+}
+
+export const subscription = setup({
+  actors: {
+    dunning,
+    notify: withRetry(
+      fromPromise(() => Promise.reject(new Error('the mail server is down'))),
+      { attemptsMax: 5, backoffMs: DAY_MS, backoffMsMax: DAY_MS },
+    ),
+  },
+  delays: { grace: 7 * DAY_MS },
+}).createMachine({
+  id: 'subscription',
+  context: ({ input }) => ({ plan: 'team', cents: 4900n, seats: new Map([['ada', 'owner']]), ...(input as object) }),
+  initial: 'trial',
+  states: {
+    trial: { on: { subscribe: 'paying' } },
+    paying: {
+      initial: 'current',
+      on: { cancel: 'cancelled', refund: { actions: assign(book) } },
+      states: {
+        current: { on: { decline: 'overdue' } },
+        overdue: {
+          invoke: [
+            { id: 'dunning', src: 'dunning' },
+            { id: 'notify', src: 'notify' },
+          ],
+          after: { grace: '#subscription.cancelled' },
+          on: { pay: 'current' },
+        },
+      },
+    },
+    cancelled: { type: 'final' },
+  },
+});
+
+/** Has markup wherever a user can put text, parallel states, and an inline child machine. */
+export const hostile = createMachine({
+  id: 'hostile',
+  context: ({ input }) => ({ ...(input as object) }),
+  type: 'parallel',
+  states: {
+    left: {
+      initial: MARKUP,
+      states: { [MARKUP]: { invoke: { id: MARKUP, src: createMachine({ id: 'inline', initial: 'waiting', states: { waiting: {} } }) } } },
+    },
+    right: { initial: 'idle', states: { idle: {} } },
+  },
+  on: {
+    [MARKUP]: {
+      actions: assign(() => {
+        throw new Error(MARKUP);
+      }),
+    },
+  },
+});
