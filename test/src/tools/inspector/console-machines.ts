@@ -20,7 +20,7 @@ export const subscription = setup({
     dunning,
     notify: withRetry(
       fromPromise(() => Promise.reject(new Error('the mail server is down'))),
-      { attemptsMax: 5, backoffMs: DAY_MS, backoffMsMax: DAY_MS },
+      { attemptsMax: 5, backOffMs: DAY_MS },
     ),
   },
   delays: { grace: 7 * DAY_MS },
