@@ -19,7 +19,7 @@ const GROUPS: Readonly<Record<string, readonly [events: readonly string[], count
 };
 
 function openSystem(module: string, dataDir: string): Promise<ActorSystem> {
-  return createActorSystem({ machines: moduleBeside(`./${module}`, import.meta.url), dataDir, threads: 1, onActorFailed() {} });
+  return createActorSystem({ machines: moduleBeside(`./${module}`, import.meta.url), dataDir, threads: 1, onActorFailed() {}, onWarning() {} });
 }
 
 async function fill(dataDir: string): Promise<void> {
@@ -60,7 +60,7 @@ function region(page: Page, name: string): Locator {
 
 /** Waits until the list has this many actors, and returns their ids. */
 async function listed(page: Page, count: number): Promise<string[]> {
-  await page.waitForFunction(`document.querySelectorAll('a.row').length === ${count}`);
+  await page.locator(`a.row:nth-of-type(${count}):last-of-type`).waitFor();
   return (await page.locator('a.row > b').allTextContents()).sort();
 }
 
@@ -239,7 +239,7 @@ describe('the actor console, on a restarted system', () => {
   });
 
   it('sends no request while another is pending or the page is hidden', async () => {
-    const other = await browser!.newPage();
+    const other = await browser!.newPage({ bypassCSP: true });
     await other.clock.install();
     // The script counts the requests, and holds back their responses until `release` is called.
     await other.addInitScript(`{
