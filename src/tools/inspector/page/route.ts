@@ -26,6 +26,12 @@ export function changeRoute(changes: Route): void {
   route.value = currentRoute();
 }
 
+/** Selects a machine, unless the URL already has one whose `hashchange` event is still pending. */
+export function defaultToMachine(machine: string): void {
+  route.value = currentRoute();
+  if (route.value.machine === undefined) changeRoute({ machine });
+}
+
 function currentRoute(): Route {
   const parameters = new URLSearchParams(location.hash.slice(1));
   return Object.fromEntries(NAMES.map((name) => [name, parameters.get(name) || undefined]));

@@ -31,7 +31,10 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
   const active = useMemo(() => activeIds(chart, value), [chart, value]);
   const taken = useMemo(() => {
     if (moment === undefined || entry === undefined || 'error' in entry) return undefined;
-    return { from: activeIds(chart, moment.entries[moment.index - 1]?.value), to: active, event: entry.event.type };
+    const previous = moment.entries[moment.index - 1];
+    // The history no longer has the state that preceded its oldest entry, unless that entry is the start.
+    if (previous === undefined && entry.event.type !== 'xstate.init') return undefined;
+    return { from: activeIds(chart, previous?.value), to: active, event: entry.event.type };
   }, [moment, active]);
   const canChange = actor !== undefined && !features.value.isReadOnly;
   return (

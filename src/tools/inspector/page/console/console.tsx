@@ -2,7 +2,7 @@ import { useEffect } from 'preact/hooks';
 import type { MachineCharts } from '../../api/machine-charts.ts';
 import type { ActorGroup, GroupedCounts } from '../../api/operator.ts';
 import { features } from '../features.ts';
-import { changeRoute, route } from '../route.ts';
+import { defaultToMachine, route } from '../route.ts';
 import { Theme } from '../theme.tsx';
 import { ViewTabs } from '../view-tabs.tsx';
 import { ActorView } from './actor-view.tsx';
@@ -24,7 +24,7 @@ export function Console() {
   const { machine, id } = route.value;
   const first = charts.data && groups && (names.find((name) => groupsOf(name).length > 0) ?? names[0]);
   useEffect(() => {
-    if (machine === undefined && first !== undefined) changeRoute({ machine: first });
+    if (machine === undefined && first !== undefined) defaultToMachine(first);
     document.title = `${[machine ?? 'Actors', id ?? []].flat().join(' ')} · Synod`;
   }, [machine, id, first]);
   const problem = isConnectionLost.value ? 'Connection lost. Retrying…' : (counts.failure ?? charts.failure)?.message;

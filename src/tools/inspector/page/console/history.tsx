@@ -61,7 +61,7 @@ export function History({ machine, id, moment, onSelect }: HistoryProps) {
             {type}
             {entry.child && ` to ${entry.child.join(' › ')}`}
           </b>
-          <span>{entry.error === undefined ? `→ ${stateText(entry.value)}` : `threw ${messageOf(entry.error)}`}</span>
+          <span>{entry.error === undefined ? `→ ${stateText(entry.value)}` : `threw: ${messageOf(entry.error)}`}</span>
         </button>
         {isSelected && Object.keys(payload).length > 0 ? <ValueTree json={payload} /> : null}
       </li>
