@@ -10,7 +10,10 @@ import type { LookAnswer } from './messages.ts';
  * Describes the user's actor at the selected address, even if it is evicted or has failed. Returns undefined if
  * the selection is not the address of such an actor.
  */
-export async function lookAtActor(actors: Actors, selection: ActorSelection): Promise<LookAnswer | undefined> {
+export async function lookAtActor(
+  actors: Actors,
+  selection: ActorSelection,
+): Promise<LookAnswer | undefined> {
   const { address } = selection;
   if (address === undefined) return undefined;
   const [node, machine] = [nodeOf(address), roleOf(address)];

@@ -26,7 +26,12 @@ export const subscription = setup({
   delays: { grace: 7 * DAY_MS },
 }).createMachine({
   id: 'subscription',
-  context: ({ input }) => ({ plan: 'team', cents: 4900n, seats: new Map([['ada', 'owner']]), ...(input as object) }),
+  context: ({ input }) => ({
+    plan: 'team',
+    cents: 4900n,
+    seats: new Map([['ada', 'owner']]),
+    ...(input as object),
+  }),
   initial: 'trial',
   states: {
     trial: { on: { subscribe: 'paying' } },
@@ -50,14 +55,21 @@ export const subscription = setup({
 });
 
 /** Has markup wherever a user can put text, parallel states, and an inline child machine. */
-export const hostile = createMachine({
-  id: 'hostile',
+export const note = createMachine({
+  id: 'note',
   context: ({ input }) => ({ ...(input as object) }),
   type: 'parallel',
   states: {
     left: {
       initial: MARKUP,
-      states: { [MARKUP]: { invoke: { id: MARKUP, src: createMachine({ id: 'inline', initial: 'waiting', states: { waiting: {} } }) } } },
+      states: {
+        [MARKUP]: {
+          invoke: {
+            id: MARKUP,
+            src: createMachine({ id: 'inline', initial: 'waiting', states: { waiting: {} } }),
+          },
+        },
+      },
     },
     right: { initial: 'idle', states: { idle: {} } },
   },

@@ -19,7 +19,13 @@ const GROUPS: Readonly<Record<string, readonly [events: readonly string[], count
 };
 
 function openSystem(module: string, dataDir: string): Promise<ActorSystem> {
-  return createActorSystem({ machines: moduleBeside(`./${module}`, import.meta.url), dataDir, threads: 1, onActorFailed() {}, onWarning() {} });
+  return createActorSystem({
+    machines: moduleBeside(`./${module}`, import.meta.url),
+    dataDir,
+    threads: 1,
+    onActorFailed() {},
+    onWarning() {},
+  });
 }
 
 async function fill(dataDir: string): Promise<void> {
@@ -41,8 +47,8 @@ async function fill(dataDir: string): Promise<void> {
     ...Object.entries(GROUPS).flatMap(([name, [events, length]]) =>
       Array.from({ length }, (_, index) => create('subscription', `${name}-${index}`, events)),
     ),
-    create('hostile', `${MARKUP}/#&é`, [MARKUP], { [MARKUP]: MARKUP }),
-    create('hostile', 'large', [], { loop, rows, last: 'the end' }),
+    create('note', `${MARKUP}/#&é`, [MARKUP], { [MARKUP]: MARKUP }),
+    create('note', 'large', [], { loop, rows, last: 'the end' }),
   ]);
 }
 
@@ -108,12 +114,17 @@ describe('the actor console, on a restarted system', () => {
 
   it('counts the evicted and failed actors of each state, including parent states', async () => {
     await go({ machine: 'subscription' });
-    for (const name of ['trial: 60', 'paying: 25, 2 failed', 'current: 22, 2 failed', 'overdue: 3', 'cancelled: 4'])
+    for (const name of [
+      'trial: 60',
+      'paying: 25, 2 failed',
+      'current: 22, 2 failed',
+      'overdue: 3',
+      'cancelled: 4',
+    ])
       await button(page, name).waitFor();
     expect((await system.status()).threads[0]!.inMemory).to.be.below(10);
     if (process.env.SYNOD_PICTURES !== '1') return;
-    await clickState(page, 'subscription.paying.current');
-    await listed(page, 22);
+    await listed(page, 50);
     await page.screenshot({ path: fileURLToPath(new URL('docs/pictures/actor-console.png', ROOT)) });
   });
 
@@ -163,7 +174,10 @@ describe('the actor console, on a restarted system', () => {
     await go({ machine: 'subscription', id: 'broken-0' });
     await shows(region(page, 'Error'), /at book .*console-machines/);
     const history = region(page, 'History');
-    await history.locator(`time[datetime="${new Date(startedAt).toJSON()}"]`).first().waitFor();
+    await history
+      .locator(`time[datetime="${new Date(startedAt).toJSON()}"]`)
+      .first()
+      .waitFor();
     await button(history, /decline/).click();
     await isActive(page, 'subscription.paying.overdue');
     await page.locator('.lit .wire').first().waitFor({ state: 'attached' });
@@ -192,8 +206,11 @@ describe('the actor console, on a restarted system', () => {
   });
 
   it('shows markup in ids, states, events, errors and contexts as text', async () => {
-    await system.get('hostile', `${MARKUP}/#&é`).send({ type: MARKUP }).catch(() => {});
-    await go({ machine: 'hostile', view: 'dead-letters' });
+    await system
+      .get('note', `${MARKUP}/#&é`)
+      .send({ type: MARKUP })
+      .catch(() => {});
+    await go({ machine: 'note', view: 'dead-letters' });
     await shows(region(page, 'Dead letters'), MARKUP);
     expect(await page.locator('img').count()).to.equal(0);
     await page.getByRole('link', { name: 'Actors' }).click();
@@ -201,14 +218,15 @@ describe('the actor console, on a restarted system', () => {
     for (const name of ['left', 'right', MARKUP]) await button(page, `${name}: 2, 1 failed`).waitFor();
     await page.locator('a.row-error').click();
     await page.getByRole('heading', { name: `${MARKUP}/#&é` }).waitFor();
-    for (const name of ['Error', 'Failed event', 'Context', 'History', 'Invocations']) await shows(region(page, name), MARKUP);
+    for (const name of ['Error', 'Failed event', 'Context', 'History', 'Invocations'])
+      await shows(region(page, name), MARKUP);
     await isActive(page, 'inline.waiting');
     expect(await page.locator('img').count()).to.equal(0);
   });
 
   it('loads and renders a context of 1 MB only as far as it is requested', async () => {
     const response = page.waitForResponse(/api\/show.*id=large/);
-    await go({ machine: 'hostile', id: 'large' });
+    await go({ machine: 'note', id: 'large' });
     expect((await (await response).body()).byteLength).to.be.below(50_000);
     await button(page, /^loop/).click();
     await shows(page, '[Circular, 1 up]');

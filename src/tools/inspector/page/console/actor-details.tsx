@@ -7,8 +7,10 @@ import { ValueTree } from './value-tree.tsx';
 
 /** Shows the current description of an actor. */
 export function ActorDetails({ actor }: { readonly actor: JsonDescription }) {
-  const { value, enteredAt, mailboxDepth, restartAt, isStranded, error, failedEvent, context, output } = actor;
-  const suspended = actor.status === 'error' ? <p class="hint">Suspended until the actor is retried.</p> : null;
+  const { value, enteredAt, mailboxDepth, restartAt, isStranded, error, failedEvent, context, output } =
+    actor;
+  const suspended =
+    actor.status === 'error' ? <p class="hint">Suspended until the actor is retried.</p> : null;
   return (
     <>
       <section>
@@ -78,7 +80,15 @@ function Part({ title, children }: { readonly title: string; readonly children: 
   ) : null;
 }
 
-function Invocation({ path, src, attempt, isBackingOff, lastError, value, context }: JsonDescription['invocations'][number]) {
+function Invocation({
+  path,
+  src,
+  attempt,
+  isBackingOff,
+  lastError,
+  value,
+  context,
+}: JsonDescription['invocations'][number]) {
   const progress = isBackingOff ? `waiting for attempt ${attempt}` : `attempt ${attempt}`;
   return (
     <div class="item">

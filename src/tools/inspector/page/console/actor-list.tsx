@@ -10,11 +10,18 @@ const PAGE_ACTORS = 50;
 const ACTORS_MAX = 500;
 
 /** Lists the actors that match the filters in the URL. */
-export function ActorList({ machine, groups }: { readonly machine: string; readonly groups: readonly ActorGroup[] }) {
+export function ActorList({
+  machine,
+  groups,
+}: {
+  readonly machine: string;
+  readonly groups: readonly ActorGroup[];
+}) {
   const { state, status, prefix } = route.value;
   const path = parsePath(state);
   const inState = groups.filter(
-    ({ value }) => path.length === 0 || leavesOf(value).some((leaf) => path.every((key, index) => leaf[index] === key)),
+    ({ value }) =>
+      path.length === 0 || leavesOf(value).some((leaf) => path.every((key, index) => leaf[index] === key)),
   );
   const countOf = (wanted: string | undefined) =>
     inState.reduce((sum, group) => sum + ((wanted ?? group.status) === group.status ? group.count : 0), 0);
@@ -45,7 +52,12 @@ export function ActorList({ machine, groups }: { readonly machine: string; reado
         </fieldset>
         {path.length === 0 ? null : (
           <div class="chips">
-            <button type="button" title="Show all states" aria-pressed onClick={() => changeRoute({ state: undefined })}>
+            <button
+              type="button"
+              title="Show all states"
+              aria-pressed
+              onClick={() => changeRoute({ state: undefined })}
+            >
               In {path.join('.')} ✕
             </button>
           </div>
@@ -74,7 +86,9 @@ function Rows({ filter }: { readonly filter: Readonly<Record<string, string | un
         </a>
       ))}
       {hasMore && count < ACTORS_MAX ? <More onClick={() => setCount(count + PAGE_ACTORS)} /> : null}
-      {hasMore && count >= ACTORS_MAX ? <p class="hint">There are more actors. Search or filter to find them.</p> : null}
+      {hasMore && count >= ACTORS_MAX ? (
+        <p class="hint">There are more actors. Search or filter to find them.</p>
+      ) : null}
     </section>
   );
 }

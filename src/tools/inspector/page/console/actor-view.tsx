@@ -19,7 +19,11 @@ const VALUE_BYTES = [32 * 1024, 2 * 1024 * 1024, 16 * 1024 * 1024] as const;
 /** Shows one actor, whether or not it is in memory. */
 export function ActorView({ machine, id, charts }: ActorName & { readonly charts: MachineCharts }) {
   const [level, setLevel] = useState(0);
-  const { data, failure } = usePolled<JsonDescription>('show', { machine, id, valueBytesMax: VALUE_BYTES[level] });
+  const { data, failure } = usePolled<JsonDescription>('show', {
+    machine,
+    id,
+    valueBytesMax: VALUE_BYTES[level],
+  });
   const actor = failure?.code === 'SYNOD_NO_SUCH_ACTOR' ? undefined : data;
   const [moment, setMoment] = useState<Moment | undefined>(undefined);
   const back = useRef<HTMLAnchorElement>(null);

@@ -37,11 +37,19 @@ const AMOUNTS: readonly string[] = ['limit', 'valueBytesMax'];
  * Reads a route repeatedly, with one request at a time, while the page is visible. The data is the response's
  * lines, and keeps its identity until the response changes.
  */
-export function usePolledLines<Line>(name: string, query: Arguments, intervalMs = INTERVAL_MS): Polled<Line[]> {
-  const entries = Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`]]));
+export function usePolledLines<Line>(
+  name: string,
+  query: Arguments,
+  intervalMs = INTERVAL_MS,
+): Polled<Line[]> {
+  const entries = Object.entries(query).flatMap(([key, value]) =>
+    value === undefined ? [] : [[key, `${value}`]],
+  );
   const url = `api/${name}?${new URLSearchParams(entries)}`;
   const subject = JSON.stringify([name, entries.filter(([key]) => !AMOUNTS.includes(key!))]);
-  const [last, setLast] = useState<Polled<Line[]> & { readonly subject?: string; readonly text?: string }>({});
+  const [last, setLast] = useState<Polled<Line[]> & { readonly subject?: string; readonly text?: string }>(
+    {},
+  );
   useEffect(() => {
     const controller = new AbortController();
     const read = async () => {
@@ -79,7 +87,9 @@ export async function post(name: string, body: object): Promise<void> {
 async function repeat(read: () => Promise<void>, intervalMs: number, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     if (document.hidden) {
-      await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true, signal }));
+      await new Promise((resolve) =>
+        document.addEventListener('visibilitychange', resolve, { once: true, signal }),
+      );
       continue;
     }
     const startMs = performance.now();

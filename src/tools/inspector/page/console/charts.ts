@@ -18,6 +18,10 @@ export function childCharts(all: MachineCharts, actor: JsonDescription): (Machin
   });
 }
 
-function chartIn({ charts }: MachineCharts, indexes: MachineChart['children'], name: string): MachineChart | undefined {
+function chartIn(
+  { charts }: MachineCharts,
+  indexes: MachineChart['children'],
+  name: string,
+): MachineChart | undefined {
   return Object.hasOwn(indexes, name) ? charts[indexes[name]!] : undefined;
 }

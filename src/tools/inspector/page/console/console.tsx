@@ -19,7 +19,12 @@ export function Console() {
   const counts = usePolled<GroupedCounts>('count', {});
   const groups = counts.data?.groups;
   // Stored actors can belong to a machine that the code no longer has.
-  const names = [...new Set([...Object.keys(charts.data?.machines ?? {}), ...(groups ?? []).map((group) => group.machine)])];
+  const names = [
+    ...new Set([
+      ...Object.keys(charts.data?.machines ?? {}),
+      ...(groups ?? []).map((group) => group.machine),
+    ]),
+  ];
   const groupsOf = (name: string) => groups?.filter((group) => group.machine === name) ?? [];
   const { machine, id } = route.value;
   const first = charts.data && groups && (names.find((name) => groupsOf(name).length > 0) ?? names[0]);
@@ -27,7 +32,9 @@ export function Console() {
     if (machine === undefined && first !== undefined) defaultToMachine(first);
     document.title = `${[machine ?? 'Actors', id ?? []].flat().join(' ')} · Synod`;
   }, [machine, id, first]);
-  const problem = isConnectionLost.value ? 'Connection lost. Retrying…' : (counts.failure ?? charts.failure)?.message;
+  const problem = isConnectionLost.value
+    ? 'Connection lost. Retrying…'
+    : (counts.failure ?? charts.failure)?.message;
   return (
     <>
       <header>
@@ -47,7 +54,12 @@ export function Console() {
         {charts.data === undefined || machine === undefined ? (
           <p class="hint blank">Loading…</p>
         ) : id === undefined ? (
-          <Overview key={machine} machine={machine} chart={machineChart(charts.data, machine)?.chart} groups={groupsOf(machine)} />
+          <Overview
+            key={machine}
+            machine={machine}
+            chart={machineChart(charts.data, machine)?.chart}
+            groups={groupsOf(machine)}
+          />
         ) : (
           <ActorView key={JSON.stringify([machine, id])} machine={machine} id={id} charts={charts.data} />
         )}
@@ -56,7 +68,13 @@ export function Console() {
   );
 }
 
-function MachineLink({ name, groups }: { readonly name: string; readonly groups: readonly ActorGroup[] | undefined }) {
+function MachineLink({
+  name,
+  groups,
+}: {
+  readonly name: string;
+  readonly groups: readonly ActorGroup[] | undefined;
+}) {
   const total = groups?.reduce((sum, { count }) => sum + count, 0);
   const failed = groups?.reduce((sum, { status, count }) => sum + (status === 'error' ? count : 0), 0);
   return (

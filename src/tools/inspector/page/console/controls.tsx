@@ -15,7 +15,11 @@ type Repair = keyof typeof REPAIRS;
 
 /** Runs one change at a time, and keeps its outcome for display. */
 function useChange() {
-  const [{ isBusy, message, hasFailed }, setOutcome] = useState({ isBusy: false, message: '', hasFailed: false });
+  const [{ isBusy, message, hasFailed }, setOutcome] = useState({
+    isBusy: false,
+    message: '',
+    hasFailed: false,
+  });
   const run = async (change: () => Promise<string>) => {
     if (isBusy) return;
     setOutcome({ isBusy: true, message: 'Waiting for the actor…', hasFailed: false });
@@ -36,7 +40,12 @@ export function Repairs({ actor }: { readonly actor: JsonDescription }) {
       {(Object.keys(REPAIRS) as Repair[])
         .filter((repair) => isOffered[repair])
         .map((repair) => (
-          <button key={repair} type="button" class={`command ${repair.toLowerCase()}`} onClick={() => setAsked(repair)}>
+          <button
+            key={repair}
+            type="button"
+            class={`command ${repair.toLowerCase()}`}
+            onClick={() => setAsked(repair)}
+          >
             {repair}
           </button>
         ))}
@@ -76,7 +85,11 @@ function Confirmation({
         <button type="button" class="command" onClick={() => dialog.current!.close()}>
           Cancel
         </button>
-        <button type="button" class={`command primary ${repair.toLowerCase()}`} onClick={() => void run(change)}>
+        <button
+          type="button"
+          class={`command primary ${repair.toLowerCase()}`}
+          onClick={() => void run(change)}
+        >
           {repair}
         </button>
       </div>
@@ -84,7 +97,13 @@ function Confirmation({
   );
 }
 
-export function SendForm({ actor, chart }: { readonly actor: JsonDescription; readonly chart: Chart | undefined }) {
+export function SendForm({
+  actor,
+  chart,
+}: {
+  readonly actor: JsonDescription;
+  readonly chart: Chart | undefined;
+}) {
   const { machine, id, value } = actor;
   const [type, setType] = useState('');
   const [payload, setPayload] = useState('');
@@ -114,8 +133,21 @@ export function SendForm({ actor, chart }: { readonly actor: JsonDescription; re
           </button>
         ))}
       </div>
-      <input aria-label="Event type" placeholder="Type" required spellcheck={false} value={type} onInput={(event) => setType(event.currentTarget.value)} />
-      <input aria-label="Payload" placeholder="Payload, as JSON" spellcheck={false} value={payload} onInput={(event) => setPayload(event.currentTarget.value)} />
+      <input
+        aria-label="Event type"
+        placeholder="Type"
+        required
+        spellcheck={false}
+        value={type}
+        onInput={(event) => setType(event.currentTarget.value)}
+      />
+      <input
+        aria-label="Payload"
+        placeholder="Payload, as JSON"
+        spellcheck={false}
+        value={payload}
+        onInput={(event) => setPayload(event.currentTarget.value)}
+      />
       <button type="submit" class="command primary">
         Send
       </button>

@@ -19,7 +19,11 @@ const REASONS: Readonly<Record<JsonDeadLetter['reason'], string>> = {
 
 /** Lists the events that were not processed, latest first. It covers all machines, because the target may not exist. */
 export function DeadLetters() {
-  const { data, failure } = usePolledLines<JsonDeadLetter>('dead-letters', { valueBytesMax: EVENT_BYTES_MAX }, INTERVAL_MS);
+  const { data, failure } = usePolledLines<JsonDeadLetter>(
+    'dead-letters',
+    { valueBytesMax: EVENT_BYTES_MAX },
+    INTERVAL_MS,
+  );
   return (
     <section class="rows" aria-label="Dead letters">
       <Failure failure={failure} />

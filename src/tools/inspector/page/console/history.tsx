@@ -24,7 +24,11 @@ interface HistoryProps extends ActorName {
 
 /** Lists the events that an actor has processed, latest first. */
 export function History({ machine, id, moment, onSelect }: HistoryProps) {
-  const { data, failure } = usePolledLines<JsonHistoryEntry>('history', { machine, id, valueBytesMax: EVENT_BYTES_MAX });
+  const { data, failure } = usePolledLines<JsonHistoryEntry>('history', {
+    machine,
+    id,
+    valueBytesMax: EVENT_BYTES_MAX,
+  });
   const entries = moment?.entries ?? data ?? [];
   const [count, setCount] = useState(PAGE_ENTRIES);
   const first = Math.max(0, Math.min(entries.length - count, moment?.index ?? entries.length));
@@ -61,7 +65,9 @@ export function History({ machine, id, moment, onSelect }: HistoryProps) {
             {type}
             {entry.child && ` to ${entry.child.join(' › ')}`}
           </b>
-          <span>{entry.error === undefined ? `→ ${stateText(entry.value)}` : `threw: ${messageOf(entry.error)}`}</span>
+          <span>
+            {entry.error === undefined ? `→ ${stateText(entry.value)}` : `threw: ${messageOf(entry.error)}`}
+          </span>
         </button>
         {isSelected && Object.keys(payload).length > 0 ? <ValueTree json={payload} /> : null}
       </li>

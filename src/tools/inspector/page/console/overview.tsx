@@ -43,7 +43,9 @@ export function Overview({ machine, chart, groups }: OverviewProps) {
               {([path, { total, failed }]) => (
                 <button key={path} type="button" aria-pressed={path === state} onClick={() => select(path)}>
                   {parsePath(path).join('.')} <b>{total.toLocaleString()}</b>{' '}
-                  {failed > 0 ? <span class="status status-error">{failed.toLocaleString()} failed</span> : null}
+                  {failed > 0 ? (
+                    <span class="status status-error">{failed.toLocaleString()} failed</span>
+                  ) : null}
                 </button>
               )}
             </Paged>

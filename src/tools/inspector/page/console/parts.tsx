@@ -10,7 +10,15 @@ export const STATUS_NAMES: Readonly<Record<ActorStatus, string>> = {
   error: 'failed',
 };
 
-const DAY_AND_TIME = { year: 'numeric', month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23' } as const;
+const DAY_AND_TIME = {
+  year: 'numeric',
+  month: 'short',
+  day: 'numeric',
+  hour: '2-digit',
+  minute: '2-digit',
+  second: '2-digit',
+  hourCycle: 'h23',
+} as const;
 const SECONDS = new Intl.DateTimeFormat(undefined, DAY_AND_TIME);
 const MILLISECONDS = new Intl.DateTimeFormat(undefined, { ...DAY_AND_TIME, fractionalSecondDigits: 3 });
 
@@ -38,7 +46,13 @@ export function Failure({ failure }: { readonly failure: ApiFailure | undefined 
   );
 }
 
-export function More({ onClick, children = 'Show more' }: { readonly onClick: () => void; readonly children?: ComponentChildren }) {
+export function More({
+  onClick,
+  children = 'Show more',
+}: {
+  readonly onClick: () => void;
+  readonly children?: ComponentChildren;
+}) {
   return (
     <button type="button" class="more" onClick={onClick}>
       {children}
@@ -61,7 +75,9 @@ export function Paged<Item>({
     <>
       {items.slice(0, count).map(children)}
       {items.length > count ? (
-        <More onClick={() => setCount(count + step)}>Show more ({(items.length - count).toLocaleString()} left)</More>
+        <More onClick={() => setCount(count + step)}>
+          Show more ({(items.length - count).toLocaleString()} left)
+        </More>
       ) : null}
     </>
   );

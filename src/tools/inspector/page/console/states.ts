@@ -65,7 +65,9 @@ export function matchesOf(path: KeyPath): string | undefined {
 /** Returns the ids of the active states, including their ancestors. */
 export function activeIds(chart: ChartState | undefined, value: StateValue | undefined): Set<string> {
   if (chart === undefined || value === undefined) return new Set();
-  const states = leavesOf(value).flatMap((leaf) => leaf.map((_, end) => stateAt(chart, leaf.slice(0, end + 1))));
+  const states = leavesOf(value).flatMap((leaf) =>
+    leaf.map((_, end) => stateAt(chart, leaf.slice(0, end + 1))),
+  );
   return new Set([chart, ...states].flatMap((state) => state?.id ?? []));
 }
 
@@ -78,7 +80,8 @@ export function countStates(chart: ChartState | undefined, groups: readonly Acto
       tallies.set(name, { total: total + count, failed: failed + (status === 'error' ? count : 0) });
     };
     for (const id of activeIds(chart, value)) add(known, id);
-    for (const leaf of leavesOf(value)) if (stateAt(chart, leaf) === undefined) add(unknown, JSON.stringify(leaf));
+    for (const leaf of leavesOf(value))
+      if (stateAt(chart, leaf) === undefined) add(unknown, JSON.stringify(leaf));
   }
   return { known, unknown };
 }

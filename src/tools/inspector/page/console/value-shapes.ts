@@ -49,18 +49,26 @@ export function shapeOf(json: Json): Shape {
   const omitted = Number(object.$truncated ?? 0);
   if (typeof object.$start === 'string') return { kind: 'string', text: object.$start, omitted };
   const fields = Object.entries(object).filter(([key]) => key !== '$truncated');
-  return { kind: 'object', text: '', entries: fields.map(([key, value]) => [key.replace(/^\$/, ''), value]), omitted };
+  return {
+    kind: 'object',
+    text: '',
+    entries: fields.map(([key, value]) => [key.replace(/^\$/, ''), value]),
+    omitted,
+  };
 }
 
 /** Summarizes a value on one short line. */
 export function previewOf({ kind, text, entries, omitted }: Shape, isNested = false): string {
   if (entries === undefined) {
-    const short = text.length > PREVIEW_LENGTH_MAX || omitted ? `${text.slice(0, PREVIEW_LENGTH_MAX)}…` : text;
+    const short =
+      text.length > PREVIEW_LENGTH_MAX || omitted ? `${text.slice(0, PREVIEW_LENGTH_MAX)}…` : text;
     return kind === 'string' ? `"${short}"` : short;
   }
   if (text !== '') return text;
   if (isNested) return '{…}';
-  const fields = entries.slice(0, PREVIEW_ENTRIES_MAX).map(([name, value]) => `${name.slice(0, PREVIEW_LENGTH_MAX)}: ${previewOf(shapeOf(value), true)}`);
+  const fields = entries
+    .slice(0, PREVIEW_ENTRIES_MAX)
+    .map(([name, value]) => `${name.slice(0, PREVIEW_LENGTH_MAX)}: ${previewOf(shapeOf(value), true)}`);
   return `{${[...fields, ...(entries.length > fields.length || omitted ? ['…'] : [])].join(', ')}}`;
 }
 

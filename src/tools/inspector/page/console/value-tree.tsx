@@ -20,7 +20,9 @@ export function ValueTree({ json }: { readonly json: Json }) {
 function Entries({ shape }: { readonly shape: Shape }) {
   return (
     <>
-      <Paged items={shape.entries!}>{([name, json], index) => <Entry key={index} name={name} json={json} />}</Paged>
+      <Paged items={shape.entries!}>
+        {([name, json], index) => <Entry key={index} name={name} json={json} />}
+      </Paged>
       <Omitted shape={shape} />
     </>
   );
@@ -58,7 +60,11 @@ function Text({ shape }: { readonly shape: Shape }) {
   return (
     <>
       <span class={kind}>{kind === 'string' ? `"${text.slice(0, length)}"` : text.slice(0, length)}</span>
-      {text.length > length ? <More onClick={() => setLength(length * TEXT_GROWTH)} /> : <Omitted shape={shape} />}
+      {text.length > length ? (
+        <More onClick={() => setLength(length * TEXT_GROWTH)} />
+      ) : (
+        <Omitted shape={shape} />
+      )}
     </>
   );
 }

@@ -38,14 +38,14 @@ export function LinksPanel() {
   const [a, b] = chosenLink.value ?? [];
   const { isReadOnly } = features.value;
   const ring = (
-      <svg class="ring" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} aria-label="Links between the nodes">
-        {links.map(([one, other]) => (
-          <Link key={`${one.node} ${other.node}`} one={one} other={other} />
-        ))}
-        {positions.map((position) => (
-          <Node key={position.node} position={position} />
-        ))}
-      </svg>
+    <svg class="ring" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} aria-label="Links between the nodes">
+      {links.map(([one, other]) => (
+        <Link key={`${one.node} ${other.node}`} one={one} other={other} />
+      ))}
+      {positions.map((position) => (
+        <Node key={position.node} position={position} />
+      ))}
+    </svg>
   );
   if (isReadOnly) return <div inert>{ring}</div>;
   return (
