@@ -34,7 +34,10 @@ export class PageStream {
   }
 
   async begin(): Promise<void> {
-    this.#send({ event: 'introduction', introduction: await this.#session.introduce() });
+    const introduction = await this.#session.introduce();
+    // The page may have left the timeline in the meantime, and nothing would clear the timer.
+    if (this.#response.writableEnded) return;
+    this.#send({ event: 'introduction', introduction });
     this.#timer = setInterval(() => this.#sendUpdates(), INTERVAL_MS);
     this.#sendUpdates();
   }

@@ -94,7 +94,7 @@ function Invocation({
     <div class="item">
       <b>{path.join(' › ')}</b>
       <p>
-        {src === undefined || src.startsWith('xstate.') ? '' : `${src}, `}
+        {src === undefined || src === path.at(-1) || src.startsWith('xstate.') ? '' : `${src}, `}
         {value === undefined ? progress : `in ${stateText(value)}`}
       </p>
       {lastError && <p class="failing">Last error: {lastError.message}</p>}

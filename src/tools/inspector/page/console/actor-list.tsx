@@ -70,7 +70,7 @@ export function ActorList({
 
 function Rows({ filter }: { readonly filter: Readonly<Record<string, string | undefined>> }) {
   const [count, setCount] = useState(PAGE_ACTORS);
-  // One further actor tells whether there are more, without counting them.
+  // Reading one further actor shows whether there are more, without counting them.
   const { data: actors, failure } = usePolledLines<ActorSummary>('list', { ...filter, limit: count + 1 });
   const hasMore = actors !== undefined && actors.length > count;
   return (

@@ -8,7 +8,7 @@ const PAUSE_FACTOR = 4;
 const TIMEOUT_MS = 30_000;
 
 export const isConnectionLost = signal(false);
-/** Incremented to make all polls read again at once. */
+/** Incremented to make all polls read again immediately. */
 const refreshes = signal(0);
 
 /** An error that the server has reported. */

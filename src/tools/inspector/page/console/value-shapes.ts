@@ -48,6 +48,7 @@ export function shapeOf(json: Json): Shape {
   }
   const omitted = Number(object.$truncated ?? 0);
   if (typeof object.$start === 'string') return { kind: 'string', text: object.$start, omitted };
+  if (Object.keys(object).length === 0) return literal('{}');
   const fields = Object.entries(object).filter(([key]) => key !== '$truncated');
   return {
     kind: 'object',
