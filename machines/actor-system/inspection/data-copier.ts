@@ -59,6 +59,7 @@ export class DataCopier {
 
   #copyObject(value: object): unknown {
     if (types.isDate(value)) return new Date(value.getTime());
+    if (types.isRegExp(value)) return this.#copy(String(value));
     if (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value)) return `${value.byteLength} bytes`;
     if (Array.isArray(value)) return this.#items(value);
     if (types.isSet(value)) return new Set(this.#items(value));

@@ -25,64 +25,109 @@ export function configOf(chart: Chart): object {
   return nested(chart);
 }
 
+/** Where a state goes in a fitted config. */
+interface Place {
+  readonly key: string;
+  readonly depth: number;
+  /** The depth that the state would have if all compound states above it were flattened. */
+  readonly depthMin: number;
+  /** False for the root and for a region, because the siblings of a region would become regions themselves. */
+  readonly allowsSiblings: boolean;
+}
+
+/** A state and its descendants as they appear in the `states` of a fitted config. */
+interface FittedState {
+  readonly entries: readonly Entry[];
+  /** The key of the entry that becomes active when the state is entered. */
+  readonly initial: string;
+  readonly isFlattened: boolean;
+  /** Converts the state's value to the key of the active entry and its value, which is undefined for a leaf. */
+  activeOf(value: unknown): readonly [key: string, value: unknown];
+}
+
 /**
  * Fits a chart into the serializer's depth. Each level of states takes two levels of objects, so shorthand
- * notation is not always enough. The descendants of a state that is still too deep become its siblings, with
- * keys such as `outer/inner`. All states keep their ids and their transitions.
+ * notation is not always enough. The children of a compound state that is still too deep become its siblings,
+ * with keys such as `outer/inner`. All states keep their ids and their transitions.
  */
 export function fitChart(chart: Chart): FittedChart {
-  const flattened = new Set<ChartState>();
-  let plainIds = new Set(pathIdsOf(chart, chart.id));
+  const root = { key: chart.key, depth: 1, depthMin: 1, allowsSiblings: false };
+  const fitted = fitState(chart, root, new Set(pathIdsOf(chart, chart.id)))!;
+  if (!fitted.isFlattened) return { config: fitted.entries[0]![1], fitValue: (value) => value };
+  // The ids are no longer paths of keys.
+  const { entries, activeOf } = fitState(chart, root, new Set())!;
+  return { config: entries[0]![1], fitValue: (value) => activeOf(value)[1] };
+}
 
-  const own = (state: ChartState, depth: number): Config | undefined => {
-    const joined = withJoinedActions(state);
-    const shortened = [state, joined, withoutReenter(joined)].map((one) =>
-      shorthandOf(ownConfigOf(one, plainIds)),
-    );
-    const forms = [ownConfigOf(state, plainIds), ...shortened];
-    return forms.find((form) => depth + depthOf(form) - 1 <= DEPTH_MAX);
-  };
-  const flat = (state: ChartState, key: string, depth: number): Entry[] | undefined => {
-    const config = own(state, depth);
-    const inner = state.states.map((child) => flat(child, `${key}/${child.key}`, depth));
-    if (config === undefined || inner.includes(undefined)) return undefined;
-    if (state.states.length > 0) delete config.type;
-    return [[key, config], ...(inner as Entry[][]).flat()];
-  };
-  const entriesOf = (state: ChartState, depth: number): Entry[] | undefined => {
-    const config = own(state, depth);
-    if (config === undefined) return undefined;
-    const inner = state.states.map((child) => entriesOf(child, depth + 2));
-    // The siblings of a region would become regions themselves.
-    const splitsRegion = state.type === 'parallel' && depth > 1 && inner.some((one) => one?.length !== 1);
-    if (!inner.includes(undefined) && !splitsRegion)
-      return [[state.key, withStates(state, config, (inner as Entry[][]).flat())]];
-    flattened.add(state);
-    return flat(state, state.key, depth);
-  };
+/** Returns undefined if the state does not fit unless a state above it is flattened. */
+function fitState(state: ChartState, place: Place, plainIds: ReadonlySet<string>): FittedState | undefined {
+  const { key, depth, depthMin, allowsSiblings } = place;
+  const config = fittedOwnConfigOf(state, depth, plainIds);
+  if (config === undefined) return undefined;
+  const { states } = state;
+  const isParallel = state.type === 'parallel';
+  if (states.length === 0) {
+    const activeOf = () => [key, isParallel ? {} : undefined] as const;
+    return { entries: [[key, config]], initial: key, isFlattened: false, activeOf };
+  }
 
-  let config = entriesOf(chart, 1)![0]![1];
-  if (flattened.size === 0) return { config, fitValue: (value) => value };
-  plainIds = new Set();
-  config = entriesOf(chart, 1)![0]![1];
-
-  const activeIn = (state: ChartState, value: unknown): (readonly [ChartState, unknown])[] => {
-    const values: Config = typeof value === 'string' ? { [value]: {} } : Object(value);
-    return state.states.filter(({ key }) => Object.hasOwn(values, key)).map((one) => [one, values[one.key]]);
+  const fitChildren = (prefix: string, innerDepth: number): FittedState[] | undefined => {
+    const innerMin = allowsSiblings && !isParallel ? depthMin : depthMin + 2;
+    const inner = { depth: innerDepth, depthMin: innerMin, allowsSiblings: !isParallel };
+    const all = states.map((child) => fitState(child, { ...inner, key: prefix + child.key }, plainIds));
+    return all.every((one) => one !== undefined) ? all : undefined;
   };
-  const leafKeyOf = (state: ChartState, value: unknown): string => {
-    const [first] = activeIn(state, value);
-    return first === undefined ? state.key : `${state.key}/${leafKeyOf(...first)}`;
-  };
-  const fitValue = (state: ChartState, value: unknown): unknown => {
-    const active = activeIn(state, value);
-    if (active.length === 0 || typeof value === 'string') return value;
-    if (state.type !== 'parallel' && flattened.has(active[0]![0])) return leafKeyOf(...active[0]!);
-    return Object.fromEntries(
-      active.map(([inner, its]) => [inner.key, flattened.has(inner) ? {} : fitValue(inner, its)]),
+  const activeIn = (children: readonly FittedState[], value: unknown) => {
+    const values: Config = typeof value === 'string' ? { [value]: undefined } : Object(value);
+    return states.flatMap((child, index) =>
+      Object.hasOwn(values, child.key) ? [children[index]!.activeOf(values[child.key])] : [],
     );
   };
-  return { config, fitValue: (value) => fitValue(chart, value) };
+  const first = states.findIndex(({ id }) => id === state.initial);
+
+  const nested = fitChildren('', depth + 2);
+  if (nested !== undefined) {
+    const inner = Object.fromEntries(nested.flatMap(({ entries }) => entries));
+    return {
+      entries: [[key, { ...config, ...(first >= 0 && { initial: nested[first]!.initial }), states: inner }]],
+      initial: key,
+      isFlattened: nested.some(({ isFlattened }) => isFlattened),
+      activeOf(value) {
+        const active = activeIn(nested, value);
+        if (isParallel) return [key, Object.fromEntries(active.map(([region, its]) => [region, its ?? {}]))];
+        const [child, its] = active[0] ?? [];
+        return [key, its === undefined ? child : { [child!]: its }];
+      },
+    };
+  }
+  if (isParallel) {
+    if (depth > depthMin) return undefined;
+    // As a last resort the regions become ordinary states, and only the first appears active.
+    const { id } = states.find(({ type }) => type !== 'history') ?? states[0]!;
+    const compound = fitState({ ...state, type: 'compound', initial: id }, place, plainIds);
+    return compound && { ...compound, isFlattened: true };
+  }
+  const siblings = allowsSiblings ? fitChildren(`${key}/`, depth) : undefined;
+  if (siblings === undefined) return undefined;
+  return {
+    entries: [[key, config], ...siblings.flatMap(({ entries }) => entries)],
+    initial: siblings[first]?.initial ?? key,
+    isFlattened: true,
+    activeOf: (value) => activeIn(siblings, value)[0] ?? [key, undefined],
+  };
+}
+
+/** Returns the most detailed config of a state, without its child states, that fits at a depth. */
+function fittedOwnConfigOf(
+  state: ChartState,
+  depth: number,
+  plainIds: ReadonlySet<string>,
+): Config | undefined {
+  const joined = withJoinedActions(state);
+  const shortened = [state, joined, withoutReenter(joined)].map((one) =>
+    shorthandOf(ownConfigOf(one, plainIds)),
+  );
+  return [ownConfigOf(state, plainIds), ...shortened].find((form) => depth + depthOf(form) - 1 <= DEPTH_MAX);
 }
 
 /** Gives each transition at most one action, such as `save, notify`, so that it needs no array. */

@@ -84,28 +84,31 @@ export class ObserverAdapter {
     if (type === '@synod.end') {
       for (const actor of [...this.#actors.values()])
         if (actor.ref.node === inspected.actorRef.node) this.#stop(actor);
-    } else if (type === '@xstate.actor') this.#register(inspected);
-    else if (type === '@xstate.event') {
+    } else if (type === '@xstate.actor') {
+      // A role has no state until its first snapshot, which can arrive in a later message.
+      if (inspected.actorRef.isHosted) this.#register(inspected);
+    } else if (type === '@xstate.event') {
       const { sourceRef: source, event } = inspected;
       const actorRef = this.#register(inspected).ref;
       const sourceRef = source && (this.#actors.get(source.sessionId)?.ref ?? source);
       this.#emit({ type, rootId, actorRef, sourceRef, event: withJson(event, () => jsonDataOf(event)) });
     } else if (type === '@xstate.snapshot') {
       const { event, snapshot } = inspected;
-      const actor = this.#register(inspected);
+      const actor = this.#register(inspected, snapshot);
       // Loading an evicted actor changes nothing that the observer can see.
       if (event.type !== 'xstate.init' || !isDeepStrictEqual(snapshot, actor.received))
         this.#change(actor, event, snapshot);
     }
   };
 
-  #register({ rootId, actorRef }: InspectionEvent): Registration {
+  #register({ rootId, actorRef }: InspectionEvent, snapshot?: InspectedSnapshot): Registration {
     const { sessionId } = actorRef;
     const known = this.#actors.get(sessionId);
     const actor = known ?? this.#create(actorRef, rootId);
     this.#actors.delete(sessionId);
     this.#actors.set(sessionId, actor);
     if (known !== undefined) return known;
+    if (snapshot !== undefined) actor.shown = shownOf(actor, snapshot);
     this.#resize(actor, REGISTRATION_BYTES);
     this.#emit({ type: '@xstate.actor', rootId, actorRef: actor.ref });
     return actor;
@@ -136,15 +139,13 @@ export class ObserverAdapter {
   }
 
   #change(actor: Registration, event: object, received: InspectedSnapshot, isFinal = true): void {
-    const { status, value, error } = received;
+    const { status } = received;
     // A failed actor can be restarted or retried, and then resumes with its children.
     const isOver = isFinal && status !== 'active' && !(status === 'error' && actor.children !== undefined);
     // XState reports the children of an actor that is done. Nothing reports those of an evicted actor.
     if (status === 'stopped' || status === 'error')
       for (const child of [...(actor.children ?? [])]) this.#stop(child, isOver);
-    const snapshot = withJson({ ...received, ...(error !== undefined && { error: revived(error) }) }, () =>
-      jsonDataOf({ ...received, value: actor.fitValue(value) }),
-    );
+    const snapshot = shownOf(actor, received);
     actor.received = received;
     actor.shown = snapshot;
     const { ref: actorRef, rootId } = actor;
@@ -179,6 +180,14 @@ export class ObserverAdapter {
     this.#bytes -= actor.bytes;
     actor.parent?.children?.delete(actor);
   }
+}
+
+/** Returns a snapshot as the observer sees it. */
+function shownOf({ fitValue }: Registration, received: InspectedSnapshot): object {
+  const { value, error } = received;
+  return withJson({ ...received, ...(error !== undefined && { error: revived(error) }) }, () =>
+    jsonDataOf({ ...received, value: fitValue(value) }),
+  );
 }
 
 /** Errors travel as plain objects, because a structured clone drops their names and codes. */

@@ -53,7 +53,8 @@ function levelsOf({ states }: ChartState): number {
 function nested(levels: number, parallelAt: number): object {
   const on = { up: [{ target: '#top', guard: 'may', actions: ['a', 'b'] }, { actions: 'c' }] };
   if (levels === 0) return { on };
-  if (levels === parallelAt) return { type: 'parallel', states: { l: nested(levels - 1, -1), r: {} } };
+  if (levels === parallelAt)
+    return { type: 'parallel', states: { l: nested(levels - 1, -1), m: nested(levels - 1, -1), r: {} } };
   const inner = nested(levels - 1, parallelAt);
   return { initial: 'in', on, states: { in: inner, out: { after: { 10: 'in' } } } };
 }
@@ -67,7 +68,7 @@ describe('a chart that passes through the serializer of @statelyai/inspect', () 
       if (levelsOf(chart) <= 4) expect(nestingOf(rebuilt)).to.deep.equal(nestingOf(chart));
     });
 
-  it('has all states and transitions of a deeply nested machine, and shows its active state', async () => {
+  it('has all states and transitions of a deeply nested machine, and shows its active states', async () => {
     for (let levels = 1; levels <= 8; levels++)
       for (let parallelAt = 0; parallelAt <= levels; parallelAt++) {
         const original = createMachine({ id: 'top', ...nested(levels, parallelAt) });
@@ -76,8 +77,23 @@ describe('a chart that passes through the serializer of @statelyai/inspect', () 
         expect(contentOf(chartOf(machine))).to.deep.equal(contentOf(chartOf(original)));
         const active = machine.resolveState({ value, context: {} })._nodes.map(({ id }) => id);
         expect(snapshot._nodes.map(({ id }) => id)).to.include.members(active);
-        expect(active).to.include(snapshot._nodes.find(({ type }) => type === 'atomic')!.id);
+        const required = snapshot._nodes.filter(({ type }) => type !== 'compound').map(({ id }) => id);
+        expect(active).to.include.members(required);
+        expect(createActor(machine).getSnapshot().value).to.deep.equal(value);
       }
+  });
+
+  it('shows the first region of a parallel state that is too deep inside another', async () => {
+    const region = { initial: 'u', states: { u: {} } };
+    const inner = { type: 'parallel', states: { a: region, b: region } } as const;
+    const outer = {
+      type: 'parallel',
+      states: { l: { initial: 'q', states: { q: inner } }, r: region },
+    } as const;
+    const original = createMachine({ id: 'top', initial: 'p', states: { p: outer } });
+    const { machine, value } = await received(chartOf(original), createActor(original).getSnapshot().value);
+    expect(contentOf(chartOf(machine))).to.deep.equal(contentOf(chartOf(original)));
+    expect(value).to.deep.equal({ p: { l: { q: 'a/u' }, r: 'u' } });
   });
 });
 
@@ -127,6 +143,22 @@ describe('the path from actors to an observer', () => {
     }
     expect(types).to.deep.equal(['@xstate.actor', '@xstate.snapshot']);
     expect(warnings).to.deep.equal(['SYNOD_CALLBACK_FAILED']);
+  });
+
+  it('announces a role with its first state', () => {
+    const values: unknown[] = [];
+    const { listener } = new ObserverAdapter(
+      ({ type, actorRef }) => type === '@xstate.actor' && values.push(actorRef.getSnapshot().value),
+      () => undefined,
+    );
+    const role = { rootId: '0', actorRef: { sessionId: '0/server', id: 'server', src: 'server', node: '0' } };
+    listener({ type: '@xstate.actor', ...role });
+    listener({ ...snapshotEvent('a', 'follower'), ...role });
+    expect(values).to.deep.equal(['follower']);
+  });
+
+  it('copies a regular expression as its source text', () => {
+    expect(new DataCopier().copy({ pattern: /a+/i })).to.deep.equal({ pattern: '/a+/i' });
   });
 
   it('limits the size of a copy, and keeps the type of an event', () => {
