@@ -31,6 +31,10 @@ export interface ChartState {
   readonly type: 'atomic' | 'compound' | 'parallel' | 'final' | 'history';
   /** The id of the initial child state, if this is a compound state. */
   readonly initial?: string;
+  /** The kind of history, if this is a history state. */
+  readonly history?: 'shallow' | 'deep';
+  /** The ids of the states that a history state enters if there is no history yet, if it specifies any. */
+  readonly defaultTarget?: readonly string[];
   readonly description?: string;
   readonly entry: readonly string[];
   readonly exit: readonly string[];
@@ -60,13 +64,36 @@ function stateOf(node: AnyStateNode): ChartState {
     key: node.key,
     type: node.type,
     ...(initial && { initial: initial.id }),
+    ...(node.type === 'history' && historyOf(node)),
     ...(node.description !== undefined && { description: node.description }),
     entry: actionsOf(node.entry),
     exit: actionsOf(node.exit),
-    invoke: node.invoke.map(({ src, id }) => (typeof src === 'string' ? src : id)),
+    invoke: node.invoke.map((_, index) => invokedName(node, index)),
     transitions: transitions.map((transition) => transitionOf(node, transition)),
     states: Object.values<AnyStateNode>(node.states).map(stateOf),
   };
+}
+
+function historyOf(node: AnyStateNode): Pick<ChartState, 'history' | 'defaultTarget'> {
+  // A target is an id or a path from the parent. In `getStateNodeById`, a path can follow an escaped id.
+  const parent = `#${node.parent?.id.replace(/[\\.]/g, '\\$&')}`;
+  const defaultTarget = [node.config.target ?? []].flat().flatMap((target: string) => {
+    try {
+      return [node.machine.getStateNodeById(target.startsWith('#') ? target : `${parent}.${target}`).id];
+    } catch {
+      // XState reports an unknown target only when an actor uses it, so the machine still needs a chart.
+      return [];
+    }
+  });
+  const history = node.history === 'deep' ? 'deep' : 'shallow';
+  return { history, ...(defaultTarget.length > 0 && { defaultTarget }) };
+}
+
+/** Returns the name of an invoked actor. For inline logic, that is its `id` if it has one, or else `inline`. */
+function invokedName({ config, invoke }: AnyStateNode, index: number): string {
+  const { src, id } = [config.invoke ?? []].flat()[index]!;
+  if (typeof src === 'string') return src;
+  return id ?? (invoke.length === 1 ? 'inline' : `inline ${index + 1}`);
 }
 
 function transitionOf(node: AnyStateNode, transition: AnyTransitionDefinition): ChartTransition {
@@ -91,8 +118,8 @@ function triggerOf(
     return { trigger: 'after', label: typeof delay === 'number' ? `${delay} ms` : nameOf(delay) };
   const [, outcome, kind, id] = /^xstate\.(done|error)\.(state|actor)\.(.*)$/.exec(eventType) ?? [];
   if (outcome === undefined) return { trigger: 'event', label: eventType };
-  const src = node.invoke.find((invoked) => invoked.id === id)?.src;
-  const label = kind === 'state' ? '' : typeof src === 'string' ? src : (id ?? '');
+  const index = node.invoke.findIndex((invoked) => invoked.id === id);
+  const label = kind === 'state' ? '' : index === -1 ? (id ?? '') : invokedName(node, index);
   return { trigger: outcome as 'done' | 'error', label };
 }
 

@@ -7,7 +7,7 @@ import {
   type StateBox,
   TITLE_HEIGHT,
 } from './geometry.ts';
-import { LINE_HEIGHT, type Line } from './text.ts';
+import { LINE_HEIGHT, type Line, printable } from './text.ts';
 
 /** Creates an SVG element in the caller's representation, such as a Preact node or a markup string. */
 export type MakeElement<Element> = (
@@ -79,7 +79,7 @@ function drawState<Element>(box: StateBox, make: MakeElement<Element>): Element 
     ...(state.type === 'final'
       ? [make('rect', { x: x + 3, y: y + 3, width: width - 6, height: height - 6, rx: 5, class: 'inner' })]
       : []),
-    make('text', { x: x + PADDING, y: y + 17.5, class: 'title' }, state.key),
+    make('text', { x: x + PADDING, y: y + 17.5, class: 'title' }, printable(state.key)),
     ...(rows.length > 0
       ? [
           make('path', {

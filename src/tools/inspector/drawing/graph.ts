@@ -37,8 +37,20 @@ export function aroundStates(chart: Chart, detail: Detail): ChartState {
   return isBare && !chart.states.some((state) => targets(state, chart.id)) ? chart : parentOf(chart);
 }
 
-function targets({ transitions, states }: ChartState, id: string): boolean {
-  return transitions.some(({ target }) => target?.includes(id)) || states.some((inner) => targets(inner, id));
+/** Returns the transitions of a state. The default target of a history state is drawn as a transition too. */
+export function drawnTransitions({ transitions, defaultTarget }: ChartState): readonly ChartTransition[] {
+  if (defaultTarget === undefined) return transitions;
+  return [
+    ...transitions,
+    { trigger: 'event', on: '', label: 'by default', target: defaultTarget, actions: [] },
+  ];
+}
+
+function targets(state: ChartState, id: string): boolean {
+  return (
+    drawnTransitions(state).some(({ target }) => target?.includes(id)) ||
+    state.states.some((inner) => targets(inner, id))
+  );
 }
 
 /** Returns a synthetic state that contains only the machine. */
@@ -70,7 +82,7 @@ export function levelsOf(chart: Chart, detail: Detail): ReadonlyMap<string, Leve
 
   const drafts = new Map<string, Map<string, Draft>>();
   for (const from of located.values()) {
-    for (const transition of from.state.transitions) {
+    for (const transition of drawnTransitions(from.state)) {
       for (const id of transition.target ?? []) {
         const to = located.get(id);
         if (to === undefined || id === from.state.id) continue;

@@ -12,7 +12,7 @@ import {
 import { aroundStates } from './graph.ts';
 import { layered } from './layered.ts';
 import { linksOf } from './links.ts';
-import { type Detail, LINE_HEIGHT, type Measure, plain, rowsOf, widthOfAll } from './text.ts';
+import { type Detail, LINE_HEIGHT, type Measure, printable, rowsOf, widthOfAll } from './text.ts';
 
 export interface LayoutOptions {
   readonly measure: Measure;
@@ -91,9 +91,10 @@ function emptyBox(
   isRegion: boolean,
   { measure, detail, tokens = 2 }: LayoutOptions,
 ): StateBox {
-  const rows = state.type === 'history' ? [[plain('history')]] : rowsOf(state, detail);
+  const rows = rowsOf(state, detail);
   const title =
-    measure(state.key, 'title') + (tokens === 0 ? 0 : 8 + Math.min(tokens, TOKENS_MAX) * TOKEN_WIDTH);
+    measure(printable(state.key), 'title') +
+    (tokens === 0 ? 0 : 8 + Math.min(tokens, TOKENS_MAX) * TOKEN_WIDTH);
   const head = {
     width: Math.ceil(Math.max(title, widthOfAll(rows, measure))) + 2 * PADDING,
     height: TITLE_HEIGHT + rows.length * LINE_HEIGHT + (rows.length > 0 ? 6 : 0),

@@ -1,5 +1,5 @@
 import type { ChartState } from '../../../../actors/core/inspection/chart.ts';
-import type { SourcedTransition } from './graph.ts';
+import { drawnTransitions, type SourcedTransition } from './graph.ts';
 import { type Detail, eventLines, type Line, textOf, wholeLine, wrapped } from './text.ts';
 
 /** An arrow before layout. */
@@ -35,7 +35,7 @@ export function linksOf(top: ChartState, detail: Detail): Link[] {
   const links = new Map<string, Draft>();
   for (const from of paths.values()) {
     const source = from.at(-1)!;
-    for (const transition of source.transitions) {
+    for (const transition of drawnTransitions(source)) {
       const lines =
         detail === 'states'
           ? []

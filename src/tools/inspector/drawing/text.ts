@@ -26,6 +26,23 @@ const LINES_MAX = 8;
 /** Events in an arrow label share a line up to this many characters. */
 const CHARACTERS_MAX = 28;
 
+const DELAY_UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1000],
+] as const;
+
+/**
+ * Replaces control characters and invalid code points with JavaScript escape sequences. XML forbids most of
+ * them, and a line break ends a Mermaid statement.
+ */
+export function printable(text: string): string {
+  return text.replace(/[\p{Cc}\p{Cs}\u2028\u2029\ufffe\uffff]/gu, (character) =>
+    character === '\n' ? '\\n' : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
 export function widthOf(line: Line, measure: Measure): number {
   return line.reduce((width, { text }) => width + measure(text, 'text'), 0);
 }
@@ -38,7 +55,7 @@ export function widthOfAll(lines: readonly Line[], measure: Measure): number {
 export function triggerLine(transition: ChartTransition): Part[] {
   const { guard } = transition;
   const event = eventParts(transition);
-  const guardParts: Part[] = guard === undefined ? [] : [{ text: `[${guard}]`, kind: 'guard' }];
+  const guardParts: Part[] = guard === undefined ? [] : [partOf('guard', `[${guard}]`)];
   if (event.length === 0) return guardParts.length > 0 ? guardParts : [plain('else')];
   return [...event, ...(guardParts.length > 0 ? [plain(' '), ...guardParts] : [])];
 }
@@ -64,11 +81,18 @@ export function eventLines(transitions: readonly ChartTransition[]): Line[] {
 }
 
 function eventParts({ trigger, label }: ChartTransition): Part[] {
-  const event = (text: string): Part => ({ text, kind: 'event' });
+  const event = (text: string) => partOf('event', text);
   if (trigger === 'always') return [];
-  if (trigger === 'after') return [plain('after '), event(label)];
+  if (trigger === 'after') return [plain('after '), event(delayText(label))];
   if (trigger === 'event') return [event(label === '*' ? 'anything else' : label)];
   return [event(label === '' ? trigger : `${label} ${trigger}`)];
+}
+
+/** Converts a delay such as `120000 ms` to the largest unit that divides it. Leaves a named delay unchanged. */
+function delayText(label: string): string {
+  const ms = Number(/^(\d+) ms$/.exec(label)?.[1]);
+  const unit = DELAY_UNITS.find(([, size]) => ms > 0 && ms % size === 0);
+  return unit === undefined ? label : `${ms / unit[1]} ${unit[0]}`;
 }
 
 export function textOf(line: Line): string {
@@ -77,18 +101,21 @@ export function textOf(line: Line): string {
 
 /** Returns the lines shown below the name of a state. */
 export function rowsOf(state: ChartState, detail: Detail): Line[] {
+  if (state.type === 'history') return [[plain(state.history === 'deep' ? 'deep history' : 'history')]];
   if (detail === 'states') return [];
   const selfTransitions = state.transitions.filter(({ target }) => target?.every((id) => id === state.id));
   const runs: Line[] = state.invoke.length === 0 ? [] : [[plain('runs '), actions(state.invoke)]];
   if (detail === 'events')
     return [...runs, ...eventLines(selfTransitions).map((line) => [plain('↻ '), ...line])];
-  const targetless = state.transitions.filter(({ target }) => target === undefined);
   return [
     ...(state.entry.length === 0 ? [] : [[plain('entry '), actions(state.entry)]]),
     ...(state.exit.length === 0 ? [] : [[plain('exit '), actions(state.exit)]]),
     ...runs,
-    ...selfTransitions.map((transition) => [plain('↻ '), ...wholeLine(transition)]),
-    ...targetless.map(wholeLine),
+    // The order of the transitions of one event is their priority.
+    ...state.transitions.flatMap((transition) => {
+      if (transition.target === undefined) return [wholeLine(transition)];
+      return selfTransitions.includes(transition) ? [[plain('↻ '), ...wholeLine(transition)]] : [];
+    }),
   ];
 }
 
@@ -123,9 +150,13 @@ export function shortened(lines: readonly Line[]): readonly Line[] {
 }
 
 export function plain(text: string): Part {
-  return { text, kind: 'plain' };
+  return partOf('plain', text);
 }
 
 function actions(names: readonly string[]): Part {
-  return { text: names.join(', '), kind: 'action' };
+  return partOf('action', names.join(', '));
+}
+
+function partOf(kind: PartKind, text: string): Part {
+  return { text: printable(text), kind };
 }

@@ -1,6 +1,6 @@
 import type { Chart, ChartState } from '../../../../actors/core/inspection/chart.ts';
 import { aroundStates, levelsOf } from './graph.ts';
-import { type Detail, type Line, rowsOf, textOf } from './text.ts';
+import { type Detail, type Line, plain, rowsOf, textOf } from './text.ts';
 
 /** Renders a chart in the DOT language of Graphviz. */
 export function toDot(chart: Chart, detail: Detail): string {
@@ -26,7 +26,7 @@ export function toDot(chart: Chart, detail: Detail): string {
     for (const { to, lines } of shortcuts) connect(`any ${to}`, stateOf(to), undefined, lines);
     return [
       ...state.states.flatMap((one) => {
-        const label = textOfLines([[{ text: one.key, kind: 'plain' }], ...rowsOf(one, detail)]);
+        const label = textOfLines([[plain(one.key)], ...rowsOf(one, detail)]);
         if (one.states.length === 0) {
           const peripheries = one.type === 'final' ? '2' : undefined;
           return [`${quoted(one.id)}${attributesOf({ label, peripheries })}`];

@@ -1,6 +1,6 @@
 import type { Chart, ChartState } from '../../../../actors/core/inspection/chart.ts';
 import { aroundStates, type Level, levelsOf } from './graph.ts';
-import { type Detail, type Line, rowsOf, textOf } from './text.ts';
+import { type Detail, type Line, plain, rowsOf, textOf } from './text.ts';
 
 /** Renders a chart as a Mermaid state diagram. */
 export function toMermaid(chart: Chart, detail: Detail): string {
@@ -16,7 +16,7 @@ export function toMermaid(chart: Chart, detail: Detail): string {
     return [
       ...state.states.flatMap((one, index) => [
         ...(state.type === 'parallel' && state !== top && index > 0 ? ['--'] : []),
-        `state "${textOfLines([[{ text: one.key, kind: 'plain' }], ...rowsOf(one, detail)])}" as ${idOf(one.id)}${one.states.length > 0 ? ' {' : ''}`,
+        `state "${textOfLines([[plain(one.key)], ...rowsOf(one, detail)])}" as ${idOf(one.id)}${one.states.length > 0 ? ' {' : ''}`,
         ...(one.states.length > 0 ? [...inner(one).map((line) => `  ${line}`), '}'] : []),
         ...(one.id === state.initial ? [`[*] --> ${idOf(one.id)}`] : []),
         ...(one.type === 'final' ? [`${idOf(one.id)} --> [*]`] : []),
@@ -42,6 +42,6 @@ function textOfLines(lines: readonly Line[]): string {
 /** Escapes Mermaid's special characters and the keyword `end`. */
 function escaped(text: string): string {
   return text
-    .replace(/[^\w\s.,()[\]→↻/-]/g, (sign) => `#${sign.codePointAt(0)};`)
+    .replace(/[^\w .,()[\]→↻/-]/gu, (sign) => `#${sign.codePointAt(0)};`)
     .replace(/\bend\b/g, '#101;nd');
 }

@@ -1,7 +1,7 @@
 import type { Chart } from '../../../../actors/core/inspection/chart.ts';
 import { draw, type MakeElement } from './draw.ts';
 import { bestFit, layoutsOf } from './layout.ts';
-import type { Detail, Measure } from './text.ts';
+import { type Detail, type Measure, printable } from './text.ts';
 
 const MARGIN = 14;
 /** The target area of the layout, which is square because a web page limits width more than height. */
@@ -62,7 +62,8 @@ const element: MakeElement<Markup> = (name, attributes, ...children) => {
 };
 
 function escaped(text: string): string {
-  return text.replace(/[&<>"]/g, (sign) => `&#${sign.charCodeAt(0)};`);
+  // A description can have several lines.
+  return text.replace(/[^\t\r\n]+/g, printable).replace(/[&<>"]/g, (sign) => `&#${sign.charCodeAt(0)};`);
 }
 
 /** Rounds numbers to a tenth of a pixel, since finer precision is not visible. */

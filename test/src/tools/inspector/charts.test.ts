@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect } from 'chai';
-import { assign, setup } from 'xstate';
+import { assign, createMachine, fromPromise, setup } from 'xstate';
 import { chartOf } from '../../../../actors/core/inspection/chart.ts';
 import { toDot } from '../../../../src/tools/inspector/drawing/to-dot.ts';
 import { toMermaid } from '../../../../src/tools/inspector/drawing/to-mermaid.ts';
@@ -8,8 +8,11 @@ import { toSvg } from '../../../../src/tools/inspector/drawing/to-svg.ts';
 import { chartsOf } from '../../../../src/tools/inspector/protocol-charts.ts';
 import { SIMULATED_PROTOCOLS } from '../../../../src/tools/simulation/protocols/index.ts';
 import { ROOT } from '../../../files.ts';
+import { isLong } from '../../../long.ts';
 
 const FOLDER = new URL('docs/charts/', ROOT);
+/** Layout is slow, so only one picture in this many is compared, except in long runs. */
+const SHARE = isLong ? 1 : 6;
 
 const lamp = chartOf(
   setup({ guards: { isDark: () => true } }).createMachine({
@@ -30,31 +33,88 @@ const lamp = chartOf(
 );
 
 describe('chart export', () => {
-  it('matches the charts in docs/charts for every protocol role', async () => {
+  it('matches the charts in docs/charts for the protocol roles', async () => {
     const files = readdirSync(FOLDER);
     const page = readFileSync(new URL('docs/charts.md', ROOT), 'utf8');
     expect(files.filter((file) => !page.includes(`](charts/${file})`))).to.deep.equal([]);
     const pictures = new Set(files.map((file) => readFileSync(new URL(file, FOLDER), 'utf8')));
     const current = new Set<string>();
     const outdated: string[] = [];
+    const seen = new Set<string>();
     for (const [name, protocol] of Object.entries(SIMULATED_PROTOCOLS)) {
       // Skip this protocol: its charts depend on the seed, and include the machine of the workload.
       if (name === 'actors') continue;
       for (const [role, chart] of Object.entries(await chartsOf(protocol))) {
+        // Several protocols can share a role.
+        const key = JSON.stringify(chart);
+        if (seen.has(key) || seen.add(key).size % SHARE !== 0) continue;
         const picture = await toSvg(chart, 'all');
-        // Report a role only once, even if several protocols share it.
-        if (!pictures.has(picture) && !current.has(picture))
+        if (!pictures.has(picture))
           outdated.push(`npx synod chart ${name}/${role} > docs/charts/${name}-${role}.svg`);
         current.add(picture);
       }
     }
     expect(outdated, 'run these commands to update the charts').to.deep.equal([]);
-    expect(pictures.size, 'number of charts in docs/charts').to.equal(current.size);
+    if (isLong) expect(pictures.size, 'number of charts in docs/charts').to.equal(current.size);
   });
 
   it('escapes markup characters of event names in SVG', async () => {
     const picture = await toSvg(lamp, 'events');
     expect(picture).to.include('a &#60;b&#62; &#34;c&#34;;').and.not.include('<b>');
+  });
+
+  it('shows control characters as escape sequences, and keeps emoji whole', async () => {
+    const chart = chartOf(
+      createMachine({
+        id: 'm\0',
+        initial: 'a',
+        states: { a: { description: '\u0007', on: { '\u001b[A\n😀': 'b\u0001' } }, 'b\u0001': {} },
+      }),
+    );
+    const picture = await toSvg(chart, 'all');
+    expect(picture).to.include('\\u001b[A\\n😀');
+    expect(picture).not.to.match(/[^\P{Cc}\n]/u);
+    expect(toMermaid(chart, 'all')).to.include('s0 --> s1: #92;u001b[A#92;n#128512;\n');
+  });
+
+  it('lists the transitions of an event in priority order', () => {
+    const e = [{ guard: 'first' }, { guard: 'second', target: 'a' }, { actions: 'third' }];
+    const chart = chartOf(createMachine({ initial: 'a', states: { a: { on: { e } } } }));
+    expect(toMermaid(chart, 'all')).to.include('e [first]<br/>↻ e [second]<br/>e / third');
+  });
+
+  it('shows the kind and the default target of a history state', async () => {
+    const chart = chartOf(
+      createMachine({
+        id: 'm.1',
+        initial: 'a',
+        states: {
+          deep: { type: 'history', history: 'deep', target: 'b' },
+          shallow: { type: 'history', target: '#first' },
+          broken: { type: 'history', target: 'missing' },
+          a: { id: 'first' },
+          b: {},
+        },
+      }),
+    );
+    expect(toMermaid(chart, 'all'))
+      .to.include('"deep<br/>deep history" as s0')
+      .and.include('"shallow<br/>history" as s1')
+      .and.include('s0 --> s4: by default\n  s1 --> s3: by default\n');
+    expect((await toSvg(chart, 'all')).match(/by default/g)).to.have.length(2);
+  });
+
+  it('shows delays in the largest exact unit, and inline invocations by id or position', () => {
+    const src = fromPromise(async () => {});
+    const invoke = [
+      { src, id: 'charge' },
+      { src, onDone: 'b' },
+    ];
+    const after = { 0: 'b', 1500: 'b', 90000: 'b', 86400000: 'b' };
+    const chart = chartOf(createMachine({ initial: 'a', states: { a: { invoke, after }, b: {} } }));
+    expect(toMermaid(chart, 'all'))
+      .to.include('runs charge, inline 2')
+      .and.include('inline 2 done<br/>after 0 ms<br/>after 1500 ms<br/>after 90 s<br/>after 1 d');
   });
 
   it('renders a chart as a Mermaid state diagram', () => {
