@@ -13,6 +13,8 @@ import { isLong } from '../../../long.ts';
 const FOLDER = new URL('docs/charts/', ROOT);
 /** Layout is slow, so only one picture in this many is compared, except in long runs. */
 const SHARE = isLong ? 1 : 6;
+/** The maximum length of the JSON of a compared chart. The largest charts take seconds each. */
+const LENGTH_MAX = isLong ? Infinity : 6000;
 
 const lamp = chartOf(
   setup({ guards: { isDark: () => true } }).createMachine({
@@ -47,7 +49,7 @@ describe('chart export', () => {
       for (const [role, chart] of Object.entries(await chartsOf(protocol))) {
         // Several protocols can share a role.
         const key = JSON.stringify(chart);
-        if (seen.has(key) || seen.add(key).size % SHARE !== 0) continue;
+        if (seen.has(key) || seen.add(key).size % SHARE !== 0 || key.length > LENGTH_MAX) continue;
         const picture = await toSvg(chart, 'all');
         if (!pictures.has(picture))
           outdated.push(`npx synod chart ${name}/${role} > docs/charts/${name}-${role}.svg`);
