@@ -12,6 +12,8 @@ type TraceListener = (record: At<NodeEvent>) => void;
 
 /** The state of the host when a listener attaches. */
 export interface CurrentState {
+  /** The last crash of each node that is down. */
+  readonly crashes: readonly NodeEvent[];
   readonly running: readonly { readonly node: string; readonly life: number }[];
   readonly links: readonly {
     readonly from: string;
@@ -72,7 +74,7 @@ export class HostTrace {
     // Stamp the initial records with the current time, so that they precede all later records of a node.
     const atMs = this.#own.now();
     const emit = (event: NodeEvent) => isolated({ atMs, ...event });
-    for (const event of brokenLinks(current.links)) emit(event);
+    for (const event of [...brokenLinks(current.links), ...current.crashes]) emit(event);
     for (const { node, life } of current.running) {
       void current.actors(node).then((actors) => {
         if (actors === undefined || !waiting.delete(node) || !this.#listeners.has(filtered)) return;

@@ -92,6 +92,8 @@ export class ThreadHost implements Host {
   readonly #released = new Map<string, Promise<void>>();
   /** The number of incarnations so far, by node name. */
   readonly #counts = new Map<string, number>();
+  /** The last crash of each node that is down. */
+  readonly #crashes = new Map<string, NodeEvent>();
   readonly #tracing = new HostTrace();
   readonly #idlePause = new IdlePause(
     () => this.#incarnations.values(),
@@ -307,6 +309,8 @@ export class ThreadHost implements Host {
     const running = [...this.#incarnations.values()].filter(({ isRunning }) => isRunning);
     const stop = this.#tracing.add(listener, !sampled, {
       running: running.map(({ name: node }) => ({ node, life: this.#counts.get(node) ?? 0 })),
+      // A live view must show the nodes that are down. A full trace reports each crash only when it happens.
+      crashes: sampled ? this.nodes.flatMap((node) => this.#crashes.get(node) ?? []) : [],
       links: this.#links.broken,
       actors: (node) =>
         this.actors(node, { depth: 0, actorsMax: sampled ? WATCHED_MAX : Number.POSITIVE_INFINITY }),
@@ -528,7 +532,9 @@ export class ThreadHost implements Host {
     if (wasRunning) {
       const reason = wasKilled ? 'killed' : error === undefined ? 'countdown' : 'failed';
       const { name: node } = incarnation;
-      this.#trace?.add({ event: 'crash', node, life: this.#counts.get(node) ?? 0, reason });
+      const crash = { event: 'crash', node, life: this.#counts.get(node) ?? 0, reason } as const;
+      this.#crashes.set(node, crash);
+      this.#trace?.add(crash);
       this.#listener?.(endOf(node));
     }
     if (wasRunning && !wasKilled) this.#handlers.ended(incarnation.name, error);
@@ -537,6 +543,7 @@ export class ThreadHost implements Host {
   #traceStart(node: string): void {
     const incarnation = (this.#counts.get(node) ?? 0) + 1;
     this.#counts.set(node, incarnation);
+    this.#crashes.delete(node);
     this.#trace?.add({ event: 'start', node, life: incarnation });
   }
 

@@ -1,8 +1,14 @@
 import { signal } from '@preact/signals';
 import type { Features } from '../messages.ts';
 
+const TIMEOUT_MS = 30_000;
+
 export const features = signal<Features>({ hasConsole: false, isReadOnly: false });
 
 export async function loadFeatures(): Promise<void> {
-  features.value = (await (await fetch('features')).json()) as Features;
+  const response = await fetch('features', { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  if (!response.ok) throw new Error(response.statusText);
+  const loaded = (await response.json()) as Features;
+  // A new object would render the whole page again.
+  if (JSON.stringify(loaded) !== JSON.stringify(features.peek())) features.value = loaded;
 }

@@ -2,6 +2,7 @@ import { batch, computed, signal } from '@preact/signals';
 import type { Introduction, PageOrder, ServerEvent } from '../messages.ts';
 import { statePathsOf } from './chart/taken-transitions.ts';
 import { listen, sendOrder } from './connection.ts';
+import { loadFeatures } from './features.ts';
 import { type ActorTrack, Timeline } from './timeline/timeline.ts';
 
 /* The state of the page, derived from the history and the selected moment. */
@@ -115,6 +116,8 @@ export async function order(pageOrder: PageOrder): Promise<void> {
 /** Subscribes to the history, which makes a live system trace. Returns a function that unsubscribes. */
 export function begin(): () => void {
   return listen(onServerEvent, (connected) => {
+    // The application may have restarted with other options. The stream itself reports a lost connection.
+    if (connected) loadFeatures().catch(() => {});
     isConnected.value = connected;
   });
 }

@@ -164,7 +164,15 @@ describe('the actor console, on a restarted system', () => {
     await page.getByLabel('Payload').fill('{oops');
     await button(page, 'Send').click();
     await shows(page, 'The payload must be a JSON object');
-    await page.getByLabel('Payload').fill('{"cents": 12}');
+    for (const [payload, message] of [
+      ['{"cents": 12345678901234567890}', 'would be rounded'],
+      ['{"type": "cancel"}', 'must not contain "type"'],
+    ] as const) {
+      await page.getByLabel('Payload').fill(payload);
+      await button(page, 'Send').click();
+      await shows(page, message);
+    }
+    await page.getByLabel('Payload').fill('{"cents": 12.50, "max": 1e21, "id": "12345678901234567890"}');
     await page.keyboard.press('Enter');
     await isActive(page, 'subscription.paying.current');
   });
@@ -187,6 +195,32 @@ describe('the actor console, on a restarted system', () => {
     await isActive(page, 'subscription.trial');
     await page.keyboard.press('Escape');
     await isActive(page, 'subscription.paying.current');
+  });
+
+  it('refuses to skip another event than the one that it has shown', async () => {
+    const actor = system.get('subscription', 'broken-1');
+    await go({ machine: 'subscription', id: 'broken-1' });
+    await button(page, 'Skip').click();
+    const dialog = page.getByRole('dialog');
+    await shows(dialog, 'Skip the failed event refund');
+    const body = JSON.stringify({ machine: 'subscription', id: 'broken-1', skip: true });
+    await fetch(`${inspector.url}api/retry`, { method: 'POST', body });
+    await actor.ask({ type: 'refund', cents: 1 }).catch(() => {});
+    await button(dialog, 'Skip').click();
+    await shows(dialog, 'The failure has changed');
+    expect((await actor.describe()).failedEvent).to.include({ cents: 1 });
+    await button(dialog, 'Cancel').click();
+    await shows(region(page, 'Failed event'), 'cents');
+  });
+
+  it('removes its controls when the inspector becomes read-only', async () => {
+    await go({ machine: 'subscription', id: 'broken-1' });
+    await button(page, 'Stop').waitFor();
+    await page.route('**/features', (route) =>
+      route.fulfill({ json: { hasConsole: true, isReadOnly: true } }),
+    );
+    await button(page, 'Stop').waitFor({ state: 'detached' });
+    await page.unroute('**/features');
   });
 
   it('retries, skips and stops only after a confirmation', async () => {
@@ -274,6 +308,7 @@ describe('the actor console, on a restarted system', () => {
     await other.waitForFunction('counts === 1');
     await other.clock.fastForward(5000);
     expect(await other.evaluate('counts')).to.equal(1);
+    await shows(other.locator('h1'), 'stale');
     await other.evaluate('isHidden = true; release()');
     await shows(other, '1 failed');
     await other.clock.fastForward(60_000);

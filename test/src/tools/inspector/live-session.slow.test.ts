@@ -58,6 +58,10 @@ describe('LiveSession', () => {
       .from(session.history.first, Number.POSITIVE_INFINITY)
       .map(({ atMs }) => atMs);
     expect(times).to.deep.equal(times.toSorted((one, other) => one - other));
+    await using later = liveClusterSession(cluster, pagePrompt(cluster));
+    await cluster.crash(0);
+    later.watched(true);
+    await recordIn(later, (record) => record.event === 'crash' && record.node === '0');
   });
 
   it('shows user machines of in-memory and durable actor systems', async () => {

@@ -4,7 +4,7 @@ import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
 import { pathThrough } from '../../drawing/draw.ts';
 import type { Drawing, Size, StateBox } from '../../drawing/geometry.ts';
 import { StaticLayer } from './static-layer.tsx';
-import { arrowsOf, statePathsOf, transitionsBetween } from './taken-transitions.ts';
+import { arrowsOf, likelyTransitions, statePathsOf } from './taken-transitions.ts';
 import { measure } from './text-width.ts';
 import { useDrawing, useSize } from './use-drawing.ts';
 import { useZoom } from './zoom.ts';
@@ -60,7 +60,7 @@ function Canvas(props: StateChartProps & { readonly drawing: Drawing; readonly s
       element.classList.toggle('selected', selected === element.dataset.state);
     }
   }, [drawing, active, selected]);
-  const transitions = taken === undefined ? [] : transitionsBetween(chart, statePathsOf(chart), taken);
+  const transitions = taken === undefined ? [] : likelyTransitions(chart, statePathsOf(chart), taken);
   return (
     // biome-ignore lint/a11y/useSemanticElements: SVG has no fieldset.
     <svg

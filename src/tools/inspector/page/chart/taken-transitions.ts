@@ -64,7 +64,27 @@ export function takenTransitions(
   });
 }
 
-/** Like {@link takenTransitions}, for sets of state ids. `from` is empty if the actor has just started. */
+/**
+ * Like {@link transitionsBetween}, but falls back to any transition between two different states. An event
+ * for a child, such as the result of `withRetry`, reaches the parent under another type.
+ */
+export function likelyTransitions(
+  chart: Chart,
+  statePaths: StatePaths,
+  step: { readonly event: string; readonly from: ReadonlySet<string>; readonly to: ReadonlySet<string> },
+): TakenTransition[] {
+  const hasMoved = [...step.to].some((id) => !step.from.has(id));
+  for (const event of hasMoved ? [step.event, '', undefined] : [step.event]) {
+    const taken = transitionsBetween(chart, statePaths, { ...step, event });
+    if (taken.length > 0) return taken;
+  }
+  return [];
+}
+
+/**
+ * Like {@link takenTransitions}, for sets of state ids. `from` is empty if the actor has just started. An
+ * undefined `event` matches any event.
+ */
 export function transitionsBetween(
   chart: Chart,
   statePaths: StatePaths,
@@ -72,7 +92,11 @@ export function transitionsBetween(
     event: on,
     from,
     to,
-  }: { readonly event: string; readonly from: ReadonlySet<string>; readonly to: ReadonlySet<string> },
+  }: {
+    readonly event: string | undefined;
+    readonly from: ReadonlySet<string>;
+    readonly to: ReadonlySet<string>;
+  },
 ): TakenTransition[] {
   const statesOf = (ids: ReadonlySet<string>) => [
     ...new Set([...ids].flatMap((id) => statePaths.get(id) ?? [])),
@@ -88,7 +112,8 @@ export function transitionsBetween(
       for (const state of active.toReversed()) {
         for (const transition of state.transitions) {
           const [target] = transition.target ?? [];
-          const isDue = step === 0 ? isOn(transition, on) : transition.trigger === 'always';
+          const isDue =
+            step === 0 ? on === undefined || isOn(transition, on) : transition.trigger === 'always';
           if (target === undefined || !isDue) continue;
           const then = follow(active, statePaths, state, target, transition.reenter === true);
           const path = [...taken, { source: state.id, transition }];

@@ -50,7 +50,7 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
           </a>
           <h2>{id}</h2>
           {actor && <Status status={actor.status} />}
-          {canChange ? <Repairs actor={actor} /> : null}
+          {canChange ? <Repairs actor={actor} valueBytesMax={VALUE_BYTES[level]} /> : null}
         </div>
         <Failure failure={failure} />
         {actor && (

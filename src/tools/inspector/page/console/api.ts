@@ -1,13 +1,18 @@
 /* The console's client of the HTTP API. See docs/http-api.md. */
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
+import { loadFeatures } from '../features.ts';
 
 const INTERVAL_MS = 1000;
 /** After a slow response, polling pauses this many times as long, which limits the load on the system. */
 const PAUSE_FACTOR = 4;
+const PAUSE_MS_MAX = 3000;
+/** The displayed data counts as stale while a poll has been pending for longer than this. */
+const OVERDUE_MS = 3000;
 const TIMEOUT_MS = 30_000;
 
 export const isConnectionLost = signal(false);
+export const overduePolls = signal(0);
 /** Incremented to make all polls read again immediately. */
 const refreshes = signal(0);
 
@@ -42,10 +47,8 @@ export function usePolledLines<Line>(
   query: Arguments,
   intervalMs = INTERVAL_MS,
 ): Polled<Line[]> {
-  const entries = Object.entries(query).flatMap(([key, value]) =>
-    value === undefined ? [] : [[key, `${value}`]],
-  );
-  const url = `api/${name}?${new URLSearchParams(entries)}`;
+  const entries = entriesOf(query);
+  const url = urlOf(name, query);
   const subject = JSON.stringify([name, entries.filter(([key]) => !AMOUNTS.includes(key!))]);
   const [last, setLast] = useState<Polled<Line[]> & { readonly subject?: string; readonly text?: string }>(
     {},
@@ -56,11 +59,13 @@ export function usePolledLines<Line>(
       try {
         const text = await request(url, { signal: controller.signal });
         const data = linesOf(text) as Line[];
-        if (controller.signal.aborted) return;
+        if (controller.signal.aborted) return false;
         setLast((old) => (old.subject === subject && old.text === text ? old : { subject, text, data }));
+        return true;
       } catch (failure) {
-        if (controller.signal.aborted || !(failure instanceof ApiFailure)) return;
+        if (controller.signal.aborted || !(failure instanceof ApiFailure)) return false;
         setLast((old) => ({ subject, data: old.subject === subject ? old.data : undefined, failure }));
+        return false;
       }
     };
     void repeat(read, intervalMs, controller.signal);
@@ -75,6 +80,28 @@ export function usePolled<Data>(name: string, query: Arguments, intervalMs?: num
   return { data: data?.[0], failure };
 }
 
+/** Keeps the features current. The application can restart with other options between two polls. */
+export function usePolledFeatures(): void {
+  useEffect(() => {
+    const controller = new AbortController();
+    void repeat(
+      () =>
+        loadFeatures().then(
+          () => true,
+          () => false,
+        ),
+      INTERVAL_MS,
+      controller.signal,
+    );
+    return () => controller.abort();
+  }, []);
+}
+
+/** Reads a route that responds with one object. */
+export async function readOnce<Data>(name: string, query: Arguments): Promise<Data> {
+  return linesOf(await request(urlOf(name, query), {}))[0] as Data;
+}
+
 /** Requests a change, and then refreshes the page's data. */
 export async function post(name: string, body: object): Promise<void> {
   try {
@@ -84,7 +111,16 @@ export async function post(name: string, body: object): Promise<void> {
   }
 }
 
-async function repeat(read: () => Promise<void>, intervalMs: number, signal: AbortSignal): Promise<void> {
+function entriesOf(query: Arguments): string[][] {
+  return Object.entries(query).flatMap(([key, value]) => (value === undefined ? [] : [[key, `${value}`]]));
+}
+
+function urlOf(name: string, query: Arguments): string {
+  return `api/${name}?${new URLSearchParams(entriesOf(query))}`;
+}
+
+/** `read` returns whether it has succeeded. A failed read is repeated soon, whatever the interval. */
+async function repeat(read: () => Promise<boolean>, intervalMs: number, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
     if (document.hidden) {
       await new Promise((resolve) =>
@@ -93,9 +129,18 @@ async function repeat(read: () => Promise<void>, intervalMs: number, signal: Abo
       continue;
     }
     const startMs = performance.now();
-    await read();
-    const pauseMs = Math.min(TIMEOUT_MS, PAUSE_FACTOR * (performance.now() - startMs));
-    await new Promise((resolve) => setTimeout(resolve, Math.max(intervalMs, pauseMs)));
+    let isOverdue = false;
+    const timer = setTimeout(() => {
+      isOverdue = true;
+      overduePolls.value += 1;
+    }, OVERDUE_MS);
+    const hasSucceeded = await read();
+    clearTimeout(timer);
+    if (isOverdue) overduePolls.value -= 1;
+    const pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (performance.now() - startMs));
+    await new Promise((resolve) =>
+      setTimeout(resolve, Math.max(hasSucceeded ? intervalMs : INTERVAL_MS, pauseMs)),
+    );
   }
 }
 

@@ -6,7 +6,7 @@ import { defaultToMachine, route } from '../route.ts';
 import { Theme } from '../theme.tsx';
 import { ViewTabs } from '../view-tabs.tsx';
 import { ActorView } from './actor-view.tsx';
-import { isConnectionLost, usePolled } from './api.ts';
+import { isConnectionLost, overduePolls, usePolled, usePolledFeatures } from './api.ts';
 import { machineChart } from './charts.ts';
 import { Overview } from './overview.tsx';
 
@@ -15,6 +15,7 @@ const CHARTS_INTERVAL_MS = 30_000;
 
 /** Finds, explains and repairs the actors of a system, through its HTTP API. */
 export function Console() {
+  usePolledFeatures();
   const charts = usePolled<MachineCharts>('machines', {}, CHARTS_INTERVAL_MS);
   const counts = usePolled<GroupedCounts>('count', {});
   const groups = counts.data?.groups;
@@ -34,12 +35,15 @@ export function Console() {
   }, [machine, id, first]);
   const problem = isConnectionLost.value
     ? 'Connection lost. Retrying…'
-    : (counts.failure ?? charts.failure)?.message;
+    : overduePolls.value > 0
+      ? 'Waiting for the system. The data may be out of date.'
+      : (counts.failure ?? charts.failure)?.message;
+  const mode = features.value.isReadOnly ? 'read-only' : 'live';
   return (
     <>
       <header>
         <h1>
-          Actors <small>{features.value.isReadOnly ? 'read-only' : 'live'}</small>
+          Actors <small>{problem === undefined ? mode : 'stale'}</small>
         </h1>
         <ViewTabs />
         <nav class="machines" aria-label="Machine">

@@ -3,8 +3,10 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
 import type { JsonDescription } from '../../api/operator.ts';
 import { changeRoute } from '../route.ts';
-import { post } from './api.ts';
+import { post, readOnce } from './api.ts';
+import { payloadOf } from './payload.ts';
 import { activeIds, eventTypesOf } from './states.ts';
+import { ValueTree } from './value-tree.tsx';
 
 const REPAIRS = {
   Retry: 'The actor resumes from its last good state, and processes the failed event again.',
@@ -12,6 +14,14 @@ const REPAIRS = {
   Stop: 'The actor, its state and its history are deleted. This cannot be undone.',
 } as const;
 type Repair = keyof typeof REPAIRS;
+
+const FAILURE_CHANGED = 'The failure has changed since this dialog opened. Cancel, and review the actor.';
+
+interface RepairsProps {
+  readonly actor: JsonDescription;
+  /** The size limit with which `actor` was read. */
+  readonly valueBytesMax: number | undefined;
+}
 
 /** Runs one change at a time, and keeps its outcome for display. */
 function useChange() {
@@ -32,7 +42,7 @@ function useChange() {
   return { run, outcome: <output class={hasFailed ? 'failing' : ''}>{message}</output> };
 }
 
-export function Repairs({ actor }: { readonly actor: JsonDescription }) {
+export function Repairs({ actor, valueBytesMax }: RepairsProps) {
   const [asked, setAsked] = useState<Repair | undefined>(undefined);
   const isOffered = { Retry: actor.status === 'error', Skip: actor.failedEvent !== undefined, Stop: true };
   return (
@@ -49,24 +59,38 @@ export function Repairs({ actor }: { readonly actor: JsonDescription }) {
             {repair}
           </button>
         ))}
-      {asked && <Confirmation repair={asked} actor={actor} onClose={() => setAsked(undefined)} />}
+      {asked && (
+        <Confirmation
+          repair={asked}
+          actor={actor}
+          valueBytesMax={valueBytesMax}
+          onClose={() => setAsked(undefined)}
+        />
+      )}
     </div>
   );
 }
 
 function Confirmation({
   repair,
-  actor: { machine, id },
+  actor,
+  valueBytesMax,
   onClose,
-}: {
+}: RepairsProps & {
   readonly repair: Repair;
-  readonly actor: JsonDescription;
   readonly onClose: () => void;
 }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const { run, outcome } = useChange();
   useLayoutEffect(() => dialog.current!.showModal(), []);
+  const { machine, id } = actor;
+  // Another caller can resume the actor while the dialog is open, and it can then fail on another event.
+  const [skipped] = useState(repair === 'Skip' ? actor.failedEvent : undefined);
+  const hasChanged = ({ failedEvent }: JsonDescription) =>
+    JSON.stringify(failedEvent) !== JSON.stringify(skipped);
   const change = async () => {
+    if (skipped && hasChanged(await readOnce<JsonDescription>('show', { machine, id, valueBytesMax })))
+      throw new Error(FAILURE_CHANGED);
     if (repair === 'Stop') await post('stop', { machine, id });
     else await post('retry', { machine, id, skip: repair === 'Skip' });
     // The user may have closed the dialog and moved on to another actor.
@@ -77,9 +101,10 @@ function Confirmation({
   return (
     <dialog ref={dialog} aria-labelledby="question" onClose={onClose}>
       <h2 id="question">
-        {repair === 'Skip' ? 'Skip the failed event of' : repair} {machine} {id}?
+        {repair === 'Skip' ? `Skip the failed event ${skipped?.type} of` : repair} {machine} {id}?
       </h2>
       <p>{REPAIRS[repair]}</p>
+      {skipped && <ValueTree json={skipped} />}
       {outcome}
       <div class="repairs">
         <button type="button" class="command" onClick={() => dialog.current!.close()}>
@@ -154,14 +179,4 @@ export function SendForm({
       {outcome}
     </form>
   );
-}
-
-function payloadOf(text: string): object {
-  const expected = 'The payload must be a JSON object, such as {"amount": 12}.';
-  if (!/^\s*(\{|$)/.test(text)) throw new Error(expected);
-  try {
-    return JSON.parse(text.trim() || '{}');
-  } catch (cause) {
-    throw new Error(`${expected} ${(cause as Error).message}`, { cause });
-  }
 }
