@@ -1,4 +1,6 @@
+import { types } from 'node:util';
 import type { JournalWrite } from '../storage/journal.ts';
+import { BadOptionError } from '../support/errors.ts';
 import type { Address, Message } from './address.ts';
 
 /**
@@ -64,8 +66,10 @@ export function sendEarly<M extends Message>(to: Address, message: M): Effect {
 /**
  * Returns an effect that writes records to the node's journal, in one transaction with all other writes of
  * the turn.
+ * @throws BadOptionError if a value is neither bytes nor undefined.
  */
 export function persist(...writes: readonly JournalWrite[]): Effect {
+  checkValues(writes);
   return { effect: 'persist', writes };
 }
 
@@ -81,9 +85,23 @@ export function awaitDurable(token: number): Effect {
  * Returns an effect that writes records to the node's store in the background, in a separate transaction that
  * delays no messages. The actor receives a {@link PersistedEvent} with the same token once the records are on
  * disk. Store transactions reach the disk in order.
+ * @throws BadOptionError if a value is neither bytes nor undefined.
  */
 export function persistBehind(token: number, writes: readonly JournalWrite[]): Effect {
+  checkValues(writes);
   return { effect: 'persistBehind', writes, token };
+}
+
+/** A journal would acknowledge any other value without storing it. */
+function checkValues(writes: readonly JournalWrite[]): void {
+  for (const write of writes) {
+    if (!('key' in write) || write.value === undefined || types.isUint8Array(write.value)) continue;
+    throw new BadOptionError(
+      `value of the key ${JSON.stringify(write.key)}`,
+      write.value,
+      'a Uint8Array (use encode(value) from synod/actors), or undefined to delete the record',
+    );
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
-import { RoleFailedError, RoleUnsupportedError } from '../support/errors.ts';
+import { BadOptionError, RoleFailedError, RoleUnsupportedError } from '../support/errors.ts';
+import { isObject } from '../support/realms.ts';
 import { type Address, addressOf } from './address.ts';
 import type { Effect } from './effects.ts';
 import { ActorReports } from './inspection/actor-reports.ts';
@@ -69,8 +70,13 @@ export class NodeActors {
   /**
    * Creates the program's initial actors without starting them.
    * @throws RoleUnsupportedError if a role uses a feature of XState that a node cannot run.
+   * @throws BadOptionError if the program lacks `roles` or `start`.
    */
   load(program: Program): void {
+    if (!isObject(program?.roles))
+      throw new BadOptionError('program().roles', program?.roles, 'an object with a machine for each role');
+    if (!Array.isArray(program.start as unknown))
+      throw new BadOptionError('program().start', program.start, 'an array of { role, input }');
     for (const [role, machine] of Object.entries(program.roles))
       if (machine !== undefined) checkRole(role, machine);
     this.#program = program;

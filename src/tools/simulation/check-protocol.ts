@@ -1,7 +1,9 @@
+import { BadOptionError } from '../../../actors/support/errors.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { checkOption, checkOptions, optionsOf, whole } from '../../../actors/support/options.ts';
 import { MODULE } from '../../cluster/programs/start-program.ts';
 import { DRAWN_RULES, experiment } from './experiment.ts';
+import { isDefinedProtocol } from './own-protocol/define-protocol.ts';
 import { loadProtocol } from './protocols/index.ts';
 import { inspectCommandFor } from './swarm/commands.ts';
 import { failureOf } from './swarm/examine.ts';
@@ -29,6 +31,7 @@ const CHECK_OPTIONS = optionsOf<CheckProtocolOptions>({
  * @param module The URL or path of a module that exports `protocol`.
  * @throws Violation for the first seed that fails. Its message has a command that opens the run in the
  * inspector, and its `cause` is the original error.
+ * @throws BadOptionError if the protocol has a `model`, but its workload never calls `invoke`.
  * @example
  * ```ts
  * it('survives faults', () => checkProtocol(new URL('./protocol.ts', import.meta.url), { seeds: 50 }));
@@ -41,9 +44,11 @@ export async function checkProtocol(module: URL | string, options: CheckProtocol
   const url = moduleUrlOf(module);
   const protocol = await loadProtocol(url);
   const size = nodes === undefined ? {} : { nodes };
+  let calls = 0;
   for (let seed = seedFrom; seed < seedFrom + seeds; seed++) {
     try {
-      await experiment({ protocol, seed, ...size });
+      const { counts } = await experiment({ protocol, seed, ...size });
+      calls += counts.calls ?? 0;
     } catch (cause) {
       const { invariant, message } = failureOf(cause, []);
       const detail = cause instanceof Violation ? message.slice(`${invariant}: `.length) : message;
@@ -53,4 +58,11 @@ export async function checkProtocol(module: URL | string, options: CheckProtocol
       });
     }
   }
+  const model = isDefinedProtocol(protocol) ? protocol.definition.model : undefined;
+  if (model !== undefined && calls === 0)
+    throw new BadOptionError(
+      'model',
+      model,
+      'no model unless the workload records its operations with invoke',
+    );
 }

@@ -1,14 +1,32 @@
 import { expect } from 'chai';
 import type { Message } from '../../../actors/core/address.ts';
-import { send, sendEarly, spawn, stop } from '../../../actors/core/effects.ts';
+import { persist, persistBehind, send, sendEarly, spawn, stop } from '../../../actors/core/effects.ts';
 import type { InspectionEvent } from '../../../actors/core/inspection/inspection.ts';
+import { NodeActors } from '../../../actors/core/node-actors.ts';
 import { RoleFailedError } from '../../../actors/support/errors.ts';
 import { puppetNode, record } from './puppet-node.ts';
 
 const types = (messages: readonly Message[]) => messages.map(({ type }) => type);
 
 describe('NodeActors', () => {
+  it('names the property that a program lacks', () => {
+    const actors = new NodeActors('n', {} as never, {} as never);
+    for (const [name, program] of Object.entries({ start: { roles: {} }, roles: { start: [] } }))
+      expect(() => actors.load(program as never))
+        .to.throw(`program().${name}: expected`)
+        .with.property('code', 'SYNOD_BAD_OPTION');
+  });
+
   describe('role failures', () => {
+    it('rejects a record whose value is not bytes', () => {
+      for (const value of [{ x: 1 }, 'hello', 7, null]) {
+        const write = { key: ['log', 1], value: value as never };
+        expect(() => persist(write)).to.throw(/\["log",1\].*encode/);
+        expect(() => persistBehind(1, [write])).to.throw(/\["log",1\].*encode/);
+      }
+      expect(() => persist({ key: ['log', 1], value: undefined }, { clear: ['log'] })).not.to.throw();
+    });
+
     it('fails the node with an error that names the actor and its state when a role throws', () => {
       const { receive, runTurns, failures } = puppetNode();
       receive({ type: 'wait' });

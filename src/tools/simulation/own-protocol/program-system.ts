@@ -23,7 +23,7 @@ export class ProgramSystem implements System {
   readonly cluster: ProgramCluster;
   readonly nodes: readonly string[];
   readonly violations = new ViolationRecorder();
-  readonly counts = { operations: 0 };
+  readonly counts = { operations: 0, calls: 0 };
   readonly #definition: ProtocolDefinition;
   readonly #instrumented: ReturnType<typeof instrumentedProgram> | undefined;
   readonly #recorder = new HistoryRecorder();
@@ -136,6 +136,7 @@ export class ProgramSystem implements System {
   #invoke(call: Omit<Call, 'process'>): EndCall {
     if (this.#definition.model === undefined)
       throw new BadOptionError('model', undefined, "'register' or 'kv' if the workload calls invoke,");
+    this.counts.calls += 1;
     const process = this.#idleProcesses.pop() ?? this.#processes++;
     const end = this.#recorder.invoke({ ...call, process });
     return (outcome, ending) => {

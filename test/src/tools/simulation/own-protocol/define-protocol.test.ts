@@ -120,6 +120,13 @@ describe('defineProtocol', () => {
 });
 
 describe('checkProtocol', () => {
+  it('rejects a model for which no operation was recorded', async () => {
+    const module = moduleBeside('./unrecorded-register', import.meta.url);
+    const error = await errorOf(checkProtocol(module, { seeds: 1 }));
+    expect(error).to.include({ code: 'SYNOD_BAD_OPTION' });
+    expect(error.message).to.match(/^model: .*invoke/);
+  });
+
   it('rejects with the violation and a command for the failing seed', async () => {
     const module = moduleBeside('./forgetful-register', import.meta.url);
     const error = await errorOf(checkProtocol(module, { seedFrom: 4 }));
