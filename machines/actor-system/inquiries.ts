@@ -4,7 +4,7 @@ import type { Measurement } from './measurements.ts';
 import type { ActorKey, Revision } from './operations.ts';
 import type { GroupCount, Summary, SummaryFilter } from './summary.ts';
 
-// An inquiry is a question to a shard that changes nothing, loads no actor and waits in no mailbox.
+// An inquiry is a request to a shard that changes nothing, loads no actor and waits in no mailbox.
 
 /** The position at which a listing continues. Each kind names an order, which a listing keeps to its end. */
 export type ListCursor =

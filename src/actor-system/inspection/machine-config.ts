@@ -167,7 +167,7 @@ function withStates({ states, initial }: ChartState, config: Config, entries: re
 
 /** Returns the config of a state without its child states. */
 function ownConfigOf(state: ChartState, plainIds: ReadonlySet<string>): Config {
-  const { id, type, entry, exit, invoke, transitions, description } = state;
+  const { id, type, entry, exit, invoke, transitions, description, history, defaultTarget } = state;
   const of = (trigger: ChartTransition['trigger']) => transitions.filter((one) => one.trigger === trigger);
   const [always, after, on] = [of('always'), of('after'), [...of('event'), ...of('done'), ...of('error')]];
   const targetOf = (to: string) => `#${plainIds.has(to) ? to : to.replace(/[.\\]/g, '\\$&')}`;
@@ -185,6 +185,8 @@ function ownConfigOf(state: ChartState, plainIds: ReadonlySet<string>): Config {
   return {
     id,
     ...(type === 'atomic' || type === 'compound' ? {} : { type }),
+    ...(history === 'deep' && { history }),
+    ...(defaultTarget !== undefined && { target: defaultTarget.map(targetOf) }),
     ...(description !== undefined && { description }),
     ...(entry.length > 0 && { entry }),
     ...(exit.length > 0 && { exit }),

@@ -63,7 +63,7 @@ for (const storage of ['in memory', 'on disk'] as const) {
     it('lists all of 2,500 actors', async () => {
       await using system = await open();
       const ids = Array.from({ length: 2500 }, (_, number) => `actor ${number}`);
-      await Promise.all(ids.map((id) => system.start('counter', { id })));
+      await Promise.all(ids.map((id) => system.start('counter', { id, timeoutMs: 120_000 })));
       const listed: string[] = [];
       for await (const { machine, id } of system.list()) if (machine === 'counter') listed.push(id);
       expect(listed.sort()).to.deep.equal(ids.sort());
