@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import type { JournalWrite } from '../storage/journal.ts';
 import { BadOptionError } from '../support/errors.ts';
+import { describeValue } from '../support/wording.ts';
 import type { Address, Message } from './address.ts';
 
 /**
@@ -94,10 +95,13 @@ export function persistBehind(token: number, writes: readonly JournalWrite[]): E
 
 /** A journal would acknowledge any other value without storing it. */
 function checkValues(writes: readonly JournalWrite[]): void {
-  for (const write of writes) {
+  if (!Array.isArray(writes)) throw new BadOptionError('writes', writes, 'an array of { key, value }');
+  for (const write of writes as readonly JournalWrite[]) {
+    if (typeof write !== 'object' || write === null)
+      throw new BadOptionError('write', write, '{ key, value }');
     if (!('key' in write) || write.value === undefined || types.isUint8Array(write.value)) continue;
     throw new BadOptionError(
-      `value of the key ${JSON.stringify(write.key)}`,
+      `value of the key ${describeValue(write.key)}`,
       write.value,
       'a Uint8Array (use encode(value) from synod/actors), or undefined to delete the record',
     );
