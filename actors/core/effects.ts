@@ -101,7 +101,7 @@ function checkValues(writes: readonly JournalWrite[]): void {
       throw new BadOptionError('write', write, '{ key, value }');
     if (!('key' in write) || write.value === undefined || types.isUint8Array(write.value)) continue;
     throw new BadOptionError(
-      `value of the key ${describeValue(write.key)}`,
+      `value of the key [${[write.key].flat().map(describeValue)}]`,
       write.value,
       'a Uint8Array (use encode(value) from synod/actors), or undefined to delete the record',
     );
