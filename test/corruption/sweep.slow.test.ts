@@ -99,8 +99,8 @@ describe('corruption of one sector in a data folder', function () {
 
   for (const { subject, sectorBytes, samples } of SWEEPS) {
     for (const isKilled of [false, true]) {
-      // A case with actors starts threads, so CI runs each of these subjects with one kind of shutdown.
-      const isInCi = !subject.endsWith('actors') || isKilled === (subject === 'single-node actors');
+      // A case with actors starts threads, so CI runs only one of these cases.
+      const isInCi = !subject.endsWith('actors') || (isKilled && subject === 'single-node actors');
       itWhere(isInCi)(
         `yields correct data or a corruption error for ${subject} after a ${isKilled ? 'kill' : 'clean close'}`,
         async () => {

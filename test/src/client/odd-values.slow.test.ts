@@ -8,9 +8,11 @@ import { LARGE, NOT_PLAIN, oddValues, PLAIN, type Recipe, valueBy } from './prog
 
 const SEEDS = Array.from({ length: isLong ? 500 : 10 }, (_, seed) => seed + 1);
 const BOMB = 'a list that doubles at each level';
-const RECIPES: readonly Recipe[] = [...Object.keys({ ...PLAIN, ...NOT_PLAIN, ...LARGE }), ...SEEDS].filter(
-  (recipe) => recipe !== BOMB,
-);
+/** Large values take most of the time, so only long runs send them through every route. */
+const RECIPES: readonly Recipe[] = [
+  ...Object.keys({ ...PLAIN, ...NOT_PLAIN, ...(isLong && LARGE) }),
+  ...SEEDS,
+].filter((recipe) => recipe !== BOMB);
 /** A timeout would fail the test, so allow enough time for a loaded machine. */
 const LONG_TIMEOUT = { timeoutMs: 60_000 };
 const REJECTIONS = /^SYNOD_(BAD_OPERATION|(OPERATION|QUERY)_FAILED|(OPERATION|RESULT|VALUE)_TOO_LARGE)$/;

@@ -13,7 +13,7 @@ describe('synod bench', () => {
   });
   afterEach(() => workplace[Symbol.dispose]());
 
-  it('prints one JSON line per result row with --json', async () => {
+  itInLongRuns('prints one JSON line per result row with --json', async () => {
     const { status, stdout, stderr } = await workplace.run([
       'bench',
       '--json',
@@ -44,7 +44,7 @@ describe('synod bench', () => {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
-  it('compares Synod with etcd using one process per node, and plots both', async function () {
+  itInLongRuns('compares Synod with etcd using one process per node, and plots both', async function () {
     if (!hasEtcd()) {
       process.stderr.write('skipped: etcd is not installed (`apt-get install etcd-server` on Debian)\n');
       this.skip();
