@@ -10,6 +10,11 @@ import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/create-transac
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
+import {
+  COMPARED_WORKLOADS,
+  type ComparedWorkload,
+  compareActors,
+} from '../../tools/bench/actors/comparison.ts';
 import { benchActors, RATED_ACTORS, type RatedActors } from '../../tools/bench/actors-bench.ts';
 import {
   BENCH_OPERATIONS,
@@ -45,14 +50,18 @@ const COMMANDS_MAX = 1_000_000;
 const ACTORS_MAX = 100_000_000;
 const KEYS_MAX = 100_000_000;
 const IN_FLIGHT = [1, 16, 64, 256, 1024];
-const ACTORS_IN_FLIGHT = [1, 1024];
+const WORKLOADS_IN_FLIGHT = [1, 256];
+const SENDS_IN_FLIGHT = [1, 1024];
+const SECONDS = 5;
+/** With this duration, the default run for actors takes about a minute. */
+const WORKLOAD_SECONDS = 1;
 const VALUE_BYTES_MAX = 256 * 1024;
 
 const BENCH_PROTOCOLS = [...PROTOCOL_NAMES, '2pc', 'eventual', 'actors'] as const;
 type BenchProtocol = (typeof BENCH_PROTOCOLS)[number];
 /** An operation that can be measured for a log replication protocol. */
 type LogOperation = BenchOperation | 'simulation';
-type ActorOperation = RatedActors | 'many';
+type ActorOperation = ComparedWorkload | RatedActors | 'many';
 type AnyOperation = LogOperation | EventualOperation | ActorOperation;
 
 interface BenchArguments {
@@ -69,7 +78,7 @@ interface BenchArguments {
   readonly inFlight?: readonly number[];
   readonly keys: number;
   readonly actors: number;
-  readonly seconds: number;
+  readonly seconds?: number;
   readonly rounds: number;
   readonly data?: string;
   readonly plot?: string;
@@ -77,7 +86,7 @@ interface BenchArguments {
 }
 
 const LOG_OPERATIONS: readonly LogOperation[] = [...BENCH_OPERATIONS, 'simulation'];
-const ACTOR_OPERATIONS: readonly ActorOperation[] = [...RATED_ACTORS, 'many'];
+const ACTOR_OPERATIONS: readonly ActorOperation[] = [...COMPARED_WORKLOADS, ...RATED_ACTORS, 'many'];
 const ALL_OPERATIONS: readonly AnyOperation[] = [...LOG_OPERATIONS, 'workload', ...ACTOR_OPERATIONS];
 /** These operations are measured only if `--operations` names them. */
 const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
@@ -86,6 +95,7 @@ const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   'failover',
   'restart',
   'simulation',
+  ...RATED_ACTORS,
   'many',
 ];
 const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {
@@ -102,7 +112,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
   return new Command('bench')
     .description(
       'Measure durable writes and reads in a closed loop (16-byte keys, 100-byte values), and their cost in messages and ' +
-        'journal flushes. Also measures `synod generate` workloads for the eventual store, and event throughput for actors.',
+        'journal flushes. Also measures `synod generate` workloads for the eventual store, and durable and replicated actors beside XState + SQLite.',
     )
     .option(
       '--protocol <list>',
@@ -139,7 +149,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     )
     .option(
       '--in-flight <list>',
-      `numbers of concurrent operations (default: ${IN_FLIGHT.join(',')}; actors: ${ACTORS_IN_FLIGHT.join(',')})`,
+      `numbers of concurrent operations (default: ${IN_FLIGHT.join(',')}; actors: ${WORKLOADS_IN_FLIGHT.join(',')})`,
       numberList('--in-flight', IN_FLIGHT_MAX),
     )
     .option('--keys <number>', 'number of keys', positiveInteger('--keys', KEYS_MAX), KEY_COUNT)
@@ -149,7 +159,11 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
       positiveInteger('--actors', ACTORS_MAX),
       1_000_000,
     )
-    .option('--seconds <number>', 'duration of each round', positiveInteger('--seconds', SECONDS_MAX), 5)
+    .option(
+      '--seconds <number>',
+      `duration of each round (default: ${SECONDS}; actor workloads: ${WORKLOAD_SECONDS})`,
+      positiveInteger('--seconds', SECONDS_MAX),
+    )
     .option(
       '--rounds <number>',
       'number of rounds; the median is reported',
@@ -198,6 +212,8 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   await using folder = await temporaryFolder(disk);
   using bar = progressBar();
   const rows: AnyRow[] = [];
+  const notes: string[] = [];
+  const note = (line: string) => void notes.push(line);
   const systems = options.protocol.flatMap((protocol): MeasuredKind[] =>
     protocol === '2pc'
       ? (options.coordinator ?? ['single' as const]).map((coordinator) => ({ protocol, coordinator }))
@@ -208,13 +224,14 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
       bar.update(`${nameOf(system)}: ${what}`, (index + done) / systems.length);
     const dataDir = join(folder.path, String(index));
     makeFolder(dataDir);
-    for await (const row of rowsOf(system, options, { dataDir, signal, progress })) {
+    for await (const row of rowsOf(system, options, { dataDir, signal, progress, note })) {
       if (options.json) process.stdout.write(`${JSON.stringify(row)}\n`);
       rows.push(row);
     }
   }
   bar[Symbol.dispose]();
   if (!options.json) process.stdout.write(drawRows(rows));
+  for (const line of notes) process.stderr.write(`${line}\n`);
   if (options.plot !== undefined) writeFileSync(options.plot, drawPlot(rows.filter(isRate)));
   return EXIT_OK;
 }
@@ -245,6 +262,8 @@ interface MeasuredKind {
   readonly coordinator?: CoordinatorKind;
 }
 
+type Dependencies = Pick<Parameters<typeof compareActors>[0], 'dataDir' | 'signal' | 'progress' | 'note'>;
+
 function rowsOf(
   { protocol, coordinator }: MeasuredKind,
   {
@@ -257,12 +276,15 @@ function rowsOf(
     valueBytes,
     ...options
   }: BenchArguments,
-  dependencies: Pick<Parameters<typeof bench>[0], 'dataDir' | 'signal' | 'progress'>,
+  dependencies: Dependencies,
 ): AsyncGenerator<AnyRow> {
-  const inFlight = options.inFlight ?? (protocol === 'actors' ? ACTORS_IN_FLIGHT : IN_FLIGHT);
-  const all = { ...options, ...dependencies, inFlight };
   if (protocol === 'actors')
-    return rowsOfActors(operationsOf(protocol, operations), { ...all, threads: nodes ?? 1 });
+    return rowsOfActors(operationsOf(protocol, operations), {
+      ...options,
+      ...dependencies,
+      threads: nodes ?? 1,
+    });
+  const all = { inFlight: IN_FLIGHT, seconds: SECONDS, ...options, ...dependencies };
   if (protocol !== 'eventual') {
     const plan = {
       ...all,
@@ -291,11 +313,17 @@ function rowsOf(
 
 async function* rowsOfActors(
   operations: readonly ActorOperation[],
-  plan: Omit<Parameters<typeof benchActors>[0], 'operations'> & Parameters<typeof benchManyActors>[0],
+  plan: Pick<BenchArguments, 'inFlight' | 'seconds' | 'rounds' | 'actors'> &
+    Dependencies & { readonly threads: number },
 ): AsyncGenerator<AnyRow> {
-  const rated = operations.filter((operation) => operation !== 'many');
-  if (rated.length > 0) yield* benchActors({ ...plan, operations: rated });
-  if (rated.length < operations.length) yield* benchManyActors(plan);
+  const among = <Name extends ActorOperation>(names: readonly Name[]) =>
+    operations.filter((operation): operation is Name => names.some((name) => name === operation));
+  const [compared, rated] = [among(COMPARED_WORKLOADS), among(RATED_ACTORS)];
+  const workloadPlan = { inFlight: WORKLOADS_IN_FLIGHT, seconds: WORKLOAD_SECONDS, ...plan };
+  if (compared.length > 0) yield* compareActors({ ...workloadPlan, operations: compared });
+  if (rated.length > 0)
+    yield* benchActors({ inFlight: SENDS_IN_FLIGHT, seconds: SECONDS, ...plan, operations: rated });
+  if (operations.includes('many')) yield* benchManyActors(plan);
 }
 
 async function* rowsWithSimulation(

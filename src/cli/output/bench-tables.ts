@@ -1,11 +1,12 @@
 import Table from 'cli-table3';
+import type { ComparisonRow } from '../../tools/bench/actors/comparison.ts';
 import type { ActorRow } from '../../tools/bench/actors-bench.ts';
 import type { BenchRow } from '../../tools/bench/bench.ts';
 import type { EventualBenchRow, WorkloadRow } from '../../tools/bench/eventual-bench.ts';
 import type { ManyActorsRow } from '../../tools/bench/many-actors.ts';
 import type { SimulationRow } from '../../tools/bench/simulation-bench.ts';
 
-export type AnyRow = BenchRow | EventualBenchRow | SimulationRow | ActorRow | ManyActorsRow;
+export type AnyRow = BenchRow | EventualBenchRow | SimulationRow | ComparisonRow | ActorRow | ManyActorsRow;
 
 /** Returns the display name of a measured system. */
 export function nameOf({
@@ -88,8 +89,11 @@ export function drawRows(rows: readonly AnyRow[]): string {
     colAligns: ['right', 'right', 'right', 'right', 'right', 'right'],
     style,
   });
+  const compared: ComparisonRow[] = [];
   for (const row of rows) {
-    if (row.operation === 'many') {
+    if ('system' in row) {
+      compared.push(row);
+    } else if (row.operation === 'many') {
       const { actors: count, startedPerSecond, startingMb, openedS, perSecond, activeMb } = row;
       const [all, started, sent] = [count, startedPerSecond, perSecond].map((n) => n.toLocaleString('en-US'));
       manyActors.push([all, started, startingMb, openedS.toFixed(1), sent, activeMb]);
@@ -131,10 +135,53 @@ export function drawRows(rows: readonly AnyRow[]): string {
       ]);
     }
   }
-  return [rates, failovers, restarts, workloads, simulations, actors, manyActors, queries]
+  return [
+    comparisonTable(compared),
+    rates,
+    failovers,
+    restarts,
+    workloads,
+    simulations,
+    actors,
+    manyActors,
+    queries,
+  ]
     .filter((table) => table.length > 0)
     .map((table) => `${table.toString()}\n`)
     .join('');
+}
+
+const SYSTEM_NAMES: Readonly<Record<ComparisonRow['system'], string>> = {
+  sqlite: 'XState + SQLite',
+  durable: 'durable',
+  replicated: 'replicated',
+  'key-value': 'key-value write',
+};
+
+/** Returns the table of the actor workloads, without the columns that no row fills. */
+function comparisonTable(rows: readonly ComparisonRow[]): Table.Table {
+  const startsGroup = (row: ComparisonRow, index: number) =>
+    row.operation !== rows[index - 1]?.operation || row.inFlight !== rows[index - 1]?.inFlight;
+  const cells: Record<string, (row: ComparisonRow, index: number) => string | undefined> = {
+    workload: (row, index) => (startsGroup(row, index) ? row.operation : undefined),
+    'in\nflight': (row, index) => (startsGroup(row, index) ? String(row.inFlight) : undefined),
+    system: (row) => SYSTEM_NAMES[row.system],
+    'per\nsecond': (row) => row.perSecond.toLocaleString('en-US'),
+    'p50\nms': (row) => row.p50Ms.toFixed(2),
+    'p99\nms': (row) => row.p99Ms.toFixed(2),
+    flushes: (row) => (row.inFlight === 1 ? row.flushes.toFixed(2) : undefined),
+    'rate /\nSQLite': (row) => row.baselineRatio?.toFixed(2),
+    'rate /\ndurable': (row) => row.durableRatio?.toFixed(2),
+    'p50 /\nwrite': (row) => row.writeLatencyRatio?.toFixed(2),
+  };
+  const columns = Object.entries(cells).filter(([, cell]) => rows.some(cell));
+  const table = new Table({
+    head: columns.map(([head]) => head),
+    colAligns: columns.map(([head]) => (head === 'workload' || head === 'system' ? 'left' : 'right')),
+    style: { head: [], border: [], compact: true },
+  });
+  table.push(...rows.map((row, index) => columns.map(([, cell]) => cell(row, index) ?? '')));
+  return table;
 }
 
 function cellsOf(row: WorkloadRow): (string | number)[] {

@@ -1,0 +1,85 @@
+import { type AnyEventObject, assign, fromPromise, setup } from 'xstate';
+import type { Statechart } from '../../../../machines/shared/statechart.ts';
+
+type Increment = { type: 'increment' };
+type Count = { count: number };
+type Line = { sku: string; quantity: number; note: string };
+type Cart = Count & { lines: readonly Line[] };
+
+/** With these sizes, a line has 100 bytes as JSON, and the context has 100 kB. */
+const LINES = 1000;
+const NOTE_LENGTH = 59;
+const BLOCK_MS = 5;
+
+export const WORKFLOW_STEPS = 3;
+
+export const counter: Statechart<Count, Increment> = setup({
+  types: { context: {} as Count, events: {} as Increment },
+}).createMachine({
+  context: { count: 0 },
+  on: { increment: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
+});
+
+/** A counter with a context of 100 kB. Each event also changes one of its lines. */
+export const cart: Statechart<Cart, Increment> = setup({
+  types: { context: {} as Cart, events: {} as Increment },
+}).createMachine({
+  context: () => ({ count: 0, lines: Array.from({ length: LINES }, (_, index) => lineOf(index)) }),
+  on: {
+    increment: {
+      actions: assign(({ context }) => {
+        const lines = [...context.lines];
+        const line = lines[context.count % LINES]!;
+        lines[context.count % LINES] = { ...line, quantity: line.quantity + 1 };
+        return { count: context.count + 1, lines };
+      }),
+    },
+  },
+});
+
+function lineOf(index: number): Line {
+  const sku = `s-${String(index).padStart(5, '0')}`;
+  return { sku, quantity: 1, note: sku.padEnd(NOTE_LENGTH, ' deliver by noon') };
+}
+
+/** Nothing notifies this cell, so each wait lasts until its timeout. */
+const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+
+/** A counter whose action blocks its thread without using the processor, as a synchronous driver does. */
+export const blocker: Statechart<Count, Increment> = setup({
+  types: { context: {} as Count, events: {} as Increment },
+}).createMachine({
+  context: { count: 0 },
+  on: {
+    increment: {
+      actions: [
+        () => void Atomics.wait(NEVER_NOTIFIED, 0, 0, BLOCK_MS),
+        assign({ count: ({ context }) => context.count + 1 }),
+      ],
+    },
+  },
+});
+
+const workflowSetup = setup({
+  types: { context: {} as Count, input: {} as number, output: {} as number },
+  actors: { step: fromPromise<number, number>(async ({ input }) => input + 1) },
+  actions: { keep: assign({ count: ({ event }) => event.output }) },
+});
+
+function stepBefore(target: string) {
+  const input = ({ context }: { context: Count }) => context.count;
+  return { invoke: { src: 'step', input, onDone: { target, actions: 'keep' } } } as const;
+}
+
+/** Invokes three promises in sequence, each of which adds 1 to the input. */
+export const workflow: Statechart<Count, AnyEventObject, number, number> = workflowSetup.createMachine({
+  context: ({ input }) => ({ count: input }),
+  initial: 'reserving',
+  states: {
+    reserving: stepBefore('charging'),
+    charging: stepBefore('shipping'),
+    shipping: stepBefore('shipped'),
+    shipped: { type: 'final' },
+  },
+  output: ({ context }) => context.count,
+});
