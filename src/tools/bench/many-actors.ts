@@ -46,6 +46,7 @@ export async function* benchManyActors(options: ManyActorsOptions): AsyncGenerat
     createActorSystem<Machines>({
       machines: benchMachines(),
       threads,
+      history: false,
       dataDir: join(dataDir, 'many'),
       onActorFailed: () => {},
     });

@@ -4,9 +4,10 @@ import { type AnyActorRef, createActor, fromPromise, toPromise } from 'xstate';
 import { type Deferred, deferred } from '../../../../actors/platform/worker-threads.ts';
 import { isError } from '../../../../actors/support/realms.ts';
 import type { Runtime } from './runtime.ts';
-import * as machines from './workload-machines.ts';
+import { blocker, cart, counter, workflow } from './workload-machines.ts';
 
 const PACKAGE = 'better-sqlite3';
+const COUNTERS = { counter, cart, blocker };
 
 /** The part of a better-sqlite3 database that the baseline uses. */
 interface Database {
@@ -47,10 +48,10 @@ function baselineOn(table: SnapshotTable): Runtime {
     await table.save(self._parent!);
     return input + 1;
   });
-  const workflow = machines.workflow.provide({ actors: { step } });
+  const savingWorkflow = workflow.provide({ actors: { step } });
   return {
     async startCounter(machine, id) {
-      const actor = createActor(machines[machine as 'counter'], { id: `${machine}/${id}` }).start();
+      const actor = createActor(COUNTERS[machine as 'counter'], { id: `${machine}/${id}` }).start();
       await table.save(actor);
       return async () => {
         actor.send({ type: 'increment' });
@@ -60,7 +61,7 @@ function baselineOn(table: SnapshotTable): Runtime {
       };
     },
     async runWorkflow(id, input) {
-      const actor = createActor(workflow, { id: `workflow/${id}`, input });
+      const actor = createActor(savingWorkflow, { id: `workflow/${id}`, input });
       const output = await toPromise(actor.start());
       await table.save(actor);
       return output;

@@ -62,7 +62,7 @@ export async function measureInTurns(subjects: readonly Subject[], options: Turn
 
 /**
  * A turn lasts from its first call to its last response. A fixed window would miscount a system that
- * completes hundreds of slow operations at once.
+ * completes hundreds of slow operations together.
  */
 async function measureTurn(subject: Subject, { seconds, signal }: TurnOptions): Promise<Figures> {
   await untilQuiet(signal);
