@@ -44,6 +44,12 @@ const COMMANDS: Readonly<
   export: async () => (await import('./commands/export-command.ts')).exportCommand,
 };
 
+/** Returns the commands to load. Help and the suggestions for a mistyped command need all of them. */
+function commandsFor(firstArgument: string): string[] {
+  if (firstArgument === '--version' || firstArgument === '-V') return [];
+  return Object.hasOwn(COMMANDS, firstArgument) ? [firstArgument] : Object.keys(COMMANDS);
+}
+
 function statusOf(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_OK : EXIT_BAD_INPUT;
   process.stderr.write(`${messageOf(error)}\n`);
@@ -90,8 +96,8 @@ const program = new Command('synod')
   .exitOverride()
   .showHelpAfterError('(run synod --help or synod COMMAND --help for usage)');
 const [requested = ''] = process.argv.slice(2);
-for (const load of Object.hasOwn(COMMANDS, requested) ? [COMMANDS[requested]!] : Object.values(COMMANDS)) {
-  const command = await load();
+for (const name of commandsFor(requested)) {
+  const command = await COMMANDS[name]!();
   program.addCommand(command(setExitStatus).copyInheritedSettings(program));
 }
 program.parseAsync().then(
