@@ -23,7 +23,9 @@ export async function startWithin<Started extends Startable>(
   });
   signal?.addEventListener('abort', giveUp, { once: true });
   try {
-    await cluster.start();
+    const starting = cluster.start();
+    if (signal?.aborted) giveUp();
+    await starting;
   } catch (error) {
     await cluster[Symbol.asyncDispose]();
     throw hasTimedOut ? noQuorumToConnect(timeoutMs, reasonOfDelay()?.message) : error;
