@@ -54,7 +54,7 @@ export type {
 export type { ActorReference } from './actor-system/actor-reference.ts';
 export type { ActorSystem } from './actor-system/actor-system.ts';
 export type { ActorBackup, BackUpOptions, Backups } from './actor-system/backup/back-up.ts';
-export { type ConnectActorSystemOptions, connectActorSystem } from './actor-system/connect-actor-system.ts';
+export type { ConnectActorSystemOptions } from './actor-system/connect-actor-system.ts';
 export {
   type CreateActorSystemOptions,
   type CreateReplicatedActorSystemOptions,
@@ -101,11 +101,11 @@ export type {
 } from './client/transactions/transaction.ts';
 export type { TransactionClient } from './client/transactions/transaction-client.ts';
 export type { BackupDescription } from './cluster/backup/backup-file.ts';
-export { type RestoredBackup, type RestoreOptions, restoreBackup } from './cluster/backup/restore-backup.ts';
+export type { RestoredBackup, RestoreOptions } from './cluster/backup/restore-backup.ts';
 export type { Cluster } from './cluster/cluster.ts';
 export type { ChangeStatus, ClusterStatus, NodeStatus } from './cluster/cluster-status.ts';
-export { type ConnectClusterOptions, connectCluster } from './cluster/connect-cluster.ts';
-export { type CreateClusterOptions, createCluster } from './cluster/create-cluster.ts';
+export type { ConnectClusterOptions } from './cluster/connect-cluster.ts';
+export type { CreateClusterOptions } from './cluster/create-cluster.ts';
 export type { CreateEventualClusterOptions } from './cluster/eventual/create-eventual-cluster.ts';
 export type {
   EventualClientOptions,
@@ -113,7 +113,7 @@ export type {
   EventualClusterStatus,
   EventualNodeStatus,
 } from './cluster/eventual/eventual-cluster.ts';
-export { type JoinClusterOptions, joinCluster } from './cluster/join-cluster.ts';
+export type { JoinClusterOptions } from './cluster/join-cluster.ts';
 export type { LinkEndpoint, LinkOptions } from './cluster/link-controls.ts';
 export { type NatsOptions, nats } from './cluster/network/nats.ts';
 export type { NetworkOptions } from './cluster/network/network-options.ts';
@@ -136,3 +136,4 @@ export type {
   TransactionNodeStatus,
 } from './cluster/transactions/transaction-status.ts';
 export * from './errors.ts';
+export { connectActorSystem, connectCluster, createCluster, joinCluster, restoreBackup } from './on-demand.ts';

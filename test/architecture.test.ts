@@ -34,6 +34,7 @@ const LAYERS = [
   'src/cluster/',
   'src/applications/',
   'src/actor-system/',
+  'src/on-demand.ts',
   'src/index.ts',
   'src/tools/testing/',
   'src/tools/checks/',

@@ -8,9 +8,11 @@ import {
   callback,
   checkOptions,
   optionsOf,
+  type Rule,
   required,
   whole,
 } from '../../actors/support/options.ts';
+import { shallowCopyOf } from '../../actors/support/shallow-copy.ts';
 import { actorSystemProgram } from '../../machines/actor-system/program.ts';
 import { packConfig } from '../../machines/actor-system/provide/config.ts';
 import type { ConfigOf } from '../../machines/actor-system/provide/types.ts';
@@ -24,12 +26,7 @@ import { loadMachines, type MachinesModule, URL_RULE } from './machines-module.t
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
 import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
-import {
-  REPLICATE_RULE,
-  type ReplicateMemberOptions,
-  type ReplicateOptions,
-  startReplicated,
-} from './start-replicated.ts';
+import type { ReplicateMemberOptions, ReplicateOptions } from './start-replicated.ts';
 
 /** Options for {@link createActorSystem}. */
 export interface CreateActorSystemOptions<Config = never>
@@ -66,7 +63,10 @@ export interface CreateReplicatedActorSystemOptions<Config = never> extends Crea
   readonly replicate: ReplicateOptions | ReplicateMemberOptions;
 }
 
-const OPTIONS = required(
+/** Only a system with `replicate` loads the replication protocols. */
+const loadReplication = () => import('./start-replicated.ts');
+
+const optionsRule = (replicate: Rule): Rule => required(
   optionsOf<CreateActorSystemOptions & Partial<CreateReplicatedActorSystemOptions>>({
     ...GROUP_RULES,
     onActorFailed: callback,
@@ -82,7 +82,7 @@ const OPTIONS = required(
     listenMetrics: LISTEN_METRICS,
     threads: whole(1),
     ...ACTOR_RULES,
-    replicate: REPLICATE_RULE,
+    replicate,
   }),
 );
 
@@ -119,8 +119,10 @@ export async function createActorSystem<Module>(
   given: CreateActorSystemOptions<unknown> & Partial<CreateReplicatedActorSystemOptions<unknown>>,
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   assertNotOnNodeThread();
-  checkOptions(OPTIONS, given);
-  const { inspect, ...options } = given;
+  const copy = shallowCopyOf(given);
+  const replicateRule = copy?.replicate === undefined ? anything : (await loadReplication()).REPLICATE_RULE;
+  checkOptions(optionsRule(replicateRule), copy);
+  const { inspect, ...options } = copy;
   const module = await loadMachines(options.machines);
   const receiver = new InspectionReceiver(options.onWarning);
   if (inspect !== undefined) {
@@ -140,7 +142,7 @@ export async function createActorSystem<Module>(
   }
 }
 
-function startSystem<Module>(
+async function startSystem<Module>(
   given: CreateActorSystemOptions<unknown> & Partial<CreateReplicatedActorSystemOptions<unknown>>,
   { url, machines, codecs, provide }: MachinesModule,
   { channel: inspection }: InspectionReceiver,
@@ -159,6 +161,7 @@ function startSystem<Module>(
   const hosted = { ...options, ...(!isDurable && { journal: 'memory' as const }) };
   if (replicate !== undefined) {
     const replicated = { replicate, machines, settings: { ...settings, threads }, threads: hosted };
+    const { startReplicated } = await loadReplication();
     return startReplicated<Module>({
       ...replicated,
       client: { ...client, onWarning, ...(listenMetrics !== undefined && { listenMetrics }) },
