@@ -136,4 +136,10 @@ export type {
   TransactionNodeStatus,
 } from './cluster/transactions/transaction-status.ts';
 export * from './errors.ts';
-export { connectActorSystem, connectCluster, createCluster, joinCluster, restoreBackup } from './on-demand.ts';
+export {
+  connectActorSystem,
+  connectCluster,
+  createCluster,
+  joinCluster,
+  restoreBackup,
+} from './on-demand.ts';

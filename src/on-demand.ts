@@ -22,16 +22,31 @@ function onDemand<Name extends string, Module extends Record<Name, (options: nev
 }
 
 /** Starts a cluster whose nodes run on worker threads of this process. */
-export const createCluster: typeof create.createCluster = onDemand('createCluster', () => import('./cluster/create-cluster.ts'));
+export const createCluster: typeof create.createCluster = onDemand(
+  'createCluster',
+  () => import('./cluster/create-cluster.ts'),
+);
 
 /** Runs one node of a cluster in this process, and connects it to the other nodes. */
-export const joinCluster: typeof join.joinCluster = onDemand('joinCluster', () => import('./cluster/join-cluster.ts'));
+export const joinCluster: typeof join.joinCluster = onDemand(
+  'joinCluster',
+  () => import('./cluster/join-cluster.ts'),
+);
 
 /** Connects to a cluster whose nodes run in other processes. */
-export const connectCluster: typeof connect.connectCluster = onDemand('connectCluster', () => import('./cluster/connect-cluster.ts'));
+export const connectCluster: typeof connect.connectCluster = onDemand(
+  'connectCluster',
+  () => import('./cluster/connect-cluster.ts'),
+);
 
 /** Connects to a replicated actor system whose nodes run in other processes. */
-export const connectActorSystem: typeof connectActors.connectActorSystem = onDemand('connectActorSystem', () => import('./actor-system/connect-actor-system.ts'));
+export const connectActorSystem: typeof connectActors.connectActorSystem = onDemand(
+  'connectActorSystem',
+  () => import('./actor-system/connect-actor-system.ts'),
+);
 
 /** Creates the data folder of a new cluster or actor system from a backup. */
-export const restoreBackup: typeof restore.restoreBackup = onDemand('restoreBackup', () => import('./cluster/backup/restore-backup.ts'));
+export const restoreBackup: typeof restore.restoreBackup = onDemand(
+  'restoreBackup',
+  () => import('./cluster/backup/restore-backup.ts'),
+);

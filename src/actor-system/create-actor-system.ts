@@ -66,25 +66,26 @@ export interface CreateReplicatedActorSystemOptions<Config = never> extends Crea
 /** Only a system with `replicate` loads the replication protocols. */
 const loadReplication = () => import('./start-replicated.ts');
 
-const optionsRule = (replicate: Rule): Rule => required(
-  optionsOf<CreateActorSystemOptions & Partial<CreateReplicatedActorSystemOptions>>({
-    ...GROUP_RULES,
-    onActorFailed: callback,
-    onDeadLetter: callback,
-    dataDir: THREAD_RULES.dataDir,
-    journalBytesMax: THREAD_RULES.journalBytesMax,
-    memoryMbMax: THREAD_RULES.memoryMbMax,
-    loadingMsMax: THREAD_RULES.loadingMsMax,
-    ref: THREAD_RULES.ref,
-    machines: required(URL_RULE),
-    config: anything,
-    inspect: INSPECT_RULE,
-    listenMetrics: LISTEN_METRICS,
-    threads: whole(1),
-    ...ACTOR_RULES,
-    replicate,
-  }),
-);
+const optionsRule = (replicate: Rule): Rule =>
+  required(
+    optionsOf<CreateActorSystemOptions & Partial<CreateReplicatedActorSystemOptions>>({
+      ...GROUP_RULES,
+      onActorFailed: callback,
+      onDeadLetter: callback,
+      dataDir: THREAD_RULES.dataDir,
+      journalBytesMax: THREAD_RULES.journalBytesMax,
+      memoryMbMax: THREAD_RULES.memoryMbMax,
+      loadingMsMax: THREAD_RULES.loadingMsMax,
+      ref: THREAD_RULES.ref,
+      machines: required(URL_RULE),
+      config: anything,
+      inspect: INSPECT_RULE,
+      listenMetrics: LISTEN_METRICS,
+      threads: whole(1),
+      ...ACTOR_RULES,
+      replicate,
+    }),
+  );
 
 /**
  * Starts an actor system that runs XState machines on worker threads of this process.

@@ -1,6 +1,6 @@
 /*
  * Converts this package's compiled modules to CommonJS. The conversion is not general: it relies on the
- * regular output of the TypeScript compiler, and on the absence of import cycles and mutable exports. A test
+ * regular output of the build, and on the absence of import cycles and mutable exports. A test
  * converts every module of the package. Line numbers are preserved.
  */
 
@@ -18,7 +18,7 @@ const $esm = {
 /** Also matches string literals, so that messages that mention `import.meta` stay unchanged. */
 const EXPRESSIONS =
   /'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|(?<=(?:^|[(,:=?{]) *)(import\.meta)\b|(?<![\w.`])(import)\(/gm;
-const IMPORT = /^import (?:(\{[^}]*\}|\* as \w+|\w+) from )?(['"].+['"]);/gm;
+const IMPORT = /^import (?:(\{[^}]*\}|\* as [\w$]+|[\w$]+) from )?(['"].+['"]);/gm;
 const EXPORT_LIST = /^export (\*|\{[^}]*\})(?: from (['"].+['"]))?;/gm;
 const EXPORT_DECLARATION = /^export (default )?(?=(?:const|class|(?:async )?function\*?) (\w+|\{[^}]*\}))/gm;
 
@@ -59,6 +59,6 @@ function importOf(bindings: string | undefined, from: string): string {
 
 /** Converts a list such as `{ a, b as c }` to the fields of an object literal. */
 function fieldsOf(list: string, prefix: string): string[] {
-  const names = list.replace(/\/\*[\s\S]*?\*\/|\/\/.*/g, '').matchAll(/(\w+)(?: as (\w+))?/g);
+  const names = list.replace(/\/\*[\s\S]*?\*\/|\/\/.*/g, '').matchAll(/([\w$]+)(?: as ([\w$]+))?/g);
   return Array.from(names, ([, local, name = local]) => `${name}: ${prefix}${local}`);
 }

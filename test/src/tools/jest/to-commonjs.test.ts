@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compileFunction } from 'node:vm';
 import { expect } from 'chai';
@@ -41,6 +41,15 @@ describe('the conversion to CommonJS for Jest', () => {
     );
     expect(exports).to.have.keys('end', 'EOL', 'length', 'default', 'separator');
     expect(exports).to.include({ length: 1, end: exports.EOL });
+  });
+
+  it('converts the names that the build makes unique with a dollar sign', () => {
+    const exports = evaluate(
+      "import path$1 from 'node:path';",
+      'const sep$1 = path$1.sep;',
+      'export { sep$1 as sep, sep$1 };',
+    );
+    expect(exports).to.deep.equal({ sep, sep$1: sep });
   });
 
   it('replaces import.meta and import() in code, but not in messages', async () => {
