@@ -2,7 +2,6 @@ import type { Codec, Codecs } from './codecs.ts';
 import type { DataLoss } from './data-loss.ts';
 import { unpackLegacy } from './legacy-format.ts';
 import { FORMAT_BYTE } from './tags.ts';
-import { packTokens, unpackTokens } from './token-bytes.ts';
 import { ValueReader } from './value-reader.ts';
 import { ValueWriter } from './value-writer.ts';
 
@@ -38,7 +37,7 @@ export class DataCodec {
    * value is nested more than 100,000 levels deep.
    */
   pack(value: unknown, onLoss?: (loss: DataLoss) => void): Uint8Array<ArrayBuffer> {
-    return packTokens(new ValueWriter(this.#codecs, onLoss).write(value));
+    return new ValueWriter(this.#codecs, onLoss).write(value);
   }
 
   /**
@@ -51,7 +50,7 @@ export class DataCodec {
       const legacy = unpackLegacy(bytes);
       return trackReferences(legacy.value, legacy.hasReferences);
     }
-    const reader = new ValueReader(unpackTokens(bytes), this.#codecs, this.#isLenient);
+    const reader = new ValueReader(bytes, this.#codecs, this.#isLenient);
     const value = reader.read();
     return trackReferences(value, reader.hasReferences);
   }

@@ -1,9 +1,8 @@
 /*
  * The stored format is FORMAT_BYTE followed by one flat MessagePack array of tokens, which lists the parts of
- * the value in depth-first order. msgpackr therefore sees only primitives and Buffers. This avoids two
- * problems. Its recursion would make the maximum readable depth depend on the thread's stack size. Its object
- * handling renames `__proto__`, trusts own `constructor` and `hasOwnProperty` keys, and applies extensions
- * that any code in the process can register.
+ * the value in depth-first order. A token is a primitive or a binary, so the maximum readable depth does not
+ * depend on the thread's stack size. Tokens are encoded and decoded during the walk, which is much faster than
+ * passing an array of them to msgpackr.
  *
  * An integer from TAG_MIN to -1 is a tag, and any other token is a literal value. Each tag is followed by its
  * operands, which are never tags, and then by its child values. Objects are numbered in the order in which

@@ -2,7 +2,9 @@ import { referenceTo } from '../remote-actor.ts';
 import { restoreBinary } from './binaries.ts';
 import type { Codec } from './codecs.ts';
 import { createBlankError } from './error-parts.ts';
+import { factoryOf, type ObjectFactory } from './object-factories.ts';
 import * as tags from './tags.ts';
+import { TokenReader } from './token-reader.ts';
 
 /**
  * A container whose children are being read. Frames form an explicit stack, so the nesting depth is not
@@ -23,20 +25,31 @@ interface Frame {
   state: unknown;
 }
 
+interface Shape {
+  readonly keys: readonly string[];
+  /** The number of plain objects that have had this shape so far. */
+  uses: number;
+  factory: ObjectFactory | undefined;
+}
+
+/** A shape gets a factory once this many objects of one value have used it. */
+const FACTORY_USES = 16;
+
 /** Rebuilds a value from the tokens that a ValueWriter produced. */
 export class ValueReader {
   /** Whether the value contains a RemoteActor. */
   hasReferences = false;
-  readonly #tokens: readonly tags.Token[];
+  readonly #tokens: TokenReader;
   readonly #codecs: ReadonlyMap<string, Codec>;
   readonly #isLenient: boolean;
   readonly #objects: unknown[] = [];
-  readonly #shapes: (readonly string[])[] = [];
-  #position = 0;
+  readonly #shapes: Shape[] = [];
+  /** The leading primitives of the object that is being read. */
+  readonly #values: unknown[] = [];
   #frame: Frame | undefined;
 
-  constructor(tokens: readonly tags.Token[], codecs: ReadonlyMap<string, Codec>, isLenient: boolean) {
-    this.#tokens = tokens;
+  constructor(bytes: Uint8Array, codecs: ReadonlyMap<string, Codec>, isLenient: boolean) {
+    this.#tokens = new TokenReader(bytes);
     this.#codecs = codecs;
     this.#isLenient = isLenient;
   }
@@ -54,7 +67,9 @@ export class ValueReader {
         frame = frame.parent;
         this.#frame = frame;
       }
-      if (frame === undefined) return value;
+      if (frame !== undefined) continue;
+      this.#tokens.finish();
+      return value;
     }
   }
 
@@ -62,15 +77,10 @@ export class ValueReader {
   #store(frame: Frame, child: unknown): unknown {
     const { tag, target, keys, index } = frame;
     if (tag === tags.ARRAY) (target as unknown[])[index] = child;
-    else if (keys !== undefined) {
-      const key = keys[index]!;
-      // An assignment would run inherited setters, such as that of `__proto__`.
-      if (tag === tags.OBJECT && key !== '__proto__') (target as Record<string, unknown>)[key] = child;
-      else {
-        const enumerable = index >= (frame.state as number);
-        Object.defineProperty(target, key, { value: child, enumerable, writable: true, configurable: true });
-      }
-    } else if (tag === tags.SET) (target as Set<unknown>).add(child);
+    else if (tag === tags.OBJECT) setField(target as object, keys![index]!, child);
+    else if (keys !== undefined)
+      defineField(target as object, keys[index]!, child, index >= (frame.state as number));
+    else if (tag === tags.SET) (target as Set<unknown>).add(child);
     else if (tag === tags.ENCODED) return this.#decode(target as string, child, frame.state as number);
     else if (index % 2 === 0) frame.state = child;
     else (target as Map<unknown, unknown>).set(frame.state, child);
@@ -88,51 +98,46 @@ export class ValueReader {
     return value;
   }
 
-  #next(): tags.Token {
-    if (this.#position >= this.#tokens.length) throw new RangeError('the packed data is incomplete');
-    return this.#tokens[this.#position++];
-  }
-
   /** Reads the next value. If it is a non-empty container, pushes a frame for reading its children. */
   #readValue(): unknown {
-    const token = this.#next();
-    return tags.isTag(token) ? this.#readTagged(token) : token;
+    const tokens = this.#tokens;
+    return tokens.isAtTag ? this.#readTagged(tokens.next() as number) : tokens.next();
   }
 
   #readTagged(tag: number): unknown {
     switch (tag) {
       case tags.OBJECT:
-        return this.#startFields(tag, {}, 0);
+        return this.#readObject();
       case tags.ARRAY: {
-        const length = this.#next() as number;
+        const length = this.#tokens.next() as number;
         return this.#start(tag, [], undefined, length, 0);
       }
       case tags.NUMBER:
-        return this.#next();
+        return this.#tokens.next();
       case tags.NEGATIVE_ZERO:
         return -0;
       case tags.LARGE_BIGINT: {
-        const isNegative = this.#next();
-        const magnitude = BigInt(`0x${this.#next()}`);
+        const isNegative = this.#tokens.next();
+        const magnitude = BigInt(`0x${this.#tokens.next()}`);
         return isNegative ? -magnitude : magnitude;
       }
       case tags.UTF16_STRING:
-        return (this.#next() as Buffer).toString('utf16le');
+        return (this.#tokens.next() as Buffer).toString('utf16le');
       case tags.REFERENCE:
-        return this.#objects[this.#next() as number];
+        return this.#objects[this.#tokens.next() as number];
       case tags.NULL_PROTOTYPE_OBJECT:
         return this.#startFields(tag, Object.create(null), 0);
       case tags.KEYED_ARRAY:
-        return this.#startFields(tag, createSparseArray(this.#next() as number), 0);
+        return this.#startFields(tag, createSparseArray(this.#tokens.next() as number), 0);
       case tags.MAP:
-        return this.#start(tag, new Map(), undefined, this.#next() as number, 0);
+        return this.#start(tag, new Map(), undefined, this.#tokens.next() as number, 0);
       case tags.SET:
-        return this.#start(tag, new Set(), undefined, this.#next() as number, 0);
+        return this.#start(tag, new Set(), undefined, this.#tokens.next() as number, 0);
       case tags.ERROR:
-        return this.#startFields(tag, createBlankError(this.#readString()), this.#next() as number);
+        return this.#startFields(tag, createBlankError(this.#readString()), this.#tokens.next() as number);
       case tags.DOM_EXCEPTION: {
         const name = this.#readString();
-        return this.#startFields(tag, new DOMException(this.#readString(), name), this.#next() as number);
+        return this.#startFields(tag, new DOMException(this.#readString(), name), this.#tokens.next() as number);
       }
       case tags.ENCODED:
         return this.#start(tag, this.#readString(), undefined, 1, this.#objects.length);
@@ -156,7 +161,7 @@ export class ValueReader {
       case tags.BOXED:
         return Object(this.#readValue());
       case tags.BINARY:
-        return restoreBinary(this.#readString(), this.#next() as Buffer<ArrayBuffer>);
+        return restoreBinary(this.#readString(), this.#tokens.next() as Buffer<ArrayBuffer>);
       case tags.URL_OBJECT:
         return new URL(this.#readString());
       case tags.ACTOR: {
@@ -171,10 +176,38 @@ export class ValueReader {
     }
   }
 
+  /** Reads a plain object. It needs a frame only from its first child that is not a literal. */
+  #readObject(): object {
+    const tokens = this.#tokens;
+    const values = this.#values;
+    const shape = this.#readShape();
+    const { keys } = shape;
+    if (++shape.uses === FACTORY_USES) shape.factory = factoryOf(keys);
+    let count = 0;
+    while (count < keys.length && !tokens.isAtTag) values[count++] = tokens.next();
+    let target: object;
+    if (shape.factory === undefined) {
+      target = {};
+      for (let index = 0; index < count; index++) setField(target, keys[index]!, values[index]);
+    } else {
+      for (let index = count; index < keys.length; index++) values[index] = undefined;
+      target = shape.factory(values);
+    }
+    this.#objects.push(target);
+    if (count < keys.length)
+      this.#frame = { parent: this.#frame, tag: tags.OBJECT, target, keys, length: keys.length, index: count, state: 0 };
+    return target;
+  }
+
+  #readShape(): Shape {
+    const number = this.#tokens.next() as number;
+    if (number === this.#shapes.length)
+      this.#shapes.push({ keys: this.#readStrings(), uses: 0, factory: undefined });
+    return this.#shapes[number]!;
+  }
+
   #startFields(tag: number, target: object, hiddenKeys: number): unknown {
-    const number = this.#next() as number;
-    if (number === this.#shapes.length) this.#shapes.push(this.#readStrings());
-    const keys = this.#shapes[number]!;
+    const { keys } = this.#readShape();
     return this.#start(tag, target, keys, keys.length, hiddenKeys);
   }
 
@@ -190,9 +223,19 @@ export class ValueReader {
 
   #readStrings(): string[] {
     const strings: string[] = [];
-    for (let left = this.#next() as number; left > 0; left--) strings.push(this.#readString());
+    for (let left = this.#tokens.next() as number; left > 0; left--) strings.push(this.#readString());
     return strings;
   }
+}
+
+function setField(target: object, key: string, value: unknown): void {
+  if (key === '__proto__') defineField(target, key, value, true);
+  else (target as Record<string, unknown>)[key] = value;
+}
+
+/** Unlike an assignment, this does not run inherited setters, such as that of `__proto__`. */
+function defineField(target: object, key: string, value: unknown, enumerable: boolean): void {
+  Object.defineProperty(target, key, { value, enumerable, writable: true, configurable: true });
 }
 
 /**

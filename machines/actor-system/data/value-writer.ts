@@ -9,7 +9,7 @@ import { type DataLoss, PackError } from './data-loss.ts';
 import { partsOfError } from './error-parts.ts';
 import { ObjectNumbers } from './object-numbers.ts';
 import * as tags from './tags.ts';
-import { TokenList } from './token-list.ts';
+import { TokenWriter } from './token-writer.ts';
 import { isChildInError, pathOf, type WalkFrame, wasChildIgnored } from './walk-frame.ts';
 
 /**
@@ -32,7 +32,7 @@ const TO_JSON_CALLS_MAX = 32;
 export class ValueWriter {
   readonly #codecs: ReadonlyMap<string, Codec>;
   readonly #onLoss: ((loss: DataLoss) => void) | undefined;
-  readonly #list = new TokenList();
+  readonly #tokens = new TokenWriter();
   readonly #numbers = new ObjectNumbers();
   #frame: WalkFrame | undefined;
   /**
@@ -50,11 +50,11 @@ export class ValueWriter {
     this.#onLoss = onLoss;
   }
 
-  write(value: unknown): tags.Token[] {
+  write(value: unknown): Uint8Array<ArrayBuffer> {
     try {
       this.#writeValue(value);
       while (this.#frame !== undefined) this.#continue(this.#frame);
-      return this.#list.tokens;
+      return this.#tokens.finish();
     } catch (cause) {
       if (this.#isReporting) throw cause;
       throw new PackError(pathOf(this.#frame), messageOf(cause), cause);
@@ -82,20 +82,23 @@ export class ValueWriter {
   }
 
   #writeValue(value: unknown): void {
-    if (typeof value === 'string') this.#list.addString(value);
-    else if (typeof value === 'number') this.#list.addNumber(value);
+    if (typeof value === 'string') this.#tokens.addString(value);
+    else if (typeof value === 'number') this.#tokens.addNumber(value);
     else if (typeof value === 'object' && value !== null) this.#writeObject(value, 0);
-    else if (typeof value === 'bigint') this.#list.addBigInt(value);
+    else if (typeof value === 'bigint') this.#tokens.addBigInt(value);
     else if (typeof value === 'function') this.#drop('a function');
     else if (typeof value === 'symbol') this.#drop('a symbol', wasChildIgnored(this.#frame));
-    else this.#list.tokens.push(value as boolean | null | undefined);
+    else this.#tokens.addConstant(value as boolean | null | undefined);
   }
 
   #writeObject(value: object, toJsonCalls: number): void {
     const number = this.#numbers.find(value);
     if (number >= 0) {
       if (this.#encoding?.has(value) === true) this.#drop('a circular reference to a value that has a codec');
-      else this.#list.tokens.push(tags.REFERENCE, number);
+      else {
+        this.#tokens.addTag(tags.REFERENCE);
+        this.#tokens.addCount(number);
+      }
       return;
     }
     const prototype: object | null = Object.getPrototypeOf(value);
@@ -113,14 +116,14 @@ export class ValueWriter {
    */
   #start(tag: number, value: object): void {
     this.#numbers.add(value);
-    this.#list.tokens.push(tag);
+    this.#tokens.addTag(tag);
   }
 
   #writeFields(tag: number, value: object): void {
     const keys = Object.keys(value);
     this.#reportSymbolKeys(value);
     this.#start(tag, value);
-    this.#list.addShape(keys);
+    this.#tokens.addShape(keys);
     this.#enter('object', value, keys, keys.length);
   }
 
@@ -131,14 +134,14 @@ export class ValueWriter {
     const { length } = array;
     if (values.length === length && !hasHoles(array)) {
       this.#start(tags.ARRAY, array);
-      this.#list.tokens.push(length);
+      this.#tokens.addCount(length);
       this.#enter('list', values, undefined, length);
       return;
     }
     const keys = Object.keys(array);
     this.#start(tags.KEYED_ARRAY, array);
-    this.#list.tokens.push(length);
-    this.#list.addShape(keys);
+    this.#tokens.addCount(length);
+    this.#tokens.addShape(keys);
     this.#enter('keyedArray', array, keys, keys.length);
   }
 
@@ -160,7 +163,7 @@ export class ValueWriter {
 
   #writeEncoded(value: object, name: string, encoded: unknown): void {
     this.#start(tags.ENCODED, value);
-    this.#list.addString(name);
+    this.#tokens.addString(name);
     this.#encoding ??= new Set();
     this.#encoding.add(value);
     // Only the first element is written. #continue uses the second to identify the completed instance.
@@ -174,8 +177,8 @@ export class ValueWriter {
     }
     const parts = [address.machine, address.id, ...address.path];
     this.#start(tags.ACTOR, value);
-    this.#list.tokens.push(parts.length);
-    for (const part of parts) this.#list.addString(String(part));
+    this.#tokens.addCount(parts.length);
+    for (const part of parts) this.#tokens.addString(String(part));
   }
 
   #writeError(error: Error, prototype: object | null): void {
@@ -184,15 +187,15 @@ export class ValueWriter {
     this.#reportSymbolKeys(error);
     if (className === 'DOMException') {
       this.#start(tags.DOM_EXCEPTION, error);
-      this.#list.addString(String(error.name));
-      this.#list.addString(String(error.message));
+      this.#tokens.addString(String(error.name));
+      this.#tokens.addString(String(error.message));
     } else {
       this.#start(tags.ERROR, error);
-      this.#list.addString(className);
+      this.#tokens.addString(className);
     }
     const keys = [...hiddenKeys, ...Object.keys(error)];
-    this.#list.tokens.push(hiddenKeys.length);
-    this.#list.addShape(keys);
+    this.#tokens.addCount(hiddenKeys.length);
+    this.#tokens.addShape(keys);
     this.#enter('error', error, keys, keys.length);
   }
 
@@ -227,39 +230,40 @@ export class ValueWriter {
   }
 
   #writeBuiltIn(value: object, builtIn: BuiltInClass): void {
-    const list = this.#list;
+    const tokens = this.#tokens;
     this.#reportAddedProperties(value, builtIn);
     if (builtIn === DATE) {
       this.#start(tags.DATE, value);
-      list.addNumber(Date.prototype.getTime.call(value));
+      tokens.addNumber(Date.prototype.getTime.call(value));
     } else if (builtIn === Map) {
       const children: unknown[] = [];
       Map.prototype.forEach.call(value, (child, key) => children.push(key, child));
       this.#start(tags.MAP, value);
-      list.tokens.push(children.length);
+      tokens.addCount(children.length);
       this.#enter('map', children, undefined, children.length);
     } else if (builtIn === Set) {
       const children: unknown[] = [...Set.prototype.values.call(value)];
       this.#start(tags.SET, value);
-      list.tokens.push(children.length);
+      tokens.addCount(children.length);
       this.#enter('list', children, undefined, children.length);
     } else if (builtIn === RegExp) {
       // The copy is built from internal slots, so its source and flags are valid even if a subclass overrides
       // them.
       const { source, flags } = new RegExp(value as RegExp);
       this.#start(tags.REGEXP, value);
-      list.addString(source);
-      list.addString(flags);
-      list.addNumber(Number((value as RegExp).lastIndex));
+      tokens.addString(source);
+      tokens.addString(flags);
+      tokens.addNumber(Number((value as RegExp).lastIndex));
     } else if (builtIn === URL) {
       this.#start(tags.URL_OBJECT, value);
-      list.addString(URL.prototype.toString.call(value));
+      tokens.addString(URL.prototype.toString.call(value));
     } else if (types.isBoxedPrimitive(value)) {
       this.#start(tags.BOXED, value);
       this.#writeValue((builtIn.prototype as object).valueOf.call(value));
     } else {
       this.#start(tags.BINARY, value);
-      list.tokens.push(builtIn.name, bytesOf(value as Binary));
+      tokens.addString(builtIn.name);
+      tokens.addBinary(bytesOf(value as Binary));
     }
   }
 
@@ -282,7 +286,7 @@ export class ValueWriter {
 
   #drop(what: string, wasAccepted = true): void {
     this.#report(what, 'undefined', wasAccepted);
-    this.#list.tokens.push(undefined);
+    this.#tokens.addConstant(undefined);
   }
 
   #report(what: string, becomes: string, wasAccepted = true, key?: string): void {
