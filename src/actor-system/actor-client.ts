@@ -2,7 +2,7 @@ import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Cancel } from '../../actors/core/world.ts';
 import { BadOptionError, isSynodError } from '../../actors/support/errors.ts';
 import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
-import type { CodecSource } from '../../machines/actor-system/data/data-codec.ts';
+import { type CodecSource, hasReferences } from '../../machines/actor-system/data/data-codec.ts';
 import type { DeadLetterReason } from '../../machines/actor-system/dead-letters.ts';
 import { DataLossError } from '../../machines/actor-system/errors.ts';
 import type { SavedMachine } from '../../machines/actor-system/executor/saved-machine.ts';
@@ -154,8 +154,19 @@ export class ActorClient implements Outgoing {
     failure?: { readonly status: 'error'; readonly error: unknown },
   ): AnyMachineSnapshot {
     if (bytes === undefined) return { ...UNKNOWN_SNAPSHOT, ...failure } as unknown as AnyMachineSnapshot;
-    const saved = fromStored(this.data.unpack(bytes)).snapshot as SavedMachine;
-    return reviveSnapshot(machine, key, failure ? { ...saved, ...failure } : saved, this, this.#machines);
+    const stored = this.data.unpack(bytes) as object;
+    if (failure === undefined) return this.#revive(machine, key, stored);
+    return reviveSnapshot(machine, key, { ...savedOf(stored), ...failure }, this, this.#machines);
+  }
+
+  /** Like {@link snapshotOf}, but returns undefined while the actor is active, which is much cheaper. */
+  finalSnapshotOf(
+    machine: AnyStateMachine,
+    key: ActorKey,
+    bytes: Uint8Array,
+  ): AnyMachineSnapshot | undefined {
+    const stored = this.data.unpack(bytes) as object;
+    return savedOf(stored).status === 'active' ? undefined : this.#revive(machine, key, stored);
   }
 
   /** Returns the cached result of {@link snapshotOf}, so that subscribers share one snapshot object. */
@@ -234,6 +245,10 @@ export class ActorClient implements Outgoing {
     for (const connection of this.connections) connection.close();
   }
 
+  #revive(machine: AnyStateMachine, key: ActorKey, stored: object): AnyMachineSnapshot {
+    return reviveSnapshot(machine, key, savedOf(stored), this, this.#machines, hasReferences(stored));
+  }
+
   #connectionOf(key: ActorKey): ShardConnection {
     return placeActor(key, this.connections);
   }
@@ -251,6 +266,10 @@ export class ActorClient implements Outgoing {
       );
     }
   }
+}
+
+function savedOf(stored: object): SavedMachine {
+  return fromStored(stored).snapshot as SavedMachine;
 }
 
 /** Adds the caller's trace context to an operation that runs a machine. */

@@ -19,7 +19,7 @@ import type { ActorKey, Operation } from '../../machines/actor-system/operations
 import { RemoteActor } from '../../machines/actor-system/remote-actor.ts';
 import { GivenUpError, TimeoutError } from '../errors.ts';
 import type { ActorClient } from './actor-client.ts';
-import { limitsOf, WAIT_RULES } from './call-limits.ts';
+import { type CallLimits, limitsOf, WAIT_RULES } from './call-limits.ts';
 import { ActorEndedError, ActorFailedError, NoSuchActorError } from './errors.ts';
 import type { ActorReader } from './operating/actor-reader.ts';
 import { retryActor } from './operating/retry.ts';
@@ -38,6 +38,8 @@ import type {
 } from './types.ts';
 
 const ROOT: readonly string[] = [];
+
+const CALLBACK: Rule = required(callback);
 
 const LISTEN_OPTIONS = optionsOf<ListenOptions>({ resync: callback });
 
@@ -75,6 +77,8 @@ interface SnapshotListener<Snapshot> {
   resync?(): void;
   /** Whether to keep waiting if the actor does not exist yet. */
   readonly waitsForStart: boolean;
+  /** Whether `next` needs only the snapshot with which the actor ends. */
+  readonly skipsActive?: boolean;
 }
 
 /**
@@ -240,7 +244,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     options?: ListenOptions,
   ): Subscription {
     checkOption(required(text), type, 'type');
-    checkOption(required(callback), handler, 'handler');
+    checkOption(CALLBACK, handler, 'handler');
     checkOptions(LISTEN_OPTIONS, options);
     const call = bindToCurrentContext('on');
     const unsubscribe = this.#client.subscribe(this.#key, {
@@ -273,46 +277,10 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     condition: (snapshot: SnapshotFrom<Machine>) => boolean,
     options?: WaitOptions,
   ): Promise<SnapshotFrom<Machine>> {
-    const { timeoutMs, signal } = limitsOf(options);
-    checkOption(required(callback), condition, 'condition');
-    const description = `waiting for ${this.#name}`;
-    const { gateway } = this.#client;
-    const isSatisfied = AsyncResource.bind(condition);
-    const cleanups: Cancel[] = [];
-    return new Promise<SnapshotFrom<Machine>>((resolve, reject) => {
-      const settle = (outcome: () => void) => {
-        for (const cleanup of cleanups.splice(0)) cleanup();
-        outcome();
-      };
-      const fail = (error: unknown) => settle(() => reject(error));
-      const abort = () =>
-        fail(new GivenUpError(description, 'its signal was aborted', 'The actor is not affected'));
-      if (signal?.aborted) return abort();
-      const next = (snapshot: SnapshotFrom<Machine>) => {
-        try {
-          if (isSatisfied(snapshot)) settle(() => resolve(snapshot));
-        } catch (error) {
-          fail(error);
-        }
-      };
-      cleanups.push(
-        this.#listen({ next, end: (end) => fail(this.#errorOf(end, description)), waitsForStart: false }),
-      );
-      cleanups.push(gateway.hold(), () => signal?.removeEventListener('abort', abort));
-      signal?.addEventListener('abort', abort);
-      if (timeoutMs !== Number.POSITIVE_INFINITY)
-        cleanups.push(
-          gateway.clock.after(timeoutMs, () =>
-            fail(
-              new TimeoutError(
-                description,
-                timeoutMs,
-                'the actor is not affected. Increase timeoutMs to wait longer',
-              ),
-            ),
-          ),
-        );
-    });
+    const limits = limitsOf(options);
+    checkOption(CALLBACK, condition, 'condition');
+    const context = new AsyncResource('waitFor');
+    return this.#wait(limits, (snapshot) => context.runInAsyncScope(condition, undefined, snapshot), false);
   }
 
   /**
@@ -320,7 +288,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * as {@link waitFor}.
    */
   async output(options?: WaitOptions): Promise<OutputFrom<Machine>> {
-    const { output } = await this.waitFor(({ status }) => status === 'done', options);
+    const { output } = await this.#wait(limitsOf(options), ({ status }) => status === 'done', true);
     return output as OutputFrom<Machine>;
   }
 
@@ -405,6 +373,55 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
       : new ActorEndedError(this.#name, end.kind === 'stopped');
   }
 
+  #wait(
+    { timeoutMs, signal }: CallLimits,
+    isSatisfied: (snapshot: SnapshotFrom<Machine>) => boolean,
+    skipsActive: boolean,
+  ): Promise<SnapshotFrom<Machine>> {
+    const description = `waiting for ${this.#name}`;
+    const { gateway } = this.#client;
+    const cleanups: Cancel[] = [];
+    return new Promise<SnapshotFrom<Machine>>((resolve, reject) => {
+      const settle = (outcome: () => void) => {
+        for (const cleanup of cleanups.splice(0)) cleanup();
+        outcome();
+      };
+      const fail = (error: unknown) => settle(() => reject(error));
+      const abort = () =>
+        fail(new GivenUpError(description, 'its signal was aborted', 'The actor is not affected'));
+      if (signal?.aborted) return abort();
+      const next = (snapshot: SnapshotFrom<Machine>) => {
+        try {
+          if (isSatisfied(snapshot)) settle(() => resolve(snapshot));
+        } catch (error) {
+          fail(error);
+        }
+      };
+      cleanups.push(
+        this.#listen({
+          next,
+          end: (end) => fail(this.#errorOf(end, description)),
+          waitsForStart: false,
+          skipsActive,
+        }),
+      );
+      cleanups.push(gateway.hold(), () => signal?.removeEventListener('abort', abort));
+      signal?.addEventListener('abort', abort);
+      if (timeoutMs !== Number.POSITIVE_INFINITY)
+        cleanups.push(
+          gateway.clock.after(timeoutMs, () =>
+            fail(
+              new TimeoutError(
+                description,
+                timeoutMs,
+                'the actor is not affected. Increase timeoutMs to wait longer',
+              ),
+            ),
+          ),
+        );
+    });
+  }
+
   /** Subscribes to snapshots, and unsubscribes automatically when the subscription ends for any reason. */
   #listen(listener: SnapshotListener<SnapshotFrom<Machine>>): Cancel {
     const client = this.#client;
@@ -421,7 +438,10 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     const unsubscribe = client.subscribe(this.#key, {
       snapshot: (packed) => {
         try {
-          const snapshot = client.sharedSnapshotOf(this.#logic, this.#key, packed);
+          const snapshot = listener.skipsActive
+            ? client.finalSnapshotOf(this.#logic, this.#key, packed)
+            : client.sharedSnapshotOf(this.#logic, this.#key, packed);
+          if (snapshot === undefined) return;
           if (snapshot.status === 'error') throw snapshot.error;
           listener.next(snapshot as SnapshotFrom<Machine>);
           if (snapshot.status !== 'active') end({ kind: 'done' });
@@ -444,5 +464,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
  * warning.
  */
 function bindToCurrentContext(name: string): (run: () => unknown) => void {
-  return AsyncResource.bind(isolatedCallback(name, (run: () => unknown) => run()));
+  // `AsyncResource.bind` does the same, but takes several microseconds.
+  const context = new AsyncResource(name);
+  const isolated = isolatedCallback(name, (run: () => unknown) => run());
+  return (run) => context.runInAsyncScope(isolated, undefined, run);
 }

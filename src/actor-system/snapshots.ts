@@ -10,6 +10,7 @@ import {
 import type { ActorKey } from '../../machines/actor-system/operations.ts';
 import { rejectGuardsInCan } from '../../machines/actor-system/provide/provided-guards.ts';
 import type { Outgoing } from '../../machines/actor-system/remote-actor.ts';
+import { fromTemplate, keepTemplate } from './snapshot-templates.ts';
 import { completeStandIn, type Machines, withStandIns } from './stand-ins.ts';
 
 /** A placeholder snapshot for an actor whose state is unknown. It matches no state and accepts no event. */
@@ -32,6 +33,8 @@ export const UNKNOWN_SNAPSHOT = {
  * Converts a saved machine into an XState snapshot that supports `matches`, `can` and `hasTag`. References in
  * the snapshot to the actor and its children expose their saved states, and send events through `outgoing`.
  * The logic of unnamed children is looked up in `machines`.
+ *
+ * @param hasReferences False if `saved` is known to contain no reference, which saves a search of the context.
  */
 export function reviveSnapshot(
   machine: AnyStateMachine,
@@ -39,22 +42,32 @@ export function reviveSnapshot(
   saved: SavedMachine,
   outgoing: Outgoing,
   machines: Machines,
+  hasReferences = true,
 ): AnyMachineSnapshot {
+  const known = hasReferences ? undefined : fromTemplate(machine, saved);
+  if (known !== undefined) return withGuardsRejected(known, saved);
   const revivable = withStandIns(machine, saved, machines);
   const actor = createActor(revivable.logic, { id: key[1], snapshot: restorable(revivable.saved) } as never);
   const addresses = new Addresses(key, outgoing, () => 0);
   addresses.root = actor;
   addresses.restoreAliases(saved);
-  completeActor(actor, saved, (reference) => addresses.actorOf(reference));
+  const root: AnyMachineSnapshot = actor.getSnapshot();
+  const searched = hasReferences ? saved : { ...saved, context: undefined };
+  completeActor(actor, searched, (reference) => addresses.actorOf(reference));
+  if (!hasReferences && 'machine' in root) root.context = saved.context;
+  keepTemplate(machine, saved, root);
   for (const member of [actor as AnyActorRef, ...descendantsOf(actor)]) {
     const path = addresses.pathOf(member);
     member.send = (event) => outgoing.sent(key, event, path);
   }
   forEachRestored(actor, { snapshot: saved }, (member, { snapshot: part }) => {
-    const snapshot: AnyMachineSnapshot = member.getSnapshot();
-    if (part.providedGuards !== undefined && 'can' in snapshot)
-      rejectGuardsInCan(snapshot, part.providedGuards);
-    completeStandIn(snapshot, part);
+    completeStandIn(withGuardsRejected(member.getSnapshot(), part), part);
   });
-  return actor.getSnapshot();
+  return root;
+}
+
+function withGuardsRejected(snapshot: AnyMachineSnapshot, saved: SavedMachine): AnyMachineSnapshot {
+  if (saved.providedGuards !== undefined && 'can' in snapshot)
+    rejectGuardsInCan(snapshot, saved.providedGuards);
+  return snapshot;
 }

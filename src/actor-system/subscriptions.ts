@@ -75,8 +75,15 @@ export class Subscriptions {
   add(key: ActorKey, observer: ActorObserver): () => void {
     const id = ++this.#lastId;
     const request = this.#host.submit(['subscribe', ...key, id]);
-    const progress = { revision: undefined, hasSeenAnything: false, isResuming: false };
-    this.#subscriptions.set(id, { id, key, observer, request, ...progress });
+    this.#subscriptions.set(id, {
+      id,
+      key,
+      observer,
+      request,
+      revision: undefined,
+      hasSeenAnything: false,
+      isResuming: false,
+    });
     return () => {
       if (this.#subscriptions.delete(id)) this.#host.submit(['unsubscribe', ...key, id]);
     };

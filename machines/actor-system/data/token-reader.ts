@@ -83,7 +83,11 @@ export class TokenReader {
   #unsigned(variant: number): number {
     const { view } = this.#in;
     const start = this.#skip(1 << variant);
-    return variant === 0 ? view.getUint8(start) : variant === 1 ? view.getUint16(start) : view.getUint32(start);
+    return variant === 0
+      ? view.getUint8(start)
+      : variant === 1
+        ? view.getUint16(start)
+        : view.getUint32(start);
   }
 
   #string(size: number): string {

@@ -137,7 +137,11 @@ export class ValueReader {
         return this.#startFields(tag, createBlankError(this.#readString()), this.#tokens.next() as number);
       case tags.DOM_EXCEPTION: {
         const name = this.#readString();
-        return this.#startFields(tag, new DOMException(this.#readString(), name), this.#tokens.next() as number);
+        return this.#startFields(
+          tag,
+          new DOMException(this.#readString(), name),
+          this.#tokens.next() as number,
+        );
       }
       case tags.ENCODED:
         return this.#start(tag, this.#readString(), undefined, 1, this.#objects.length);
@@ -195,7 +199,15 @@ export class ValueReader {
     }
     this.#objects.push(target);
     if (count < keys.length)
-      this.#frame = { parent: this.#frame, tag: tags.OBJECT, target, keys, length: keys.length, index: count, state: 0 };
+      this.#frame = {
+        parent: this.#frame,
+        tag: tags.OBJECT,
+        target,
+        keys,
+        length: keys.length,
+        index: count,
+        state: 0,
+      };
     return target;
   }
 

@@ -61,3 +61,47 @@ describe('the snapshot of an actor that spawned an exported machine', () => {
     ]);
   });
 });
+
+describe('later snapshots of a state without children', () => {
+  const machine = createMachine({
+    type: 'parallel',
+    context: ({ input }) => ({ n: input as number }),
+    states: {
+      a: { tags: 'a', meta: 1, on: { go: { guard: ({ context }) => context.n > 1, actions: () => {} } } },
+      b: { initial: 'x', states: { x: { on: { next: 'y' } }, y: { tags: 'y' } } },
+    },
+  });
+
+  function snapshotsOf(input: number, ...types: string[]) {
+    const actor = createActor(machine, { input }).start();
+    for (const type of types) actor.send({ type });
+    const saved = structuredClone(actor.getPersistedSnapshot()) as SavedMachine;
+    const revived = reviveSnapshot(machine, ['m', 'a'], saved, { sent() {} }, {}, false);
+    return { revived, expected: createActor(machine, { snapshot: saved as never, input }).getSnapshot() };
+  }
+
+  it('equal those that XState restores', () => {
+    for (const input of [1, 2, 3])
+      for (const { revived, expected } of [snapshotsOf(input), snapshotsOf(input, 'next')]) {
+        expect(Object.entries(revived)).to.deep.equal(Object.entries(expected));
+        expect(revived.can({ type: 'go' })).to.equal(input > 1);
+      }
+  });
+
+  it('are restored without XState, and are unaffected by changes to earlier ones', () => {
+    const { revived: earlier } = snapshotsOf(1);
+    const saved = structuredClone(machine.getPersistedSnapshot(earlier as never)) as SavedMachine;
+    const expected = JSON.stringify(earlier);
+    earlier.tags.clear();
+    earlier._nodes.length = 0;
+    Object.assign(earlier.value, { b: 'y' });
+    Object.assign(earlier.children, { child: 1 });
+    Object.assign(machine, { restoreSnapshot: () => expect.fail() });
+    try {
+      const later = reviveSnapshot(machine, ['m', 'a'], saved, { sent() {} }, {}, false);
+      expect([JSON.stringify(later), later.getMeta()]).to.deep.equal([expected, { '(machine).a': 1 }]);
+    } finally {
+      Reflect.deleteProperty(machine, 'restoreSnapshot');
+    }
+  });
+});

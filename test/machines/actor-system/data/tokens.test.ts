@@ -38,7 +38,8 @@ describe('the tokens of packed data', () => {
 
   it('rejects data that is truncated or has trailing bytes', () => {
     const bytes = codec.pack({ text: 'a'.repeat(40), list: [1.5, 300, undefined], data: Buffer.of(1) });
-    for (let end = 1; end < bytes.length; end++) throws(() => codec.unpack(bytes.subarray(0, end)), RangeError);
+    for (let end = 1; end < bytes.length; end++)
+      throws(() => codec.unpack(bytes.subarray(0, end)), RangeError);
     throws(() => codec.unpack(Uint8Array.of(...bytes, 0)), RangeError);
   });
 
