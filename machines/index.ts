@@ -27,6 +27,7 @@ export { raftProgram } from './raft/program.ts';
 export { replica as raftReplica } from './raft/replica.ts';
 export { server as raftServer } from './raft/server.ts';
 export { RAFT_DEFAULTS, type RaftSettings } from './raft/settings.ts';
+export { lessor } from './replication/primary/leases/lessor.ts';
 export { primary } from './replication/primary/primary.ts';
 export { snapshotSender } from './replication/snapshots/snapshot-sender.ts';
 export {

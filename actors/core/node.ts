@@ -201,6 +201,11 @@ export class Node {
     return this.#idleWatch?.quiet;
   }
 
+  /** How to let the program finish its work. Undefined if it needs no time for that. */
+  get drain(): Program['drain'] {
+    return this.#program?.drain;
+  }
+
   /** Whether a timer of a role may be pending. */
   get hasTimers(): boolean {
     return this.#actors.nextDueMs !== Number.POSITIVE_INFINITY;

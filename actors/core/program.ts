@@ -6,7 +6,7 @@ import type { Address, Message } from './address.ts';
 import type { Chart } from './inspection/chart.ts';
 import type { StateChange } from './inspection/trace.ts';
 import type { ActorState } from './inspection/views.ts';
-import type { NodeWorker, StartWorker } from './worker.ts';
+import type { NodeWorker, StartWorker, WorkerPool } from './worker.ts';
 import type { Alarm, Clock, Random } from './world.ts';
 
 /** The environment that a program receives to build a node's actors. */
@@ -54,6 +54,8 @@ export interface ProgramContext {
    */
   readonly run?: number;
   readonly workers?: readonly NodeWorker[];
+  /** Set if the members share their workers. The program must then reach all of them through this pool. */
+  readonly workerPool?: WorkerPool | undefined;
   /**
    * Returns the listener for state changes of {@link Program.hosted} actors, or undefined while tracing is
    * off.

@@ -92,5 +92,31 @@ export interface NodeWorker {
   listen(listener: WorkerListener | undefined): void;
 }
 
+/** A worker that a member has leased to the program on the leader. Its frames arrive reliably and in order. */
+export interface LeasedWorker extends Pick<NodeWorker, 'post' | 'listen'> {
+  readonly node: string;
+  /** Whether the worker runs on the same node as the program. */
+  readonly isLocal: boolean;
+  /** The position of the worker among those of its node. */
+  readonly index: number;
+  /** Higher than the epoch of every earlier lease, of any worker and under any leader. */
+  readonly epoch: number;
+  /** Ends the lease. */
+  release(): void;
+}
+
+export interface WorkerPoolListener {
+  joined(worker: LeasedWorker): void;
+  /** The worker's node is about to close. It waits until the program releases the worker. */
+  leaving(worker: LeasedWorker): void;
+  /** The lease has ended, and no more frames arrive. Unless its node is stalled, the worker was told to stop. */
+  left(worker: LeasedWorker): void;
+}
+
+/** The workers of all members. None is leased before there is a listener. */
+export interface WorkerPool {
+  listen(listener: WorkerPoolListener): void;
+}
+
 /** Starts a worker. Resolves when the worker has loaded, or rejects with the error that its module threw. */
 export type StartWorker = (reference: WorkerReference) => Promise<NodeWorker>;

@@ -11,6 +11,12 @@ import type { DeployedVersion, VersionHistory } from './versions.ts';
  * activation has no effect.
  */
 
+/**
+ * The version of these messages. With partitions, they pass between hosts, so raise it with every change. A leader
+ * then leaves out the executors of other releases.
+ */
+export const FRAME_VERSION = 1;
+
 /** A child number that a rolled-back step assigned, and that only its repetition may use. See `ChildNumbers`. */
 export type Reservation = readonly [cause: string, path: string, number: number];
 
@@ -74,6 +80,11 @@ export type Task =
   | readonly [kind: 'stop' | 'unload', activation: number, sequence: number]
   /** Grants the permit for the {@link Claim} with this ticket. */
   | readonly [kind: 'permit', activation: number, sequence: number, ticket: string]
+  /**
+   * Stops the actors of some partitions, out of `count`. Unlike other tasks, it overtakes the queue, whose tasks for
+   * these actors are dropped. The executor responds with `released`.
+   */
+  | readonly [kind: 'release', activation: 0, sequence: 0, count: number, partitions: readonly number[]]
   /** Passes the versions that have run so far. The executor responds with `machines`. */
   | readonly [
       kind: 'describe',
@@ -86,10 +97,10 @@ export type Task =
 export type MachineSummary = readonly [machine: string, version: DeployedVersion, fingerprint: string];
 
 /**
- * A batch of tasks. `drainMs` asks the executor to stop all activations within that time. A higher `run`
- * stops the activations of earlier runs.
+ * A batch of tasks. `drainMs` asks the executor to stop all activations within that time. A higher `epoch`
+ * stops the activations of earlier epochs. It is the epoch of the executor's lease, or else the shard's run.
  */
-export type TaskFrame = readonly [run: number, durable: number, tasks: readonly Task[], drainMs?: number];
+export type TaskFrame = readonly [epoch: number, durable: number, tasks: readonly Task[], drainMs?: number];
 
 /**
  * An attempt of `withRetry` that holds a permit or is waiting for one. The ticket identifies it within its
@@ -147,6 +158,7 @@ export type Report =
   | readonly [kind: 'earlierVersion', machine: string, version: string | undefined]
   /** What the executor has counted since its last frame. */
   | readonly [kind: 'totals', totals: readonly Total[]]
+  | readonly [kind: 'released', partitions: readonly number[]]
   | readonly [kind: 'drained'];
 
-export type ReportFrame = readonly [run: number, reports: readonly Report[]];
+export type ReportFrame = readonly [epoch: number, reports: readonly Report[]];

@@ -17,7 +17,7 @@ import type { Migrate, UserCode } from './machines-module.ts';
 import { packConfig } from './provide/config.ts';
 import type { AnyProvide, ProvideOne } from './provide/types.ts';
 import { type ActorsApplication, replicatedActors } from './replicated.ts';
-import { ACTOR_RULES, type ActorSettings } from './settings.ts';
+import { ACTOR_RULES, type ActorSettings, PARTITIONS_RULE } from './settings.ts';
 
 /** Options for {@link fromMachine}. */
 export interface FromMachineOptions<Machine extends AnyStateMachine = AnyStateMachine, Config = unknown>
@@ -40,8 +40,10 @@ export interface FromMachineOptions<Machine extends AnyStateMachine = AnyStateMa
   readonly provide?: ProvideOne<Machine, Config>;
   /** Plain data for `provide`. Each node evaluates the module, and so computes its own value. */
   readonly config?: Config;
-  /** The number of threads on each node that run the actors while that node is the leader. Defaults to 1. */
+  /** The number of threads on each node that run the actors. Defaults to 1. */
   readonly threads?: number;
+  /** Divides the actors into this many partitions, which all nodes share. By default, the leader runs all actors. */
+  readonly partitions?: number;
 }
 
 /** A cluster application that runs a machine as replicated actors. Created by {@link fromMachine}. */
@@ -69,6 +71,7 @@ const OPTIONS = required(
     provide: callback,
     config: anything,
     threads: whole(1),
+    partitions: PARTITIONS_RULE,
   }),
 );
 

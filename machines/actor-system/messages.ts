@@ -223,7 +223,23 @@ export type Counted = {
   readonly inMemory: number;
   /** The number of dead letters since the shard started. */
   readonly deadLetters: number;
+  /** Set if the actors are divided into partitions. */
+  readonly executors?: readonly ExecutorStatus[] | undefined;
 };
+
+/** An executor thread of a replicated system that has partitions. */
+export interface ExecutorStatus {
+  readonly node: number;
+  readonly thread: number;
+  /**
+   * - `starting`: the thread is loading the machines.
+   * - `mismatched`: its machines differ from those of the leader, so it gets no partitions.
+   * - `leaving`: its host is closing.
+   */
+  readonly state: 'starting' | 'running' | 'mismatched' | 'leaving';
+  /** The number of partitions that it runs. */
+  readonly partitions: number;
+}
 
 export type ToShard =
   | OpenSession

@@ -2,10 +2,12 @@ import type { Application } from '../replication/application/application.ts';
 import type { ApplicationReference, LoadApplication } from '../replication/application/load-applications.ts';
 import { replicatedProgram } from '../replication/primary/replicated-program.ts';
 import type { MachinesSource } from './executor/worker.ts';
+import { FRAME_VERSION } from './executor-messages.ts';
 import type { Reply } from './messages.ts';
 import type { ActorKey } from './operations.ts';
 import { executorOf, shardProgram } from './program.ts';
 import { type ActorSettings, actorSettings } from './settings.ts';
+import { stopFrame } from './shard/executors.ts';
 import { ActorRecords, fitsJournal } from './shard/records.ts';
 import type { ShardSettings } from './shard/shard-parts.ts';
 
@@ -16,7 +18,7 @@ export type ActorsApplication = Application<never, unknown, ActorQuery, Reply>;
 
 export interface ReplicatedSettings
   extends ActorSettings,
-    Pick<ShardSettings, 'resultsWaitMs' | 'inspection'> {
+    Pick<ShardSettings, 'resultsWaitMs' | 'inspection' | 'partitions'> {
   /** The number of executors on each node. Defaults to 1. */
   readonly threads?: number | undefined;
 }
@@ -29,8 +31,8 @@ export interface ReplicatedActorsOptions extends Pick<Application, 'name' | 'mod
 }
 
 /**
- * Creates an application that hosts actors. The leader's executors run the actors, and every replica stores
- * their snapshots.
+ * Creates an application that hosts actors. Every replica stores their snapshots. The leader's executors run them,
+ * or with `partitions`, the executors of all members.
  */
 export function replicatedActors({
   name,
@@ -39,12 +41,13 @@ export function replicatedActors({
   config,
   settings: overrides,
 }: ReplicatedActorsOptions): ActorsApplication {
-  const { resultsWaitMs, inspection } = overrides;
-  const settings = { ...actorSettings(overrides), isDurable: true, resultsWaitMs, inspection };
+  const { resultsWaitMs, inspection, partitions } = overrides;
+  const settings = { ...actorSettings(overrides), isDurable: true, resultsWaitMs, inspection, partitions };
   return replicatedProgram({
     name,
     module,
     workers: Array.from({ length: overrides.threads ?? 1 }, () => executorOf(source, settings, config)),
+    sharedWorkers: partitions === undefined ? undefined : { version: FRAME_VERSION, stopFrame },
     graceMs: settings.closeGraceMs,
     program: (context) => shardProgram(context, settings),
     query([, actor]: ActorQuery, journal): Reply {

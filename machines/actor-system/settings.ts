@@ -3,6 +3,7 @@ import {
   flag,
   milliseconds,
   optionsOf,
+  type Rule,
   type Rules,
   whole,
   withDefaults,
@@ -86,6 +87,8 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
   },
   retention: optionsOf<RetentionSettings>({ doneMs: RETENTION_MS, failedMs: RETENTION_MS }),
 };
+
+export const PARTITIONS_RULE: Rule = whole(1, 1024);
 
 const SUPERVISION: Supervision = { restartsMax: 0, backOffMs: 100 };
 const HISTORY: HistorySettings = { eventsMax: 50, payloads: false };

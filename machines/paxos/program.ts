@@ -45,13 +45,13 @@ export const program: LoadProgram = async (world, options) => {
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications);
-  const programs = await programsOf(applications, node, 'leader', state, world);
+  const programs = await programsOf(applications, node, 'leader', state, settings.electionTimeoutMs, world);
   const hasLostJournal = memory === 'lost' || records.hasLostJournal;
   const nonce = hasLostJournal ? random.integer(1, NONCE_MAX) : 0;
   const isNew = !hasLostJournal && compareBallots(records.ballot, LOWEST_BALLOT) === 0;
   return {
     roles: { acceptor, replica, leader, scout, commander, snapshotSender, ...programs.roles },
-    keepAlives: ['heartbeat', 'progress'],
+    keepAlives: ['heartbeat', 'progress', 'leaseHeartbeat'],
     peerWatcher: 'leader',
     start: [
       {

@@ -37,7 +37,7 @@ export const program: LoadProgram = async (world, options) => {
   );
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications);
-  const programs = await programsOf(applications, node, 'server', state, world);
+  const programs = await programsOf(applications, node, 'server', state, settings.electionTimeoutMs, world);
   const records = loadServerRecords(journal, state, nodes);
   // An empty journal does not prove that the node is new: an earlier incarnation may have supported a
   // leader's lease (section 6.4.1).
@@ -55,7 +55,7 @@ export const program: LoadProgram = async (world, options) => {
   };
   return {
     roles: { server, replica, snapshotSender, ...programs.roles },
-    keepAlives: ['heartbeat', 'heartbeatReply'],
+    keepAlives: ['heartbeat', 'heartbeatReply', 'leaseHeartbeat'],
     peerWatcher: 'server',
     members,
     start: [

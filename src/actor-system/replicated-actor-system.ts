@@ -1,4 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
+import type { ExecutorStatus } from '../../machines/actor-system/messages.ts';
 import { ACTORS } from '../../machines/actor-system/replicated.ts';
 import { HOSTED } from '../../machines/replication/primary/hosted-node.ts';
 import type { Client } from '../client/client.ts';
@@ -29,12 +30,15 @@ const STATUS_MS = 1000;
 /** The cluster status, plus the actor counters of the current leader. */
 export interface ReplicatedActorSystemStatus
   extends ClusterStatus,
-    Omit<ActorSystemStatus['threads'][number], 'thread' | 'up'> {}
+    Omit<ActorSystemStatus['threads'][number], 'thread' | 'up'> {
+  /** The executors that share the partitions. Set only if the leader has `partitions` and responds in time. */
+  readonly executors?: readonly ExecutorStatus[];
+}
 
 /**
- * An actor system that survives the loss of a minority of its nodes. The leader's executor threads run the
- * actors, and every node stores their snapshots. After a failover, the new leader resumes the actors with
- * their children and delays.
+ * An actor system that survives the loss of a minority of its nodes. Every node stores the snapshots of
+ * all actors. The leader's executor threads run them, or with `partitions`, the threads of all nodes. After a
+ * failover, the actors resume with their children and delays.
  *
  * Create a system with the `replicate` option of `createActorSystem`, or connect to one with
  * `connectActorSystem`.
@@ -149,7 +153,8 @@ export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
       this.cluster.status(),
       this.#actors.counters(HOSTED, STATUS_MS),
     ]);
-    return { ...status, inMemory: counted?.inMemory, deadLetters: counted?.deadLetters };
+    const { inMemory, deadLetters, executors } = counted ?? {};
+    return { ...status, inMemory, deadLetters, ...(executors && { executors }) };
   }
 
   /** Closes the system and stops the nodes that run in this process. The data on disk is kept. */

@@ -16,6 +16,7 @@ import {
   type ReplicatedSystemOptions,
   replicatedSystem,
 } from '../../machines/actor-system/replicated.ts';
+import { PARTITIONS_RULE } from '../../machines/actor-system/settings.ts';
 import { PAXOS_RULE } from '../../machines/paxos/settings.ts';
 import { RAFT_RULE } from '../../machines/raft/settings.ts';
 import { Cluster } from '../cluster/cluster.ts';
@@ -31,6 +32,11 @@ import { ReplicatedActorSystem } from './replicated-actor-system.ts';
 
 interface ReplicationOptions<Name extends ProtocolName> {
   readonly protocol: Name;
+  /**
+   * Divides the actors into this many partitions by id, and spreads them over the executors of all nodes. By
+   * default, the leader runs all actors. Use about 16 for each executor, up to 1,024. It can change at any restart.
+   */
+  readonly partitions?: number;
   /** Overrides for the protocol's default limits and timeouts. */
   readonly settings?: Partial<ProtocolSettings[Name]>;
 }
@@ -50,7 +56,11 @@ export interface ReplicateMemberOptions<Name extends ProtocolName = ProtocolName
     LogMemberPlace {}
 
 const SETTINGS: Readonly<Record<ProtocolName, Rule>> = { paxos: PAXOS_RULE, raft: RAFT_RULE };
-const ANY_SETTINGS = { protocol: required(oneOf(PROTOCOL_NAMES)), settings: anything };
+const ANY_SETTINGS = {
+  protocol: required(oneOf(PROTOCOL_NAMES)),
+  settings: anything,
+  partitions: PARTITIONS_RULE,
+};
 const ALL_NODES = optionsOf<ReplicateOptions>({ ...ANY_SETTINGS, nodes: required(whole(1, NODES_MAX)) });
 
 export const REPLICATE_RULE: Rule = {
@@ -110,11 +120,11 @@ export async function startReplicated<Module>({
   client,
   threads,
 }: StartOptions): Promise<ReplicatedActorSystem<Module>> {
-  const { protocol } = replicate;
+  const { protocol, partitions } = replicate;
   const programOf = (nodes: readonly string[]) =>
     PROTOCOLS[protocol].program({
       nodes,
-      applications: [replicatedSystem(settings)],
+      applications: [replicatedSystem({ ...settings, partitions })],
       settings: isMember(replicate)
         ? settingsBetweenHosts(protocol, replicate.settings)
         : settingsInProcess(replicate),

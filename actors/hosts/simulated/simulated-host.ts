@@ -184,6 +184,25 @@ export class SimulatedHost implements Host {
     this.#end(node, 'killed');
   }
 
+  /**
+   * Lets the program of a node finish its work, as a host does before it closes. Resolves when the program is done
+   * or its grace period has passed. The node runs until it is killed.
+   */
+  drain(node: string): Promise<void> {
+    const drain = this.#isUp(node) ? this.#table.of(node).incarnation!.node.drain : undefined;
+    if (drain === undefined) return Promise.resolve();
+    this.#idleSkip?.noteChange();
+    return new Promise((resolve) => {
+      const done = (): void => {
+        cancel();
+        this.#loop.reachClients();
+        resolve();
+      };
+      const cancel = this.clock.after(drain.graceMs, done);
+      drain.begin(done);
+    });
+  }
+
   killAfter(node: string, count: number, types: readonly string[]): void {
     if (!Number.isSafeInteger(count) || count < 0) {
       throw new BadSimulationError(`killAfter ${count}`, 'the count must be an integer of at least 0');

@@ -31,6 +31,7 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   notice: 'shard',
   reported: 'shard',
   permitEpoch: 'dropped',
+  partitions: 'dropped',
 };
 
 /** The tables that `upgradeFromFormat4` reads. */

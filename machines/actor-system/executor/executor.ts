@@ -11,6 +11,7 @@ import { type InspectionChannel, InspectionSender } from '../inspection/channel.
 import type { UserCode } from '../machines-module.ts';
 import { Totals } from '../measurements.ts';
 import type { ActorKey, ChildPath } from '../operations.ts';
+import { placeAmong } from '../placement.ts';
 import { Queue } from '../queue.ts';
 import { noResponseTo, requesterOf } from '../responses.ts';
 import { type TraceContext, traceOf, withTrace } from '../trace-context.ts';
@@ -77,12 +78,14 @@ export class Executor implements WorkerProgram, ActivationHost {
    * could be sent twice.
    */
   #sentInStep: Report[] | undefined;
-  #run = 0;
+  #epoch = 0;
   #durable = 0;
   /** The highest sequence number that the shard was asked to make durable. */
   #requested = 0;
   /** While draining, the time at which the remaining tasks are abandoned. */
   #drainAtMs: number | undefined;
+  /** Whether the last release of partitions has aborted children, which may still be cleaning up. */
+  #hasReleasedChildren = false;
   #isDrained = false;
   #isStopped = false;
   #isScheduled = false;
@@ -121,12 +124,15 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   receive(frame: Uint8Array): void {
-    const [run, durable, tasks, drainMs] = unpack(frame) as TaskFrame;
-    if (run < this.#run || this.#isStopped) return;
-    if (run > this.#run) this.#beginRun(run);
+    const [epoch, durable, tasks, drainMs] = unpack(frame) as TaskFrame;
+    if (epoch < this.#epoch || this.#isStopped) return;
+    if (epoch > this.#epoch) this.#beginEpoch(epoch);
     if (this.#isDrained) return;
     this.#durable = durable;
-    for (const task of tasks) this.#tasks.push(task);
+    for (const task of tasks) {
+      if (task[0] === 'release') this.#release(task[3], task[4]);
+      else this.#tasks.push(task);
+    }
     // Reserve the second half of the grace period for cleanups.
     if (drainMs !== undefined) this.#drainAtMs = this.#context.clock.now() + drainMs / 2;
     if (!this.#isScheduled) this.#work();
@@ -211,7 +217,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (this.#reports.length === 0) return;
     const totals = this.totals.take();
     if (totals.length > 0) this.#reports.push(['totals', totals]);
-    this.#context.post(pack([this.#run, this.#reports] satisfies ReportFrame));
+    this.#context.post(pack([this.#epoch, this.#reports] satisfies ReportFrame));
     this.#reports = [];
   }
 
@@ -348,13 +354,14 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   /**
-   * Stops all actors and discards pending reports. A new run has taken over the journal, so the results of
-   * the previous run can no longer be stored.
+   * Stops all actors and discards pending reports. The shard has fenced off the previous epoch, so its
+   * results can no longer be stored.
    */
-  #beginRun(run: number): void {
+  #beginEpoch(epoch: number): void {
     this.#stopAll();
     this.#reports = [];
-    this.#run = run;
+    this.#epoch = epoch;
+    this.#hasReleasedChildren = false;
     this.#requested = 0;
     this.#isDrained = false;
   }
@@ -365,19 +372,34 @@ export class Executor implements WorkerProgram, ActivationHost {
     const report = () => this.report(['drained']);
     // Wait for the thread to become idle only if children were aborted, because an open connection pool would
     // keep it busy indefinitely.
-    if (this.#stopAll()) this.#context.whenIdle(report);
+    if (this.#stopAll() || this.#hasReleasedChildren) this.#context.whenIdle(report);
     else report();
   }
 
   /** Returns whether any actor had running children. */
   #stopAll(): boolean {
-    const activations = [...this.#activations.values()];
-    const hadRunningChildren = activations.some((activation) => activation.hasActiveChildren);
-    this.#activations.clear();
     this.#tasks.takeAll();
     this.#held.takeAll();
     this.#suspended = undefined;
     this.#drainAtMs = undefined;
+    return this.#shutDown([...this.#activations.values()]);
+  }
+
+  /** Stops the actors of partitions that move to another executor. Their queued tasks then find no activation. */
+  #release(count: number, partitions: readonly number[]): void {
+    const released = new Set(partitions);
+    const isReleased = (key: ActorKey): boolean => released.has(placeAmong(key, count));
+    for (const task of this.#tasks.takeAll())
+      if (task[0] !== 'load' || !isReleased(task[3].key)) this.#tasks.push(task);
+    const activations = [...this.#activations.values()].filter(({ key }) => isReleased(key));
+    this.#hasReleasedChildren = this.#shutDown(activations);
+    this.report(['released', partitions]);
+  }
+
+  /** Returns whether any of the actors had running children. */
+  #shutDown(activations: readonly Activation[]): boolean {
+    const hadRunningChildren = activations.some((activation) => activation.hasActiveChildren);
+    for (const { number } of activations) this.#activations.delete(number);
     for (const activation of activations)
       this.#context.runAs(activation.number, 0, () => activation.shutDown());
     return hadRunningChildren;

@@ -59,6 +59,8 @@ export const TABLES = {
   reported: 'reported',
   /** `[]`: the number of runs in which the shard has exchanged permits with other shards. */
   permitEpoch: 'permitEpoch',
+  /** `[]`: for each partition, the node, thread and epoch of the executor that it was last assigned to. */
+  partitions: 'partitions',
 } as const;
 
 /**

@@ -21,6 +21,8 @@ export interface ShardSettings extends ResolvedSettings {
   readonly isDurable: boolean;
   /** How long a commit waits for the results of its operations. A test system, whose calls take no time, sets 0. */
   readonly resultsWaitMs?: number | undefined;
+  /** The number of partitions to spread over the executors of all members. By default, the leader runs all actors. */
+  readonly partitions?: number | undefined;
   /** The channel to the observers of the system, if it runs on threads. */
   readonly inspection?: InspectionChannel | undefined;
 }

@@ -28,6 +28,7 @@ import { MailboxEntries } from './mailbox-entries.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { Notices } from './notices.ts';
 import { Outbox } from './outbox.ts';
+import { Balancer } from './partitions/balancer.ts';
 import { Permits } from './permits/permits.ts';
 import { ActorRecords } from './records.ts';
 import { Replies } from './replies.ts';
@@ -48,7 +49,7 @@ import { WakeUps } from './wake-ups.ts';
 const RESULTS_WAIT_MS = 2;
 
 export interface ShardOptions
-  extends Pick<ProgramContext, 'node' | 'nodes' | 'clock' | 'random' | 'tracer'>,
+  extends Pick<ProgramContext, 'node' | 'nodes' | 'clock' | 'random' | 'tracer' | 'workerPool'>,
     Required<Pick<ProgramContext, 'timeMs' | 'alarm'>> {
   readonly journal: JournalView & Pick<Partial<Journal>, 'snapshot'>;
   readonly settings: ShardSettings;
@@ -86,6 +87,8 @@ export class Shard {
   readonly #machines: MachineRecords;
   readonly #stranded: StrandedActors;
   readonly #deploys: Deploys;
+  /** Undefined unless the executors of all members share the actors. */
+  readonly #balancer: Balancer | undefined;
   readonly #backups: BackupServer;
   readonly #restored: RestoredOperations;
   /** Timer and executor callbacks that are waiting for the next turn. */
@@ -104,7 +107,7 @@ export class Shard {
   /** Recovers the shard's state from the journal. */
   constructor(options: ShardOptions) {
     const { node, nodes, journal, settings, workers, run, clock, random, timeMs, alarm, tracer } = options;
-    const { isDurable } = settings;
+    const { isDurable, partitions = workers.length } = settings;
     const isReplicated = run > 0;
     this.#options = options;
     const transaction = new Transaction();
@@ -121,7 +124,9 @@ export class Shard {
     // An in-memory shard derives its starting number from the clock, so that its numbers increase across
     // restarts.
     const origin = isDurable ? 0 : Math.floor(timeMs() * 1000) + 1;
-    const executors = new Executors(workers, { run, durable }, listener, (callback) => this.#defer(callback));
+    const executors = new Executors({ run, durable, partitions }, listener, (callback) =>
+      this.#defer(callback),
+    );
     const timers: Pick<ShardParts, 'clock' | 'alarm' | 'timeMs'> = {
       clock: { now: () => clock.now(), after: (ms, run) => this.#inTurn((due) => clock.after(ms, due), run) },
       alarm: (atMs, run) => this.#inTurn((due) => alarm(atMs, due), run),
@@ -163,7 +168,7 @@ export class Shard {
     this.#stranded = stranded;
     this.#machines = new MachineRecords(journal, transaction);
     this.#deploys = new Deploys({ ...parts, runner, records, machines: this.#machines, stranded, thread });
-    for (const link of parts.executors.links) this.#deploys.introduce(link);
+    this.#balancer = this.#connectExecutors();
     this.#supervisor = new Supervisor(parts, runner, this.#views, stranded);
     const others = nodes.filter((other) => other !== node);
     this.#outbox = new Outbox({ nodes: others, run: origin, journal, transaction, clock: parts.clock });
@@ -214,7 +219,8 @@ export class Shard {
         return;
       case 'count': {
         const counts = { inMemory: directory.size, deadLetters: notices.deadLetters };
-        transaction.send<Counted>(message.from, { type: 'counted', id: message.id, ...counts });
+        const executors = this.#balancer?.status;
+        transaction.send<Counted>(message.from, { type: 'counted', id: message.id, ...counts, executors });
         return;
       }
       default:
@@ -239,6 +245,7 @@ export class Shard {
   endTurn(): Effect[] {
     const { transaction, executors, settings, clock } = this.#parts;
     if (this.#drain === undefined) {
+      this.#balancer?.advance();
       this.#wakeUps.wake();
       this.#deploys.advance();
       this.#repair.advance(this.#isInMemory);
@@ -263,7 +270,9 @@ export class Shard {
   drain(done: () => void): void {
     const { executors, settings } = this.#parts;
     this.#backups.close();
+    this.#balancer?.drain();
     this.#drain = { links: new Set(executors.links), done };
+    if (executors.links.size === 0) this.#parts.transaction.afterDurable(done);
     for (const link of executors.links) executors.drain(link, settings.closeGraceMs);
   }
 
@@ -284,6 +293,28 @@ export class Shard {
   };
 
   readonly #isInMemory = (key: ActorKey): boolean => this.#parts.directory.inMemory(key) !== undefined;
+
+  /** Gives each of the node's executors a partition, or returns a balancer for the executors of all members. */
+  #connectExecutors(): Balancer | undefined {
+    const { workers, workerPool: pool, journal, run } = this.#options;
+    const { executors } = this.#parts;
+    if (pool !== undefined)
+      return new Balancer({
+        ...this.#parts,
+        pool,
+        journal,
+        defer: (callback) => this.#defer(callback),
+        introduce: (link) => this.#deploys.introduce(link),
+        interrupt: (partitions) => this.#wakeLater(this.#supervisor.interrupt(partitions)),
+        left: (link) => this.#noteDrained(link),
+      });
+    for (const [number, worker] of workers.entries()) {
+      const link = executors.connect(worker, run);
+      executors.route(number, link);
+      this.#deploys.introduce(link);
+    }
+    return undefined;
+  }
 
   #route(): void {
     const { outgoing } = this.#parts;
@@ -316,8 +347,9 @@ export class Shard {
       this.#machines,
       this.#stranded,
       this.#restored,
+      this.#balancer,
     ])
-      part.collect(settings.isDurable ? writes : undefined);
+      part?.collect(settings.isDurable ? writes : undefined);
     const { last } = entries;
     if (settings.isDurable && last > this.#committed)
       transaction.afterDurable(() => executors.noteDurable(last));
@@ -328,8 +360,11 @@ export class Shard {
   #handleReports(reports: readonly Report[], link: ExecutorLink): void {
     for (const report of reports) {
       if (report[0] === 'drained') this.#noteDrained(link);
-      else if (report[0] === 'machines') this.#deploys.noteMachines(report[1]);
-      else if (report[0] === 'earlierVersion') this.#machines.noteEarlier(report[1], report[2]);
+      else if (report[0] === 'released') this.#balancer!.noteReleased(report[1]);
+      else if (report[0] === 'machines') {
+        // Only the leader's own machines count as deployed.
+        if (this.#balancer?.noteMachines(link, report[1]) ?? true) this.#deploys.noteMachines(report[1]);
+      } else if (report[0] === 'earlierVersion') this.#machines.noteEarlier(report[1], report[2]);
       else this.#supervisor.handle(report, link);
     }
   }
@@ -339,12 +374,18 @@ export class Shard {
       this.#noteDrained(link);
       return;
     }
-    this.#deploys.introduce(link);
-    for (const actor of this.#supervisor.executorEnded(end, link)) this.#wakeUps.noteInterrupted(actor);
+    if (this.#balancer === undefined) this.#deploys.introduce(link);
+    else this.#balancer.noteEnded(link);
+    this.#wakeLater(this.#supervisor.executorEnded(end, link));
+  }
+
+  #wakeLater(actors: readonly ManagedActor[]): void {
+    for (const actor of actors) this.#wakeUps.noteInterrupted(actor);
   }
 
   #noteDrained(link: ExecutorLink): void {
     const drain = this.#drain;
+    this.#balancer?.noteDrained(link);
     if (drain?.links.delete(link) && drain.links.size === 0) this.#parts.transaction.afterDurable(drain.done);
   }
 

@@ -10,7 +10,7 @@ import { isResponse } from '../responses.ts';
 import { NO_STATE, summaryOfStored } from '../summary.ts';
 import { traceOf, withTrace } from '../trace-context.ts';
 import type { ActorViews } from './actor-views.ts';
-import type { ExecutorLink } from './executors.ts';
+import type { ExecutorLink, Partition } from './executors.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { failedOperationOf, undoRetry } from './repairs.ts';
 import { rejectRequest, releaseLink, updateLinks, watchForRequester } from './requests.ts';
@@ -48,7 +48,7 @@ export class Supervisor {
   }
 
   handle(
-    report: Exclude<Report, { readonly 0: 'drained' | 'machines' | 'earlierVersion' }>,
+    report: Exclude<Report, { readonly 0: 'drained' | 'machines' | 'earlierVersion' | 'released' }>,
     link: ExecutorLink,
   ): void {
     const { outgoing, notices, transaction, executors, warn } = this.#parts;
@@ -86,14 +86,20 @@ export class Supervisor {
    * Handles the loss of an executor and attributes it to the actor that was running. Returns the other actors
    * that must be reloaded because they have children or timers.
    */
-  executorEnded({ reason, owner, step }: WorkerEnd, link: ExecutorLink): ManagedActor[] {
-    const { directory, executors, warn } = this.#parts;
-    const suspect = this.#runner.actorOf(owner);
-    warn(new ExecutorEndedError(suspect?.key.join('/'), reason));
+  executorEnded(end: WorkerEnd, link: ExecutorLink): ManagedActor[] {
+    const { executors, warn } = this.#parts;
+    warn(new ExecutorEndedError(this.#runner.actorOf(end.owner)?.key.join('/'), end.reason));
+    return this.interrupt(new Set(executors.partitions.filter((partition) => partition.link === link)), end);
+  }
+
+  /** Like {@link executorEnded}, for the actors of some partitions. Without `end`, no actor is to blame. */
+  interrupt(partitions: ReadonlySet<Partition>, end?: WorkerEnd): ManagedActor[] {
+    const { directory, executors } = this.#parts;
+    const suspect = end && this.#runner.actorOf(end.owner);
     const affected = [...directory.all].filter(
       ({ state, key }) =>
         (state === 'loading' || state === 'running' || state === 'stopping') &&
-        executors.linkOf(key) === link,
+        partitions.has(executors.partitionOf(key)),
     );
     const others: ManagedActor[] = [];
     // Reload the suspect first. While it is alone on the new thread, it cannot be blamed for memory that
@@ -104,8 +110,8 @@ export class Supervisor {
         continue;
       }
       this.#runner.change(actor, 'executorEnded');
-      if (actor === suspect) this.#blame(actor, reason, step);
-      if (actor.mailbox.length > 0 || (actor === suspect && step === ADAPTING)) this.#advance(actor);
+      if (actor === suspect) this.#blame(actor, end!.reason, end!.step);
+      if (actor.mailbox.length > 0 || (actor === suspect && end!.step === ADAPTING)) this.#advance(actor);
       else if (actor.record!.dueMs !== undefined) others.push(actor);
     }
     return others;

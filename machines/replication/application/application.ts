@@ -71,8 +71,18 @@ export interface Application<Operation = unknown, Result = unknown, Query = unkn
   readonly program?: (context: ProgramContext) => Program;
   /** The workers that every node starts for the program, so that they are ready when the node becomes the leader. */
   readonly workers?: readonly WorkerReference[];
+  /** If set, the program uses the workers of all members, and not only those of the leader. */
+  readonly sharedWorkers?: SharedWorkers | undefined;
   /** How long the program may drain when its host closes. */
   readonly graceMs?: number;
   /** The machines that the program runs, for inspection. */
   readonly machines?: Readonly<Record<string, AnyStateMachine>>;
+}
+
+/** What the members need to know about a program's frames in order to lease their workers to it. */
+export interface SharedWorkers {
+  /** The version of the frames. A leader ignores the workers of releases with another version. */
+  readonly version: number;
+  /** Returns the frame that makes a worker abandon the work of a lease. */
+  readonly stopFrame: (epoch: number) => Uint8Array<ArrayBuffer>;
 }

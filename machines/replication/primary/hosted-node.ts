@@ -4,7 +4,7 @@ import type { StateChange } from '../../../actors/core/inspection/trace.ts';
 import type { ActorState } from '../../../actors/core/inspection/views.ts';
 import { Node } from '../../../actors/core/node.ts';
 import type { Program, ProgramContext } from '../../../actors/core/program.ts';
-import type { NodeWorker } from '../../../actors/core/worker.ts';
+import type { NodeWorker, WorkerPool } from '../../../actors/core/worker.ts';
 import type { Cancel, Clock, World } from '../../../actors/core/world.ts';
 import { unpackFrame } from '../../../actors/encoding/codec.ts';
 import type { Journal, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
@@ -23,6 +23,7 @@ export interface HostedNodeOptions {
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm'>> &
     Pick<ProgramContext, 'tracer'>;
   readonly workers: readonly NodeWorker[];
+  readonly workerPool?: WorkerPool | undefined;
   readonly records: JournalView;
   /** The known clients, which receive the program's broadcasts. */
   readonly clients: Iterable<Address>;
@@ -55,7 +56,7 @@ export class HostedNode implements World {
   #drained: (() => void) | undefined;
 
   constructor(options: HostedNodeOptions) {
-    const { run, program, services, workers, records, commit } = options;
+    const { run, program, services, workers, workerPool, records, commit } = options;
     const { clock, random, timeMs, alarm } = services;
     const whileRunning = (callback: () => void) => () => {
       if (!this.#isStopped) callback();
@@ -108,6 +109,7 @@ export class HostedNode implements World {
       alarm: (atMs, callback) => trackTimer((due) => alarm(atMs, due), callback),
       run,
       workers,
+      workerPool,
       inject: (role, message) => this.#node.inject(role, message),
       tracer: () => this.#tracer,
     });

@@ -4,6 +4,8 @@ import { type Effect, send } from '../../../actors/core/effects.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { Leadership, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
+import { endOfLease } from './leases/lease-stream.ts';
+import { type LeaseMessage, RENEW_MS, type WorkerOffered } from './leases/messages.ts';
 import type { RunsElsewhere, ToProgram } from './messages.ts';
 import { ProgramRun, type ProgramRunOptions } from './program-run.ts';
 
@@ -22,7 +24,9 @@ interface Wake {
 
 interface Arguments {
   readonly context: PrimaryContext;
-  readonly event: Received<Leadership | Reply | ReadConfirmed | ToProgram | Wake>;
+  readonly event: Received<
+    Leadership | Reply | ReadConfirmed | ToProgram | WorkerOffered | LeaseMessage | Wake
+  >;
 }
 type OnlyContext = Pick<Arguments, 'context'>;
 
@@ -36,11 +40,7 @@ const ELSEWHERE: RunsElsewhere = { type: 'runsElsewhere' };
  * application state, so every replica has it and the next leader resumes from it. Each run has a number that
  * fences off writes from previous runs, so a deposed leader can do no harm.
  */
-export const primary: Statechart<
-  PrimaryContext,
-  Received<Leadership | ReadConfirmed | Reply | ToProgram | Wake>,
-  ProgramRunOptions
-> = setup({
+export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunOptions> = setup({
   types: {} as { context: PrimaryContext; events: Arguments['event']; input: ProgramRunOptions },
   guards: {
     leads: ({ context, event }: Arguments) =>
@@ -49,8 +49,12 @@ export const primary: Statechart<
     isOver: ({ context }: OnlyContext) => context.run?.isOver === true,
     isUnanswered: ({ context }: OnlyContext) => context.run?.isAnswered === false,
     isAnswered: ({ context }: OnlyContext) => context.run?.isAnswered === true,
+    hasLeases: ({ context }: OnlyContext) => context.run?.hasLeases === true,
   },
   actions: {
+    denyLease: ({ event }: Arguments): Effect[] =>
+      'epoch' in event ? [endOfLease(event.from, event.epoch)] : [],
+
     sendAway({ context, event }: Arguments): Effect[] {
       if (event.type !== 'toProgram') return [];
       noteClient(context, event.from);
@@ -76,6 +80,11 @@ export const primary: Statechart<
           return run.settle(event);
         case 'readConfirmed':
           return run.confirm(event);
+        case 'workerOffered':
+        case 'leaseHeartbeat':
+        case 'leaseData':
+        case 'leaseEnded':
+          return run.receiveFromWorker(event);
         case 'wake':
           return run.work();
         default:
@@ -83,6 +92,7 @@ export const primary: Statechart<
       }
     },
 
+    checkLeases: ({ context }: OnlyContext): Effect[] => context.run!.checkLeases(),
     sendAgain: ({ context }: OnlyContext): Effect[] => context.run!.sendAgain(),
     retry: ({ context }: OnlyContext): Effect[] => context.run!.retry(),
 
@@ -95,7 +105,7 @@ export const primary: Statechart<
     notifyClients: ({ context }: OnlyContext): Effect[] =>
       Array.from(context.clients, (client) => send(client, ELSEWHERE)),
   },
-  delays: { retryMs: () => RETRY_MS },
+  delays: { retryMs: () => RETRY_MS, renewMs: () => RENEW_MS },
 }).createMachine({
   id: 'primary',
   context: ({ input }) => ({ options: input, run: undefined, clients: new Set() }),
@@ -106,6 +116,7 @@ export const primary: Statechart<
       on: {
         leadership: { guard: 'leads', target: 'leading' },
         toProgram: { actions: 'sendAway' },
+        leaseHeartbeat: { actions: 'denyLease' },
       },
     },
     leading: {
@@ -122,6 +133,14 @@ export const primary: Statechart<
              */
             beginning: { always: { guard: 'hasBegun', target: 'running' } },
             running: { entry: 'start' },
+          },
+        },
+        workers: {
+          initial: 'unleased',
+          states: {
+            unleased: { always: { guard: 'hasLeases', target: 'leased' } },
+            /** Members have leased their workers to the program. A lease that is not renewed expires. */
+            leased: { after: { renewMs: { target: 'unleased', actions: 'checkLeases' } } },
           },
         },
         proposals: {
@@ -149,6 +168,10 @@ export const primary: Statechart<
         reply: { actions: 'handle' },
         readConfirmed: { actions: 'handle' },
         wake: { actions: 'handle' },
+        workerOffered: { actions: 'handle' },
+        leaseHeartbeat: { actions: 'handle' },
+        leaseData: { actions: 'handle' },
+        leaseEnded: { actions: 'handle' },
       },
     },
   },

@@ -8,6 +8,8 @@ import type { ConfirmRead, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
 import { HostedNode } from './hosted-node.ts';
 import { type JournalOperation, operationsOf, ReplicatedRecords, runIn } from './journal-operations.ts';
+import { LeasedWorkers, type LeaseSettings } from './leases/leased-workers.ts';
+import type { LeaseMessage, WorkerOffered } from './leases/messages.ts';
 import type { FromProgram, ToProgram } from './messages.ts';
 import { Proposals } from './proposals.ts';
 
@@ -22,6 +24,8 @@ export interface ProgramRunOptions {
   readonly application: string;
   readonly program: (context: ProgramContext) => Program;
   readonly workers: readonly NodeWorker[];
+  /** Set if the program leases the workers of all members. */
+  readonly leases?: LeaseSettings | undefined;
   /** Returns the application's state on this node. */
   readonly state: () => ReadableState;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
@@ -43,6 +47,7 @@ const WORK_MS_MAX = 10;
 export class ProgramRun {
   readonly #options: ProgramRunOptions;
   readonly #proposals: Proposals;
+  readonly #leased: LeasedWorkers | undefined;
   /** The run number, or undefined until the run has begun. */
   #run: number | undefined;
   #hosted: HostedNode | undefined;
@@ -56,9 +61,10 @@ export class ProgramRun {
   #tickets = 0;
 
   constructor(options: ProgramRunOptions) {
-    const { node, role, application, services } = options;
+    const { node, role, application, services, leases } = options;
     const { random, timeMs } = services;
     this.#options = options;
+    this.#leased = leases && new LeasedWorkers(node, leases);
     const nonce = `${node}/${role}.${timeMs()}.${random.integer(0, 2 ** 31 - 1)}`;
     this.#proposals = new Proposals(addressOf(node, 'replica'), nonce);
     this.#proposals.add([application, ['begin'] satisfies JournalOperation], (run) => {
@@ -80,6 +86,10 @@ export class ProgramRun {
     return !this.#proposals.isWaiting;
   }
 
+  get hasLeases(): boolean {
+    return this.#leased?.isEmpty === false;
+  }
+
   /** Starts the program and announces the run to `clients`. Other clients learn of it when they ask. */
   start(clients: ReadonlySet<Address>): Effect[] {
     const { node, program, services, workers, state, runs } = this.#options;
@@ -90,6 +100,7 @@ export class ProgramRun {
       program,
       services,
       workers,
+      workerPool: this.#leased?.poolOf(run),
       records: new ReplicatedRecords(state),
       clients,
       commit: (writes, durable) => this.#commit(operationsOf(run, writes), durable),
@@ -129,6 +140,16 @@ export class ProgramRun {
     return this.#takeEffects();
   }
 
+  receiveFromWorker(message: Received<WorkerOffered | LeaseMessage>): Effect[] {
+    this.#leased?.receive(message);
+    return this.#takeEffects();
+  }
+
+  checkLeases(): Effect[] {
+    this.#leased?.tick();
+    return this.#takeEffects();
+  }
+
   /** Handles the replica's reply to proposed operations. */
   settle({ outcome }: Reply): Effect[] {
     const effects = this.#proposals.receive(outcome);
@@ -163,7 +184,7 @@ export class ProgramRun {
     this.#hosted?.stop();
     this.#hosted = undefined;
     this.#options.runs?.(undefined);
-    return this.#proposals.close();
+    return [...this.#proposals.close(), ...(this.#leased?.close() ?? [])];
   }
 
   get #announcement(): FromProgram {
@@ -189,7 +210,7 @@ export class ProgramRun {
   #takeEffects(): Effect[] {
     if (this.#isSuperseded) return [];
     const effects = this.#hosted?.takeEffects() ?? [];
-    return [...effects, ...this.#proposals.send()];
+    return [...effects, ...this.#proposals.send(), ...(this.#leased?.takeEffects() ?? [])];
   }
 
   #wake(): void {

@@ -4,12 +4,16 @@ import type { Application } from '../application/application.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 import type { HostedNode } from './hosted-node.ts';
 import { applyToJournal, type JournalOperation, ReplicatedRecords } from './journal-operations.ts';
+import { type LessorInput, lessor } from './leases/lessor.ts';
 import { primary } from './primary.ts';
 import type { ProgramRunOptions } from './program-run.ts';
 
+/** A lease lasts several election timeouts, because its expiry aborts and reruns the work of a worker. */
+const LEASE = { electionTimeouts: 4, msMin: 2000 };
+
 /** A program that survives the loss of its node. */
 export interface ReplicatedProgram<Query, Answer>
-  extends Pick<Application, 'name' | 'module' | 'workers' | 'graceMs'> {
+  extends Pick<Application, 'name' | 'module' | 'workers' | 'sharedWorkers' | 'graceMs'> {
   /** Creates the program, which runs only on the leader. Its journal is replicated. */
   readonly program: (context: ProgramContext) => Program;
   /** Answers a query from the program's journal. Can run on any node. */
@@ -45,26 +49,41 @@ export async function programsOf(
   node: string,
   leaderRole: string,
   state: ReplicatedState,
+  electionTimeoutMs: number,
   { clock, random, timeMs, alarm, inject, tracer, startWorker }: ProgramContext,
-): Promise<Pick<Program, 'start' | 'hosted' | 'drain'> & { readonly roles: Record<string, typeof primary> }> {
+): Promise<Pick<Program, 'roles' | 'start' | 'hosted' | 'drain'>> {
   const withPrograms = applications.filter(({ program }) => program !== undefined);
   if (withPrograms.length === 0) return { roles: {}, start: [] };
   if (timeMs === undefined || alarm === undefined || inject === undefined || startWorker === undefined)
     throw new TypeError('this host does not provide the services needed to run programs');
   const services = { clock, random, timeMs, alarm, inject, ...(tracer && { tracer }) };
   const running = new Map<string, HostedNode>();
+  const leaseMs = Math.max(LEASE.msMin, LEASE.electionTimeouts * electionTimeoutMs);
   const inputs = await Promise.all(
-    withPrograms.map(async ({ name, program, workers: references = [] }): Promise<ProgramRunOptions> => {
-      const role = programRoleOf(name);
-      const runs = (hosted: HostedNode | undefined) => {
-        if (hosted === undefined) running.delete(role);
-        else running.set(role, hosted);
-      };
-      const workers = await Promise.all(references.map(startWorker));
-      const data = { application: name, state: () => state.reader(name) };
-      return { node, role, leaderRole, ...data, program: program!, workers, services, runs };
-    }),
+    withPrograms.map(
+      async ({ name, program, workers: references = [], sharedWorkers }): Promise<ProgramRunOptions> => {
+        const role = programRoleOf(name);
+        const runs = (hosted: HostedNode | undefined) => {
+          if (hosted === undefined) running.delete(role);
+          else running.set(role, hosted);
+        };
+        const workers = await Promise.all(references.map(startWorker));
+        const data = { application: name, state: () => state.reader(name) };
+        const leases = sharedWorkers && { version: sharedWorkers.version, leaseMs };
+        return { node, role, leaderRole, ...data, program: program!, workers, leases, services, runs };
+      },
+    ),
   );
+  const onClosed = new Map<string, () => void>();
+  const lessors = inputs.flatMap(({ role: programRole, application, workers }, at) => {
+    const { sharedWorkers } = withPrograms[at]!;
+    if (sharedWorkers === undefined) return [];
+    return workers.map((worker, index): LessorInput => {
+      const role = `lessor-${index}-${application}`;
+      const closed = () => onClosed.get(role)!();
+      return { ...sharedWorkers, role, programRole, worker, index, services, closed };
+    });
+  });
   return {
     hosted: {
       isWithRoles: true,
@@ -81,10 +100,15 @@ export async function programsOf(
           running.values(),
           (hosted) => new Promise<void>((end) => hosted.drain(end)),
         );
-        void Promise.all(drained).then(done);
+        const released = lessors.map(({ role }) => new Promise<void>((end) => onClosed.set(role, end)));
+        for (const { role } of lessors) inject(role, { type: 'leave' });
+        void Promise.all([...drained, ...released]).then(done);
       },
     },
-    roles: Object.fromEntries(inputs.map(({ role }) => [role, primary])),
-    start: inputs.map((input) => ({ role: input.role, input })),
+    roles: Object.fromEntries([
+      ...inputs.map(({ role }) => [role, primary]),
+      ...lessors.map(({ role }) => [role, lessor]),
+    ]),
+    start: [...inputs, ...lessors].map((input) => ({ role: input.role, input })),
   };
 }

@@ -242,7 +242,7 @@ function programOf(options: AnyTestOptions, nodes: readonly string[]): ProgramRe
   // No executor imports the module, so its URL is irrelevant.
   const settings = { machines: '', ...actorSettings(options), resultsWaitMs: 0 };
   if (replicate === undefined) return actorSystemProgram({ ...settings, isDurable: true });
-  const applications = [replicatedSystem({ ...settings, threads })];
+  const applications = [replicatedSystem({ ...settings, threads, partitions: replicate.partitions })];
   return PROTOCOLS[replicate.protocol].program({
     nodes,
     applications,

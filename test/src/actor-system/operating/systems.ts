@@ -12,15 +12,16 @@ export type Open = (options: TestSystemOptions<Machines>) => Promise<TestSystem<
 const KINDS = {
   durable: { threads: 3 },
   replicated: { replicate: { protocol: 'raft', nodes: 3 } },
+  partitioned: { replicate: { protocol: 'raft', nodes: 3, partitions: 12 } },
 } as const;
 
 /**
- * Defines the same tests for a durable system with several threads and for a replicated system. Elections make the
+ * Defines the same tests for a durable system with several threads and for replicated systems. Elections make the
  * latter several times slower, so only long runs execute all of those.
  */
 export function describeEachSystem(title: string, define: (open: Open) => void): void {
   for (const [kind, settings] of Object.entries(KINDS))
-    describeShare(kind === 'replicated' ? 3 : 1, `${title} in a ${kind} system`, () =>
+    describeShare(kind === 'durable' ? 1 : 6, `${title} in a ${kind} system`, () =>
       define(
         (options) => createTestSystem({ onActorFailed: () => {}, ...settings, ...options } as never) as never,
       ),

@@ -1,0 +1,272 @@
+import type { LeasedWorker, WorkerPool } from '../../../../actors/core/worker.ts';
+import type { Cancel } from '../../../../actors/core/world.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import type { MachineSummary } from '../../executor-messages.ts';
+import type { ExecutorStatus } from '../../messages.ts';
+import type { ExecutorLink, Partition } from '../executors.ts';
+import { put, readValue, TABLES, type Writes } from '../records.ts';
+import type { ShardParts } from '../shard-parts.ts';
+import { planMoves } from './plan.ts';
+
+/**
+ * After a failover, a partition waits this long for its previous executor. Otherwise the first executor to
+ * arrive would start all actors, only to lose most of them to the others.
+ */
+const GATHER_MS = 250;
+/** A crashed executor keeps its partitions if its replacement loads within this time. */
+const RESTART_MS_MAX = 5000;
+
+type StoredAssignment = readonly [node: string, thread: number, epoch: number] | undefined;
+
+/** An executor on any member. */
+interface Member {
+  readonly worker: LeasedWorker;
+  readonly link: ExecutorLink;
+  /** Describes the executor's machines. Undefined until it has loaded, and while it takes too long to restart. */
+  code: string | undefined;
+  phase: 'serving' | 'draining' | 'drained';
+  isLeaving: boolean;
+  cancelRestartLimit: Cancel | undefined;
+}
+
+interface Assignment {
+  readonly member: Member;
+  /** Whether the member has been asked to stop the actors of the partition. */
+  isReleasing: boolean;
+}
+
+export interface BalancerParts extends Pick<ShardParts, 'executors' | 'transaction' | 'clock' | 'settings'> {
+  readonly pool: WorkerPool;
+  readonly journal: JournalView;
+  /** Runs a callback in a turn of the shard. */
+  defer(run: () => void): void;
+  /** Asks an executor for its machines. */
+  introduce(link: ExecutorLink): void;
+  /** Reloads the actors of partitions whose executor has stopped them or is gone. */
+  interrupt(partitions: ReadonlySet<Partition>): void;
+  /** Called when an executor is gone. */
+  left(link: ExecutorLink): void;
+}
+
+/**
+ * Spreads the partitions of a replicated shard over the executors of all members.
+ *
+ * A partition has at most one executor. It moves only after that executor has released it or its lease has ended,
+ * and it runs again once the log has the new assignment. Until then, its tasks are held.
+ *
+ * Only executors with the same machines as the leader get partitions. During a rolling deploy, a snapshot would
+ * otherwise move from a newer version to an older one, which may be unable to read it.
+ */
+export class Balancer {
+  readonly #parts: BalancerParts;
+  readonly #members = new Map<ExecutorLink, Member>();
+  readonly #assignments: (Assignment | undefined)[];
+  readonly #stored: StoredAssignment[];
+  #leaderCode: string | undefined;
+  #isGathering: boolean;
+  #isPlanDue = false;
+  #isStoreDue = false;
+  #isDraining = false;
+
+  constructor(parts: BalancerParts) {
+    const { pool, journal, executors, clock, defer } = parts;
+    this.#parts = parts;
+    const stored = readValue<StoredAssignment[]>(journal.get([TABLES.partitions])) ?? [];
+    this.#stored = executors.partitions.map(({ number }) => stored[number]);
+    this.#assignments = executors.partitions.map(() => undefined);
+    this.#isGathering = stored.length > 0;
+    clock.after(GATHER_MS, () => {
+      this.#isGathering = false;
+      this.#isPlanDue = true;
+    });
+    pool.listen({
+      joined: (worker) => defer(() => this.#add(worker)),
+      leaving: (worker) => defer(() => this.#noteLeaving(this.#memberOf(worker))),
+      left: (worker) => defer(() => this.#remove(this.#memberOf(worker))),
+    });
+  }
+
+  get status(): ExecutorStatus[] {
+    return this.#sorted().map((member) => ({
+      node: Number(member.worker.node),
+      thread: member.worker.index,
+      state: this.#stateOf(member),
+      partitions: this.#parts.executors.partitions.filter(({ link }) => link === member.link).length,
+    }));
+  }
+
+  /** Handles the description of an executor's machines. Returns whether that executor runs on the leader. */
+  noteMachines(link: ExecutorLink, machines: readonly MachineSummary[]): boolean {
+    const member = this.#members.get(link)!;
+    member.cancelRestartLimit?.();
+    member.code = JSON.stringify(machines.toSorted(([a], [b]) => (a < b ? -1 : 1)));
+    if (member.worker.isLocal) this.#leaderCode = member.code;
+    if (member.code !== this.#leaderCode) this.#takeBack(member);
+    link.isPaused = false;
+    this.#isPlanDue = true;
+    return member.worker.isLocal;
+  }
+
+  noteReleased(numbers: readonly number[]): void {
+    this.#free(numbers);
+  }
+
+  /** Handles the crash of an executor. Its tasks wait until the machines of its replacement are known. */
+  noteEnded(link: ExecutorLink): void {
+    const member = this.#members.get(link)!;
+    if (member.phase === 'draining') {
+      this.noteDrained(link);
+      return;
+    }
+    this.#describe(link);
+    this.#free(this.#numbersOf(member).filter((number) => this.#assignments[number]!.isReleasing));
+    member.cancelRestartLimit?.();
+    member.cancelRestartLimit = this.#parts.clock.after(RESTART_MS_MAX, () => {
+      member.code = undefined;
+      this.#isPlanDue = true;
+    });
+  }
+
+  noteDrained(link: ExecutorLink): void {
+    const member = this.#members.get(link);
+    if (member === undefined) return;
+    member.phase = 'drained';
+    if (member.isLeaving) member.worker.release();
+  }
+
+  /** Stops all moves, because the shard is draining every executor. */
+  drain(): void {
+    this.#isDraining = true;
+    for (const member of this.#members.values()) if (member.phase === 'serving') member.phase = 'draining';
+  }
+
+  /** Starts the moves that are due. Called on every turn. */
+  advance(): void {
+    if (!this.#isPlanDue || this.#isDraining) return;
+    const { executors, settings } = this.#parts;
+    const members = this.#sorted();
+    const eligible = members.filter((member) => this.#isEligible(member));
+    for (const member of members)
+      if (member.link.isPaused && !eligible.includes(member)) this.#takeBack(member);
+    this.#isPlanDue = false;
+    const previousOwner = (number: number): Member | undefined => {
+      const [node, thread] = this.#stored[number] ?? [];
+      return eligible.find(({ worker }) => worker.node === node && worker.index === thread);
+    };
+    if (this.#isGathering) {
+      for (const [number, assignment] of this.#assignments.entries()) {
+        const member = assignment === undefined ? previousOwner(number) : undefined;
+        if (member !== undefined) this.#assign(number, member);
+      }
+      return;
+    }
+    const owners = this.#assignments.map((assignment) =>
+      assignment === undefined ? 'free' : assignment.isReleasing ? 'releasing' : assignment.member,
+    );
+    const { assignments, releases } = planMoves(owners, eligible, previousOwner);
+    for (const [number, member] of assignments) this.#assign(number, member);
+    for (const member of members) {
+      const numbers = releases.filter(([, from]) => from === member).map(([number]) => number);
+      if (numbers.length > 0) this.#release(member, numbers);
+      if (!member.isLeaving || member.phase !== 'serving' || this.#numbersOf(member).length > 0) continue;
+      member.phase = 'draining';
+      executors.drain(member.link, settings.closeGraceMs);
+    }
+  }
+
+  collect(writes: Writes): void {
+    if (this.#isStoreDue) writes?.push(put([TABLES.partitions], this.#stored));
+    this.#isStoreDue = false;
+  }
+
+  #add(worker: LeasedWorker): void {
+    const link = this.#parts.executors.connect(worker, worker.epoch);
+    const phase = this.#isDraining ? 'drained' : 'serving';
+    const member = { worker, link, code: undefined, isLeaving: false, cancelRestartLimit: undefined };
+    this.#members.set(link, { ...member, phase });
+    if (!this.#isDraining) this.#describe(link);
+  }
+
+  #noteLeaving(member: Member): void {
+    member.isLeaving = true;
+    if (member.phase === 'drained') member.worker.release();
+    this.#isPlanDue = true;
+  }
+
+  #remove(member: Member): void {
+    member.cancelRestartLimit?.();
+    this.#members.delete(member.link);
+    this.#parts.executors.disconnect(member.link);
+    this.#takeBack(member);
+    this.#parts.left(member.link);
+  }
+
+  #describe(link: ExecutorLink): void {
+    this.#parts.introduce(link);
+    this.#parts.executors.sendTo(link);
+    link.isPaused = true;
+  }
+
+  #assign(number: number, member: Member): void {
+    const { executors, transaction } = this.#parts;
+    const { node, index, epoch } = member.worker;
+    const assignment: Assignment = { member, isReleasing: false };
+    this.#assignments[number] = assignment;
+    this.#stored[number] = [node, index, epoch];
+    this.#isStoreDue = true;
+    transaction.afterDurable(() => {
+      if (this.#assignments[number] === assignment && !assignment.isReleasing && !this.#isDraining)
+        executors.route(number, member.link);
+    });
+  }
+
+  #release({ link }: Member, numbers: readonly number[]): void {
+    const { executors } = this.#parts;
+    for (const number of numbers) {
+      this.#assignments[number]!.isReleasing = true;
+      executors.route(number, undefined);
+    }
+    link.tasks.push(['release', 0, 0, executors.partitions.length, numbers]);
+  }
+
+  /** Frees the partitions of an executor that is known to run none of their actors. */
+  #takeBack(member: Member): void {
+    member.link.tasks = [];
+    this.#free(this.#numbersOf(member));
+  }
+
+  #free(numbers: readonly number[]): void {
+    const { executors, interrupt } = this.#parts;
+    this.#isPlanDue = true;
+    if (numbers.length === 0 || this.#isDraining) return;
+    for (const number of numbers) {
+      this.#assignments[number] = undefined;
+      executors.reset(number);
+    }
+    interrupt(new Set(numbers.map((number) => executors.partitions[number]!)));
+  }
+
+  #isEligible({ code, isLeaving }: Member): boolean {
+    return code !== undefined && code === this.#leaderCode && !isLeaving;
+  }
+
+  #stateOf({ code, isLeaving, link }: Member): ExecutorStatus['state'] {
+    if (isLeaving) return 'leaving';
+    if (link.isPaused || this.#leaderCode === undefined) return 'starting';
+    return code === this.#leaderCode ? 'running' : 'mismatched';
+  }
+
+  #numbersOf(member: Member): number[] {
+    return this.#assignments.flatMap((assignment, number) => (assignment?.member === member ? [number] : []));
+  }
+
+  #memberOf(worker: LeasedWorker): Member {
+    return [...this.#members.values()].find((member) => member.worker === worker)!;
+  }
+
+  #sorted(): Member[] {
+    return [...this.#members.values()].sort(
+      ({ worker: a }, { worker: b }) => Number(a.node) - Number(b.node) || a.index - b.index,
+    );
+  }
+}
