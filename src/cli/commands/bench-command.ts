@@ -15,6 +15,7 @@ import {
   type ComparedWorkload,
   compareActors,
 } from '../../tools/bench/actors/comparison.ts';
+import { benchPartitions } from '../../tools/bench/actors/partitions.ts';
 import { benchActors, RATED_ACTORS, type RatedActors } from '../../tools/bench/actors-bench.ts';
 import {
   BENCH_OPERATIONS,
@@ -51,6 +52,7 @@ const ACTORS_MAX = 100_000_000;
 const KEYS_MAX = 100_000_000;
 const IN_FLIGHT = [1, 16, 64, 256, 1024];
 const WORKLOADS_IN_FLIGHT = [1, 256];
+const PARTITIONS_IN_FLIGHT = [256];
 const SENDS_IN_FLIGHT = [1, 1024];
 const SECONDS = 5;
 /** With this duration, the default run for actors takes about a minute. */
@@ -61,7 +63,7 @@ const BENCH_PROTOCOLS = [...PROTOCOL_NAMES, '2pc', 'eventual', 'actors'] as cons
 type BenchProtocol = (typeof BENCH_PROTOCOLS)[number];
 /** An operation that can be measured for a log replication protocol. */
 type LogOperation = BenchOperation | 'simulation';
-type ActorOperation = ComparedWorkload | RatedActors | 'many';
+type ActorOperation = ComparedWorkload | 'partitions' | RatedActors | 'many';
 type AnyOperation = LogOperation | EventualOperation | ActorOperation;
 
 interface BenchArguments {
@@ -86,7 +88,12 @@ interface BenchArguments {
 }
 
 const LOG_OPERATIONS: readonly LogOperation[] = [...BENCH_OPERATIONS, 'simulation'];
-const ACTOR_OPERATIONS: readonly ActorOperation[] = [...COMPARED_WORKLOADS, ...RATED_ACTORS, 'many'];
+const ACTOR_OPERATIONS: readonly ActorOperation[] = [
+  ...COMPARED_WORKLOADS,
+  'partitions',
+  ...RATED_ACTORS,
+  'many',
+];
 const ALL_OPERATIONS: readonly AnyOperation[] = [...LOG_OPERATIONS, 'workload', ...ACTOR_OPERATIONS];
 /** These operations are measured only if `--operations` names them. */
 const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
@@ -95,6 +102,7 @@ const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   'failover',
   'restart',
   'simulation',
+  'partitions',
   ...RATED_ACTORS,
   'many',
 ];
@@ -321,6 +329,8 @@ async function* rowsOfActors(
   const [compared, rated] = [among(COMPARED_WORKLOADS), among(RATED_ACTORS)];
   const workloadPlan = { inFlight: WORKLOADS_IN_FLIGHT, seconds: WORKLOAD_SECONDS, ...plan };
   if (compared.length > 0) yield* compareActors({ ...workloadPlan, operations: compared });
+  if (operations.includes('partitions'))
+    yield* benchPartitions({ inFlight: PARTITIONS_IN_FLIGHT, seconds: SECONDS, ...plan });
   if (rated.length > 0)
     yield* benchActors({ inFlight: SENDS_IN_FLIGHT, seconds: SECONDS, ...plan, operations: rated });
   if (operations.includes('many')) yield* benchManyActors(plan);

@@ -1,12 +1,20 @@
 import Table from 'cli-table3';
 import type { ComparisonRow } from '../../tools/bench/actors/comparison.ts';
+import type { PartitionsRow } from '../../tools/bench/actors/partitions.ts';
 import type { ActorRow } from '../../tools/bench/actors-bench.ts';
 import type { BenchRow } from '../../tools/bench/bench.ts';
 import type { EventualBenchRow, WorkloadRow } from '../../tools/bench/eventual-bench.ts';
 import type { ManyActorsRow } from '../../tools/bench/many-actors.ts';
 import type { SimulationRow } from '../../tools/bench/simulation-bench.ts';
 
-export type AnyRow = BenchRow | EventualBenchRow | SimulationRow | ComparisonRow | ActorRow | ManyActorsRow;
+export type AnyRow =
+  | BenchRow
+  | EventualBenchRow
+  | SimulationRow
+  | ComparisonRow
+  | PartitionsRow
+  | ActorRow
+  | ManyActorsRow;
 
 /** Returns the display name of a measured system. */
 export function nameOf({
@@ -89,10 +97,24 @@ export function drawRows(rows: readonly AnyRow[]): string {
     colAligns: ['right', 'right', 'right', 'right', 'right', 'right'],
     style,
   });
+  const partitions = new Table({
+    head: ['workload', 'hosts', 'in flight', 'per second', 'p50 ms', 'p99 ms', 'rate / 1 host'],
+    colAligns: ['left', 'right', 'right', 'right', 'right', 'right', 'right'],
+    style: { ...style, compact: true },
+  });
   const compared: ComparisonRow[] = [];
   for (const row of rows) {
     if ('system' in row) {
       compared.push(row);
+    } else if (row.operation === 'partitions') {
+      const figures = [row.p50Ms, row.p99Ms, row.oneHostRatio].map((figure) => figure?.toFixed(2));
+      partitions.push([
+        row.workload,
+        row.hosts,
+        row.inFlight,
+        row.perSecond.toLocaleString('en-US'),
+        ...figures,
+      ]);
     } else if (row.operation === 'many') {
       const { actors: count, startedPerSecond, startingMb, openedS, perSecond, activeMb } = row;
       const [all, started, sent] = [count, startedPerSecond, perSecond].map((n) => n.toLocaleString('en-US'));
@@ -137,6 +159,7 @@ export function drawRows(rows: readonly AnyRow[]): string {
   }
   return [
     comparisonTable(compared),
+    partitions,
     rates,
     failovers,
     restarts,

@@ -106,6 +106,24 @@ describe('synod bench', () => {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
+  itInLongRuns('measures blocking actions on one host and on three, and the ceiling of the log', async () => {
+    const { status, stdout, stderr } = await workplace.run([
+      ...['bench', '--json', '--protocol', 'actors', '--operations', 'partitions'],
+      ...['--seconds', '1', '--rounds', '1'],
+    ]);
+    expect([stderr, status]).to.deep.equal(['', 0]);
+    const [one, three, ceiling]: Record<string, unknown>[] = stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    expect(one).to.include({ workload: 'ask-blocking', hosts: 1, partitions: 48 });
+    expect(three).to.include({ workload: 'ask-blocking', hosts: 3 });
+    expect(ceiling).to.include({ workload: 'ask', hosts: 3 });
+    for (const figure of [one?.perSecond, three?.oneHostRatio, ceiling?.perSecond])
+      expect(figure).to.be.above(0);
+    expect(workplace.leftBehind).to.deep.equal([]);
+  });
+
   it('measures in-memory actors, plain XState actors and many durable actors', async () => {
     const args = ['--operations', 'memory,createActor,many', '--actors', '300', '--in-flight', '8'];
     const { status, stdout, stderr } = await workplace.run([
