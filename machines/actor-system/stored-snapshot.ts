@@ -42,7 +42,7 @@ export function toStored(saved: SavedInstance, version: string | undefined): Sto
 export function fromStored(data: unknown): StoredSnapshot {
   if (!Array.isArray(data)) return data as StoredSnapshot;
   const [version, value, context, entered, declared] = data as unknown as ShortForm;
-  const snapshot: SavedMachine = {
+  const snapshot: { -readonly [Key in keyof SavedMachine]: SavedMachine[Key] } = {
     status: 'active',
     value,
     context,
@@ -50,9 +50,9 @@ export function fromStored(data: unknown): StoredSnapshot {
     error: undefined,
     children: {},
     historyValue: {},
-    ...(entered && { entered }),
-    ...(declared && { declared }),
   };
+  if (entered) snapshot.entered = entered;
+  if (declared) snapshot.declared = declared;
   return { version: version ?? undefined, snapshot, timers: [], lastChild: 0, lastTimer: 0 };
 }
 

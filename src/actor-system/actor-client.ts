@@ -20,7 +20,7 @@ import { fromStored } from '../../machines/actor-system/stored-snapshot.ts';
 import { describeThrown } from '../../machines/actor-system/thrown.ts';
 import { withTrace } from '../../machines/actor-system/trace-context.ts';
 import { activeTrace } from '../../machines/actor-system/tracing/open-telemetry.ts';
-import { UserData } from '../../machines/actor-system/user-data.ts';
+import { EVENT, type PackOptions, UserData } from '../../machines/actor-system/user-data.ts';
 import type { Gateway, GatewayUser } from '../client/gateway.ts';
 import { GivenUpError } from '../errors.ts';
 import type { CallLimits } from './call-limits.ts';
@@ -30,6 +30,8 @@ import { ShardConnection } from './shard-connection.ts';
 import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
 import type { Machines } from './stand-ins.ts';
 import type { ActorObserver } from './subscriptions.ts';
+
+const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
 
 interface ActorName {
   readonly machine: string;
@@ -131,7 +133,7 @@ export class ActorClient implements Outgoing {
    */
   pack(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array {
     try {
-      return this.data.pack(key, value, { pathOf: (path) => [what, ...path] });
+      return this.data.pack(key, value, what === 'event' ? EVENT : INPUT);
     } catch (error) {
       if (isSynodError(error) && (this.#isStrict || !(error instanceof DataLossError))) throw error;
       throw new BadOptionError(what, value, '', describeThrown(error));
@@ -177,33 +179,27 @@ export class ActorClient implements Outgoing {
   }
 
   /**
-   * Submits an operation and resolves with its reply. Rejects if the shard rejects the operation, the timeout
-   * expires or the signal is aborted.
+   * Submits an operation and resolves with its reply, which may be a rejection: see {@link accepted}. Rejects
+   * if the timeout expires or the signal is aborted.
    */
-  async call(operation: Operation, limits: CallLimits): Promise<Reply> {
-    const reply = await this.submit(operation, limits);
-    const error = this.errorOf(operation, reply);
-    if (error !== undefined) throw error;
-    return reply;
-  }
-
-  /** Like {@link call}, but resolves with a rejection too. */
   submit(operation: Operation, { timeoutMs, signal }: CallLimits): Promise<Reply> {
-    const abortError = () =>
-      new GivenUpError(
-        describeOperation(operation),
-        'its signal was aborted',
-        'If it was already sent, it may still take effect',
-      );
-    if (signal?.aborted) return Promise.reject(abortError());
+    if (signal?.aborted) return Promise.reject(abortErrorOf(operation));
+    const { session } = this.#connectionOf(keyOf(operation));
     let abort: (() => void) | undefined;
     const replied = new Promise<Reply>((resolve, reject) => {
-      this.#connectionOf(keyOf(operation)).session.submit(traced(operation), timeoutMs, { resolve, reject });
-      if (signal !== undefined) abort = () => reject(abortError());
+      session.submit(traced(operation), timeoutMs, { resolve, reject });
+      if (signal !== undefined) abort = () => reject(abortErrorOf(operation));
     });
     if (signal === undefined || abort === undefined) return replied;
     signal.addEventListener('abort', abort);
     return replied.finally(() => signal.removeEventListener('abort', abort!));
+  }
+
+  /** Returns the reply, or throws its error if the shard has rejected the operation. */
+  accepted(operation: Operation, reply: Reply): Reply {
+    const error = this.errorOf(operation, reply);
+    if (error !== undefined) throw error;
+    return reply;
   }
 
   /** Returns the error for a reply that is a rejection, or undefined for any other reply. */
@@ -266,6 +262,14 @@ export class ActorClient implements Outgoing {
       );
     }
   }
+}
+
+function abortErrorOf(operation: Operation): GivenUpError {
+  return new GivenUpError(
+    describeOperation(operation),
+    'its signal was aborted',
+    'If it was already sent, it may still take effect',
+  );
 }
 
 function savedOf(stored: object): SavedMachine {

@@ -139,7 +139,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws TimeoutError if there is no response within `timeoutMs`. The event may still be processed.
    */
   override async send(event: EventFromLogic<Machine>, options?: WaitOptions): Promise<void> {
-    await this.#client.call(this.#operationOf('send', event), limitsOf(options));
+    const operation = this.#operationOf('send', event);
+    this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
   }
 
   /**
@@ -162,9 +163,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * console.log(snapshot.value); // paid
    */
   async ask(event: EventFromLogic<Machine>, options?: WaitOptions): Promise<SnapshotFrom<Machine>> {
-    return this.#snapshotFromReply(
-      await this.#client.call(this.#operationOf('ask', event), limitsOf(options)),
-    );
+    const operation = this.#operationOf('ask', event);
+    return this.#snapshotFromReply(operation, await this.#client.submit(operation, limitsOf(options)));
   }
 
   /**
@@ -183,14 +183,12 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     const limits = limitsOf(wait);
     const operation: Operation = ['read', ...this.#key];
     if (consistency !== 'stale' || this.#readStale === undefined)
-      return this.#snapshotFromReply(await this.#client.call(operation, limits));
+      return this.#snapshotFromReply(operation, await this.#client.submit(operation, limits));
     const reply = await this.#readStale(this.#key, {
       timeoutMs: limits.timeoutMs,
       ...(node !== undefined && { node }),
     });
-    const error = this.#client.errorOf(operation, reply);
-    if (error !== undefined) throw error;
-    return this.#snapshotFromReply(reply);
+    return this.#snapshotFromReply(operation, reply);
   }
 
   /**
@@ -304,7 +302,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be stopped.
    */
   override async stop(options?: WaitOptions): Promise<void> {
-    await this.#client.call(['stop', ...this.#key], limitsOf(options));
+    const operation: Operation = ['stop', ...this.#key];
+    this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
   }
 
   /**
@@ -352,8 +351,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     return [kind, this.machine, this.id, this.#client.pack(this.#key, 'event', event), ROOT];
   }
 
-  #snapshotFromReply(reply: Reply): SnapshotFrom<Machine> {
-    const [, snapshot, packedError] = reply!;
+  #snapshotFromReply(operation: Operation, reply: Reply): SnapshotFrom<Machine> {
+    const [, snapshot, packedError] = this.#client.accepted(operation, reply)!;
     const failure = packedError && ({ status: 'error', error: this.#client.unpack(packedError) } as const);
     if (isSynodError(failure?.error)) throw failure.error;
     return this.#client.snapshotOf(this.#logic, this.#key, snapshot, failure) as SnapshotFrom<Machine>;

@@ -12,6 +12,7 @@ import { ACTOR_ID } from '../../machines/actor-system/actor-id.ts';
 import type { Inquired, Measure, Measured } from '../../machines/actor-system/inquiries.ts';
 import type { Measurement } from '../../machines/actor-system/measurements.ts';
 import type { Count, Counted } from '../../machines/actor-system/messages.ts';
+import type { Operation } from '../../machines/actor-system/operations.ts';
 import { Requests } from '../client/requests.ts';
 import type { CallScope } from '../cluster/call-scope.ts';
 import { BadOptionError } from '../errors.ts';
@@ -79,7 +80,8 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
       const { id, input, timeoutMs = CALL_MS, signal } = options;
       const reference = this.get(machine, id);
       const packed = this.client.pack([machine, id], 'input', input);
-      await this.client.call(['start', machine, id, packed], { timeoutMs, signal });
+      const operation: Operation = ['start', machine, id, packed];
+      this.client.accepted(operation, await this.client.submit(operation, { timeoutMs, signal }));
       return reference;
     });
   }

@@ -34,7 +34,7 @@ export class TokenReader {
     }
     this.#bytes = this.#in.bytes;
     const header = bytes[1] ?? 0;
-    if (header === type.ARRAY_16 || header === type.ARRAY_16 + 1) this.#skip(2 << (header - type.ARRAY_16));
+    if (header === type.ARRAY_16 || header === type.ARRAY_16 + 1) this.skip(2 << (header - type.ARRAY_16));
     else if (header < type.FIXARRAY || header >= type.FIXSTR)
       throw new RangeError('the packed data is not an array of tokens');
   }
@@ -51,29 +51,57 @@ export class TokenReader {
 
   /** Returns the next token. A binary token is a Buffer that is backed by its own ArrayBuffer. */
   next(): Token {
-    const byte = this.#bytes[this.#skip(1)]!;
+    const byte = this.#bytes[this.skip(1)]!;
     if (byte <= type.FIXINT_MAX) return byte;
     if (byte >= type.NEGATIVE_FIXINT) return byte - 256;
-    if (byte === type.STR_8) return this.#string(this.#bytes[this.#skip(1)]!);
+    if (byte === type.STR_8) return this.#string(this.#bytes[this.skip(1)]!);
     if (byte >= type.FIXSTR && byte < type.NIL) return this.#string(byte - type.FIXSTR);
     return this.#other(byte);
+  }
+
+  /**
+   * Returns the bytes of the next count and that many strings, one character per byte, without advancing.
+   * Returns undefined if there are many strings, or if one is long or escaped.
+   */
+  peekStrings(): string | undefined {
+    const bytes = this.#bytes;
+    const start = this.#position;
+    const limit = Math.min(this.#end, start + WINDOW_BYTES);
+    let left = bytes[start]!;
+    let end = start + 1;
+    if (left > type.FIXINT_MAX) return undefined;
+    for (; left > 0 && end < limit; left--) {
+      const byte = bytes[end]!;
+      if (byte >= type.FIXSTR && byte < type.NIL) end += 1 + byte - type.FIXSTR;
+      else if (byte === type.STR_8) end += 2 + bytes[end + 1]!;
+      else return undefined;
+    }
+    return left === 0 && end <= limit ? this.#latin1(start, end) : undefined;
+  }
+
+  /** Advances by a number of bytes, and returns the previous position. */
+  skip(bytes: number): number {
+    const start = this.#position;
+    if (bytes > this.#end - start) throw new RangeError('the packed data is incomplete');
+    this.#position = start + bytes;
+    return start;
   }
 
   #other(byte: number): Token {
     const { view } = this.#in;
     if (isVariantOf(type.STR_8, byte)) return this.#string(this.#unsigned(byte - type.STR_8));
     if (isVariantOf(type.UINT_8, byte)) return this.#unsigned(byte - type.UINT_8);
-    if (byte === type.FLOAT_64) return view.getFloat64(this.#skip(8));
+    if (byte === type.FLOAT_64) return view.getFloat64(this.skip(8));
     if (byte === type.TRUE || byte === type.FALSE) return byte === type.TRUE;
     if (byte === type.NIL) return null;
     if (byte === type.FIXEXT_1 && this.#unsigned(1) === 0) return undefined;
-    if (byte === type.INT_64) return view.getBigInt64(this.#skip(8));
+    if (byte === type.INT_64) return view.getBigInt64(this.skip(8));
     if (isVariantOf(type.INT_8, byte)) {
       const unusedBits = 32 - (8 << (byte - type.INT_8));
       return (this.#unsigned(byte - type.INT_8) << unusedBits) >> unusedBits;
     }
     if (!isVariantOf(type.BIN_8, byte)) throw new RangeError(`the packed data has the unknown type ${byte}`);
-    const start = this.#skip(this.#unsigned(byte - type.BIN_8));
+    const start = this.skip(this.#unsigned(byte - type.BIN_8));
     const copy = Buffer.allocUnsafeSlow(this.#position - start);
     this.#bytes.copy(copy, 0, start, this.#position);
     return copy;
@@ -82,7 +110,7 @@ export class TokenReader {
   /** Reads an unsigned integer of 1, 2 or 4 bytes. */
   #unsigned(variant: number): number {
     const { view } = this.#in;
-    const start = this.#skip(1 << variant);
+    const start = this.skip(1 << variant);
     return variant === 0
       ? view.getUint8(start)
       : variant === 1
@@ -91,24 +119,20 @@ export class TokenReader {
   }
 
   #string(size: number): string {
-    const start = this.#skip(size);
+    const start = this.skip(size);
     const end = start + size;
     const span = this.#in;
     if (size > SLICED_BYTES_MAX || !span.pointAt(span, start, end).isAscii())
       return this.#bytes.toString(undefined, start, end);
+    return this.#latin1(start, end);
+  }
+
+  #latin1(start: number, end: number): string {
     if (end > this.#windowStart + this.#window.length) {
       this.#window = this.#bytes.toString('latin1', start, Math.min(start + WINDOW_BYTES, this.#end));
       this.#windowStart = start;
     }
     return this.#window.slice(start - this.#windowStart, end - this.#windowStart);
-  }
-
-  /** Advances by a number of bytes, and returns the previous position. */
-  #skip(bytes: number): number {
-    const start = this.#position;
-    if (bytes > this.#end - start) throw new RangeError('the packed data is incomplete');
-    this.#position = start + bytes;
-    return start;
   }
 }
 

@@ -2,7 +2,7 @@ import { referenceTo } from '../remote-actor.ts';
 import { restoreBinary } from './binaries.ts';
 import type { Codec } from './codecs.ts';
 import { createBlankError } from './error-parts.ts';
-import { factoryOf, type ObjectFactory } from './object-factories.ts';
+import { defineField, recentShape, Shape, setField } from './shapes.ts';
 import * as tags from './tags.ts';
 import { TokenReader } from './token-reader.ts';
 
@@ -24,16 +24,6 @@ interface Frame {
    */
   state: unknown;
 }
-
-interface Shape {
-  readonly keys: readonly string[];
-  /** The number of plain objects that have had this shape so far. */
-  uses: number;
-  factory: ObjectFactory | undefined;
-}
-
-/** A shape gets a factory once this many objects of one value have used it. */
-const FACTORY_USES = 16;
 
 /** Rebuilds a value from the tokens that a ValueWriter produced. */
 export class ValueReader {
@@ -186,17 +176,9 @@ export class ValueReader {
     const values = this.#values;
     const shape = this.#readShape();
     const { keys } = shape;
-    if (++shape.uses === FACTORY_USES) shape.factory = factoryOf(keys);
     let count = 0;
     while (count < keys.length && !tokens.isAtTag) values[count++] = tokens.next();
-    let target: object;
-    if (shape.factory === undefined) {
-      target = {};
-      for (let index = 0; index < count; index++) setField(target, keys[index]!, values[index]);
-    } else {
-      for (let index = count; index < keys.length; index++) values[index] = undefined;
-      target = shape.factory(values);
-    }
+    const target = shape.create(values, count);
     this.#objects.push(target);
     if (count < keys.length)
       this.#frame = {
@@ -213,9 +195,16 @@ export class ValueReader {
 
   #readShape(): Shape {
     const number = this.#tokens.next() as number;
-    if (number === this.#shapes.length)
-      this.#shapes.push({ keys: this.#readStrings(), uses: 0, factory: undefined });
+    if (number === this.#shapes.length) this.#shapes.push(this.#readDefinition());
     return this.#shapes[number]!;
+  }
+
+  #readDefinition(): Shape {
+    const definition = this.#tokens.peekStrings();
+    const known = definition === undefined ? undefined : recentShape(definition);
+    if (known === undefined) return new Shape(this.#readStrings(), definition);
+    this.#tokens.skip(definition!.length);
+    return known;
   }
 
   #startFields(tag: number, target: object, hiddenKeys: number): unknown {
@@ -238,16 +227,6 @@ export class ValueReader {
     for (let left = this.#tokens.next() as number; left > 0; left--) strings.push(this.#readString());
     return strings;
   }
-}
-
-function setField(target: object, key: string, value: unknown): void {
-  if (key === '__proto__') defineField(target, key, value, true);
-  else (target as Record<string, unknown>)[key] = value;
-}
-
-/** Unlike an assignment, this does not run inherited setters, such as that of `__proto__`. */
-function defineField(target: object, key: string, value: unknown, enumerable: boolean): void {
-  Object.defineProperty(target, key, { value, enumerable, writable: true, configurable: true });
 }
 
 /**

@@ -26,7 +26,8 @@ export async function retryActor(
 ): Promise<void> {
   checkOptions(OPTIONS, options);
   const { skip = false, ...wait } = options ?? {};
-  await client.call(['retry', ...key, skip], limitsOf(wait));
+  const operation: Operation = ['retry', ...key, skip];
+  client.accepted(operation, await client.submit(operation, limitsOf(wait)));
 }
 
 export async function retryActors(

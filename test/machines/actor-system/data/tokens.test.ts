@@ -56,13 +56,22 @@ describe('the tokens of packed data', () => {
   });
 
   it('restores many objects of one shape, whatever their keys and children', () => {
-    for (const key of ['a', '0', '__proto__', 'constructor', '"}; throw 1; ({"', '\\\u2028\ud800']) {
+    for (const key of [
+      'a',
+      'é'.repeat(20),
+      '0',
+      '__proto__',
+      'constructor',
+      '"}; throw 1; ({"',
+      '\\\u2028',
+      '\ud800',
+    ]) {
       const items: object[] = [];
-      for (let n = 0; n < 40; n++) items.push({ n, [key]: n % 2 === 0 ? n : items, last: 'z' });
+      for (let n = 0; n < 300; n++) items.push({ n, [key]: n % 2 === 0 ? n : items, last: 'z' });
       const restored = codec.unpack(codec.pack(items)) as Record<string, unknown>[];
       deepStrictEqual(restored, items);
       deepStrictEqual(restored.map(Object.keys), items.map(Object.keys));
-      strictEqual(restored[39]![key], restored);
+      strictEqual(restored[299]![key], restored);
     }
   });
 });
