@@ -77,6 +77,17 @@ export class MachineMissingError extends SynodError {
   }
 }
 
+/** Warns that an executor gets no partitions, because its machines are not those of the leader. */
+export class MachinesDifferError extends SynodError {
+  constructor(node: string, machines: readonly string[]) {
+    super(
+      'SYNOD_MACHINES_DIFFER',
+      `node ${node} runs no actors, because these machines differ from those of the leader: ${machines.join(', ')}. ` +
+        'This is expected during a rolling deploy. Otherwise, deploy the same build to all nodes (docs/versioning.md)',
+    );
+  }
+}
+
 function describeActors(machine: string, count: number, thread: string | undefined): string {
   const where = thread === undefined ? '' : ` on thread ${thread}`;
   return `${count} ${count === 1 ? 'actor' : 'actors'} of the machine '${machine}'${where}`;

@@ -31,6 +31,8 @@ export interface Measurement {
   readonly inMemory: number;
   readonly mailboxDepth: number;
   readonly mailboxDepthMax: number;
+  /** For each executor, its node and the number of its partitions. Set if the members share the actors. */
+  readonly partitions?: readonly (readonly [node: number, count: number])[] | undefined;
 }
 
 /** A set of counters and histograms. */

@@ -18,6 +18,7 @@ import { readHistory } from './histories.ts';
 import type { IndexRepair } from './index/index-repair.ts';
 import { Lists } from './index/lists.ts';
 import type { ManagedActor } from './managed-actor.ts';
+import type { Balancer } from './partitions/balancer.ts';
 import { type ActorRecord, type ActorRecords, fitsJournal } from './records.ts';
 import type { Runner } from './runner.ts';
 import type { ShardParts } from './shard-parts.ts';
@@ -32,6 +33,7 @@ export interface InquiryServerParts extends ShardParts {
   readonly runner: Runner;
   readonly repair: IndexRepair;
   readonly isReplicated: boolean;
+  readonly balancer: Balancer | undefined;
 }
 
 interface Waiting {
@@ -98,9 +100,10 @@ export class InquiryServer {
   }
 
   #measure(to: Address, id: number): void {
-    const { metrics, repair, transaction } = this.#parts;
+    const { metrics, repair, transaction, balancer } = this.#parts;
+    const partitions = balancer?.status.map(({ node, partitions }) => [node, partitions] as const);
     const groups = repair.isBuilt ? this.#handlers.groups({}) : undefined;
-    const measurement = { ...metrics.measure(this.#parts), groups };
+    const measurement = { ...metrics.measure(this.#parts), groups, partitions };
     transaction.send<Measured>(to, { type: 'measured', id, measurement });
   }
 

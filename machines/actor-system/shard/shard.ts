@@ -174,7 +174,15 @@ export class Shard {
     this.#outbox = new Outbox({ nodes: others, run: origin, journal, transaction, clock: parts.clock });
     this.#wakeUps = new WakeUps(parts, runner, records);
     this.#eviction = new Eviction(parts, runner, records, this.#wakeUps);
-    this.#inquiries = new InquiryServer({ ...parts, journal, records, runner, repair, isReplicated });
+    this.#inquiries = new InquiryServer({
+      ...parts,
+      journal,
+      records,
+      runner,
+      repair,
+      isReplicated,
+      balancer: this.#balancer,
+    });
     startRetention({ ...parts, journal, runner, intake: this.#intake });
     const snapshot = isDurable && !isReplicated ? journal.snapshot?.bind(journal) : undefined;
     this.#backups = new BackupServer({ ...parts, nodes, snapshot, senders: this.#senders, nonce });

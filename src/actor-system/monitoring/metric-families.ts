@@ -49,6 +49,12 @@ export const FAMILIES: readonly MetricFamily[] = [
     'Number of unprocessed operations in the fullest mailbox',
     ({ shards }) => shards?.reduce((max, { mailboxDepthMax }) => Math.max(max, mailboxDepthMax), 0),
   ),
+  {
+    name: 'synod_actor_partitions',
+    help: 'Number of partitions that each node runs',
+    type: 'gauge',
+    valuesOf: partitionsByNode,
+  },
   counter(
     'synod_actor_events_total',
     'Events processed, including starts, timers and results of invocations',
@@ -103,6 +109,14 @@ function countsOf(totals: Totals, name: TotalName, labelName: string, labels: La
     labels: { [labelName]: label, ...labels },
     value,
   }));
+}
+
+function partitionsByNode({ shards = [] }: Scrape): MetricValue[] {
+  const counts = new Map<number, number>();
+  for (const [node, count] of shards.flatMap(({ partitions }) => partitions ?? []))
+    counts.set(node, (counts.get(node) ?? 0) + count);
+  // A member's own `node` label names the leader, which reports for all.
+  return Array.from(counts, ([node, value]) => ({ labels: { member: String(node) }, value }));
 }
 
 /** Counts leaf states instead of state values, because parallel states have too many combinations. */

@@ -8,6 +8,7 @@ import {
   Harness,
   linesOf,
   MACHINES,
+  type Machines,
   MODES,
   PATIENT,
   rejectionOf,
@@ -21,7 +22,7 @@ const HUNG_MS = 1500;
 
 describeModes(
   'user code that exits or blocks its thread',
-  MODES,
+  [...MODES, 'partitioned'],
   { hungMs: HUNG_MS },
   ({ mode, harness, newPath }) => {
     const start = (id: string) => harness().system.start('ledger', { id, ...PATIENT });
@@ -115,9 +116,30 @@ describe('executors of a replicated system', () => {
     expect(new Set(await Promise.all(threads)).size).to.equal(2);
   });
 
+  it('opens the same data folder with any number of partitions, or none', async () => {
+    const dataDir = newPath();
+    const ids = Array.from({ length: 16 }, (_, id) => String(id));
+    for (const [round, partitions] of [undefined, 12, 2, undefined].entries()) {
+      const replicate = { protocol: 'raft', nodes: 3, ...(partitions && { partitions }) } as const;
+      await using system = await createActorSystem<Machines>({ machines: MACHINES, dataDir, replicate });
+      const busyNodes = Math.min(partitions ?? 0, 3);
+      await until(async () => {
+        const { executors = [] } = await system.status();
+        return executors.filter((executor) => executor.partitions > 0).length === busyNodes;
+      });
+      const threads = ids.map(async (id) => {
+        const ledger = await system.start('ledger', { id, ...PATIENT });
+        const { entries } = (await ledger.ask({ type: 'addThread' }, PATIENT)).context;
+        expect(entries).to.have.length(round + 1);
+        return entries[round];
+      });
+      expect(new Set(await Promise.all(threads)).size).to.equal(busyNodes || 1);
+    }
+  });
+
   it('processes a burst that outlasts the election timeout without an election or a repeated action', async () => {
     const settings = { heartbeatMs: 50, electionTimeoutMs: 2000, quorumTimeoutMs: 4000 };
-    await using system = await createActorSystem<typeof import('./acceptance-machines.ts')>({
+    await using system = await createActorSystem<Machines>({
       machines: MACHINES,
       dataDir: newPath(),
       threads: 1,

@@ -16,7 +16,7 @@ export type Machines = typeof import('./acceptance-machines.ts');
 export const MACHINES = moduleBeside('./acceptance-machines', import.meta.url);
 
 export const MODES = ['in-memory', 'durable', 'replicated'] as const;
-export type Mode = (typeof MODES)[number];
+export type Mode = (typeof MODES)[number] | 'partitioned';
 
 /** The timeout for something that is expected to happen. Only a failing test waits this long. */
 const TIMEOUT_MS = 40_000;
@@ -88,7 +88,7 @@ export interface HarnessOptions extends Partial<CreateActorSystemOptions> {
 }
 
 /**
- * Runs an actor system in one of the three modes, and records the failures, dead letters and warnings that it
+ * Runs an actor system in one of the modes, and records the failures, dead letters and warnings that it
  * reports.
  */
 export class Harness implements AsyncDisposable {
@@ -112,8 +112,13 @@ export class Harness implements AsyncDisposable {
       onNodeEnded: (node) => harness.endedNodes.push(node),
       ...overrides,
     };
-    const replicate = { protocol: 'raft', nodes, ...(!hasElections && { settings: STEADY_LEADER }) } as const;
-    harness.#system = await (mode === 'replicated'
+    const replicate = {
+      protocol: 'raft',
+      nodes,
+      ...(mode === 'partitioned' && { partitions: 12 }),
+      ...(!hasElections && { settings: STEADY_LEADER }),
+    } as const;
+    harness.#system = await (mode === 'replicated' || mode === 'partitioned'
       ? createActorSystem<Machines>({ ...common, replicate })
       : createActorSystem<Machines>(common));
     return harness;

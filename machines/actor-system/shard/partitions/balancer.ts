@@ -1,6 +1,7 @@
 import type { LeasedWorker, WorkerPool } from '../../../../actors/core/worker.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
+import { MachinesDifferError } from '../../errors.ts';
 import type { MachineSummary } from '../../executor-messages.ts';
 import type { ExecutorStatus } from '../../messages.ts';
 import type { ExecutorLink, Partition } from '../executors.ts';
@@ -18,12 +19,16 @@ const RESTART_MS_MAX = 5000;
 
 type StoredAssignment = readonly [node: string, thread: number, epoch: number] | undefined;
 
+/** The version and fingerprint of each machine, by name. */
+type Code = ReadonlyMap<string, string>;
+
 /** An executor on any member. */
 interface Member {
   readonly worker: LeasedWorker;
   readonly link: ExecutorLink;
-  /** Describes the executor's machines. Undefined until it has loaded, and while it takes too long to restart. */
-  code: string | undefined;
+  /** Undefined until the executor has loaded, and while it takes too long to restart. */
+  code: Code | undefined;
+  hasWarned: boolean;
   phase: 'serving' | 'draining' | 'drained';
   isLeaving: boolean;
   cancelRestartLimit: Cancel | undefined;
@@ -35,7 +40,8 @@ interface Assignment {
   isReleasing: boolean;
 }
 
-export interface BalancerParts extends Pick<ShardParts, 'executors' | 'transaction' | 'clock' | 'settings'> {
+export interface BalancerParts
+  extends Pick<ShardParts, 'executors' | 'transaction' | 'clock' | 'settings' | 'warn'> {
   readonly pool: WorkerPool;
   readonly journal: JournalView;
   /** Runs a callback in a turn of the shard. */
@@ -62,7 +68,7 @@ export class Balancer {
   readonly #members = new Map<ExecutorLink, Member>();
   readonly #assignments: (Assignment | undefined)[];
   readonly #stored: StoredAssignment[];
-  #leaderCode: string | undefined;
+  #leaderCode: Code | undefined;
   #isGathering: boolean;
   #isPlanDue = false;
   #isStoreDue = false;
@@ -99,9 +105,9 @@ export class Balancer {
   noteMachines(link: ExecutorLink, machines: readonly MachineSummary[]): boolean {
     const member = this.#members.get(link)!;
     member.cancelRestartLimit?.();
-    member.code = JSON.stringify(machines.toSorted(([a], [b]) => (a < b ? -1 : 1)));
+    member.code = new Map(machines.map(([name, ...rest]) => [name, JSON.stringify(rest)]));
     if (member.worker.isLocal) this.#leaderCode = member.code;
-    if (member.code !== this.#leaderCode) this.#takeBack(member);
+    if (this.#differences(member)?.length !== 0) this.#takeBack(member);
     link.isPaused = false;
     this.#isPlanDue = true;
     return member.worker.isLocal;
@@ -148,6 +154,7 @@ export class Balancer {
     const eligible = members.filter((member) => this.#isEligible(member));
     for (const member of members)
       if (member.link.isPaused && !eligible.includes(member)) this.#takeBack(member);
+    for (const member of members) this.#warnOfDifferences(member);
     this.#isPlanDue = false;
     const previousOwner = (number: number): Member | undefined => {
       const [node, thread] = this.#stored[number] ?? [];
@@ -182,7 +189,14 @@ export class Balancer {
   #add(worker: LeasedWorker): void {
     const link = this.#parts.executors.connect(worker, worker.epoch);
     const phase = this.#isDraining ? 'drained' : 'serving';
-    const member = { worker, link, code: undefined, isLeaving: false, cancelRestartLimit: undefined };
+    const member = {
+      worker,
+      link,
+      code: undefined,
+      hasWarned: false,
+      isLeaving: false,
+      cancelRestartLimit: undefined,
+    };
     this.#members.set(link, { ...member, phase });
     if (!this.#isDraining) this.#describe(link);
   }
@@ -246,14 +260,31 @@ export class Balancer {
     interrupt(new Set(numbers.map((number) => executors.partitions[number]!)));
   }
 
-  #isEligible({ code, isLeaving }: Member): boolean {
-    return code !== undefined && code === this.#leaderCode && !isLeaving;
+  #isEligible(member: Member): boolean {
+    return this.#differences(member)?.length === 0 && !member.isLeaving;
   }
 
-  #stateOf({ code, isLeaving, link }: Member): ExecutorStatus['state'] {
-    if (isLeaving) return 'leaving';
-    if (link.isPaused || this.#leaderCode === undefined) return 'starting';
-    return code === this.#leaderCode ? 'running' : 'mismatched';
+  /** Returns the machines in which an executor differs from the leader, or undefined if that is not known yet. */
+  #differences({ code }: Member): string[] | undefined {
+    const leaderCode = this.#leaderCode;
+    if (code === undefined || leaderCode === undefined) return undefined;
+    const names = new Set([...code.keys(), ...leaderCode.keys()]);
+    return [...names].filter((name) => code.get(name) !== leaderCode.get(name));
+  }
+
+  #warnOfDifferences(member: Member): void {
+    const machines = this.#differences(member) ?? [];
+    // The threads of a node share their code, so one warning is enough.
+    if (machines.length === 0 || member.hasWarned || member.worker.index > 0) return;
+    member.hasWarned = true;
+    this.#parts.warn(new MachinesDifferError(member.worker.node, machines));
+  }
+
+  #stateOf(member: Member): ExecutorStatus['state'] {
+    const differences = this.#differences(member);
+    if (member.isLeaving) return 'leaving';
+    if (member.link.isPaused || differences === undefined) return 'starting';
+    return differences.length === 0 ? 'running' : 'mismatched';
   }
 
   #numbersOf(member: Member): number[] {

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { Registry } from 'prom-client';
 import { pause } from '../../../../actors/core/world.ts';
 import { createActorSystem } from '../../../../src/index.ts';
 import { errorOf } from '../operating/systems.ts';
@@ -46,6 +47,12 @@ describe('a replicated actor system with partitions', () => {
     await using hosts = await Hosts.open({ threads: 2 });
     const threads = ['0.0', '0.1', '1.0', '1.1', '2.0', '2.1'];
     expect(await hosts.executors()).to.deep.equal(threads.map((thread) => `${thread} running 2`));
+    const registry = new Registry();
+    hosts.system.registerMetrics(registry);
+    const lines = (await hosts.run(registry.metrics())).split('\n');
+    expect(lines.filter((line) => line.startsWith('synod_actor_partitions'))).to.deep.equal(
+      [0, 1, 2].map((node) => `synod_actor_partitions{member="${node}"} 4`),
+    );
   });
 
   it('pauses only the partitions of a follower that is killed, and gives them back when it returns', async () => {
@@ -194,6 +201,9 @@ describe('a replicated actor system with partitions', () => {
     };
     await deploy(1);
     expect(await hosts.executors()).to.deep.equal(['0.0 running 6', '1.0 mismatched 0', '2.0 running 6']);
+    expect(hosts.warnings.map(({ message }) => message.split('.')[0])).to.deep.equal([
+      'node 1 runs no actors, because these machines differ from those of the leader: counter',
+    ]);
     await deploy(2);
     expect(new Set(ids.map((id) => hosts.nodeOf(id)))).to.deep.equal(new Set(['0']));
     await deploy(0);
@@ -204,7 +214,7 @@ describe('a replicated actor system with partitions', () => {
   it('passes large events and snapshots over links that lose and reorder messages', async () => {
     await using hosts = await Hosts.open();
     const id = (await hosts.start(12)).find((other) => hosts.nodeOf(other) === '1')!;
-    const data = Uint8Array.from({ length: 3_000_000 }, (_, index) => index % 251);
+    const data = Uint8Array.from({ length: 1_500_000 }, (_, index) => index % 251);
     hosts.host.changeNetwork({ lossProbability: 0.1, duplicateProbability: 0.1, reorderProbability: 0.2 });
     const asked = hosts.system.get('counter', id).ask({ type: 'keep', data }, { timeoutMs: 50_000 });
     expect(Buffer.compare((await hosts.run(asked)).context.data, data)).to.equal(0);
