@@ -6,7 +6,7 @@ import { isLong, itWhere } from '../../long.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
 import { LARGE, NOT_PLAIN, oddValues, PLAIN, type Recipe, valueBy } from './programs/odd-values.ts';
 
-const SEEDS = Array.from({ length: isLong ? 500 : 10 }, (_, seed) => seed + 1);
+const SEEDS = Array.from({ length: isLong ? 500 : 3 }, (_, seed) => seed + 1);
 const BOMB = 'a list that doubles at each level';
 /** Large values take most of the time, so only long runs send them through every route. */
 const RECIPES: readonly Recipe[] = [

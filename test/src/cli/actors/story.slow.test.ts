@@ -2,11 +2,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { openInspector } from 'synod/inspector';
+import { isLong } from '../../../long.ts';
 import { PATIENT, until } from '../../actor-system/harness.ts';
 import { ended, Workplace } from '../synod-process.ts';
 import { jsonLines, openShop, type Shop } from './shop.ts';
 
-const IDS = Array.from({ length: 10_000 }, (_, number) => `o-${number}`);
+const ORDERS = isLong ? 10_000 : 3000;
+const FAILED = ORDERS / 20;
+const IDS = Array.from({ length: ORDERS }, (_, number) => `o-${number}`);
 const hasCoupon = (id: string) => Number(id.slice(2)) % 20 === 0;
 
 async function metricsOf(system: Shop): Promise<string> {
@@ -16,7 +19,7 @@ async function metricsOf(system: Shop): Promise<string> {
 describe('an incident, handled with synod actors', function () {
   this.timeout(300_000);
 
-  it('finds, explains and repairs 500 failed orders among 10,000 without a duplicate payment', async () => {
+  it(`finds, explains and repairs ${FAILED} failed orders among ${ORDERS} without a duplicate payment`, async () => {
     using workplace = new Workplace();
     const [dataDir, ledger] = [join(workplace.path, 'data'), workplace.file('ledger', '')];
     const deploy = (isFixed: boolean) => openShop({ dataDir, listenMetrics: 0, config: { isFixed, ledger } });
@@ -38,8 +41,8 @@ describe('an incident, handled with synod actors', function () {
         );
       await until(async () => (await system.count({ status: 'active' }, PATIENT)).total === 0);
       expect(await metricsOf(system))
-        .to.include('synod_actor_failures_total{machine="order"} 500\n')
-        .and.include('synod_actors{machine="order",state="paying",status="error"} 500\n');
+        .to.include(`synod_actor_failures_total{machine="order"} ${FAILED}\n`)
+        .and.include(`synod_actors{machine="order",state="paying",status="error"} ${FAILED}\n`);
 
       const listed = await synod('list', '--status', 'error', '--json', '--url', inspector.url);
       const failed = jsonLines(listed.stdout).map(({ id }) => id);
@@ -56,12 +59,12 @@ describe('an incident, handled with synod actors', function () {
       await using system = await deploy(true);
       await using inspector = await openInspector(system);
       const retried = await synod('retry', '--machine', 'order', '--yes', '--url', inspector.url);
-      expect([retried.status, retried.stdout]).to.deep.equal([0, '500 retried, 0 failed\n']);
-      expect(retried.stderr).to.include('500 actors match:\n  500  order  error  paying\n');
+      expect([retried.status, retried.stdout]).to.deep.equal([0, `${FAILED} retried, 0 failed\n`]);
+      expect(retried.stderr).to.include(`${FAILED} actors match:\n  ${FAILED}  order  error  paying\n`);
       expect(await system.count()).to.deep.equal({
-        total: 10_000,
-        byState: { paid: 10_000 },
-        byStatus: { active: 0, done: 10_000, error: 0 },
+        total: ORDERS,
+        byState: { paid: ORDERS },
+        byStatus: { active: 0, done: ORDERS, error: 0 },
       });
       expect(await metricsOf(system)).not.to.include('status="error"');
     }

@@ -3,9 +3,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { connectCluster, openKeyValueStore } from 'synod';
 import { checkLinearizability, HistoryRecorder } from '../../../../src/tools/checks/index.ts';
+import { isLong } from '../../../long.ts';
 import { Processes } from './processes.ts';
 
 const KEYS = ['a', 'b', 'c'];
+/** Writers without a pause take the processors from the processes that are starting. */
+const PAUSE_MS = 20;
 
 describe('releases with different wire versions', function () {
   this.timeout(300_000);
@@ -26,6 +29,7 @@ describe('releases with different wire versions', function () {
         const other = KEYS[number % KEYS.length]!;
         const read = recorder.invoke({ process: key, f: 'get', key: other });
         read('ok', { value: ((await store.get(other)) as string | undefined) ?? null });
+        if (!isLong) await pause(PAUSE_MS);
       }
     });
 
