@@ -33,6 +33,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   actor: ['machines/actor-system/index'],
   testing: ['src/tools/testing/index'],
   node: ['actors/hosts/threads/nodes/node-thread'],
+  network: ['actors/hosts/threads/nodes/network-code'],
   disk: ['actors/storage/disk/disk-thread'],
   worker: ['actors/hosts/threads/workers/worker-thread'],
   shard: ['machines/actor-system/program', 'actors/hosts/threads/workers/thread-worker'],

@@ -38,6 +38,7 @@ export {
   fromMachine,
   type MachineApplication,
 } from '../machines/actor-system/from-machine.ts';
+export type { ExecutorStatus } from '../machines/actor-system/messages.ts';
 export { GuardUnavailableError } from '../machines/actor-system/provide/errors.ts';
 export type {
   ConfigOf,

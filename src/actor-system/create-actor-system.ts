@@ -13,7 +13,7 @@ import {
   whole,
 } from '../../actors/support/options.ts';
 import { shallowCopyOf } from '../../actors/support/shallow-copy.ts';
-import { actorSystemProgram } from '../../machines/actor-system/program.ts';
+import { actorSystemProgram, executorOf } from '../../machines/actor-system/program.ts';
 import { packConfig } from '../../machines/actor-system/provide/config.ts';
 import type { ConfigOf } from '../../machines/actor-system/provide/types.ts';
 import { ACTOR_RULES, type ActorSettings, actorSettings } from '../../machines/actor-system/settings.ts';
@@ -173,6 +173,8 @@ async function startSystem<Module>(
       protocol: 'actors',
       nodes: Array.from({ length: threads ?? defaultThreads(dataDir) }, (_, number) => String(number)),
       program: actorSystemProgram({ ...settings, isDurable }),
+      preloadedWorker: executorOf(url, { ...settings, isDurable }).module,
+      usesStore: false,
       // Each actor is stored by only one thread, so there is no replica from which to recover lost data.
       damaged: 'refuse',
       events: options,

@@ -68,7 +68,13 @@ export const THREAD_RULES: Rules<ThreadOptions> = {
 export interface GroupOptions
   extends Pick<
     ThreadHostOptions,
-    'nodes' | 'program' | 'flushesItself' | 'spareThreadAfterMs' | 'hasSmallHeaps'
+    | 'nodes'
+    | 'program'
+    | 'flushesItself'
+    | 'spareThreadAfterMs'
+    | 'hasSmallHeaps'
+    | 'preloadedWorker'
+    | 'usesStore'
   > {
   /** The protocol name. It is stored in the data folder, so that no other protocol can open the folder. */
   readonly protocol: string;

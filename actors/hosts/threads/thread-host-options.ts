@@ -43,6 +43,8 @@ export interface ThreadHostOptions extends HostOptions {
    * for a thread.
    */
   readonly memoryMbMax?: number;
+  /** Set to false if the program never writes to its store, which saves a disk thread. Defaults to true. */
+  readonly usesStore?: boolean;
   /** Collects garbage earlier. This saves memory, and costs little if few objects outlive their turn. */
   readonly hasSmallHeaps?: boolean;
   /**
@@ -61,6 +63,12 @@ export interface ThreadHostOptions extends HostOptions {
    * there is no spare thread.
    */
   readonly spareThreadAfterMs?: number;
+  /**
+   * For a program that runs a worker: the URL of the worker's module. The threads of a node and of its first
+   * worker then start while the node's files are opened, and load the program's module and this one in
+   * advance. Importing the two modules must have no effects.
+   */
+  readonly preloadedWorker?: string;
   /** The name of this host's clients, if other processes also have clients. Defaults to {@link CLIENTS}. */
   readonly clients?: string;
   /** How to reach nodes and clients in other processes. Applies to a host with a single node on disk. */
@@ -86,9 +94,11 @@ export const THREAD_HOST_RULES = required(
     journalBytesMax: number(1),
     memoryMbMax: number(1),
     loadingMsMax: number(1),
+    usesStore: flag,
     hasSmallHeaps: flag,
     flushesItself: flag,
     spareThreadAfterMs: milliseconds(0),
+    preloadedWorker: text,
     clients: text,
     network: object,
     mayRun: callback,

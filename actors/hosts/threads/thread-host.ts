@@ -138,6 +138,7 @@ export class ThreadHost implements Host {
       memoryMbMax: options.memoryMbMax,
       hasSmallHeaps: options.hasSmallHeaps,
       module: options.program.module,
+      preloadedWorker: options.preloadedWorker,
       spareAfterMs: options.spareThreadAfterMs,
       loadingMsMax: options.loadingMsMax ?? LOADING_MS_MAX,
     });
@@ -401,6 +402,7 @@ export class ThreadHost implements Host {
     await Promise.all(names.map((name) => this.#incarnations.get(name)?.ended));
     // The files of a failed attempt must be closed before they are opened again.
     await Promise.all(names.map((name) => this.#released.get(name)));
+    this.#threads.startEarly(names.length);
     const prepared = await storage.prepare(names, (name) => this.#incarnations.get(name)?.memory, repair);
     try {
       this.#assertOpen();
@@ -454,11 +456,11 @@ export class ThreadHost implements Host {
       nodes,
       journalBytesMax = JOURNAL_BYTES_MAX,
       damaged = 'setAside',
+      usesStore,
     } = this.#options;
     if (dataDir === undefined) return new MemoryStorage(nodes);
-    return DiskStorage.open(dataDir, { ...identity, nodes }, journalBytesMax, damaged, (warning) =>
-      this.#handlers.warn(warning),
-    );
+    const warn = (warning: Error): void => this.#handlers.warn(warning);
+    return DiskStorage.open(dataDir, { ...identity, nodes }, journalBytesMax, damaged, warn, usesStore);
   }
 
   #launch(name: string, { memory, disks, damage, released }: PreparedNode): NodeIncarnation {

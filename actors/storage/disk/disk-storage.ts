@@ -58,12 +58,14 @@ export class DiskStorage implements NodeStorage {
     journalBytesMax: number,
     damaged: DamagePolicy,
     warn: (warning: Error) => void,
+    usesStores: boolean,
   ) {
     this.#folder = folder;
     this.#damaged = damaged;
+    const journal = new Disk(journalBytesMax, 0, warn);
     this.#disks = {
-      journal: new Disk(journalBytesMax, 0, warn),
-      store: new Disk(journalBytesMax, STORE_COLLECT_MS, warn),
+      journal,
+      store: usesStores ? new Disk(journalBytesMax, STORE_COLLECT_MS, warn) : journal,
     };
     this.#warn = warn;
   }
@@ -71,6 +73,7 @@ export class DiskStorage implements NodeStorage {
   /**
    * Opens the data folder and starts the disk threads. @throws ProcessLimitError, or the errors of
    * {@link openDataFolder}.
+   * @param usesStores If false, the stores stay empty, and the thread of the journals opens them.
    */
   static async open(
     dataDir: string,
@@ -78,9 +81,16 @@ export class DiskStorage implements NodeStorage {
     journalBytesMax: number,
     damaged: DamagePolicy,
     warn: (warning: Error) => void,
+    usesStores = true,
   ): Promise<DiskStorage> {
-    ensureRoomForThreads(2);
-    return new DiskStorage(await openDataFolder(dataDir, identity), journalBytesMax, damaged, warn);
+    ensureRoomForThreads(usesStores ? 2 : 1);
+    return new DiskStorage(
+      await openDataFolder(dataDir, identity),
+      journalBytesMax,
+      damaged,
+      warn,
+      usesStores,
+    );
   }
 
   get id(): string {
@@ -171,7 +181,7 @@ export class DiskStorage implements NodeStorage {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([this.#disks.journal.close(), this.#disks.store.close()]);
+    await Promise.all([...new Set(Object.values(this.#disks))].map((disk) => disk.close()));
     await Promise.all(this.#open);
     await this.#folder[Symbol.asyncDispose]();
   }

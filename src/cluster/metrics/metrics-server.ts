@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { createServer, IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseAddress } from '../../../actors/network/tls/credentials.ts';
 import { listenAt } from '../../../actors/network/transports/tcp-transport.ts';
@@ -24,9 +24,9 @@ export class MetricsServer implements AsyncDisposable {
   readonly #server: Server;
   readonly #metrics: ServedMetrics;
 
-  private constructor(metrics: ServedMetrics) {
+  private constructor(create: typeof createServer, metrics: ServedMetrics) {
     this.#metrics = metrics;
-    this.#server = createServer((request, response) => {
+    this.#server = create((request, response) => {
       this.#respond(request, response).catch((error: unknown) => {
         if (!response.headersSent) response.writeHead(500);
         response.end(`${isError(error) ? error.message : error}\n`);
@@ -38,7 +38,7 @@ export class MetricsServer implements AsyncDisposable {
 
   /** @throws AddressError if the server cannot listen on the address. */
   static async open(address: string, served: ServedMetrics): Promise<MetricsServer> {
-    const metrics = new MetricsServer(served);
+    const metrics = new MetricsServer((await import('node:http')).createServer, served);
     try {
       await listenAt(metrics.#server, address, parseMetricsAddress(address));
     } catch (error) {

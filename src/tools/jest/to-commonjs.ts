@@ -17,7 +17,7 @@ const $esm = {
 
 /** Also matches string literals, so that messages that mention `import.meta` stay unchanged. */
 const EXPRESSIONS =
-  /'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|(?<=(?:^|[(,:=?{]) *)(import\.meta)\b|(?<![\w.`])(import)\(/gm;
+  /'(?:\\.|[^'\\\n])*'|"(?:\\.|[^"\\\n])*"|(?<=(?:^|[(,:=?{[]) *)(import\.meta)\b|(?<![\w.`])(import)\(/gm;
 const IMPORT = /^import (?:(\{[^}]*\}|\* as [\w$]+|[\w$]+) from )?(['"].+['"]);/gm;
 const EXPORT_LIST = /^export (\*|\{[^}]*\})(?: from (['"].+['"]))?;/gm;
 const EXPORT_DECLARATION = /^export (default )?(?=(?:const|class|(?:async )?function\*?) (\w+|\{[^}]*\}))/gm;

@@ -111,3 +111,12 @@ export type NodeMessage =
   | { readonly type: 'failed'; readonly error: PackedError }
   /** The last envelope of a {@link Host.killAfter} was sent, and the thread is about to exit. */
   | { readonly type: 'counted' };
+
+/** What a node's thread loads while the node's files are opened. */
+export interface Preload {
+  /** The URL of the program's module. */
+  readonly program: string;
+  /** The URL of the module of the first worker. */
+  readonly worker: string;
+  readonly memoryMbMax: number | undefined;
+}

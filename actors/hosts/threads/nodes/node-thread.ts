@@ -1,7 +1,8 @@
 import { packError } from '../../../platform/thread-errors.ts';
 import { importModule } from '../../../support/import-module.ts';
+import { importThreadWorker } from '../workers/node-workers.ts';
 import { markNodeThread } from './nested-host.ts';
-import type { NodeThreadTask } from './node-messages.ts';
+import type { NodeThreadTask, Preload } from './node-messages.ts';
 import { ThreadWorld } from './thread-world.ts';
 
 /** Starts one incarnation of a node, which lasts until this thread exits. */
@@ -25,4 +26,11 @@ export function begin(): void {}
 export async function prepare(module: string): Promise<void> {
   markNodeThread();
   await importModule(module);
+}
+
+/** Starts the thread of a worker, and then loads the program's module while that thread loads its own. */
+export async function preload({ program, worker, memoryMbMax }: Preload): Promise<void> {
+  const { startSpareThread } = await importThreadWorker();
+  startSpareThread(worker, memoryMbMax);
+  await prepare(program);
 }

@@ -1,17 +1,20 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { Cancel } from '../../../core/world.ts';
 import { LastingThread } from '../../../platform/lasting-thread.ts';
-import { ensureRoomForThreads } from '../../../platform/process-limits.ts';
+import { ensureRoomForThreads, freeAddressBytes } from '../../../platform/process-limits.ts';
 import { realClock } from '../../../platform/real-time.ts';
 import { threadFile } from '../../../platform/worker-threads.ts';
 import { type LoadingOptions, limitLoading } from './loading-limit.ts';
-import type { NodeThreadTask } from './node-messages.ts';
+import type { NodeThreadTask, Preload } from './node-messages.ts';
 
 /**
  * Limits on the young generation, below V8's default, because frame buffers are freed only when that
  * generation is collected.
  */
 const YOUNG_MB_MAX = { usual: 24, small: 6 } as const;
+
+/** The disk threads may still be loading when the threads of nodes start early. */
+const DISK_THREADS = 2;
 
 /** Options for the threads of nodes. */
 export interface NodeThreadsOptions {
@@ -20,6 +23,8 @@ export interface NodeThreadsOptions {
   readonly hasSmallHeaps?: boolean | undefined;
   /** The URL of the module that a spare thread preloads. */
   readonly module: string;
+  /** See `ThreadHostOptions.preloadedWorker`. */
+  readonly preloadedWorker?: string | undefined;
   /** Starts a spare thread after no node has started for this long. Undefined disables the spare thread. */
   readonly spareAfterMs: number | undefined;
   /** The time limit for loading modules, or `Infinity`. */
@@ -32,7 +37,8 @@ export interface NodeThreadsOptions {
  */
 export class NodeThreads {
   readonly #options: NodeThreadsOptions;
-  #spare: NodeThread | undefined;
+  /** Threads that have started, and that no node has taken yet. */
+  readonly #spares: NodeThread[] = [];
   #cancel: Cancel | undefined;
 
   constructor(options: NodeThreadsOptions) {
@@ -40,33 +46,49 @@ export class NodeThreads {
   }
 
   take(): NodeThread {
-    const thread = this.#spare ?? new NodeThread(this.#options);
-    this.#spare = undefined;
-    return thread;
+    return this.#spares.shift() ?? new NodeThread(this.#options);
+  }
+
+  /** Starts the threads for `count` nodes whose files are about to be opened, if the host preloads a worker. */
+  startEarly(count: number): void {
+    const { module, preloadedWorker, memoryMbMax } = this.#options;
+    // Under a limit, threads start one after another, so that each check sees what the others have reserved.
+    if (preloadedWorker === undefined || Number.isFinite(freeAddressBytes())) return;
+    if (!hasRoomForThreads(2 * count + DISK_THREADS)) return;
+    while (this.#spares.length < count)
+      this.#addSpare().preload({ program: module, worker: preloadedWorker, memoryMbMax });
   }
 
   /** Schedules the start of a spare thread. Call this after nodes have started. */
   keepSpare(): void {
     const { module, spareAfterMs } = this.#options;
     this.#cancel?.();
-    if (spareAfterMs === undefined || this.#spare !== undefined) return;
+    if (spareAfterMs === undefined || this.#spares.length > 0) return;
     const start = () => {
-      try {
-        ensureRoomForThreads(1);
-      } catch {
-        return;
-      }
-      this.#spare = new NodeThread(this.#options);
-      this.#spare.prepare(module);
+      if (hasRoomForThreads(1)) this.#addSpare().prepare(module);
     };
     this.#cancel = realClock.after(spareAfterMs, start, false);
   }
 
-  /** Terminates the spare thread. Threads in use exit with their nodes. */
+  /** Terminates the spare threads. Threads in use exit with their nodes. */
   async close(): Promise<void> {
     this.#cancel?.();
-    await this.#spare?.close();
-    this.#spare = undefined;
+    await Promise.all(this.#spares.splice(0).map((spare) => spare.close()));
+  }
+
+  #addSpare(): NodeThread {
+    const spare = new NodeThread(this.#options);
+    this.#spares.push(spare);
+    return spare;
+  }
+}
+
+function hasRoomForThreads(count: number): boolean {
+  try {
+    ensureRoomForThreads(count);
+    return true;
+  } catch {
+    return false;
   }
 }
 
@@ -97,6 +119,11 @@ export class NodeThread {
   /** Preloads a module. A failure is ignored here, because the node that needs the module will report it. */
   prepare(module: string): void {
     this.#prepared = this.#prepare(module).catch(() => {});
+  }
+
+  /** Starts the thread and that of its first worker. As for {@link prepare}, the node reports any failure. */
+  preload(modules: Preload): void {
+    this.#prepared = this.#thread.run(modules, { name: 'preload' }).catch(() => {});
   }
 
   /**

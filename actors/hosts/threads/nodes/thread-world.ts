@@ -7,11 +7,9 @@ import { loadProgram, type Program } from '../../../core/program.ts';
 import type { World } from '../../../core/world.ts';
 import { type Random, seededRandom } from '../../../core/world.ts';
 import type { Admission } from '../../../network/identity/local-member.ts';
-import { MarkedJournal } from '../../../network/identity/marked-journal.ts';
-import { memberFileIn } from '../../../network/identity/member-record.ts';
-import { NodeNetwork } from '../../../network/node-network.ts';
-import { openTransport } from '../../../network/transports/open-transport.ts';
+import type { NodeNetwork } from '../../../network/node-network.ts';
 import { flushOutput } from '../../../platform/flush-output.ts';
+import { importBeside } from '../../../platform/import-beside.ts';
 import { nextTurn, realClock, timeMs } from '../../../platform/real-time.ts';
 import { packError, unpackError } from '../../../platform/thread-errors.ts';
 import type { Journal } from '../../../storage/journal.ts';
@@ -21,6 +19,7 @@ import { Inbound } from '../links/inbound.ts';
 import { Link, type LinkEnd } from '../links/link.ts';
 import type { PeerLink } from '../links/link-table.ts';
 import { NodeWorkers } from '../workers/node-workers.ts';
+import type * as networkCode from './network-code.ts';
 import { NodeClock } from './node-clock.ts';
 import type { HostMessage, NodeMembership, NodeMessage, NodeThreadTask, Tracing } from './node-messages.ts';
 import { PausableTime } from './pausable-time.ts';
@@ -141,7 +140,10 @@ export class ThreadWorld implements World {
   }
 
   /** Resolves when the peers have admitted the node. A permanent rejection fails the node. */
-  #awaitAdmission({ nodeFolder, damage, ...settings }: NodeMembership): Promise<Admission> {
+  async #awaitAdmission({ nodeFolder, damage, ...settings }: NodeMembership): Promise<Admission> {
+    const { MarkedJournal, memberFileIn, NodeNetwork, openTransport } = await importBeside<
+      typeof networkCode
+    >('network-code', import.meta.url);
     const { name, memory } = this.#task;
     const warn = (error: Error): void => this.warn(error);
     const journal =

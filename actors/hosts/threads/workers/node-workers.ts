@@ -1,12 +1,10 @@
-import { pathToFileURL } from 'node:url';
 import type { NodeWorker, WorkerReference } from '../../../core/worker.ts';
 import { pause } from '../../../core/world.ts';
+import { importBeside } from '../../../platform/import-beside.ts';
 import { realClock } from '../../../platform/real-time.ts';
 import { packError } from '../../../platform/thread-errors.ts';
-import { threadFile } from '../../../platform/worker-threads.ts';
-import { importModule } from '../../../support/import-module.ts';
 import type { NodeMessage, NodeThreadTask } from '../nodes/node-messages.ts';
-import type { ThreadWorker } from './thread-worker.ts';
+import type * as threadWorker from './thread-worker.ts';
 import type { WorkerHome } from './worker-incarnation.ts';
 
 /** Limits the wait for output, because a blocked worker cannot flush and must not delay shutdown for long. */
@@ -21,11 +19,16 @@ const DRAIN_PART = 0.75;
 /** The part of the grace period after which workers give up closing, so that their warnings reach the host. */
 const CLOSE_PART = 0.95;
 
+/** Imports the code that runs workers on demand, so that nodes without workers do not load Piscina. */
+export function importThreadWorker(): Promise<typeof threadWorker> {
+  return importBeside('thread-worker', import.meta.url);
+}
+
 /** Manages the workers of one node, and relays their requests to the host. */
 export class NodeWorkers {
   readonly #home: WorkerHome;
   readonly #notify: (message: NodeMessage) => void;
-  readonly #workers: ThreadWorker[] = [];
+  readonly #workers: threadWorker.ThreadWorker[] = [];
   /** Queries to the host that are in flight, by thread id. A thread has at most one. */
   readonly #probes = new Map<number, (isPaused: boolean) => void>();
   #starting = 0;
@@ -52,9 +55,7 @@ export class NodeWorkers {
 
   /** Implements `StartWorker`. */
   async start(reference: WorkerReference): Promise<NodeWorker> {
-    // Imported on demand, so that nodes without workers do not load Piscina.
-    const url = pathToFileURL(threadFile('thread-worker', import.meta.url)).href;
-    const module = (await importModule(url)) as { readonly ThreadWorker: typeof ThreadWorker };
+    const module = await importThreadWorker();
     const worker = new module.ThreadWorker(reference, this.#home);
     this.#countStarting(1);
     try {

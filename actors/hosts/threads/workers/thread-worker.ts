@@ -3,6 +3,8 @@ import type { NodeWorker, WorkerEnd, WorkerListener, WorkerReference } from '../
 import { realClock } from '../../../platform/real-time.ts';
 import { type WorkerHome, WorkerIncarnation } from './worker-incarnation.ts';
 
+export { startSpareThread } from './spare-thread.ts';
+
 const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 5000;
 

@@ -3,22 +3,17 @@ import type { Chart } from '../../../core/inspection/chart.ts';
 import type { WorkerEnd, WorkerListener, WorkerReference } from '../../../core/worker.ts';
 import type { Cancel } from '../../../core/world.ts';
 import { isBinary } from '../../../encoding/plain-data.ts';
-import { LastingThread } from '../../../platform/lasting-thread.ts';
+import type { LastingThread } from '../../../platform/lasting-thread.ts';
 import { ensureRoomForThreads } from '../../../platform/process-limits.ts';
 import { usageOf } from '../../../platform/real-time.ts';
 import { packError, unpackError } from '../../../platform/thread-errors.ts';
-import { type Deferred, deferred, threadFile } from '../../../platform/worker-threads.ts';
+import { type Deferred, deferred } from '../../../platform/worker-threads.ts';
 import { isOutOfMemory, isSynodError, StartFailedError } from '../../../support/errors.ts';
 import { limitLoading } from '../nodes/loading-limit.ts';
 import { HangWatch } from './hang-watch.ts';
 import { OwnerMarker } from './owner-marker.ts';
+import { takeThread } from './spare-thread.ts';
 import type { FromWorker, ToWorker, WorkerLimits, WorkerTask } from './worker-messages.ts';
-
-/**
- * Limits the young generation as for a node, because frame buffers are freed only when that generation is
- * collected.
- */
-const YOUNG_MB_MAX = 24;
 
 /**
  * The number of this node's workers that are loading. Their threads may not have reserved their memory and
@@ -96,11 +91,7 @@ export class WorkerIncarnation {
   }
 
   #spawn(): Worker | undefined {
-    const { memoryMbMax } = this.#home;
-    this.#thread = new LastingThread(threadFile('worker-thread', import.meta.url), {
-      maxYoungGenerationSizeMb: YOUNG_MB_MAX,
-      ...(memoryMbMax !== undefined && { maxOldGenerationSizeMb: memoryMbMax }),
-    });
+    this.#thread = takeThread(this.#home.memoryMbMax);
     const port = this.#channel.port2;
     const task: WorkerTask = { reference: this.#reference, port, marker: this.#marker.memory };
     this.#thread.live(task, { transferList: [port] }).catch((cause: unknown) => this.#exited(cause));

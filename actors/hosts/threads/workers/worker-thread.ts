@@ -5,6 +5,7 @@ import { isBinary } from '../../../encoding/plain-data.ts';
 import { flushOutput } from '../../../platform/flush-output.ts';
 import { nextTurn, realClock, timeMs } from '../../../platform/real-time.ts';
 import { packError } from '../../../platform/thread-errors.ts';
+import { importModule } from '../../../support/import-module.ts';
 import { markNodeThread } from '../nodes/nested-host.ts';
 import { WallAlarms } from '../wall-alarms.ts';
 import { OwnerMarker } from './owner-marker.ts';
@@ -17,6 +18,12 @@ export default function workerThread(task: WorkerTask): void {
   markNodeThread();
   const notify = (message: FromWorker): void => task.port.postMessage(message);
   start(task, notify).catch((error: unknown) => notify({ type: 'failed', error: packError(error) }));
+}
+
+/** Preloads a worker's module on a spare thread. */
+export async function prepare(module: string): Promise<void> {
+  markNodeThread();
+  await importModule(module);
 }
 
 async function start(

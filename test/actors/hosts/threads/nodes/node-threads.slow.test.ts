@@ -32,6 +32,15 @@ describe('spare node thread', () => {
     await Promise.all([first.close(), other.close(), threads.close()]);
   });
 
+  it('preloads the program and its worker before the node starts, if the host names the worker', async () => {
+    const marks = [join(folder(), 'program'), join(folder(), 'worker')] as const;
+    const modules = { module: markingModule(marks[0]), preloadedWorker: markingModule(marks[1]) };
+    const threads = new NodeThreads({ ...OPTIONS, ...modules, spareAfterMs: undefined });
+    threads.startEarly(1);
+    while (!marks.every((mark) => existsSync(mark))) await sleep(5);
+    await threads.close();
+  });
+
   it('exits and fails the node that takes it when preloading exceeds the time limit', async () => {
     const mark = join(folder(), 'mark');
     const thread = new NodeThread({ ...OPTIONS, loadingMsMax: 300 });
