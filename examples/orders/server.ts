@@ -1,30 +1,35 @@
+import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createActorSystem, SynodError } from 'synod';
 import { openInspector } from 'synod/inspector';
 import { startDemoProvider } from './demo-provider.ts';
+import type * as machines from './machines.ts';
+import { isAlive, isReady, replicate } from './member.ts';
 
-const { DATA = './data', PORT = '0', PAYMENTS_URL, PAYMENTS_TOKEN = 'demo' } = process.env;
-const provider = PAYMENTS_URL === undefined ? await startDemoProvider() : { url: PAYMENTS_URL };
+const { DATA = './data', HOST = '127.0.0.1', PORT = '0', DRAIN_MS = '0' } = process.env;
+const { PAYMENTS_URL, PAYMENTS_TOKEN = 'demo' } = process.env;
+/** How long a shutdown waits for the requests in flight. */
+const FINISH_MS = 15_000;
 
-const system = await createActorSystem<typeof import('./machines.ts')>({
-  machines: new URL('./machines.ts', import.meta.url),
-  dataDir: DATA,
-  config: { paymentsUrl: provider.url, paymentsToken: PAYMENTS_TOKEN },
-});
-
-// The inspector serves `synod actors --url`. Its URL is a secret that allows changing any order.
-const inspector = process.env.INSPECT ? await openInspector(system) : undefined;
-if (inspector !== undefined) console.error(`SYNOD_INSPECTOR_URL=${inspector.url}`);
+let phase: 'starting' | 'serving' | 'stopping' = 'starting';
 
 class BadRequest extends Error {}
+class Unavailable extends Error {}
 
 const isPositive = (value: unknown) => Number.isSafeInteger(value) && (value as number) > 0;
 const isName = (value: unknown) => typeof value === 'string' && /^[\w-]{1,64}$/.test(value);
 
 /** Handles a request and returns the response body. README.md lists the routes. */
 async function handle(request: IncomingMessage): Promise<object> {
+  if (request.url === '/live' || request.url === '/ready') {
+    if (await passes(request.url)) return { phase };
+    throw new Unavailable(`not ${request.url.slice(1)}`);
+  }
+  if (phase === 'starting') throw new Unavailable('the service is starting');
+
   const [, collection, id = '', action] = (request.url ?? '').split('/');
   const { item, card, count, cents } = JSON.parse((await text(request)) || '{}') ?? {};
   const route = `${request.method} ${collection}`;
@@ -52,7 +57,14 @@ async function handle(request: IncomingMessage): Promise<object> {
   return { state: value, item: context.item, cents: context.cents };
 }
 
+async function passes(probe: '/live' | '/ready'): Promise<boolean> {
+  if (phase !== 'serving') return probe === '/live';
+  if (!('cluster' in system)) return true;
+  return probe === '/live' ? isAlive(system) : isReady(system);
+}
+
 function statusOf(error: unknown): number {
+  if (error instanceof Unavailable) return 503;
   if (error instanceof BadRequest || error instanceof SyntaxError) return 400;
   const statuses: Record<string, number> = {
     SYNOD_BAD_OPTION: 400,
@@ -63,8 +75,11 @@ function statusOf(error: unknown): number {
 }
 
 const server = createServer((request, response) => {
-  const respond = (status: number, body: object) =>
+  const respond = (status: number, body: object) => {
+    // A caller that keeps its connection open would otherwise never move to another member.
+    if (phase === 'stopping') response.setHeader('Connection', 'close');
     response.writeHead(status, { 'Content-Type': 'application/json' }).end(`${JSON.stringify(body)}\n`);
+  };
   handle(request).then(
     (body) => respond(200, body),
     (error: Error) => {
@@ -75,15 +90,37 @@ const server = createServer((request, response) => {
   );
 });
 
-server.listen(Number(PORT), '127.0.0.1', () => {
-  console.log(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
-});
-
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  process.once(signal, async () => {
-    server.close();
-    await inspector?.[Symbol.asyncDispose]();
-    await system[Symbol.asyncDispose]();
-    if ('server' in provider) provider.server.close();
-  });
+async function stop(): Promise<void> {
+  // A member may be waiting for the others indefinitely, and has no requests to finish.
+  if (phase === 'starting') process.exit();
+  if (phase === 'stopping') return;
+  phase = 'stopping';
+  // Requests keep arriving until the load balancer has noticed that this process is stopping.
+  await sleep(Number(DRAIN_MS));
+  setTimeout(() => server.closeAllConnections(), FINISH_MS).unref();
+  await once(server.close(), 'close');
+  await inspector?.[Symbol.asyncDispose]();
+  await system[Symbol.asyncDispose]();
+  if ('server' in provider) provider.server.close();
 }
+
+process.once('SIGINT', stop).once('SIGTERM', stop);
+// Listen first, so that the probes get a response while a member waits for a majority.
+await once(server.listen(Number(PORT), HOST), 'listening');
+
+const provider = PAYMENTS_URL === undefined ? await startDemoProvider() : { url: PAYMENTS_URL };
+const options = {
+  machines: new URL('./machines.ts', import.meta.url),
+  dataDir: DATA,
+  config: { paymentsUrl: provider.url, paymentsToken: PAYMENTS_TOKEN },
+};
+const system = replicate
+  ? await createActorSystem<typeof machines>({ ...options, replicate })
+  : await createActorSystem<typeof machines>(options);
+
+// The inspector serves `synod actors --url`. Its URL is a secret that allows changing any order.
+const inspector = process.env.INSPECT ? await openInspector(system) : undefined;
+if (inspector !== undefined) console.error(`SYNOD_INSPECTOR_URL=${inspector.url}`);
+
+phase = 'serving';
+console.log(`http://${HOST}:${(server.address() as AddressInfo).port}`);
