@@ -121,9 +121,11 @@ export class NodeThread {
     this.#prepared = this.#prepare(module).catch(() => {});
   }
 
-  /** Starts the thread and that of its first worker. As for {@link prepare}, the node reports any failure. */
+  /** Starts the thread and that of its first worker. The node that takes it reports any failure. */
   preload(modules: Preload): void {
-    this.#prepared = this.#thread.run(modules, { name: 'preload' }).catch(() => {});
+    this.#prepared = this.#thread
+      .run(modules, { name: 'preload' })
+      .catch((error: Error) => this.#thread.blame(error));
   }
 
   /**

@@ -12,8 +12,9 @@ let spare: LastingThread | undefined;
 
 /** Starts a thread that loads a worker's module. A failure is left for the worker that takes it to report. */
 export function startSpareThread(module: string, memoryMbMax: number | undefined): void {
-  spare = takeThread(memoryMbMax);
-  spare.run(module, { name: 'prepare' }).catch(() => {});
+  const thread = takeThread(memoryMbMax);
+  thread.run(module, { name: 'prepare' }).catch((error: Error) => thread.blame(error));
+  spare = thread;
 }
 
 /** Returns a thread for one incarnation of a worker. */

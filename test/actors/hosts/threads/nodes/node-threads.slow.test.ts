@@ -41,6 +41,15 @@ describe('spare node thread', () => {
     await threads.close();
   });
 
+  it('reports the cause to the node that has taken it if it exits while it preloads', async () => {
+    const code = `setTimeout(() => { throw new Error('broken'); }); await new Promise(() => {});`;
+    const program = `data:text/javascript,${encodeURIComponent(code)}`;
+    const thread = new NodeThread(OPTIONS);
+    thread.preload({ program, worker: 'node:os', memoryMbMax: undefined });
+    expect(await thread.run({} as never, [], new AbortController().signal).catch(String)).to.match(/broken/);
+    await thread.close();
+  });
+
   it('exits and fails the node that takes it when preloading exceeds the time limit', async () => {
     const mark = join(folder(), 'mark');
     const thread = new NodeThread({ ...OPTIONS, loadingMsMax: 300 });
