@@ -57,6 +57,18 @@ export function faultList(text: string): Strengths {
   return strengths;
 }
 
+/** Parses a list of `name=value` pairs. The protocol validates the names and the values. */
+export function settingList(text: string): Record<string, unknown> {
+  const settings = text.split(',').map((part) => {
+    const [, name, value] = /^(\w+)=(.+)$/.exec(part.trim()) ?? [];
+    if (name === undefined || value === undefined)
+      throw new UsageError(`--settings must be a list such as mode=raft,threads=2, not "${text}"`);
+    if (value === 'true' || value === 'false') return [name, value === 'true'];
+    return [name, Number.isNaN(Number(value)) ? value : Number(value)];
+  });
+  return Object.fromEntries(settings);
+}
+
 /**
  * Loads a protocol by name or module URL.
  * @throws UsageError if the protocol cannot be loaded.

@@ -10,7 +10,14 @@ import { showRecord, showValue } from '../../traces/show-record.ts';
 import { type RunOutcome, TRACE_VERSION, type Trace, type TraceFileRecord } from '../../traces/trace.ts';
 import { nameOfInput, readInput } from '../input.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
-import { eventNumber, faultList, nodeCount, protocolReference, seedNumber } from '../simulate-options.ts';
+import {
+  eventNumber,
+  faultList,
+  nodeCount,
+  protocolReference,
+  seedNumber,
+  settingList,
+} from '../simulate-options.ts';
 
 /** Values in an actor's context are truncated to this length, except with `--verbose`. */
 const VALUE_CHARACTERS_MAX = 40;
@@ -21,6 +28,7 @@ interface ReplayArguments extends InspectArguments {
   readonly seed?: number;
   readonly faults?: Strengths;
   readonly nodes?: number;
+  readonly settings?: Readonly<Record<string, unknown>>;
   readonly protocol?: string;
   readonly step: boolean;
   readonly until?: number;
@@ -43,6 +51,7 @@ export function replayCommand(setExitStatus: (status: number) => void): Command 
     )
     .option('--faults <list>', 'with --seed: same as for `synod simulate`', faultList)
     .option('--nodes <number>', 'with --seed: same as for `synod simulate`', nodeCount)
+    .option('--settings <list>', 'with --seed: same as for `synod simulate`', settingList)
     .option('--step', 'show one event at a time: Enter continues, q quits', false)
     .option('--until <n>', 'stop after event n and show the actors of every node', eventNumber('--until'))
     .option('--verbose', 'print every event', false);
@@ -67,13 +76,19 @@ async function replayRun(
 
 async function traceOf(
   path: string | undefined,
-  { protocol = 'paxos', seed, faults, nodes }: ReplayArguments,
+  { protocol = 'paxos', seed, faults, nodes, settings }: ReplayArguments,
   signal: AbortSignal,
 ): Promise<Trace> {
   if (path !== undefined && seed === undefined) return readTrace(nameOfInput(path), await readInput(path));
   if (path !== undefined || seed === undefined) throw new UsageError('specify either a trace file or --seed');
   const overrides = { ...(faults !== undefined && { faults }), ...(nodes !== undefined && { nodes }) };
-  return traceExperiment(`seed ${seed}`, { protocol, seed, ...overrides, signal });
+  return traceExperiment(`seed ${seed}`, {
+    protocol,
+    seed,
+    ...overrides,
+    ...(settings && { settings }),
+    signal,
+  });
 }
 
 async function replayTrace(trace: Trace, options: ReplayArguments, signal: AbortSignal): Promise<number> {

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import { checkOption } from '../../../actors/support/options.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import type { Session } from '../../tools/inspector/session.ts';
 import { simulatedClusterSession } from '../../tools/inspector/simulated-cluster-session.ts';
@@ -22,6 +23,7 @@ import {
   protocolOf,
   protocolReference,
   seedNumber,
+  settingList,
 } from '../simulate-options.ts';
 
 interface SimulateArguments extends InspectArguments {
@@ -32,6 +34,7 @@ interface SimulateArguments extends InspectArguments {
   readonly until?: number;
   readonly faults?: Strengths;
   readonly nodes?: number;
+  readonly settings?: Readonly<Record<string, unknown>>;
   readonly trace?: string;
   readonly json: boolean;
 }
@@ -58,6 +61,11 @@ export function simulateCommand(setExitStatus: (status: number) => void): Comman
       faultList,
     )
     .option('--nodes <number>', 'number of nodes (default: chosen by the seed)', nodeCount)
+    .option(
+      '--settings <list>',
+      'protocol settings to use instead of those chosen by the seed, such as partitioned=true',
+      settingList,
+    )
     .option('--trace <file>', 'write the trace of --seed, or of the first failing seed, to this file')
     .option('--json', 'print one JSON line per failing seed, and one with the totals', false);
   return withInspect(
@@ -97,8 +105,10 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
     protocol,
     ...(faults === undefined ? {} : { faults }),
     ...(nodes === undefined ? {} : { nodes }),
+    ...(options.settings && { settings: options.settings }),
   };
-  const { name } = await protocolOf(protocol);
+  const { name, settings: rule } = await protocolOf(protocol);
+  if (rule !== undefined) checkOption(rule, options.settings, '--settings');
   const commandsFor = (failed: number) =>
     [simulateCommandFor(options, failed), inspectCommandFor(options, failed)] as const;
   const print = (text: string) => process.stdout.write(`${text}\n`);
