@@ -91,13 +91,13 @@ export function keyBytesMax(key: JournalKey): number {
 
 /**
  * Writes the same bytes as {@link keyBytes} into `target` and returns the end offset. Faster for ASCII
- * strings and 32-bit numbers.
+ * strings and numbers.
  */
 export function writeKey(key: JournalKey, target: Buffer, start: number): number {
   let position = start;
   for (const part of key) {
     const end =
-      typeof part === 'string' ? writePlain(part, target, position) : writeSmall(part, target, position);
+      typeof part === 'string' ? writePlain(part, target, position) : writeNumber(part, target, position);
     position = end ?? position + target.write(encodeKey([part]), position, 'latin1');
   }
   return position;
@@ -142,11 +142,13 @@ function writePlain(part: string, target: Buffer, start: number): number | undef
   return position;
 }
 
-function writeSmall(part: number, target: Buffer, start: number): number | undefined {
-  if (part >>> 0 !== part) return undefined;
+function writeNumber(part: number, target: Buffer, start: number): number | undefined {
+  if (!Number.isSafeInteger(part) || part < 0) return undefined;
+  const high = Math.floor(part / 2 ** 32);
   target[start] = NUMBER_TAG;
-  target.writeUIntBE(0, start + 1, NUMBER_BYTES - 4);
-  return target.writeUInt32BE(part, start + 1 + NUMBER_BYTES - 4);
+  for (let byte = 0; byte < 3; byte++) target[start + 3 - byte] = high >>> (8 * byte);
+  for (let byte = 0; byte < 4; byte++) target[start + 7 - byte] = part >>> (8 * byte);
+  return start + 1 + NUMBER_BYTES;
 }
 
 /**

@@ -13,6 +13,7 @@ import {
   SEGMENT_BYTES,
   WriteAheadLog,
 } from '../wal/write-ahead-log.ts';
+import { releaseBytes } from './release-bytes.ts';
 import type { Environment } from './environment.ts';
 
 /** Two segments, so that one accepts new entries while the other is checkpointed. */
@@ -119,10 +120,11 @@ export class Checkpointer {
         const entries = this.log.readExtent(start, sequence + 1);
         if (entries.length !== last - sequence) throw damagedLog(this.#folder, 'is missing an entry');
         const positions = new Set(dead);
-        this.#commit(
-          entries.flatMap((entry) => runsWithout(positions, entry)),
-          { sequence: last, logged },
-        );
+        const runs = entries.flatMap((entry) => runsWithout(positions, entry));
+        // In a single run, only the last write to each key reaches LMDB.
+        const run = Buffer.concat(runs);
+        this.#commit([run], { sequence: last, logged });
+        releaseBytes(run);
       }
       sequence = last;
     }

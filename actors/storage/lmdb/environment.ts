@@ -299,11 +299,13 @@ export class Environment {
 
   #put(run: Uint8Array): void {
     const write = new WriteCursor(run);
+    const next = new WriteCursor(run);
     const all = new Span(run);
     const starts = writeOrderOf(run);
     for (let index = 0; index < starts.length; index++) {
       if (index % PREFETCHED_WRITES === 0) prefetchWrites(all, starts, index);
       const { operation } = write.moveTo(starts[index]!);
+      if (index + 1 < starts.length && replaces(next.moveTo(starts[index + 1]!), write)) continue;
       // Borrowing is safe: in a synchronous transaction, LMDB copies the key and record before it returns.
       const key = this.#keys.of(write.key);
       if (operation === 'put') this.#write(key, this.#records.of(write.record));
@@ -320,6 +322,16 @@ export class Environment {
       if (keys.length < CLEAR_KEYS_MAX) return;
     }
   }
+}
+
+/** Returns whether a write makes the write before it irrelevant. */
+function replaces(later: WriteCursor, earlier: WriteCursor): boolean {
+  return (
+    later.key.length === earlier.key.length &&
+    later.key.compare(earlier.key) === 0 &&
+    later.operation !== 'clear' &&
+    earlier.operation !== 'clear'
+  );
 }
 
 /** Returns the size of the pages in use by the record tree and the free list tree. */
