@@ -68,15 +68,17 @@ export function idempotencyKey(self: AnyActorRef): string {
 /** Holds the key of an actor outside an actor system. All copies of this module share the symbol. */
 const PLAIN_KEY = Symbol.for('synod.idempotencyKey');
 
-/**
- * The registry is global because a TypeScript loader can give user machines a separate copy of this module.
- */
-const GATES = Symbol.for('synod.gates');
-const shared = globalThis as { [GATES]?: WeakMap<object, EventGate> };
+/** All copies of this module share the symbol, because a TypeScript loader can give user machines a separate copy. */
+const GATE = Symbol.for('synod.gate');
 
-/** The gate of each XState system. A system without one processes every event immediately. */
-export const gates = shared[GATES] ?? new WeakMap<object, EventGate>();
-shared[GATES] = gates;
+/**
+ * The gate of each XState system. A system without one processes every event immediately. The gate is a property
+ * of its system: as the value of a `WeakMap`, it would keep the whole actor alive until a full garbage collection.
+ */
+export const gates = {
+  get: (system: object): EventGate | undefined => (system as { [GATE]?: EventGate } | undefined)?.[GATE],
+  has: (system: object): boolean => gates.get(system) !== undefined,
+};
 
 const gated = new WeakSet<AnyStateMachine>();
 
@@ -127,7 +129,7 @@ export function createGated(gate: EventGate, machine: AnyStateMachine, options: 
 }
 
 function attachGate(scope: AnyActorScope): void {
-  if (nextGate !== undefined) gates.set(scope.system, nextGate);
+  if (nextGate !== undefined) Object.defineProperty(scope.system, GATE, { value: nextGate });
   nextGate = undefined;
   watchChildren(scope);
 }

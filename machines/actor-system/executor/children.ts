@@ -84,13 +84,17 @@ function invokes({ invoke, states }: AnyStateNode, id: string): boolean {
 }
 
 const PROMISE_START = String(fromPromise(async () => {}).start);
+const promiseStarts = new WeakMap<object, boolean>();
 
 /**
  * Returns whether a child runs promise logic. Returns false, the safe default, for promises from another
  * XState version.
  */
 export function isPromise(child: AnyActorRef): boolean {
-  return String(startOf(child)) === PROMISE_START;
+  const start = startOf(child);
+  if (typeof start !== 'function') return false;
+  if (!promiseStarts.has(start)) promiseStarts.set(start, String(start) === PROMISE_START);
+  return promiseStarts.get(start)!;
 }
 
 function startOf(child: AnyActorRef): unknown {

@@ -28,6 +28,11 @@ import { checkActorKey, reportOfSent } from './sent-events.ts';
  * can run.
  */
 const SLICE_MS = 4;
+/**
+ * A slice also ends after this many tasks, so that the shard stores their results while the executor runs the
+ * next ones. With one large batch, the threads would take turns instead.
+ */
+const SLICE_TASKS_MAX = 64;
 
 export interface ExecutorSettings {
   readonly isDurable: boolean;
@@ -200,7 +205,8 @@ export class Executor implements WorkerProgram, ActivationHost {
     const untilMs = clock.now() + SLICE_MS;
     this.#startHeld();
     let isWaiting = false;
-    while (this.#tasks.length > 0 && !isWaiting && clock.now() < untilMs) {
+    let tasksLeft = SLICE_TASKS_MAX;
+    while (this.#tasks.length > 0 && !isWaiting && tasksLeft-- > 0 && clock.now() < untilMs) {
       isWaiting = !this.#runTask(this.#tasks.at(0)!);
       if (isWaiting) continue;
       this.#tasks.shift();

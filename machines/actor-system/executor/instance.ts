@@ -6,7 +6,6 @@ import type {
   AnyStateNode,
   EventObject,
   InspectionEvent,
-  Subscription,
 } from 'xstate';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import { hasReferences } from '../data/data-codec.ts';
@@ -47,6 +46,7 @@ import {
   type SavedTimer,
   saveActor,
 } from './saved-machine.ts';
+import { tapInspection } from './tap-inspection.ts';
 import { type SavedEntries, StateEntries } from './state-entries.ts';
 
 /** An event or a due timer for one of the machines of an instance. */
@@ -138,11 +138,8 @@ export class Instance implements EventGate, KnownChildren {
    * snapshots.
    */
   #restoredSnapshots: WeakSet<object> | undefined;
-  /**
-   * An XState inspection subscription that identifies the sender of each event. Active only while there are
-   * children.
-   */
-  #inspection: Subscription | undefined;
+  /** Whether the actor had children at the end of its last step. Only then can an event have a sender. */
+  #hasChildren = false;
   #lastSender: AnyActorRef | undefined;
   #unnamedChild: string | undefined;
   #mode: StepMode;
@@ -183,7 +180,8 @@ export class Instance implements EventGate, KnownChildren {
     if (timers.length > 0)
       this.#root.system.start = () => this.#ownTimers.resume(timers, (timer) => this.#schedule(timer));
     gateChildren(this.#root);
-    this.#inspectChildren();
+    tapInspection(this.#root, (event) => this.#noteInspected(event));
+    this.#noteChildren();
     this.#root.on('*', (event: EventObject) => options.emitted(event));
     this.#root.subscribe({
       next: (snapshot) => {
@@ -357,7 +355,7 @@ export class Instance implements EventGate, KnownChildren {
       descendantsOf(this.#root),
       (child) => [this.#addresses.pathOf(child), this.#children.numberOf(child)] as const,
     );
-    return { ...saved, children: numbers };
+    return Object.assign(saved, { children: numbers });
   }
 
   /**
@@ -523,7 +521,7 @@ export class Instance implements EventGate, KnownChildren {
     } finally {
       this.#isInStep = false;
     }
-    this.#inspectChildren();
+    this.#noteChildren();
   }
 
   #restore(stored: SavedMachine, numbers: NonNullable<SavedInstance['children']>): void {
@@ -563,20 +561,17 @@ export class Instance implements EventGate, KnownChildren {
     return from;
   }
 
-  /** Enables inspection only while there are children, because it costs more than processing most events. */
-  #inspectChildren(): void {
-    if (hasChildren(this.#root) === (this.#inspection !== undefined)) return;
-    if (this.#inspection !== undefined) {
-      this.#inspection.unsubscribe();
-      this.#inspection = undefined;
-      this.#lastSender = undefined;
-      return;
-    }
+  #noteChildren(): void {
+    if (hasChildren(this.#root) === this.#hasChildren) return;
+    this.#hasChildren = !this.#hasChildren;
+    this.#lastSender = undefined;
     for (const child of descendantsOf(this.#root)) this.#children.numberOf(child);
-    this.#inspection = this.#root.system.inspect((event) => {
-      if (event.type === '@xstate.event') this.#lastSender = event.sourceRef as AnyActorRef | undefined;
-      else if (event.type === '@xstate.actor') this.#children.numberOf(event.actorRef as AnyActorRef);
-    });
+  }
+
+  #noteInspected(event: InspectionEvent): void {
+    if (!this.#hasChildren) return;
+    if (event.type === '@xstate.event') this.#lastSender = event.sourceRef as AnyActorRef | undefined;
+    else if (event.type === '@xstate.actor') this.#children.numberOf(event.actorRef as AnyActorRef);
   }
 }
 

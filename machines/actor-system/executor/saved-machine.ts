@@ -1,4 +1,4 @@
-import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
+import type { AnyActor, AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
 import { providedGuards } from '../provide/provided-guards.ts';
 import { withActors } from '../references.ts';
 import type { RemoteActor } from '../remote-actor.ts';
@@ -66,7 +66,7 @@ export interface SavedChild {
   src?: unknown;
   snapshot: SavedMachine;
   systemId?: string | undefined;
-  syncSnapshot?: boolean;
+  syncSnapshot?: boolean | undefined;
   alias?: ChildAlias;
 }
 
@@ -87,11 +87,6 @@ export function addressNameOf(id: string, { alias }: SavedChild): string {
 interface Savable {
   getPersistedSnapshot(options?: object): unknown;
 }
-
-/**
- * Without this option, XState throws when it persists unnamed logic. `LogicLocator` handles that case instead.
- */
-const WITH_UNNAMED = { __unsafeAllowInlineActors: true };
 
 /** The information about an instance's children that is needed to save them. */
 export interface KnownChildren {
@@ -125,49 +120,40 @@ export function saveActor(
 ): SavedMachine {
   if (!isMachineSnapshot(snapshot))
     return childInfo.unsettledState(actor) ?? (actor.getPersistedSnapshot?.() as SavedMachine);
-  const { status, value, context, output, error, historyValue, machine } = snapshot;
-  const children = Object.entries<AnyActorRef>(snapshot.children).filter(([, child]) => child !== undefined);
+  const { status, value, context, output, error, machine } = snapshot;
+  const children: Record<string, SavedChild> = {};
+  for (const child of Object.values<AnyActorRef | undefined>(snapshot.children))
+    if (child !== undefined) children[childInfo.idOf(child)] = saveChild(child, childInfo);
   const order = orderOf(snapshot);
   const guards = providedGuards.get(machine);
-  const entries = childInfo.entriesOf(actor, snapshot);
-  // Fast path: most machines have neither children nor history, and this is several times faster than
-  // XState's method.
-  if (children.length === 0 && isEmpty(historyValue))
-    return {
-      status,
-      value,
-      context,
-      output,
-      error,
-      children: {},
-      historyValue: {},
-      ...entries,
-      ...(order && { order }),
-      ...(guards && { providedGuards: guards }),
-    };
-  const savable = children.map(([, child]) => {
-    const getPersistedSnapshot = () => {
-      const saved = saveActor(child, childInfo);
-      return saved.status === 'active' && childInfo.isSettled(child) ? { ...saved, status: 'done' } : saved;
-    };
-    return [
-      childInfo.idOf(child),
-      Object.create(child, { getPersistedSnapshot: { value: getPersistedSnapshot } }),
-    ];
-  });
-  const parts = { ...snapshot, context: undefined, children: Object.fromEntries(savable) };
-  const saved = machine.getPersistedSnapshot(parts as never, WITH_UNNAMED) as SavedMachine;
-  for (const [, child] of children) {
-    const alias = childInfo.aliasOf(child);
-    if (alias !== undefined) saved.children![childInfo.idOf(child)]!.alias = alias;
-  }
-  return {
-    ...saved,
-    context,
-    ...entries,
-    ...(order && { order }),
-    ...(guards && { providedGuards: guards }),
+  return Object.assign(
+    { status, value, context, output, error, children, historyValue: saveHistory(snapshot) },
+    childInfo.entriesOf(actor, snapshot),
+    order && { order },
+    guards && { providedGuards: guards },
+  );
+}
+
+/** Unnamed logic stays in `src` until `LogicLocator` replaces it. */
+function saveChild(child: AnyActorRef, childInfo: KnownChildren): SavedChild {
+  const saved = saveActor(child, childInfo);
+  const { systemId, syncSnapshot } = (child as Partial<AnyActor>).options ?? {};
+  const alias = childInfo.aliasOf(child);
+  const entry: SavedChild = {
+    snapshot: saved.status === 'active' && childInfo.isSettled(child) ? { ...saved, status: 'done' } : saved,
+    src: child.src,
+    systemId,
+    syncSnapshot,
   };
+  if (alias !== undefined) entry.alias = alias;
+  return entry;
+}
+
+/** The persisted form of history states depends on the version of XState. */
+function saveHistory(snapshot: AnyMachineSnapshot): unknown {
+  if (isEmpty(snapshot.historyValue)) return {};
+  const parts = { ...snapshot, context: undefined, children: {} };
+  return (snapshot.machine.getPersistedSnapshot(parts as never) as SavedMachine).historyValue;
 }
 
 function isMachineSnapshot(snapshot: object): snapshot is AnyMachineSnapshot {
