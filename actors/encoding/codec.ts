@@ -31,6 +31,18 @@ export function pack(value: unknown): Uint8Array<ArrayBuffer> {
 }
 
 /**
+ * Like {@link pack}, but the result shares its buffer with other results, which saves an allocation and a copy.
+ * Do not transfer the result, and copy it to keep it for long.
+ */
+export function packPooled(value: unknown): Uint8Array {
+  try {
+    return packr.pack(value);
+  } catch {
+    return pack(value);
+  }
+}
+
+/**
  * Decodes the output of {@link pack}. Binaries in the result are views into `bytes`.
  * @throws Error if the bytes cannot be decoded.
  */

@@ -75,7 +75,9 @@ export type Operation =
   | MachineOperation
   | readonly [kind: 'stop' | 'read', machine: string, id: string]
   | readonly [kind: 'retry', machine: string, id: string, isSkipping: boolean]
-  | readonly [kind: 'subscribe' | 'unsubscribe', machine: string, id: string, subscription: number]
+  /** With `skipsActive`, the subscriber needs no step but the last. Earlier releases ignore it and send all steps. */
+  | readonly [kind: 'subscribe', machine: string, id: string, subscription: number, skipsActive?: boolean]
+  | readonly [kind: 'unsubscribe', machine: string, id: string, subscription: number]
   | readonly [kind: 'watch' | 'unwatch', machine: string, id: string, watcher: Watcher];
 
 const MACHINE_KINDS: ReadonlySet<Operation[0]> = new Set([

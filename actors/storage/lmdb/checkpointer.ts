@@ -13,8 +13,8 @@ import {
   SEGMENT_BYTES,
   WriteAheadLog,
 } from '../wal/write-ahead-log.ts';
-import { releaseBytes } from './release-bytes.ts';
 import type { Environment } from './environment.ts';
+import { releaseBytes } from './release-bytes.ts';
 
 /** Two segments, so that one accepts new entries while the other is checkpointed. */
 const LOG_BYTES_MIN = 2 * SEGMENT_BYTES;

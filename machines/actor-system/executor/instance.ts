@@ -46,8 +46,8 @@ import {
   type SavedTimer,
   saveActor,
 } from './saved-machine.ts';
-import { tapInspection } from './tap-inspection.ts';
 import { type SavedEntries, StateEntries } from './state-entries.ts';
+import { tapInspection } from './tap-inspection.ts';
 
 /** An event or a due timer for one of the machines of an instance. */
 export type Input = {

@@ -1,4 +1,11 @@
-import type { AnyActor, AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
+import type {
+  AnyActor,
+  AnyActorRef,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyStateNode,
+  EventObject,
+} from 'xstate';
 import { providedGuards } from '../provide/provided-guards.ts';
 import { withActors } from '../references.ts';
 import type { RemoteActor } from '../remote-actor.ts';

@@ -9,10 +9,10 @@ import {
   uniqueName,
 } from '../operations.ts';
 import { isResponse } from '../responses.ts';
+import type { Caller } from './caller-map.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { fitsJournal } from './records.ts';
 import { holdResponse } from './repairs.ts';
-import type { Caller } from './replies.ts';
 import { rejectRequest } from './requests.ts';
 import type { Runner } from './runner.ts';
 import type { ShardParts } from './shard-parts.ts';
@@ -100,7 +100,7 @@ export class Intake {
           : this.#reply(caller!, reply, true);
       }
       case 'subscribe':
-        this.#subscribe(operation, operation[3], actor, openStream?.());
+        this.#subscribe(operation, actor, openStream?.());
         return null;
       case 'watch':
       case 'unwatch':
@@ -150,13 +150,13 @@ export class Intake {
   }
 
   #subscribe(
-    operation: Operation,
-    id: number,
+    operation: Extract<Operation, { readonly 0: 'subscribe' }>,
     actor: ManagedActor | undefined,
     stream: Stream | undefined,
   ): void {
     const { streams, entries } = this.#parts;
-    const subscription = stream && streams.subscribe(stream, id, uniqueName(keyOf(operation)));
+    const [, , , id, skipsActive = false] = operation;
+    const subscription = stream && streams.subscribe(stream, id, uniqueName(keyOf(operation)), skipsActive);
     if (subscription === undefined) return;
     if (actor === undefined) streams.activate(subscription, ['absent']);
     else if (actor.state === 'unreadable' && actor.stops === 0)

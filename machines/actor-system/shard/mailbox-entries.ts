@@ -1,8 +1,8 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import type { Journal, JournalView } from '../../../actors/storage/journal.ts';
 import { type ActorKey, keyOf, type MachineOperation, type Operation, uniqueName } from '../operations.ts';
+import type { Caller } from './caller-map.ts';
 import { put, readTable, readValue, remove, TABLES, type Writes } from './records.ts';
-import type { Caller } from './replies.ts';
 import type { Subscription } from './streams.ts';
 
 /** What a retry must remember until it has succeeded. */

@@ -1,4 +1,4 @@
-import { pack, unpack } from '../../../actors/encoding/codec.ts';
+import { packPooled, unpack } from '../../../actors/encoding/codec.ts';
 import { KEY_BYTES_MAX, keyBytes } from '../../../actors/encoding/key-bytes.ts';
 import { RECORD_KEY_BYTES_MAX } from '../../../actors/storage/cache/record-memory.ts';
 import type { Journal, JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
@@ -70,7 +70,7 @@ export const TABLES = {
 export type Writes = JournalWrite[] | undefined;
 
 export function put(key: JournalKey, value: unknown): JournalWrite {
-  return { key, value: pack(value) };
+  return { key, value: packPooled(value) };
 }
 
 export function remove(key: JournalKey): JournalWrite {
@@ -182,7 +182,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
     heldResponses?.length ?? 0,
   ];
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
-  const value = pack([fields]);
+  const value = packPooled([fields]);
   value[0] = FORMAT_5;
   return { key: [TABLES.actor, machine, id], value };
 }

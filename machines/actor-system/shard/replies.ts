@@ -4,12 +4,10 @@ import type { JournalView } from '../../../actors/storage/journal.ts';
 import { SESSIONS_MAX } from '../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../shared/limits.ts';
 import { bytesOfReply, type Replies as RepliesMessage, type Reply } from '../messages.ts';
+import { type Caller, CallerMap } from './caller-map.ts';
 import { put, readValue, remove, TABLES, type Writes } from './records.ts';
 import { ReplyChannel } from './reply-channel.ts';
 import type { Transaction } from './transaction.ts';
-
-/** Identifies a client operation that is waiting for a reply. */
-export type Caller = readonly [session: number, operation: number];
 
 /** Unacknowledged replies are discarded, oldest first, when they exceed this total size or this age. */
 const BYTES_MAX = 256 * 1024 * 1024;
@@ -35,12 +33,13 @@ export class Replies {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #timeMs: () => number;
   /** Unacknowledged replies, oldest first. */
-  readonly #retained = new Map<string, RetainedReply>();
+  readonly #retained = new Set<RetainedReply>();
+  readonly #byCaller = new CallerMap<RetainedReply>();
   #bytes = 0;
   /** Reference counts for the snapshots and errors in unacknowledged replies. */
   readonly #referenceCounts = new Map<Uint8Array, number>();
   #nextExpiryMs = 0;
-  readonly #pending = new Set<string>();
+  readonly #pending = new CallerMap<true>();
   readonly #unwritten = new Set<RetainedReply>();
   #discarded: Caller[] = [];
   readonly #channels = new Map<number, ReplyChannel>();
@@ -75,7 +74,7 @@ export class Replies {
 
   /** Marks a reply as pending until {@link resolve} is called for this caller. */
   expect(caller: Caller): void {
-    this.#pending.add(nameOf(caller));
+    this.#pending.set(caller, true);
   }
 
   /**
@@ -92,7 +91,7 @@ export class Replies {
    */
   resolve(caller: Caller, reply: Reply, isRepeatable = false): void {
     const retained = { caller, reply, atMs: this.#timeMs(), isStored: false };
-    this.#pending.delete(nameOf(caller));
+    this.#pending.delete(caller);
     if (!isRepeatable || bytesOfReply(reply) <= STORED_READ_BYTES_MAX) this.#unwritten.add(retained);
     this.#retain(retained);
     this.#enqueue(caller, reply);
@@ -100,16 +99,17 @@ export class Replies {
 
   /** Resends a reply, unless the operation is still pending. */
   resend(caller: Caller): void {
-    if (this.#pending.has(nameOf(caller))) return;
-    const retained = this.#retained.get(nameOf(caller));
+    if (this.#pending.get(caller)) return;
+    const retained = this.#byCaller.get(caller);
     this.#enqueue(caller, retained === undefined ? ['forgotten'] : retained.reply);
   }
 
   acknowledge(caller: Caller): void {
     this.#channels.get(caller[0])?.remove(caller[1]);
-    const retained = this.#retained.get(nameOf(caller));
+    const retained = this.#byCaller.get(caller);
     if (retained === undefined) return;
-    this.#retained.delete(nameOf(caller));
+    this.#retained.delete(retained);
+    this.#byCaller.delete(caller);
     this.#count(retained.reply, -1);
     this.#unwritten.delete(retained);
     if (retained.isStored) this.#discarded.push(caller);
@@ -118,7 +118,7 @@ export class Replies {
   close(session: number): void {
     this.#channels.delete(session);
     this.#sending.delete(session);
-    for (const { caller } of this.#retained.values()) if (caller[0] === session) this.acknowledge(caller);
+    for (const { caller } of this.#byCaller.valuesOf(session)) this.acknowledge(caller);
   }
 
   /**
@@ -153,11 +153,12 @@ export class Replies {
 
   #retain(retained: RetainedReply): void {
     this.acknowledge(retained.caller);
-    this.#retained.set(nameOf(retained.caller), retained);
+    this.#retained.add(retained);
+    this.#byCaller.set(retained.caller, retained);
     this.#count(retained.reply, 1);
     if (retained.atMs < this.#nextExpiryMs && this.#bytes <= BYTES_MAX) return;
     this.#nextExpiryMs = retained.atMs + EXPIRY_INTERVAL_MS;
-    for (const { caller, atMs } of this.#retained.values()) {
+    for (const { caller, atMs } of this.#retained) {
       if (this.#bytes <= BYTES_MAX && retained.atMs - atMs <= AGE_MS_MAX) return;
       this.acknowledge(caller);
     }
@@ -190,8 +191,4 @@ export class Replies {
     }
     return channel;
   }
-}
-
-function nameOf([session, operation]: Caller): string {
-  return `${session} ${operation}`;
 }

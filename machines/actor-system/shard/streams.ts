@@ -3,6 +3,7 @@ import type { Clock } from '../../../actors/core/world.ts';
 import { SESSIONS_MAX } from '../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../shared/limits.ts';
 import type { Change, Poll, StreamLost, Update, Updates } from '../messages.ts';
+import type { Revision } from '../operations.ts';
 import { Queue } from '../queue.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -34,6 +35,8 @@ export interface Subscription {
   /** The unique name of the actor. */
   readonly actor: string;
   readonly stream: Stream;
+  /** Whether the only step that the subscriber receives is the one that reaches a final state. */
+  readonly skipsActive: boolean;
   /** False while earlier operations are still queued in the actor's mailbox. */
   isActive: boolean;
 }
@@ -44,7 +47,9 @@ export class Streams {
   readonly #clock: Clock;
   /** Streams, keyed by session number. */
   readonly #streams = new Map<number, Stream>();
-  readonly #byActor = new Map<string, Set<Subscription>>();
+  /** The subscriptions of each actor, without and with `skipsActive`. */
+  readonly #toSteps = new Map<string, Set<Subscription>>();
+  readonly #toEnd = new Map<string, Set<Subscription>>();
   readonly #unsent = new Set<Stream>();
 
   constructor(transaction: Transaction, clock: Clock) {
@@ -52,8 +57,9 @@ export class Streams {
     this.#clock = clock;
   }
 
+  /** Returns whether a subscriber needs every step of an actor. */
   isObserved(actor: string): boolean {
-    return this.#byActor.size > 0 && this.#byActor.has(actor);
+    return this.#toSteps.size > 0 && this.#toSteps.has(actor);
   }
 
   /**
@@ -90,11 +96,12 @@ export class Streams {
   /**
    * Adds an inactive subscription. Returns undefined if the stream already has a subscription with this id.
    */
-  subscribe(stream: Stream, id: number, actor: string): Subscription | undefined {
+  subscribe(stream: Stream, id: number, actor: string, skipsActive: boolean): Subscription | undefined {
     if (stream.subscriptions.has(id)) return undefined;
-    const subscription = { id, actor, stream, isActive: false };
+    const subscription = { id, actor, stream, skipsActive, isActive: false };
     stream.subscriptions.set(id, subscription);
-    this.#byActor.set(actor, (this.#byActor.get(actor) ?? new Set()).add(subscription));
+    const byActor = skipsActive ? this.#toEnd : this.#toSteps;
+    byActor.set(actor, (byActor.get(actor) ?? new Set()).add(subscription));
     return subscription;
   }
 
@@ -112,14 +119,13 @@ export class Streams {
   }
 
   publish(actor: string, change: Change): void {
-    if (!this.isObserved(actor)) return;
-    const byStream = new Map<Stream, number[]>();
-    for (const { id, stream, isActive } of this.#byActor.get(actor)!) {
-      if (!isActive) continue;
-      if (!byStream.has(stream)) byStream.set(stream, []);
-      byStream.get(stream)!.push(id);
-    }
-    for (const [stream, ids] of byStream) this.#append(stream, [ids, change]);
+    this.#publishTo(this.#toSteps.get(actor), change);
+    if (change[0] !== 'step') this.#publishTo(this.#toEnd.get(actor), change);
+  }
+
+  /** Sends the final snapshot of an actor to the subscribers that have skipped its steps. */
+  publishFinal(actor: string, revision: Revision, snapshot: Uint8Array): void {
+    this.#publishTo(this.#toEnd.get(actor), ['step', revision, [['snapshot', snapshot]]]);
   }
 
   /** Handles an acknowledgement. Returns the number of the last update that was sent on the stream. */
@@ -149,6 +155,17 @@ export class Streams {
       }
     }
     this.#unsent.clear();
+  }
+
+  #publishTo(subscriptions: Iterable<Subscription> | undefined, change: Change): void {
+    if (subscriptions === undefined) return;
+    const byStream = new Map<Stream, number[]>();
+    for (const { id, stream, isActive } of subscriptions) {
+      if (!isActive) continue;
+      if (!byStream.has(stream)) byStream.set(stream, []);
+      byStream.get(stream)!.push(id);
+    }
+    for (const [stream, ids] of byStream) this.#append(stream, [ids, change]);
   }
 
   #append(stream: Stream, update: Update): void {
@@ -185,9 +202,10 @@ export class Streams {
   #remove(subscription: Subscription): void {
     const { id, actor, stream } = subscription;
     stream.subscriptions.delete(id);
-    const actorSubscriptions = this.#byActor.get(actor);
+    const byActor = subscription.skipsActive ? this.#toEnd : this.#toSteps;
+    const actorSubscriptions = byActor.get(actor);
     actorSubscriptions?.delete(subscription);
-    if (actorSubscriptions?.size === 0) this.#byActor.delete(actor);
+    if (actorSubscriptions?.size === 0) byActor.delete(actor);
   }
 }
 

@@ -193,6 +193,8 @@ export class Supervisor {
         streams.publish(actor.name, ['step', [record.incarnation, record.steps], copies]);
       }
     }
+    if (output !== undefined)
+      streams.publishFinal(actor.name, [record.incarnation, record.steps], record.snapshot!);
     if (operation !== undefined) {
       const isAsk = operation[0] === 'ask';
       watchForRequester(this.#parts, actor, operation);

@@ -35,6 +35,19 @@ describe('flushes in a durable shard', () => {
     expect(await world.flushesOf(run)).to.equal(4);
   });
 
+  it('adds no flush for the acknowledgements and subscriptions of consecutive calls', async () => {
+    await using world = await ShardWorld.start();
+    const { system } = world;
+    const actor = await world.until(system.start('list', { id: 'a' }));
+    const tenTimes = (call: (index: number) => Promise<unknown>) =>
+      world.flushesOf(async () => {
+        for (let index = 0; index < 10; index++) await call(index);
+      });
+    const run = async (index: number) => (await system.start('workflow', { id: `w${index}` })).output();
+    expect(await tenTimes((index) => actor.ask(add(index)))).to.equal(10);
+    expect(await tenTimes(run)).to.equal(40);
+  });
+
   it('flushes an event before running any action, promise or callback that it causes', async () => {
     await using world = await ShardWorld.start();
     const { system } = world;

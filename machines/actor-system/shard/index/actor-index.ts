@@ -19,7 +19,9 @@ const GROUPS_KEPT_MAX = 256;
 interface Change {
   readonly key: ActorKey;
   readonly stored: Summary | undefined;
+  readonly storedGroup: Group | undefined;
   current: Summary | undefined;
+  group: Group | undefined;
 }
 
 /**
@@ -69,11 +71,15 @@ export class ActorIndex {
     after: Summary | undefined,
     name: string = uniqueName(key),
   ): void {
-    if (before !== undefined) this.#count(key[0], before, -1);
-    if (after !== undefined) this.#count(key[0], after, 1);
+    const storedGroup = before && this.#count(key[0], before, -1);
+    const group = after && this.#count(key[0], after, 1);
     const change = this.#changes.get(name);
-    if (change === undefined) this.#changes.set(name, { key, stored: before, current: after });
-    else change.current = after;
+    if (change === undefined) {
+      this.#changes.set(name, { key, stored: before, storedGroup, current: after, group });
+    } else {
+      change.current = after;
+      change.group = group;
+    }
     this.#transaction.require();
     if (after !== undefined && after[0] !== 'active') this.onEnded?.(key, after);
   }
@@ -81,11 +87,9 @@ export class ActorIndex {
   collect(writes: Writes): void {
     if (this.#changes.size === 0) return;
     if (writes !== undefined) {
-      for (const { key, stored, current } of this.#changes.values()) {
-        const [machine, id] = key;
-        if (stored !== undefined)
-          writes.push(remove(memberKey(this.#groupOf(machine, stored), stored[2], id)));
-        if (current !== undefined) writes.push(memberWrite(this.#groupOf(machine, current), current[2], id));
+      for (const { key, stored, storedGroup, current, group } of this.#changes.values()) {
+        if (stored !== undefined) writes.push(remove(memberKey(storedGroup!, stored[2], key[1])));
+        if (current !== undefined) writes.push(memberWrite(group!, current[2], key[1]));
         writes.push(summaryWrite(key, current));
       }
       for (const group of this.#changedGroups) writes.push(groupWrite(group));
@@ -110,10 +114,11 @@ export class ActorIndex {
     else drop();
   }
 
-  #count(machine: string, summary: Summary, change: number): void {
+  #count(machine: string, summary: Summary, change: number): Group {
     const group = this.#groupOf(machine, summary);
     group.count += change;
     this.#changedGroups.add(group);
+    return group;
   }
 
   #groupOf(machine: string, [status, state]: Summary): Group {
