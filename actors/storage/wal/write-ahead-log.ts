@@ -242,6 +242,7 @@ export class WriteAheadLog {
   /** Returns whether the segment holds an entry later than `last` that is the first of its flush. */
   #hasFlushAfter(last: number, start: number): boolean {
     const segment = this.#readSegment(start);
+    if (isAllZeros(segment)) return false;
     const view = new DataView(segment.buffer);
     for (let offset = 0; offset < SEGMENT_BYTES; offset += ALIGNMENT) {
       const sequence = view.getUint32(offset, true) + view.getUint16(offset + 4, true) * 2 ** 32;
@@ -281,6 +282,10 @@ export class WriteAheadLog {
 /** Returns the error for a corrupt log, which is reported as corruption of its journal. */
 export function damagedLog(folder: string, how: string): Error {
   return new CorruptJournalError(folder, new Error(`the write-ahead log ${LOG_FILE} ${how}`));
+}
+
+function isAllZeros(bytes: Buffer): boolean {
+  return bytes[0] === 0 && bytes.subarray(1).equals(bytes.subarray(0, -1));
 }
 
 function sequenceAt(extent: Buffer, offset: number): number {
