@@ -1,11 +1,4 @@
-import type {
-  AnyActor,
-  AnyActorRef,
-  AnyMachineSnapshot,
-  AnyStateMachine,
-  AnyStateNode,
-  EventObject,
-} from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
 import { providedGuards } from '../provide/provided-guards.ts';
 import { withActors } from '../references.ts';
 import type { RemoteActor } from '../remote-actor.ts';
@@ -95,6 +88,11 @@ interface Savable {
   getPersistedSnapshot(options?: object): unknown;
 }
 
+/** The options with which XState has created a child. The public type omits `syncSnapshot`. */
+interface Configured {
+  readonly options: Pick<SavedChild, 'systemId' | 'syncSnapshot'>;
+}
+
 /** The information about an instance's children that is needed to save them. */
 export interface KnownChildren {
   /** Returns the child's id, or a stable substitute if XState generated the id. */
@@ -144,7 +142,7 @@ export function saveActor(
 /** Unnamed logic stays in `src` until `LogicLocator` replaces it. */
 function saveChild(child: AnyActorRef, childInfo: KnownChildren): SavedChild {
   const saved = saveActor(child, childInfo);
-  const { systemId, syncSnapshot } = (child as Partial<AnyActor>).options ?? {};
+  const { systemId, syncSnapshot } = (child as Partial<Configured>).options ?? {};
   const alias = childInfo.aliasOf(child);
   const entry: SavedChild = {
     snapshot: saved.status === 'active' && childInfo.isSettled(child) ? { ...saved, status: 'done' } : saved,
