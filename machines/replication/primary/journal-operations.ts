@@ -1,6 +1,5 @@
 import { keyOf } from '../../../actors/encoding/key-bytes.ts';
 import { CHECKSUM_BYTES, unpackWrites } from '../../../actors/encoding/packed-writes.ts';
-import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import type { ApplicationState, ReadableState } from '../application/application.ts';
 import { isRecordKey, journalKeyOf, recordKeyOf } from './record-keys.ts';
@@ -61,6 +60,13 @@ export function applyToJournal(operation: JournalOperation, state: ApplicationSt
   return true;
 }
 
+/** Returns whether an operation that starts with these items is a whole transaction of the current run. */
+export function isWholeTransaction(head: readonly unknown[], state: ReadableState): boolean {
+  const record = state.get(RUN);
+  if (head.length !== 3 || head[0] !== 'write' || head[2] !== true || !Array.isArray(record)) return false;
+  return record[0] === head[1] && record[1] === 0;
+}
+
 /** Returns the number of the latest run. */
 export function runIn(state: ReadableState): number {
   return ((state.get(RUN) ?? [0]) as readonly number[])[0]!;
@@ -87,28 +93,27 @@ export function operationsOf(run: number, writes: readonly JournalWrite[]): Jour
   const operations: JournalOperation[] = [];
   let part: RecordWrite[] = [];
   let bytes = 0;
-  for (const recordWrite of writes.flatMap(recordWritesOf)) {
-    const [key, value] = recordWrite;
-    const writeBytes = key.length + (isBinary(value) ? value.byteLength : 0);
+  const add = (key: JournalKey, value: RecordWrite[1]): void => {
+    const recordKey = recordKeyOf(key);
+    const writeBytes = recordKey.length + (value === null || value === true ? 0 : value.byteLength);
     if (bytes > 0 && bytes + writeBytes > PART_BYTES_MAX) {
       operations.push(['write', run, false, part]);
       part = [];
       bytes = 0;
     }
-    part.push(recordWrite);
+    part.push([recordKey, value]);
     bytes += writeBytes;
+  };
+  for (const write of writes) {
+    if ('key' in write) add(write.key, write.value ?? null);
+    else if ('clear' in write) add(write.clear, true);
+    else
+      for (const packed of unpackWrites(write.packed)) {
+        if (packed.operation !== 'put') add(keyOf(packed.key), packed.operation === 'clear' ? true : null);
+        else add(keyOf(packed.key), packed.record.subarray(0, packed.record.byteLength - CHECKSUM_BYTES));
+      }
   }
   return [...operations, ['write', run, true, part]];
-}
-
-function recordWritesOf(write: JournalWrite): RecordWrite[] {
-  if ('clear' in write) return [[recordKeyOf(write.clear), true]];
-  if ('key' in write) return [[recordKeyOf(write.key), write.value ?? null]];
-  return Array.from(unpackWrites(write.packed), (packed): RecordWrite => {
-    const recordKey = recordKeyOf(keyOf(packed.key));
-    if (packed.operation !== 'put') return [recordKey, packed.operation === 'clear' ? true : null];
-    return [recordKey, packed.record.subarray(0, packed.record.byteLength - CHECKSUM_BYTES)];
-  });
 }
 
 /** A view of the journal records that a replica has applied. */

@@ -11,15 +11,27 @@ const STRING_TAG = '\x02';
 const STRING_END = '\x00';
 const DIGITS = 16;
 
+/** The tag and the leading zeros of a number, by the number of its digits. */
+const NUMBER_STARTS = Array.from({ length: DIGITS + 1 }, (_, digits) => NUMBER_TAG + '0'.repeat(DIGITS - digits));
+// biome-ignore lint/suspicious/noControlCharactersInRegex: these are the terminator and the escape character.
+const NEEDS_ESCAPE = /[\x00\x01]/;
+
 /** Encodes a journal key, or a key prefix, as a key in the application's state. */
 export function recordKeyOf(key: JournalKey): string {
-  return key
-    .map((part) =>
-      typeof part === 'number'
-        ? `${NUMBER_TAG}${String(part).padStart(DIGITS, '0')}`
-        : `${STRING_TAG}${part.replaceAll('\x01', '\x01\x02').replaceAll('\x00', '\x01\x01')}${STRING_END}`,
-    )
-    .join('');
+  let encoded = '';
+  for (const part of key) {
+    if (typeof part === 'number') {
+      const digits = String(part);
+      encoded += (NUMBER_STARTS[digits.length] ?? NUMBER_TAG) + digits;
+    } else {
+      encoded += STRING_TAG + (NEEDS_ESCAPE.test(part) ? escaped(part) : part) + STRING_END;
+    }
+  }
+  return encoded;
+}
+
+function escaped(part: string): string {
+  return part.replaceAll('\x01', '\x01\x02').replaceAll('\x00', '\x01\x01');
 }
 
 /**

@@ -1,9 +1,10 @@
 import type { Program, ProgramContext } from '../../../actors/core/program.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import type { Application } from '../application/application.ts';
+import { declareWriteLists } from '../application/direct-writes.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 import type { HostedNode } from './hosted-node.ts';
-import { applyToJournal, type JournalOperation, ReplicatedRecords } from './journal-operations.ts';
+import { applyToJournal, isWholeTransaction, type JournalOperation, ReplicatedRecords } from './journal-operations.ts';
 import { type LessorInput, lessor } from './leases/lessor.ts';
 import { primary } from './primary.ts';
 import type { ProgramRunOptions } from './program-run.ts';
@@ -28,6 +29,7 @@ export function replicatedProgram<Query, Answer>({
   query,
   ...application
 }: ReplicatedProgram<Query, Answer>): Application<JournalOperation, number | boolean, Query, Answer> {
+  declareWriteLists({ apply: applyToJournal }, isWholeTransaction);
   return {
     ...application,
     apply: applyToJournal,
