@@ -122,8 +122,16 @@ export class DirectWrites {
     const escaped = this.#escapedKey;
     const target = escaped.view;
     let length = 0;
-    for (let position = start; position < end; position++) {
-      const byte = view.getUint8(position);
+    for (let position = start; position < end; ) {
+      const word = position + 4 <= end ? view.getInt32(position, true) : 0;
+      // The subtraction sets the high bit of any byte below 2.
+      if (((word - 0x02020202) & ~word & 0x80808080) === 0) {
+        target.setInt32(length, word, true);
+        position += 4;
+        length += 4;
+        continue;
+      }
+      const byte = view.getUint8(position++);
       if (byte <= ESCAPE) target.setUint8(length++, ESCAPE);
       target.setUint8(length++, byte <= ESCAPE ? byte + 1 : byte);
     }

@@ -11,6 +11,7 @@ import type { Journal, JournalView, JournalWrite } from '../../../actors/storage
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 import { sizeMark } from '../../shared/limits.ts';
 import type { FromProgram } from './messages.ts';
+import { WorkerInbox } from './worker-inbox.ts';
 
 /** The name of the hosted node, regardless of which node hosts it. */
 export const HOSTED = 'hosted';
@@ -47,7 +48,11 @@ export class HostedNode implements World {
   readonly #options: HostedNodeOptions;
   readonly #program: Program;
   readonly #node: Node;
+  readonly #inbox = new WorkerInbox(() => this.#isTurnDue);
   #turn: (() => void) | undefined;
+  /** Unlike {@link hasTurn}, this stays set while the node postpones its turn because too many commits are pending. */
+  #isTurnDue = false;
+  #hasRun = false;
   #effects: Effect[] = [];
   #failure: { readonly error: unknown } | undefined;
   #isStopped = false;
@@ -108,7 +113,7 @@ export class HostedNode implements World {
       timeMs,
       alarm: (atMs, callback) => trackTimer((due) => alarm(atMs, due), callback),
       run,
-      workers,
+      workers: workers.map((worker) => this.#inbox.attach(worker)),
       workerPool,
       inject: (role, message) => this.#node.inject(role, message),
       tracer: () => this.#tracer,
@@ -130,7 +135,15 @@ export class HostedNode implements World {
   takeTurn(): void {
     const turn = this.#turn;
     this.#turn = undefined;
+    this.#hasRun = false;
     turn?.();
+    if (this.#hasRun) this.#inbox.refill();
+  }
+
+  turnStep(step: string): void {
+    if (step !== 'ran') return;
+    this.#hasRun = true;
+    this.#isTurnDue = this.hasTurn;
   }
 
   /** Returns and clears the pending messages and warnings. Throws the program's error if it has failed. */
@@ -182,6 +195,7 @@ export class HostedNode implements World {
 
   requestTurn(turn: () => void): void {
     this.#turn = turn;
+    this.#isTurnDue = true;
     this.#options.wake();
   }
 

@@ -75,16 +75,16 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
       switch (event.type) {
         case 'toProgram':
           noteClient(context, event.from);
-          return run.receive(event);
+          return run.duringTurn(() => run.receive(event));
         case 'reply':
-          return run.settle(event);
+          return run.duringTurn(() => run.settle(event));
         case 'readConfirmed':
-          return run.confirm(event);
+          return run.duringTurn(() => run.confirm(event));
         case 'workerOffered':
         case 'leaseHeartbeat':
         case 'leaseData':
         case 'leaseEnded':
-          return run.receiveFromWorker(event);
+          return run.duringTurn(() => run.receiveFromWorker(event));
         case 'wake':
           return run.work();
         default:

@@ -28,6 +28,8 @@ export interface ProgramRunOptions {
   readonly leases?: LeaseSettings | undefined;
   /** Returns the application's state on this node. */
   readonly state: () => ReadableState;
+  /** Returns a number that changes whenever that state does. */
+  readonly version: () => number;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
     Pick<ProgramContext, 'tracer'>;
   /** Called with the hosted node when the program starts, and with undefined when it stops. */
@@ -52,7 +54,11 @@ export class ProgramRun {
   #run: number | undefined;
   #hosted: HostedNode | undefined;
   #isSuperseded = false;
+  /** The latest run in the application's state, and the version of the state that it was read from. */
+  #latest: { readonly version: number; readonly run: number } | undefined;
   #isAwake = false;
+  /** Set while the role handles a message. See {@link duringTurn}. */
+  #wakes: Effect[] | undefined;
   /** The `durable` callbacks of committed transactions that have not been called yet. */
   readonly #written: (() => void)[] = [];
   readonly #reads = new Map<string, { readonly frame: Uint8Array; readonly from: Address }>();
@@ -79,7 +85,7 @@ export class ProgramRun {
 
   /** Whether a later run has begun or the cluster has dropped the session. */
   get isOver(): boolean {
-    return this.#isSuperseded || (this.#run !== undefined && runIn(this.#options.state()) !== this.#run);
+    return this.#isSuperseded || (this.#run !== undefined && this.#latestRun !== this.#run);
   }
 
   get isAnswered(): boolean {
@@ -157,6 +163,18 @@ export class ProgramRun {
     return [...(effects ?? []), ...this.#takeEffects()];
   }
 
+  /**
+   * Runs a handler of the role. If the handler wakes the program, a local message does so in the current turn, whereas
+   * `inject` would also cost the node another turn.
+   */
+  duringTurn(handle: () => Effect[]): Effect[] {
+    const wakes: Effect[] = [];
+    this.#wakes = wakes;
+    const effects = handle();
+    this.#wakes = undefined;
+    return wakes.length === 0 ? effects : [...wakes, ...effects];
+  }
+
   /** Runs the program for one time slice, then yields to the node's other roles. */
   work(): Effect[] {
     const { clock } = this.#options.services;
@@ -185,6 +203,13 @@ export class ProgramRun {
     this.#hosted = undefined;
     this.#options.runs?.(undefined);
     return [...this.#proposals.close(), ...(this.#leased?.close() ?? [])];
+  }
+
+  /** Cached, because the statechart checks {@link isOver} after every event. */
+  get #latestRun(): number {
+    const version = this.#options.version();
+    if (this.#latest?.version !== version) this.#latest = { version, run: runIn(this.#options.state()) };
+    return this.#latest.run;
   }
 
   get #announcement(): FromProgram {
@@ -216,7 +241,8 @@ export class ProgramRun {
   #wake(): void {
     if (this.#isAwake) return;
     this.#isAwake = true;
-    const { role, services } = this.#options;
-    services.inject(role, { type: 'wake' });
+    const { node, role, services } = this.#options;
+    if (this.#wakes === undefined) services.inject(role, { type: 'wake' });
+    else this.#wakes.push(send(addressOf(node, role), { type: 'wake' }));
   }
 }

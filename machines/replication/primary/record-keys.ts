@@ -12,7 +12,10 @@ const STRING_END = '\x00';
 const DIGITS = 16;
 
 /** The tag and the leading zeros of a number, by the number of its digits. */
-const NUMBER_STARTS = Array.from({ length: DIGITS + 1 }, (_, digits) => NUMBER_TAG + '0'.repeat(DIGITS - digits));
+const NUMBER_STARTS = Array.from(
+  { length: DIGITS + 1 },
+  (_, digits) => NUMBER_TAG + '0'.repeat(DIGITS - digits),
+);
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are the terminator and the escape character.
 const NEEDS_ESCAPE = /[\x00\x01]/;
 

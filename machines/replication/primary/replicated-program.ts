@@ -4,7 +4,12 @@ import type { Application } from '../application/application.ts';
 import { declareWriteLists } from '../application/direct-writes.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 import type { HostedNode } from './hosted-node.ts';
-import { applyToJournal, isWholeTransaction, type JournalOperation, ReplicatedRecords } from './journal-operations.ts';
+import {
+  applyToJournal,
+  isWholeTransaction,
+  type JournalOperation,
+  ReplicatedRecords,
+} from './journal-operations.ts';
 import { type LessorInput, lessor } from './leases/lessor.ts';
 import { primary } from './primary.ts';
 import type { ProgramRunOptions } from './program-run.ts';
@@ -70,7 +75,11 @@ export async function programsOf(
           else running.set(role, hosted);
         };
         const workers = await Promise.all(references.map(startWorker));
-        const data = { application: name, state: () => state.reader(name) };
+        const data = {
+          application: name,
+          state: () => state.reader(name),
+          version: () => state.version(name),
+        };
         const leases = sharedWorkers && { version: sharedWorkers.version, leaseMs };
         return { node, role, leaderRole, ...data, program: program!, workers, leases, services, runs };
       },

@@ -144,7 +144,9 @@ function skipWithList(reader: PackedReader, start: number): boolean {
 /** Returns whether the next value is a short string, a boolean or an unsigned integer, which are cheap to decode twice. */
 function isPrimitiveAt({ all, position }: PackedReader): boolean {
   const tag = all.view.getUint8(position);
-  return tag < 0x80 || (tag >= 0xa0 && tag < 0xc0) || tag === 0xc2 || tag === 0xc3 || (tag >= 0xcc && tag <= 0xce);
+  return (
+    tag < 0x80 || (tag >= 0xa0 && tag < 0xc0) || tag === 0xc2 || tag === 0xc3 || (tag >= 0xcc && tag <= 0xce)
+  );
 }
 
 function decodeOperations(parts: readonly unknown[]): OperationsChunk {

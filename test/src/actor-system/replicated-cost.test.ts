@@ -65,7 +65,7 @@ for (const protocol of PROTOCOL_NAMES)
   describe(`the cost of a call to an actor that ${protocol} replicates`, () => {
     it('is one log entry and one round of the log for an ask', async () => {
       await using opened = await open(protocol);
-      const counter = await opened.run(opened.system.start('counter'));
+      const counter = await opened.run(opened.system.start('counter', { id: 'one' }));
       const { entries, ms } = await opened.measure(() => counter.ask({ type: 'add' }));
       expect(entries).to.equal(1);
       // To the leader, to a follower, its flush, and back. Another message or flush would exceed the margin.
@@ -74,7 +74,9 @@ for (const protocol of PROTOCOL_NAMES)
 
     it('is four log entries for a workflow of three steps', async () => {
       await using opened = await open(protocol);
-      const { entries } = await opened.measure(async () => (await opened.system.start('workflow')).output());
+      let next = 0;
+      const start = () => opened.system.start('workflow', { id: `w${next++}` });
+      const { entries } = await opened.measure(async () => (await start()).output());
       expect(entries).to.equal(4);
     });
   });

@@ -59,7 +59,13 @@ const writes = fc.array(fc.tuple(key, value), { maxLength: 5 });
 const operation = fc.oneof(
   { weight: 20, arbitrary: fc.tuple(fc.constant('write'), fc.constant(1), fc.constant(true), writes) },
   fc.tuple(fc.constantFrom('write', 'begin'), fc.constantFrom(1, 2, 300), fc.boolean(), writes),
-  fc.constantFrom<unknown>([], [[]], ['write', 1, true], ['write', 1, true, [['a']]], ['write', 1, true, [], []]),
+  fc.constantFrom<unknown>(
+    [],
+    [[]],
+    ['write', 1, true],
+    ['write', 1, true, [['a']]],
+    ['write', 1, true, [], []],
+  ),
 );
 
 describe('DirectWrites', () => {
@@ -91,7 +97,9 @@ describe('DirectWrites', () => {
   });
 
   it('leaves a key that is not UTF-8 and a value with a longer header to the application', () => {
-    const valid = Buffer.from(chunkOf(2, [['write', 1, true, [['KEY', Buffer.from('V')]]]])).toString('latin1');
+    const valid = Buffer.from(chunkOf(2, [['write', 1, true, [['KEY', Buffer.from('V')]]]])).toString(
+      'latin1',
+    );
     for (const unusual of [valid.replace('KEY', 'K\xffY'), valid.replace('\xc4\x01V', '\xc5\x00\x01V')]) {
       const [direct, expected] = [new Replica(true), new Replica(false)];
       for (const replica of [direct, expected]) replica.apply(Buffer.from(unusual, 'latin1'));

@@ -55,17 +55,28 @@ class PrimaryDriver {
       leaderRole: 'server',
       application: 'journal',
       program,
+      workers: [],
       state: () => this.store.reader,
+      version: () => this.store.records.changedBytes,
       services,
     });
   }
 
   receive(message: Message, from: `${string}/${string}` = '0/replica'): readonly Effect[] {
-    const effects = [...this.#driver.receive(message, from)];
+    const effects = this.#deliver(message, from);
     for (let next = this.#injected.shift(); next !== undefined; next = this.#injected.shift())
-      effects.push(...this.#driver.receive(next, ROLE));
+      effects.push(...this.#deliver(next, ROLE));
     this.#effects.push(...effects);
     return effects;
+  }
+
+  /** Delivers a message, and queues the messages that the role sends to itself. */
+  #deliver(message: Message, from: `${string}/${string}`): Effect[] {
+    return this.#driver.receive(message, from).filter((effect) => {
+      if (effect.effect !== 'send' || effect.to !== ROLE) return true;
+      this.#injected.push(effect.message);
+      return false;
+    });
   }
 
   say(text: string, { isKept = false, isRead = false, run = 1 } = {}): readonly Effect[] {
