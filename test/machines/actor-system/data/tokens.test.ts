@@ -32,8 +32,8 @@ describe('the tokens of packed data', () => {
   });
 
   it('restores many strings of mixed lengths and alphabets', () => {
-    const texts = Array.from({ length: 600 }, (_, n) => `${n}`.padEnd(n % 300, n % 7 === 0 ? 'é' : 'abc'));
-    expectTokens(texts, [ARRAY, texts.length, ...texts]);
+    const strings = Array.from({ length: 600 }, (_, n) => `${n}`.padEnd(n % 300, n % 7 === 0 ? 'é' : 'abc'));
+    expectTokens(strings, [ARRAY, strings.length, ...strings]);
   });
 
   it('rejects data that is truncated or has trailing bytes', () => {
