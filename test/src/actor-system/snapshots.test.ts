@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createTestSystem } from 'synod/testing';
-import { type AnyStateMachine, createActor, createMachine, fromPromise, setup, spawnChild } from 'xstate';
+import { type AnyStateMachine, assign, createActor, createMachine, fromPromise, setup, spawnChild } from 'xstate';
 import type { SavedMachine } from '../../../machines/actor-system/executor/saved-machine.ts';
 import { reviveSnapshot } from '../../../src/actor-system/snapshots.ts';
 
@@ -103,5 +103,19 @@ describe('later snapshots of a state without children', () => {
     } finally {
       Reflect.deleteProperty(machine, 'restoreSnapshot');
     }
+  });
+});
+
+describe('a snapshot that refers to its own actor', () => {
+  it('exposes the state of the actor, also after snapshots without references', async () => {
+    const keeper: AnyStateMachine = createMachine({
+      context: { me: undefined as unknown },
+      on: { keep: { actions: assign({ me: ({ self }) => self }) } },
+    });
+    await using system = await createTestSystem({ machines: { keeper }, realWaitMs: 0 });
+    const actor = await system.start('keeper', { id: 'a' });
+    await actor.getSnapshot();
+    const snapshot = await actor.ask({ type: 'keep' });
+    expect(snapshot.context.me.getSnapshot()).to.equal(snapshot);
   });
 });
