@@ -31,7 +31,7 @@ export function toStored(saved: SavedInstance, version: string | undefined): Sto
     (snapshot as SavedMachine).providedGuards === undefined &&
     isEmpty(children) &&
     isEmpty(historyValue);
-  if (!isPlain) return { ...saved, version };
+  if (!isPlain) return Object.assign({}, saved, { version });
   const { entered, declared } = snapshot as SavedMachine;
   return declared === undefined
     ? [version ?? null, value, context, entered]

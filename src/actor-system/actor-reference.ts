@@ -453,6 +453,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
       stopped: () => end({ kind: 'stopped' }),
       closed: () => end({ kind: 'closed' }),
       resync: () => listener.resync?.(),
+      skipsActive: listener.skipsActive,
     });
     return stop;
   }

@@ -8,6 +8,8 @@ const UNACKNOWLEDGED = { countMax: 256, bytesMax: 1024 * 1024 };
 
 /** Receives the updates of one subscription. The methods must not throw. */
 export interface ActorObserver {
+  /** Allows the shard to omit the steps after which the actor is still active. */
+  readonly skipsActive?: boolean | undefined;
   snapshot?(packed: Uint8Array): void;
   emitted?(packed: Uint8Array): void;
   failed?(packed: Uint8Array): void;
@@ -74,7 +76,7 @@ export class Subscriptions {
   /** Adds a subscription, and returns a function that removes it. */
   add(key: ActorKey, observer: ActorObserver): () => void {
     const id = ++this.#lastId;
-    const request = this.#host.submit(['subscribe', ...key, id]);
+    const request = this.#host.submit(subscribeOperation(key, id, observer));
     this.#subscriptions.set(id, {
       id,
       key,
@@ -100,7 +102,9 @@ export class Subscriptions {
       // other calls.
       if (subscription.request?.sends === 0 && !subscription.hasSeenAnything) continue;
       subscription.isResuming = true;
-      subscription.request = this.#host.submit(['subscribe', ...subscription.key, subscription.id]);
+      subscription.request = this.#host.submit(
+        subscribeOperation(subscription.key, subscription.id, subscription.observer),
+      );
     }
   }
 
@@ -174,6 +178,10 @@ export class Subscriptions {
     else if (change[0] === 'step') for (const [kind, packed] of change[2]) observer()?.[kind]?.(packed);
     else observer()?.[change[0]]?.();
   }
+}
+
+function subscribeOperation(key: ActorKey, id: number, { skipsActive }: ActorObserver): Operation {
+  return skipsActive ? ['subscribe', ...key, id, true] : ['subscribe', ...key, id];
 }
 
 function bytesOf(change: Change): number {

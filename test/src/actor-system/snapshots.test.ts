@@ -1,6 +1,14 @@
 import { expect } from 'chai';
 import { createTestSystem } from 'synod/testing';
-import { type AnyStateMachine, assign, createActor, createMachine, fromPromise, setup, spawnChild } from 'xstate';
+import {
+  type AnyStateMachine,
+  assign,
+  createActor,
+  createMachine,
+  fromPromise,
+  setup,
+  spawnChild,
+} from 'xstate';
 import type { SavedMachine } from '../../../machines/actor-system/executor/saved-machine.ts';
 import { reviveSnapshot } from '../../../src/actor-system/snapshots.ts';
 

@@ -1,0 +1,16 @@
+import { expect } from 'chai';
+import type { Updates } from '../../../machines/actor-system/messages.ts';
+import { ShardWorld } from '../../machines/actor-system/shard-world.ts';
+
+describe('the updates for output()', () => {
+  it('omit the steps before the final one', async () => {
+    await using world = await ShardWorld.start();
+    const kinds: string[] = [];
+    world.drops = ({ message }) => {
+      if (message.type === 'updates') for (const [, [kind]] of (message as Updates).updates) kinds.push(kind);
+      return false;
+    };
+    await world.until(world.system.start('workflow', { id: 'w' }).then((actor) => actor.output()));
+    expect(kinds.filter((kind) => kind === 'step')).to.have.length(1);
+  });
+});
