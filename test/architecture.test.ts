@@ -45,6 +45,7 @@ const LAYERS = [
   'src/tools/mocha/',
   'src/tools/jest/',
   'src/tools/bench/',
+  'src/tools/build/',
   'src/cli/',
 ];
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createActorSystem, createCluster, openActors } from 'synod';
-import { itWhere } from '../../long.ts';
+import { isLong, itWhere } from '../../long.ts';
 import { impatient, ledgers } from './acceptance-applications.ts';
 import {
   type CodedError,
@@ -119,7 +119,7 @@ describe('executors of a replicated system', () => {
   it('opens the same data folder with any number of partitions, or none', async () => {
     const dataDir = newPath();
     const ids = Array.from({ length: 16 }, (_, id) => String(id));
-    for (const [round, partitions] of [undefined, 12, 2, undefined].entries()) {
+    for (const [round, partitions] of (isLong ? [undefined, 12, 2, undefined] : [undefined, 12]).entries()) {
       const replicate = { protocol: 'raft', nodes: 3, ...(partitions && { partitions }) } as const;
       await using system = await createActorSystem<Machines>({ machines: MACHINES, dataDir, replicate });
       const busyNodes = Math.min(partitions ?? 0, 3);

@@ -8,6 +8,7 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { posix, relative, resolve, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { type GetModuleInfo, type Plugin, rollup } from 'rollup';
 
 const DIST = resolve('dist');
@@ -126,6 +127,7 @@ const files = FOLDERS.flatMap((folder) =>
   readdirSync(resolve(DIST, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.js'))
     .map((name) => resolve(DIST, folder, name))
+    .filter((file) => file !== fileURLToPath(import.meta.url))
     .sort(),
 );
 /** Only the build for the tests has source maps. */
