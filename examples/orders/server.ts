@@ -4,7 +4,6 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createActorSystem, SynodError } from 'synod';
-import { openInspector } from 'synod/inspector';
 import { startDemoProvider } from './demo-provider.ts';
 import type * as machines from './machines.ts';
 import { isAlive, isReady, replicate } from './member.ts';
@@ -119,7 +118,9 @@ const system = replicate
   : await createActorSystem<typeof machines>(options);
 
 // The inspector serves `synod actors --url`. Its URL is a secret that allows changing any order.
-const inspector = process.env.INSPECT ? await openInspector(system) : undefined;
+const inspector = process.env.INSPECT
+  ? await (await import('synod/inspector')).openInspector(system)
+  : undefined;
 if (inspector !== undefined) console.error(`SYNOD_INSPECTOR_URL=${inspector.url}`);
 
 phase = 'serving';

@@ -47,7 +47,7 @@ export class Pod {
     const deadlineMs = performance.now() + WAIT_MS_MAX;
     while (!(await condition())) {
       if (performance.now() > deadlineMs) throw new Error(`timed out waiting until ${what}\n${this.log}`);
-      await sleep(100);
+      await sleep(200);
     }
   }
 
@@ -101,7 +101,8 @@ export class Pods implements AsyncDisposable {
       DNS_RECORDS: join(this.#folder, 'dns'),
     };
     const resolver = moduleBeside('./resolve-from-folder', import.meta.url);
-    const child = spawn(process.execPath, ['--import', resolver.href, 'server.mjs'], {
+    // These processes are too short-lived for the optimizing compiler to pay off.
+    const child = spawn(process.execPath, ['--no-opt', '--import', resolver.href, 'server.mjs'], {
       cwd: this.#folder,
       env,
       stdio: ['ignore', 'ignore', 'pipe'],
