@@ -22,7 +22,10 @@ export const replicate: ReplicateMemberOptions | undefined = MEMBERS
  */
 export async function isReady({ cluster }: Pick<ReplicatedActorSystem, 'cluster'>): Promise<boolean> {
   const report = await cluster.report(node);
-  return report?.replica.leader !== undefined && report.replica.current && report.leader.hasVote;
+  if (report === undefined) return false;
+  const { replica, leader } = report;
+  // A member that lost its volume is readmitted by a membership change, which needs both other members.
+  return replica.leader !== undefined && replica.current && leader.hasVote && !leader.members?.changing;
 }
 
 /** Returns false if Synod has given up restarting this node. A restart would not help a node that lacks a majority. */
