@@ -137,7 +137,7 @@ export async function experiment(options: ExperimentOptions): Promise<Experiment
   if (protocol.settings !== undefined) checkOption(protocol.settings, settings, 'settings');
   const random = derivedRandom(seed, 'experiment');
   const faults = options.recorded?.faults ?? drawFaults(seed, protocol.faults, options.faults ?? {});
-  const sizes = protocol.sizes(faults);
+  const sizes = protocol.sizes(faults, { seed, settings });
   const drawn = sizes[random.integer(0, sizes.length - 1)]!;
   const nodes = Array.from({ length: options.nodes ?? drawn }, (_, node) => String(node));
   // Some experiments inject faults in quick succession, while others leave time for each fault to take

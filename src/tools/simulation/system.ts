@@ -27,7 +27,7 @@ export interface SimulatedProtocol {
    * Returns the cluster sizes that are possible under these faults. Each element is equally likely to be
    * drawn.
    */
-  sizes(faults: Strengths): readonly number[];
+  sizes(faults: Strengths, run?: Pick<SystemOptions, 'seed' | 'settings'>): readonly number[];
   /**
    * Defines which states a guided search distinguishes. By default, only the states of roles are compared.
    */

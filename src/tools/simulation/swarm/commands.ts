@@ -9,6 +9,7 @@ export interface SeedSettings {
   readonly protocol: string;
   readonly faults?: Strengths;
   readonly nodes?: number;
+  readonly settings?: Readonly<Record<string, unknown>>;
 }
 
 /** Returns the command that reruns a seed. */
@@ -43,13 +44,19 @@ function quoted(argument: string): string {
   return /^[\w%+,./:=@-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
 }
 
-function commandFor(command: string, { protocol, faults, nodes }: SeedSettings, seed: number): string {
+function commandFor(
+  command: string,
+  { protocol, faults, nodes, settings = {} }: SeedSettings,
+  seed: number,
+): string {
   const parts = [synodFor(protocol), command, '--protocol', quoted(protocol), '--seed', String(seed)];
   if (faults !== undefined) {
     const on = FAULT_NAMES.filter((name) => (faults[name] ?? 0) > 0);
     parts.push('--faults', on.map((name) => nameAndStrength(name, faults[name]!)).join(','));
   }
   if (nodes !== undefined) parts.push('--nodes', String(nodes));
+  const pairs = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
+  if (pairs.length > 0) parts.push('--settings', quoted(pairs.join(',')));
   return parts.join(' ');
 }
 

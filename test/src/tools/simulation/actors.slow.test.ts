@@ -16,9 +16,11 @@ describe('simulated actor systems', function () {
   it(`violate no invariant in ${SEEDS.size} seeds, and reach every counted situation`, async () => {
     const totals: Record<string, number> = { durable: 0, raft: 0, paxos: 0 };
     for (const seed of SEEDS) {
-      const { counts } = await experiment({ protocol: actors, seed }).catch((cause: unknown) => {
-        throw new Error(`seed ${seed}: ${cause}`, { cause });
-      });
+      const { counts } = await experiment({ protocol: actors, seed, settings: { partitioned: false } }).catch(
+        (cause: unknown) => {
+          throw new Error(`seed ${seed}: ${cause}`, { cause });
+        },
+      );
       if (counts.listings === undefined) expect(counts.senders, `senders of seed ${seed}`).to.be.at.least(3);
       for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
     }

@@ -29,7 +29,7 @@ const attemptsShareOneKey: ActorInvariant<Payments> = {
   },
 };
 
-/** An attempt runs again only after a crash, a failover or a supervised restart, and the count never restarts. */
+/** An attempt runs again only after a crash, a failover, a move or a supervised restart. The count never restarts. */
 const attemptsAreLimited: ActorInvariant<Payments> = {
   name: 'Attempts are limited',
   *violations({ payments, history }) {
@@ -38,7 +38,7 @@ const attemptsAreLimited: ActorInvariant<Payments> = {
       const last = lastAttemptOf(payment);
       for (const [index, { attempt, startMs }] of runs.entries()) {
         const previous = runs[index - 1]?.attempt ?? 0;
-        const mayRepeat = interruption === 'throw' || history.wasDisruptedBy(startMs);
+        const mayRepeat = interruption === 'throw' || history.mayHaveRestartedInvocationsBy(startMs);
         if (attempt > last) yield `${id} made attempt ${attempt}, but had to end with attempt ${last}`;
         if (attempt !== previous + 1 && !(attempt === previous && mayRepeat))
           yield `${id} made attempt ${attempt} after attempt ${previous}`;

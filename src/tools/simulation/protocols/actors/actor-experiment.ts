@@ -19,6 +19,8 @@ import type { Call, Observed } from './history.ts';
 import { checkInquiries } from './operator/check-inquiries.ts';
 import { OperatorWorkload } from './operator/operator-workload.ts';
 import type { OperatorClient } from './operator/ticket-script.ts';
+import { Mover } from './partitions/mover.ts';
+import { type ResidentClient, ResidentWorkload } from './partitions/resident-workload.ts';
 import { DELAYS_MS, timerOf } from './recorder-machine.ts';
 import { ReplicatedWorld } from './replicated-world.ts';
 import { type RetryClient, RetryWorkload } from './retry-workload.ts';
@@ -43,6 +45,8 @@ const CONNECT_MS = 50;
  */
 const PROLOGUE_MS = 400;
 const CALLS_MAX = 200;
+/** A partitioned run lasts longer, so its senders spread fewer calls over more time. */
+const PARTITIONED = { slowdown: 16, callsMax: 32, actorsMax: 3 };
 const LINK_DELAY_MS_MAX = 400;
 const LINK_LOSS_MAX = 0.3;
 /**
@@ -76,15 +80,16 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   #deploys: DeployWorkload | undefined;
   #operator: OperatorWorkload | undefined;
   #ticketsSettled: Promise<void> = Promise.resolve();
+  #residents: ResidentWorkload | undefined;
+  #mover: Mover | undefined;
   #lastSleep: Call | undefined;
   #recoveredMs = 0;
   #isHealed = false;
-  #executorCrashes = 0;
   #evicted = 0;
 
   constructor(options: SystemOptions) {
     const { seed } = options;
-    const settings = settingsOf(derivedRandom(seed, 'settings'), options.settings);
+    const settings = settingsOf(seed, options.settings);
     const { mode } = settings;
     const rollout = settings.deploys
       ? new Rollout(options.nodes, mode !== 'durable', derivedRandom(seed, 'rollout'))
@@ -99,19 +104,21 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#rollout = rollout;
     if (rollout !== undefined) watchForConfig(this.host, this.violations);
     this.#random = derivedRandom(seed, 'system');
-    const length = settings.retention ? 0 : this.#random.integer(2, 5);
+    const length = settings.retention
+      ? 0
+      : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
     this.#actors = Array.from({ length }, (_, index) => `actor-${index}`);
     this.#workload = new Workload({
       history: this.world.history,
       random: derivedRandom(seed, 'workload'),
       actors: this.#actors,
-      pauseMsMax: this.#random.integer(100, 220),
-      callsMax: CALLS_MAX,
+      pauseMsMax: this.#random.integer(100, 220) * (settings.partitioned ? PARTITIONED.slowdown : 1),
+      callsMax: settings.partitioned ? PARTITIONED.callsMax : CALLS_MAX,
     });
   }
 
   get counts(): Readonly<Record<string, number>> {
-    const { history, links, crashes, failovers } = this.world;
+    const { history, links, crashes, failovers, executorCrashes, leases } = this.world;
     const sum = (countOf: (link: SenderLink) => number): number =>
       [...links.values()].reduce((total, link) => total + countOf(link), 0);
     return {
@@ -121,12 +128,14 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       ...this.#retries?.counts,
       ...this.#deploys?.counts,
       ...this.#operator?.counts,
+      ...leases?.counts,
+      ...this.#mover?.counts,
       evicted: this.#evicted,
       delayedFrames: sum(({ delayedFrames }) => delayedFrames),
       lostFrames: sum(({ lostFrames }) => lostFrames),
       crashes,
       failovers,
-      executorCrashes: this.#executorCrashes,
+      executorCrashes,
     };
   }
 
@@ -136,15 +145,18 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       return links[random.integer(0, links.length - 1)]!;
     };
     const crashExecutor = async (injector: Injector): Promise<void> =>
-      this.#crashExecutor(injector.randomNode(), injector.random.integer(0, this.world.executors - 1));
+      this.world.crashExecutor(injector.randomNode(), injector.random.integer(0, this.world.executors - 1));
     const crashes = this.options.faults.crash ?? 0;
     const rollout = this.#rollout;
     const deploys: WeightedStrikes =
       rollout === undefined ? [] : [[4 * crashes, (injector) => rollout.advance(injector)]];
+    const closes: WeightedStrikes = this.#settings.partitioned
+      ? [[2 * crashes, async (injector) => this.#mover!.restartGracefully(injector.randomNode())]]
+      : [];
     return {
       delay: [[0.5, async (injector) => drawDelay(linkOf(injector), injector.random)]],
       'client-loss': [[0.5, async (injector) => drawLoss(linkOf(injector), injector.random)]],
-      crash: [[2 * crashes, crashExecutor], ...deploys],
+      crash: [[2 * crashes, crashExecutor], ...deploys, ...closes],
     };
   }
 
@@ -170,14 +182,18 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   }
 
   async work(): Promise<void> {
-    const { history } = this.world;
+    const { history, leases } = this.world;
     const { clock } = this.host;
     this.#run = openRun(
       this.options.seed,
       clock,
-      (effect) => history.effects.push({ ...effect, atMs: clock.now() }),
+      (effect) => {
+        history.effects.push({ ...effect, atMs: clock.now() });
+        if (effect.kind === 'action') leases?.noteAction(effect.entry);
+      },
       (request) => this.#retries!.pay(request),
       () => this.#operator!,
+      leases,
     );
     for (const name of EARLY_SENDERS) this.#clients.set(name, await this.world.connect(name));
     // A system receives reports only after it has connected to the nodes.
@@ -191,14 +207,17 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (this.#settings.operator) this.#startOperator();
     if (this.#rollout !== undefined) await this.#startDeploys(this.#rollout);
     await pause(clock, PROLOGUE_MS);
+    if (leases !== undefined) await this.#movePartitions(this.world as ReplicatedWorld);
   }
 
   async finish(): Promise<void> {
+    await this.#mover?.finish();
     // The other workloads keep running during the remaining deploys.
     if (this.#deploys !== undefined) await this.#deploys.finish(this);
     this.#addressing?.stop();
     this.#retries?.stop();
     this.#operator?.stop();
+    await this.#residents?.stop();
     await this.#lateSender;
     await this.#workload.stop();
     if (this.#addressing !== undefined) await this.#jobsStarted;
@@ -216,6 +235,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const { history } = this.world;
     // Later calls only need to show that restarts change nothing. `judge` checks the history again.
     if (history.finals.size === 0) {
+      await this.#residents?.check(PATIENCE.reportsMs);
       await checkWhenSettled(history, this.#owner, PATIENCE);
       if (this.#addressing !== undefined) await this.#addressing.check(PATIENCE.reportsMs);
       if (this.#retries !== undefined) await this.#retries.check(PATIENCE.reportsMs);
@@ -241,7 +261,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     // timer.
     if (this.options.faults.crash !== undefined && this.#random.next() < 0.3) {
       for (const node of this.nodes)
-        for (let index = 0; index < this.world.executors; index++) this.#crashExecutor(node, index);
+        for (let index = 0; index < this.world.executors; index++) this.world.crashExecutor(node, index);
     }
     await pause(this.host.clock, SLEEP_MS - LATE_MS_MAX);
     const existing =
@@ -261,6 +281,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (this.#addressing !== undefined) await this.#addressing.check(0);
     if (this.#retries !== undefined) await this.#retries.check(0);
     if (this.#deploys !== undefined) await this.#deploys.check(0);
+    await this.#residents?.check(0);
     for (const node of this.nodes) this.world.checkDisk(node);
   }
 
@@ -338,11 +359,15 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#startSender(this.#addSender(LATE_SENDER, await this.world.connect(LATE_SENDER)));
   }
 
-  #crashExecutor(node: string, index: number): void {
-    if (!this.host.running.includes(node)) return;
-    this.#executorCrashes += 1;
-    this.world.history.noteDisruption();
-    this.host.crashWorker(node, index);
+  async #movePartitions(world: ReplicatedWorld): Promise<void> {
+    const { seed, faults } = this.options;
+    const client = this.#clients.get(OWNER) as unknown as ResidentClient;
+    const residents = new ResidentWorkload(client, world, derivedRandom(seed, 'residents'));
+    const random = derivedRandom(seed, 'mover');
+    this.#residents = residents;
+    this.#mover = new Mover({ world, residents, rollout: this.#rollout, faults, random });
+    await residents.start(this.#run!.name);
+    await this.#mover.run();
   }
 
   #sleep(): Promise<Call> {

@@ -15,6 +15,7 @@ import * as lastRelease from './deploys/release-3.ts';
 import type { NodeCode } from './deploys/rollout.ts';
 import { groupBy } from './evidence.ts';
 import { History, type Observed } from './history.ts';
+import type { LeaseWatch } from './partitions/lease-watch.ts';
 import type { ActorClient } from './sender.ts';
 import { SenderLink } from './sender-link.ts';
 import { type ActorExperimentSettings, retentionOf } from './settings.ts';
@@ -62,6 +63,9 @@ export abstract class ActorWorld extends WatchedWorld {
   readonly eventsMax: number;
   crashes = 0;
   failovers = 0;
+  executorCrashes = 0;
+  /** Undefined unless the system has partitions. */
+  readonly leases: LeaseWatch | undefined;
   protected readonly groupOptions: NodeGroupOptions = {
     onNodeEnded: (_node, error) => {
       if (error !== undefined) this.violations.record(error);
@@ -76,9 +80,12 @@ export abstract class ActorWorld extends WatchedWorld {
     settings: ActorExperimentSettings,
     programOf: (node: string) => ProgramReference,
     instruments: readonly Instrument[],
+    leases?: LeaseWatch,
   ) {
     super();
-    const program = instrumentedProgram(programOf, instruments, { isComplete: true });
+    const all = leases === undefined ? instruments : [...instruments, leases.instrument];
+    const program = instrumentedProgram(programOf, all, { isComplete: true });
+    this.leases = leases;
     this.#seed = seed;
     this.#isReplicated = settings.mode !== 'durable';
     this.eventsMax = settings.eventsMax;
@@ -88,9 +95,11 @@ export abstract class ActorWorld extends WatchedWorld {
       nodes,
       program: program.reference,
       damaged: 'refuse',
+      ...(leases && { loadWorker: leases.loadWorker }),
       onLife: (event, error) => this.#onLifecycleEvent(event, error),
     });
     this.history = new History(this.host.clock, settings);
+    leases?.attach(this);
     this.#routeToLinks();
     if (settings.operator) shortenPages(this.host);
   }
@@ -122,6 +131,14 @@ export abstract class ActorWorld extends WatchedWorld {
   checkDisk(node: string): void {
     const shard = this.#storedOn(node);
     if (shard !== undefined) assertInvariants(STORED_INVARIANTS, shard);
+  }
+
+  crashExecutor(node: string, index: number): void {
+    if (!this.host.running.includes(node)) return;
+    this.executorCrashes += 1;
+    this.history.noteDisruption();
+    this.leases?.noteCrash(node, index);
+    this.host.crashWorker(node, index);
   }
 
   restart(node: string): Promise<void> {
@@ -166,7 +183,10 @@ export abstract class ActorWorld extends WatchedWorld {
   }
 
   #onLifecycleEvent(event: LifeEvent, error: unknown): void {
+    if (event.event === 'member' && event.present)
+      for (const { gateway } of this.links.values()) gateway.nodeStarted(event.node);
     if (event.event !== 'crash') return;
+    this.leases?.noteCrash(event.node);
     this.crashes += 1;
     this.history.noteDisruption();
     if (event.reason === 'failed') this.recordFailure(event.node, error);

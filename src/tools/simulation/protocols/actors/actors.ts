@@ -2,13 +2,16 @@ import { FAULT_NAMES } from '../../faults/index.ts';
 import type { SimulatedProtocol } from '../../system.ts';
 import { FILE_LOSSES } from '../experiment-defaults.ts';
 import { ActorExperiment } from './actor-experiment.ts';
-import { ACTOR_EXPERIMENT_RULE } from './settings.ts';
+import { ACTOR_EXPERIMENT_RULE, settingsOf } from './settings.ts';
+
+/** The sizes of a partitioned system. Large ones are less likely, because they take longer to simulate. */
+const HOSTS: readonly number[] = [1, 2, 2, 2, ...Array<number>(16).fill(3), 4, 4, 4, 5, 5, 6, 7, 8, 9, 9];
 
 /** Simulates actor systems. The seed determines whether a system is durable or replicated. */
 export const actors: SimulatedProtocol = {
   name: 'actors',
-  // A shard has the only copy of its actors, and the number of shards is fixed.
-  faults: FAULT_NAMES.filter((name) => name !== 'members' && !FILE_LOSSES.includes(name)),
+  // A shard has the only copy of its actors.
+  faults: FAULT_NAMES.filter((name) => !FILE_LOSSES.includes(name)),
   steps: [
     'submitted',
     'replies',
@@ -23,8 +26,8 @@ export const actors: SimulatedProtocol = {
   // Longer than the checks wait for lost reports, so that a failure names the violated invariant instead of
   // timing out.
   recoveryMsMax: 30_000,
-  sizes: () => [2, 3, 3, 3],
+  sizes: (_faults, run) => (run && settingsOf(run.seed, run.settings).partitioned ? HOSTS : [2, 3, 3, 3]),
   settings: ACTOR_EXPERIMENT_RULE,
-  workloads: ['addressing', 'retries', 'deploys', 'operator', 'retention'],
+  workloads: ['addressing', 'retries', 'deploys', 'operator', 'retention', 'partitioned'],
   create: (options) => new ActorExperiment(options),
 };

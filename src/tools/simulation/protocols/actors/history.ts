@@ -116,6 +116,7 @@ export class History {
   /** The ids of the events for other machines that became dead letters because a mailbox was full. */
   readonly overflows = new Set<string | undefined>();
   #disruptedAtMs = Number.POSITIVE_INFINITY;
+  #movedAtMs = Number.POSITIVE_INFINITY;
   #moments = 0;
 
   constructor(clock: Clock, limits: Limits) {
@@ -159,7 +160,7 @@ export class History {
   }
 
   /**
-   * Records a crash or a failover. After the first disruption, actions may repeat and subscriptions may have
+   * Records a crash, a failover or a lost lease. After the first disruption, actions may repeat and subscriptions may have
    * gaps.
    */
   noteDisruption(): void {
@@ -168,5 +169,14 @@ export class History {
 
   wasDisruptedBy(ms: number): boolean {
     return this.#disruptedAtMs <= ms;
+  }
+
+  /** Records that a partition has moved, which restarts the invocations of its actors. */
+  noteMove(): void {
+    this.#movedAtMs = Math.min(this.#movedAtMs, this.clock.now());
+  }
+
+  mayHaveRestartedInvocationsBy(ms: number): boolean {
+    return Math.min(this.#disruptedAtMs, this.#movedAtMs) <= ms;
   }
 }

@@ -25,7 +25,7 @@ export interface Payment {
 /** What the retry invariants are checked against. */
 export interface Payments {
   readonly payments: readonly Payment[];
-  readonly history: Pick<History, 'wasDisruptedBy'>;
+  readonly history: Pick<History, 'wasDisruptedBy' | 'mayHaveRestartedInvocationsBy'>;
 }
 
 /** Responds to an attempt as planned, and records the run. */

@@ -1,19 +1,28 @@
+import type { ExecutorStatus } from '../../../../../machines/actor-system/messages.ts';
 import { ACTORS, replicatedSystem } from '../../../../../machines/actor-system/replicated.ts';
 import { ReplicatedActorSystem } from '../../../../actor-system/replicated-actor-system.ts';
 import { connectActors } from '../../../../actor-system/replicated-actors.ts';
 import { Client } from '../../../../client/client.ts';
 import { Cluster } from '../../../../cluster/cluster.ts';
-import { PROTOCOLS } from '../../../../cluster/protocols.ts';
+import { settingsBetweenHosts } from '../../../../cluster/network/multi-host-settings.ts';
+import { PROTOCOLS, type ProtocolName, type ProtocolSettings } from '../../../../cluster/protocols.ts';
 import { TimeoutError } from '../../../../errors.ts';
 import type { SystemOptions } from '../../system.ts';
-import { LONG_TIMEOUT_MS } from '../experiment-defaults.ts';
+import { LONG_TIMEOUT_MS, until } from '../experiment-defaults.ts';
 import type { Leadership, LogProtocol } from '../replicated-log/log-protocol.ts';
 import { ActorWorld, MACHINES, OWNER, programOptions } from './actor-world.ts';
 import type { Rollout } from './deploys/rollout.ts';
 import { type Observed, observed } from './history.ts';
+import { LeaseWatch } from './partitions/lease-watch.ts';
 import type { RecorderModule } from './recorder-machine.ts';
 import type { ActorClient } from './sender.ts';
 import type { ActorExperimentSettings } from './settings.ts';
+
+/** With the timeouts of threads, heartbeats would dominate a partitioned run, which is long and has many nodes. */
+const SLOW_TIMES: { readonly [Name in ProtocolName]: Partial<ProtocolSettings[Name]> } = {
+  raft: { electionTimeoutMs: 450, heartbeatMs: 150 },
+  paxos: { electionTimeoutMs: 450, heartbeatMs: 150, progressMs: 300 },
+};
 
 /**
  * A replicated actor system. Connected processes are not notified of crashes and must discover each new
@@ -32,22 +41,29 @@ export class ReplicatedWorld extends ActorWorld {
     protocol: LogProtocol,
     rollout?: Rollout,
   ) {
-    const { threads } = settings;
+    const { threads, partitioned } = settings;
+    const partitions = partitioned ? settings.partitions : undefined;
+    const timeouts = partitioned
+      ? { settings: settingsBetweenHosts(protocol.name, SLOW_TIMES[protocol.name]) }
+      : {};
     const programOf = (node: string) => {
       const applications = [
-        replicatedSystem({ ...programOptions(settings, rollout?.codeOf(node)), threads }),
+        replicatedSystem({ ...programOptions(settings, rollout?.codeOf(node)), threads, partitions }),
       ];
-      return PROTOCOLS[protocol.name].program({ nodes: options.nodes, applications });
+      return PROTOCOLS[protocol.name].program({ nodes: options.nodes, applications, ...timeouts });
     };
     const roles = protocol.roles();
     const onTurn = (node: string): void => {
       this.#noteFailovers();
       options.world.onTurn?.(node);
     };
-    super({ ...options, world: { ...options.world, onTurn } }, settings, programOf, [
-      ...options.instruments,
-      roles.instrument,
-    ]);
+    super(
+      { ...options, world: { ...options.world, onTurn } },
+      settings,
+      programOf,
+      [...options.instruments, roles.instrument],
+      partitioned ? new LeaseWatch(settings.partitions, options) : undefined,
+    );
     this.executors = threads;
     this.#leaderships = roles.leaderships;
     this.group = new Cluster(protocol.name, this.host, this.groupOptions);
@@ -82,7 +98,13 @@ export class ReplicatedWorld extends ActorWorld {
     return (await this.#owner!.status()).inMemory;
   }
 
+  async executorStatuses(): Promise<readonly ExecutorStatus[]> {
+    return (await this.#owner!.status()).executors ?? [];
+  }
+
   override async recovered(): Promise<void> {
+    // The cluster would poll all nodes every few milliseconds throughout the long election.
+    await until(this.host.clock, () => this.leases?.shardRun?.isRunning ?? true);
     await this.group.settled();
   }
 

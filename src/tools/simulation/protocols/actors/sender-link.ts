@@ -26,7 +26,15 @@ export class SenderLink {
       // The gateway reuses the array and its buffers once this call returns.
       for (const frame of packFrames(envelopes)) this.#transmit(() => host.send(node, unpackFrame(frame)));
     };
-    this.gateway = new Gateway({ nodes, clock, random, send }, clientRole);
+    const connection = {
+      get nodes() {
+        return host.nodes;
+      },
+      clock,
+      random,
+      send,
+    };
+    this.gateway = new Gateway(connection, clientRole);
     for (const node of nodes) this.gateway.nodeStarted(node);
   }
 

@@ -1,4 +1,5 @@
 import type { Random } from '../../../../../actors/core/world.ts';
+import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import {
   countMax,
   flag,
@@ -8,7 +9,8 @@ import {
   type Rule,
   whole,
 } from '../../../../../actors/support/options.ts';
-import type { RetentionSettings } from '../../../../../machines/actor-system/settings.ts';
+import { PARTITIONS_RULE, type RetentionSettings } from '../../../../../machines/actor-system/settings.ts';
+import { BadOptionError } from '../../../../errors.ts';
 import type { Limits } from './history.ts';
 
 const MODES = ['durable', 'raft', 'paxos'] as const;
@@ -37,6 +39,9 @@ export interface ActorExperimentSettings extends Limits {
   readonly failedMs: number;
   /** The length of each actor's history. */
   readonly eventsMax: number;
+  /** Whether the executors of all replicas share the actors. Setting it, or `partitions`, rules out `durable`. */
+  readonly partitioned: boolean;
+  readonly partitions: number;
 }
 
 export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
@@ -55,6 +60,8 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   doneMs: milliseconds(0),
   failedMs: milliseconds(0),
   eventsMax: whole(1, 10_000),
+  partitioned: flag,
+  partitions: PARTITIONS_RULE,
 });
 
 /** Draws random settings. The limits are often small enough for a short run to reach them. */
@@ -78,12 +85,35 @@ function drawSettings(random: Random): ActorExperimentSettings {
     doneMs: random.integer(0, 1000),
     failedMs: random.integer(100, 1000),
     eventsMax: sometimes(0.7, random.integer(1, 20), 50),
+    partitioned: random.next() < 0.25,
+    partitions: sometimes(0.3, random.integer(1, 4), random.integer(5, 32)),
+  };
+}
+
+/** A partitioned run has more nodes and lasts longer, so it has at most one of the optional workloads. */
+function partitionedFrom(drawn: ActorExperimentSettings, random: Random): ActorExperimentSettings {
+  const workload = random.integer(0, 19);
+  return {
+    ...drawn,
+    mode: random.next() < 0.6 ? 'raft' : 'paxos',
+    threads: random.next() < 0.6 ? 1 : drawn.threads,
+    addressing: workload === 0,
+    retries: workload === 1,
+    deploys: workload === 2 || workload === 4,
+    operator: workload === 3,
+    retention: workload === 3 && drawn.retention,
   };
 }
 
 /** Draws the settings that are not given. A drawn `retention` does not override a given choice of workloads. */
-export function settingsOf(random: Random, given: Partial<ActorExperimentSettings>): ActorExperimentSettings {
-  const settings = { ...drawSettings(random), ...given };
+export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>): ActorExperimentSettings {
+  const random = derivedRandom(seed, 'settings');
+  const drawn = drawSettings(random);
+  const isRequested = given.partitioned ?? (given.partitions === undefined ? undefined : true);
+  if (isRequested && given.mode === 'durable')
+    throw new BadOptionError('settings.mode', given.mode, "'raft' or 'paxos' for a run with partitions");
+  const partitioned = isRequested ?? (drawn.partitioned && (given.mode ?? drawn.mode) !== 'durable');
+  const settings = { ...(partitioned ? partitionedFrom(drawn, random) : drawn), ...given, partitioned };
   const hasChosen = given.addressing || given.retries || given.deploys || given.operator === false;
   if (!(given.retention ?? (settings.retention && !hasChosen))) return { ...settings, retention: false };
   return { ...settings, operator: true, addressing: false, retries: false, deploys: false };

@@ -60,7 +60,7 @@ export function storedShardOn(
   const actors = Array.from(records.keys(), (key): StoredActor => {
     const { record } = records.actor(key)!;
     const { snapshot, error, history } = record;
-    const saved = snapshot && (fromStored(codec.unpack(snapshot)).snapshot as SavedMachine);
+    const saved = savedIn(snapshot);
     const chunks = Array.from(
       history === undefined ? [] : chunksOf(history),
       ([first]) => readValue<Step[]>(journal.get([TABLES.history, ...key, first])) ?? [],
@@ -77,6 +77,19 @@ export function storedShardOn(
     };
   });
   return { journal, actors, eventsMax };
+}
+
+/** Decodes the context in the record of an actor that has no watchers. */
+export function contextIn(key: ActorKey, record: Uint8Array | undefined): unknown {
+  const journal: JournalView = {
+    get: ([table]) => (table === TABLES.actor ? record : undefined),
+    range: () => [].values(),
+  };
+  return savedIn(new ActorRecords(journal).actor(key)?.record.snapshot)?.context;
+}
+
+function savedIn(snapshot: Uint8Array | undefined): SavedMachine | undefined {
+  return snapshot && (fromStored(codec.unpack(snapshot)).snapshot as SavedMachine);
 }
 
 function replicatedIn(store: JournalView): JournalView {

@@ -10,7 +10,7 @@ import { RETRY_BUGS } from '../support/retry-bugs.ts';
 
 const SEEDS_MAX = 100;
 /** These workloads run only for the bugs that select them. */
-const WITHOUT = { deploys: false, operator: false };
+const WITHOUT = { deploys: false, operator: false, partitioned: false };
 
 /** Runs consecutive seeds with the bug planted, and returns the first that violates an invariant. */
 async function firstViolation(bug: ActorBug): Promise<{ seed: number; violation: Violation }> {

@@ -29,9 +29,20 @@ export class Rollout {
     return [...this.#releases.values()].every((release) => release === LAST_RELEASE);
   }
 
+  /** A new node starts with the oldest release that is in use. */
   codeOf(node: string): NodeCode {
+    if (!this.#releases.has(node)) this.#releases.set(node, Math.min(...this.#releases.values()));
     const file = `./release-${this.#releases.get(node)}${extname(import.meta.url)}`;
     return { machines: new URL(file, import.meta.url).href, config: packConfig(CONFIG, provide as never) };
+  }
+
+  /** Gives a node its next release, if there is one, from its next start. */
+  upgrade(node: string): void {
+    this.#releases.set(node, Math.min(this.#releases.get(node)! + 1, LAST_RELEASE));
+  }
+
+  forget(node: string): void {
+    this.#releases.delete(node);
   }
 
   /** Restarts one node, or all nodes of a durable system, with their next release. */
@@ -41,7 +52,7 @@ export class Rollout {
     // Any outdated node can be next, so all three releases may run side by side.
     const chosen = this.#isRolling ? [outdated[this.#random.integer(0, outdated.length - 1)]!] : outdated;
     for (const [node] of chosen) await control.crash(node);
-    for (const [node, release] of chosen) this.#releases.set(node, release + 1);
+    for (const [node] of chosen) this.upgrade(node);
     for (const [node] of chosen) await control.restart(node);
   }
 }

@@ -1,0 +1,133 @@
+import { pause, type Random } from '../../../../../../actors/core/world.ts';
+import type { Actors } from '../../../../../actor-system/actors.ts';
+import { eventsAreProcessedExactlyOnce } from '../../../invariants/actors/events-are-processed-exactly-once.ts';
+import { BALANCED, imbalanceOf } from '../../../invariants/actors/partitions.ts';
+import { Violation } from '../../../violation.ts';
+import type { ReplicatedWorld } from '../replicated-world.ts';
+import type { LeaseWatch } from './lease-watch.ts';
+import { REGISTRAR, RESIDENT, type Resident } from './resident-machine.ts';
+
+export type ResidentClient = Pick<Actors<{ readonly resident: Resident }>, 'start' | 'get'>;
+
+const RESIDENTS: readonly string[] = Array.from({ length: 5 }, (_, index) => `resident-${index}`);
+const PAUSE_MS_MAX = 1200;
+const BURST_MS_MAX = 3;
+const POLL_MS = 100;
+/** Long enough for the lease of a node that has left to expire, and for an election. */
+const BALANCE_MS_MAX = 8000;
+const NO_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY };
+
+/** Sends events to actors that stay in memory while their partitions move. */
+export class ResidentWorkload {
+  readonly #client: ResidentClient;
+  readonly #world: ReplicatedWorld;
+  readonly #leases: LeaseWatch;
+  readonly #random: Random;
+  readonly #visits = new Map(RESIDENTS.map((id) => [id, 0]));
+  /** The residents whose last visit has not returned. They get no further one, so their mailboxes never fill. */
+  readonly #pending = new Map<string, Promise<void>>();
+  #isStopped = false;
+
+  constructor(client: ResidentClient, world: ReplicatedWorld, random: Random) {
+    this.#client = client;
+    this.#world = world;
+    this.#leases = world.leases!;
+    this.#random = random;
+  }
+
+  /** Starts the actors, and then visits them in the background. */
+  async start(run: string): Promise<void> {
+    const start = async (id: string): Promise<void> => {
+      const resident = await this.#client.start(RESIDENT, { id, input: { run, id }, ...NO_TIMEOUT });
+      await resident.getSnapshot(NO_TIMEOUT);
+    };
+    await Promise.all([...RESIDENTS, REGISTRAR].map(start));
+    void this.#world.violations.watch(this.#run());
+  }
+
+  /** Visits all residents. Resolves while these visits are in flight, so that a fault can hit them. */
+  async burst(): Promise<void> {
+    for (const id of RESIDENTS) this.#visit(id);
+    await pause(this.#world.host.clock, this.#random.next() * BURST_MS_MAX);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#pending.values());
+  }
+
+  /** Waits until the partitions are balanced and every resident runs, or until `limitMs` have passed. */
+  async imbalanceAfter(limitMs: number): Promise<string | undefined> {
+    const { clock } = this.#world.host;
+    for (const untilMs = clock.now() + limitMs; ; await pause(clock, POLL_MS)) {
+      const isOver = clock.now() > untilMs;
+      // Asking every node for its status costs far more than this test.
+      if (!isOver && !this.#hasAllLeases()) continue;
+      const imbalance = await this.#findImbalance();
+      if (imbalance === undefined || isOver) return imbalance;
+    }
+  }
+
+  /**
+   * @param patienceMs How long the report of a dead letter may take.
+   * @throws Violation if the partitions do not become balanced, or an event between them is lost or repeated.
+   */
+  async check(patienceMs: number): Promise<void> {
+    const { clock } = this.#world.host;
+    const imbalance = await this.imbalanceAfter(BALANCE_MS_MAX);
+    if (imbalance !== undefined) throw new Violation(BALANCED, imbalance);
+    for (const untilMs = clock.now() + patienceMs; ; await pause(clock, 5 * POLL_MS)) {
+      const miscount = await this.#findMiscount();
+      if (miscount === undefined) return;
+      if (clock.now() >= untilMs) throw new Violation(eventsAreProcessedExactlyOnce.name, miscount);
+    }
+  }
+
+  async #findMiscount(): Promise<string | undefined> {
+    const { context } = await this.#client.get(RESIDENT, REGISTRAR).getSnapshot(NO_TIMEOUT);
+    const arrived = [...context.reported, ...this.#world.history.overflows];
+    for (const [id, visits] of this.#visits)
+      for (let visit = 1; visit <= visits; visit++) {
+        const { length } = arrived.filter((other) => other === `${id}.${visit}`);
+        if (length !== 1) return `the report of visit ${id}.${visit} arrived ${length} times`;
+      }
+    return undefined;
+  }
+
+  #hasAllLeases(): boolean {
+    const { host, executors } = this.#world;
+    return host.running.every((node) => this.#leases.leasesOn(node).length === executors);
+  }
+
+  async #findImbalance(): Promise<string | undefined> {
+    const { host, executors: threads } = this.#world;
+    const { partitions, invocations } = this.#leases;
+    const executors = await this.#world.executorStatuses();
+    const imbalance = imbalanceOf(executors, { executors: host.running.length * threads, partitions });
+    const misplaced = RESIDENTS.find((id) => invocations.get(id)?.length !== 1);
+    return imbalance ?? (misplaced && `${misplaced} runs ${invocations.get(misplaced)?.length} times`);
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#isStopped) {
+      this.#visit(RESIDENTS[this.#random.integer(0, RESIDENTS.length - 1)]!);
+      await pause(this.#world.host.clock, this.#random.next() * PAUSE_MS_MAX);
+    }
+  }
+
+  #visit(id: string): void {
+    if (this.#isStopped || this.#pending.has(id)) return;
+    const expected = this.#visits.get(id)! + 1;
+    this.#visits.set(id, expected);
+    const asked = this.#client.get(RESIDENT, id).ask({ type: 'visit', id: `${id}.${expected}` }, NO_TIMEOUT);
+    const checked = asked.then(({ context: { visits } }) => {
+      this.#pending.delete(id);
+      if (visits !== expected)
+        throw new Violation(
+          eventsAreProcessedExactlyOnce.name,
+          `${id} counted ${visits} of ${expected} visits`,
+        );
+    });
+    this.#pending.set(id, this.#world.violations.watch(checked));
+  }
+}
