@@ -1,6 +1,6 @@
 import type { ExecutorStatus } from '../../../../../machines/actor-system/messages.ts';
 import type { Strengths } from '../../faults/index.ts';
-import type { Stamp } from '../../protocols/actors/partitions/resident-machine.ts';
+import type { Stamp } from '../../protocols/actors/partitions/probe-machine.ts';
 import { Violation } from '../../violation.ts';
 
 /** One run of the shard on a leader. */

@@ -20,7 +20,7 @@ import { checkInquiries } from './operator/check-inquiries.ts';
 import { OperatorWorkload } from './operator/operator-workload.ts';
 import type { OperatorClient } from './operator/ticket-script.ts';
 import { Mover } from './partitions/mover.ts';
-import { type ResidentClient, ResidentWorkload } from './partitions/resident-workload.ts';
+import { type ProbeClient, ProbeWorkload } from './partitions/probe-workload.ts';
 import { DELAYS_MS, timerOf } from './recorder-machine.ts';
 import { ReplicatedWorld } from './replicated-world.ts';
 import { type RetryClient, RetryWorkload } from './retry-workload.ts';
@@ -80,7 +80,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   #deploys: DeployWorkload | undefined;
   #operator: OperatorWorkload | undefined;
   #ticketsSettled: Promise<void> = Promise.resolve();
-  #residents: ResidentWorkload | undefined;
+  #probes: ProbeWorkload | undefined;
   #mover: Mover | undefined;
   #lastSleep: Call | undefined;
   #recoveredMs = 0;
@@ -217,7 +217,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#addressing?.stop();
     this.#retries?.stop();
     this.#operator?.stop();
-    await this.#residents?.stop();
+    await this.#probes?.stop();
     await this.#lateSender;
     await this.#workload.stop();
     if (this.#addressing !== undefined) await this.#jobsStarted;
@@ -235,7 +235,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const { history } = this.world;
     // Later calls only need to show that restarts change nothing. `judge` checks the history again.
     if (history.finals.size === 0) {
-      await this.#residents?.check(PATIENCE.reportsMs);
+      await this.#probes?.check(PATIENCE.reportsMs);
       await checkWhenSettled(history, this.#owner, PATIENCE);
       if (this.#addressing !== undefined) await this.#addressing.check(PATIENCE.reportsMs);
       if (this.#retries !== undefined) await this.#retries.check(PATIENCE.reportsMs);
@@ -281,7 +281,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (this.#addressing !== undefined) await this.#addressing.check(0);
     if (this.#retries !== undefined) await this.#retries.check(0);
     if (this.#deploys !== undefined) await this.#deploys.check(0);
-    await this.#residents?.check(0);
+    await this.#probes?.check(0);
     for (const node of this.nodes) this.world.checkDisk(node);
   }
 
@@ -361,12 +361,12 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   async #movePartitions(world: ReplicatedWorld): Promise<void> {
     const { seed, faults } = this.options;
-    const client = this.#clients.get(OWNER) as unknown as ResidentClient;
-    const residents = new ResidentWorkload(client, world, derivedRandom(seed, 'residents'));
+    const client = this.#clients.get(OWNER) as unknown as ProbeClient;
+    const probes = new ProbeWorkload(client, world, derivedRandom(seed, 'probes'));
     const random = derivedRandom(seed, 'mover');
-    this.#residents = residents;
-    this.#mover = new Mover({ world, residents, rollout: this.#rollout, faults, random });
-    await residents.start(this.#run!.name);
+    this.#probes = probes;
+    this.#mover = new Mover({ world, probes, rollout: this.#rollout, faults, random });
+    await probes.start(this.#run!.name);
     await this.#mover.run();
   }
 

@@ -3,7 +3,7 @@ import { type Clock, pause } from '../../../../../actors/core/world.ts';
 import { isError } from '../../../../../actors/support/realms.ts';
 import { type Codec, idempotencyKey } from '../../../../../machines/actor-system/index.ts';
 import { createTicket, type Ticket, type TicketEnvironment } from './operator/ticket-machine.ts';
-import { createResident, type Resident, type ResidentEnvironment } from './partitions/resident-machine.ts';
+import { createProbe, type Probe, type ProbeEnvironment } from './partitions/probe-machine.ts';
 import { createPayer, type Payer, type PaymentService } from './payer-machine.ts';
 import { createRecorder, type Recorder, type SideEffect } from './recorder-machine.ts';
 
@@ -31,7 +31,7 @@ interface Run {
   readonly record: (effect: SideEffect) => void;
   readonly pay: PaymentService;
   readonly tickets: () => TicketEnvironment;
-  readonly residents: ResidentEnvironment | undefined;
+  readonly probes: ProbeEnvironment | undefined;
   readonly attempted: Set<string>;
 }
 
@@ -54,11 +54,11 @@ export function openRun(
   record: (effect: SideEffect) => void,
   pay: PaymentService,
   tickets: () => TicketEnvironment,
-  residents?: ResidentEnvironment,
+  probes?: ProbeEnvironment,
 ): { readonly name: string } & Disposable {
   let name = String(seed);
   while (runs.has(name)) name += '+';
-  runs.set(name, { clock, record, pay, tickets, residents, attempted: new Set() });
+  runs.set(name, { clock, record, pay, tickets, probes, attempted: new Set() });
   return { name, [Symbol.dispose]: () => void runs.delete(name) };
 }
 
@@ -70,7 +70,7 @@ export const payer: Payer = createPayer((run) => runs.get(run)!.pay);
 
 export const ticket: Ticket = createTicket((run) => runs.get(run)!.tickets());
 
-export const resident: Resident = createResident((run) => runs.get(run)!.residents!);
+export const probe: Probe = createProbe((run) => runs.get(run)!.probes!);
 
 export const recorder: Recorder = createRecorder({
   record: (run, effect) => runs.get(run)!.record(effect),

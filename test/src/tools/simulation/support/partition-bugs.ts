@@ -23,7 +23,7 @@ interface OpenLease {
 export const PARTITION_BUGS: readonly PartitionBug[] = [
   {
     what: 'a shard accepts the reports of an executor whose lease has ended',
-    fault: 'pause',
+    fault: 'delay',
     invariants: ['Events are processed exactly once'],
     async plant() {
       const workers = await prototypeOf<LeasedWorkers>(

@@ -24,14 +24,14 @@ import type { SystemOptions } from '../../../system.ts';
 import type { Instrument } from '../../../watch/instrumented-program.ts';
 import type { ActorWorld } from '../actor-world.ts';
 import { contextIn } from '../stored-shard.ts';
-import { RESIDENT, type ResidentContext, type ResidentEnvironment, type Stamp } from './resident-machine.ts';
+import { PROBE, type ProbeContext, type ProbeEnvironment, type Stamp } from './probe-machine.ts';
 
 type StoredAssignments = readonly (readonly [node: string, thread: number, epoch: number] | undefined)[];
 
 /** Follows the leases, the assignments in the log and the work of the executors, and checks them as they happen. */
-export class LeaseWatch implements ResidentEnvironment {
+export class LeaseWatch implements ProbeEnvironment {
   readonly counts = { moves: 0, lostLeases: 0, handovers: 0, lateSteps: 0, checkedResults: 0 };
-  /** The running invocations of each resident, oldest first. */
+  /** The running invocations of each probe, oldest first. */
   readonly invocations = new Map<string, Execution[]>();
   /** The latest run of the shard. */
   shardRun: ShardRun | undefined;
@@ -113,8 +113,8 @@ export class LeaseWatch implements ResidentEnvironment {
     return { epoch: this.#epoch, isLate };
   }
 
-  noteVisit(resident: string, visit: string): void {
-    this.#checkAssigned([RESIDENT, resident], this.#epoch);
+  noteVisit(probe: string, visit: string): void {
+    this.#checkAssigned([PROBE, probe], this.#epoch);
     this.noteAction(visit);
   }
 
@@ -127,10 +127,10 @@ export class LeaseWatch implements ResidentEnvironment {
     if (execution.lease.state !== 'lost') this.#actions.set(entry, execution);
   }
 
-  noteInvocation(resident: string): () => void {
+  noteInvocation(probe: string): () => void {
     const execution = this.#begin();
-    this.invocations.set(resident, [...(this.invocations.get(resident) ?? []), execution]);
-    return () => this.#end(resident, execution);
+    this.invocations.set(probe, [...(this.invocations.get(probe) ?? []), execution]);
+    return () => this.#end(probe, execution);
   }
 
   /** Records the crash of one executor, or of all executors of a node. */
@@ -138,8 +138,8 @@ export class LeaseWatch implements ResidentEnvironment {
     const isHit = (lease: Lease): boolean => lease.node === node && (thread ?? lease.thread) === lease.thread;
     if (thread === undefined && this.shardRun?.node === node) this.shardRun.isRunning = false;
     if (thread !== undefined) for (const lease of this.#leases.values()) if (isHit(lease)) lease.crashes += 1;
-    for (const [resident, executions] of this.invocations)
-      for (const execution of executions) if (isHit(execution.lease)) this.#end(resident, execution);
+    for (const [probe, executions] of this.invocations)
+      for (const execution of executions) if (isHit(execution.lease)) this.#end(probe, execution);
   }
 
   #begin(): Execution {
@@ -147,18 +147,18 @@ export class LeaseWatch implements ResidentEnvironment {
     return { lease, crashes: lease.crashes, startMs: this.#world.host.clock.now() };
   }
 
-  #end(resident: string, ended: Execution): void {
+  #end(probe: string, ended: Execution): void {
     const { host, violations } = this.#world;
-    const executions = this.invocations.get(resident)!;
+    const executions = this.invocations.get(probe)!;
     if (!executions.includes(ended)) return;
     const others = executions.filter((execution) => execution !== ended);
-    this.invocations.set(resident, others);
+    this.invocations.set(probe, others);
     for (const other of others) {
       // The execution under a lost lease is the stale one, even if it has started later.
       const isStale = (a: Execution, b: Execution): boolean =>
         a.lease.state === b.lease.state ? a.startMs <= b.startMs : a.lease.state === 'lost';
       const [stale, current] = isStale(ended, other) ? [ended, other] : [other, ended];
-      violations.runCheck(() => checkOverlap(resident, stale, current, host.clock.now(), this.#delays));
+      violations.runCheck(() => checkOverlap(probe, stale, current, host.clock.now(), this.#delays));
     }
   }
 
@@ -205,8 +205,8 @@ export class LeaseWatch implements ResidentEnvironment {
     let assignments = readValue<StoredAssignments>(journal.get([TABLES.partitions])) ?? [];
     const visits = new Map<string, number>();
     const checkResult = (id: string, record: Uint8Array): void => {
-      const key: ActorKey = [RESIDENT, id];
-      const read = (bytes: Uint8Array | undefined) => contextIn(key, bytes) as ResidentContext | undefined;
+      const key: ActorKey = [PROBE, id];
+      const read = (bytes: Uint8Array | undefined) => contextIn(key, bytes) as ProbeContext | undefined;
       const before = visits.get(id) ?? read(journal.get([TABLES.actor, ...key]))?.visits ?? 0;
       const { visits: after = 0, stamp } = read(record) ?? {};
       visits.set(id, after);
@@ -221,7 +221,7 @@ export class LeaseWatch implements ResidentEnvironment {
         if (!('key' in write) || write.value === undefined) continue;
         const { key, value } = write;
         if (key[0] === TABLES.partitions) after = readValue<StoredAssignments>(value)!;
-        else if (key[0] === TABLES.actor && key[1] === RESIDENT)
+        else if (key[0] === TABLES.actor && key[1] === PROBE)
           this.#world.violations.runCheck(() => checkResult(String(key[2]), value));
       }
       assignments = after;

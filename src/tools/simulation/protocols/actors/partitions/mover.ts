@@ -6,11 +6,11 @@ import { Violation } from '../../../violation.ts';
 import type { Rollout } from '../deploys/rollout.ts';
 import type { ReplicatedWorld } from '../replicated-world.ts';
 import type { LeaseWatch } from './lease-watch.ts';
-import type { ResidentWorkload } from './resident-workload.ts';
+import type { ProbeWorkload } from './probe-workload.ts';
 
 export interface MoverOptions {
   readonly world: ReplicatedWorld;
-  readonly residents: ResidentWorkload;
+  readonly probes: ProbeWorkload;
   readonly rollout: Rollout | undefined;
   readonly faults: Strengths;
   readonly random: Random;
@@ -49,38 +49,38 @@ export class Mover {
   }
 
   async run(): Promise<void> {
-    const { residents } = this.#options;
+    const { probes } = this.#options;
     const random = this.#random;
     const { clock } = this.#world.host;
     const episodes = this.#episodes();
     if (episodes.length === 0) return;
     const untilMs = clock.now() + EPISODES_MS_MAX;
     for (let left = random.integer(EPISODES.min, EPISODES.max); left > 0 && clock.now() < untilMs; left--) {
-      const isBalanced = (await residents.imbalanceAfter(SETTLE_MS_MAX)) === undefined;
+      const isBalanced = (await probes.imbalanceAfter(SETTLE_MS_MAX)) === undefined;
       const node = this.#drawNode(this.#world.nodes);
       const others = this.#world.nodes.filter((other) => other !== node);
       const nodes = others.length > 0 && random.next() < 0.4 ? [node, this.#drawNode(others)] : [node];
       await Promise.all(
         nodes.map(async (target, index) => {
           if (index > 0) await this.#wait(0, random.next() < 0.5 ? 5 : OUTAGE_MS.max);
-          await residents.burst();
+          await probes.burst();
           // Two concurrent membership changes could remove all nodes.
           const possible = episodes.filter((episode) => index === 0 || episode !== this.#changeMembers);
           await this.#draw(possible)(target, isBalanced && nodes.length === 1);
-          await residents.burst();
+          await probes.burst();
         }),
       );
     }
   }
 
-  /** Begins to close and restart a node, while other faults go on. */
+  /** Begins to close and restart a node, while other faults continue. */
   restartGracefully(node: string): void {
     if (this.#restarts.has(node)) return;
     const restarted = this.#restart(node, false).then(() => void this.#restarts.delete(node));
     this.#restarts.set(node, this.#world.violations.watch(restarted));
   }
 
-  /** Waits for the restarts that are under way. */
+  /** Waits for the restarts that are in progress. */
   async finish(): Promise<void> {
     await Promise.all(this.#restarts.values());
   }
@@ -105,6 +105,7 @@ export class Mover {
       ],
       pause: [(node) => this.#stall(node), (node) => this.#stall(node)],
       cut: [(node) => this.#cut(node), (node) => this.#cut(node)],
+      delay: [(node) => this.#delay(node), (node) => this.#delay(node)],
       members: isRaft ? [changeMembers, changeMembers, changeMembers, () => this.#transfer()] : [],
     };
     return Object.entries(byFault).flatMap(([fault, episodes]) => (fault in faults ? episodes : []));
@@ -112,7 +113,7 @@ export class Mover {
 
   async #restart(node: string, isAlone: boolean): Promise<void> {
     await this.#close(node, isAlone);
-    await this.#options.residents.burst();
+    await this.#options.probes.burst();
     await this.#wait(0, 200);
     await this.#world.restart(node);
   }
@@ -182,6 +183,17 @@ export class Mover {
     link(true);
   }
 
+  /** Delays the messages of a node to the leader, so that its reports arrive after its leases have ended. */
+  async #delay(node: string): Promise<void> {
+    const { host } = this.#world;
+    const leader = this.#leases.shardRun!.node;
+    if (node === leader || !host.nodes.includes(leader)) return;
+    await host.changeLink(node, leader, { delayMs: OUTAGE_MS.max });
+    await this.#wait(OUTAGE_MS.max, OUTAGE_MS.max + 100);
+    if ([node, leader].every((end) => host.nodes.includes(end)))
+      await host.changeLink(node, leader, { delayMs: 0 });
+  }
+
   readonly #changeMembers: Episode = async (node) => {
     const { group, nodes } = this.#world;
     const adds = nodes.length < 3 || (nodes.length < NODES_MAX && this.#random.next() < 0.5);
@@ -203,7 +215,7 @@ export class Mover {
     }
   }
 
-  /** Prefers the followers that run residents, because their faults have the most to show. */
+  /** Prefers the followers that run probes, because their faults have the most to show. */
   #drawNode(nodes: readonly string[]): string {
     const { invocations, shardRun } = this.#leases;
     const busy = [...invocations.values()].flat().map(({ lease }) => lease.node);

@@ -2,9 +2,9 @@ import { assign, fromCallback, sendTo, setup } from 'xstate';
 import { actorOf } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
 
-export const RESIDENT = 'resident';
-/** The resident to which the others report their visits. */
-export const REGISTRAR = 'registrar';
+export const PROBE = 'probe';
+/** The probe to which the others report their visits. */
+export const COLLECTOR = 'collector';
 
 /** Says under which lease a step was computed. */
 export interface Stamp {
@@ -13,42 +13,42 @@ export interface Stamp {
   readonly isLate: boolean;
 }
 
-export interface ResidentInput {
+export interface ProbeInput {
   readonly run: string;
   readonly id: string;
 }
 
-export interface ResidentContext extends ResidentInput {
+export interface ProbeContext extends ProbeInput {
   readonly visits: number;
   /** The stamp of the latest visit. */
   readonly stamp?: Stamp;
-  /** The visits that other residents have reported. */
+  /** The visits that other probes have reported. */
   readonly reported: readonly string[];
 }
 
-export type ResidentEvent = { readonly type: 'visit' | 'report'; readonly id: string };
+export type ProbeEvent = { readonly type: 'visit' | 'report'; readonly id: string };
 
-/** Observes where the code of a resident runs. */
-export interface ResidentEnvironment {
+/** Observes where the code of a probe runs. */
+export interface ProbeEnvironment {
   stamp(): Stamp;
-  noteVisit(resident: string, visit: string): void;
-  /** Records the start of a resident's invocation. Returns a function that records its end. */
-  noteInvocation(resident: string): () => void;
+  noteVisit(probe: string, visit: string): void;
+  /** Records the start of a probe's invocation. Returns a function that records its end. */
+  noteInvocation(probe: string): () => void;
 }
 
-export type Resident = Statechart<ResidentContext, ResidentEvent, ResidentInput>;
+export type Probe = Statechart<ProbeContext, ProbeEvent, ProbeInput>;
 
 /** Creates a machine whose invocation never ends, so that its actors are in memory whenever their partition runs. */
-export function createResident(environmentOf: (run: string) => ResidentEnvironment): Resident {
+export function createProbe(environmentOf: (run: string) => ProbeEnvironment): Probe {
   return setup({
-    types: {} as { context: ResidentContext; events: ResidentEvent; input: ResidentInput },
+    types: {} as { context: ProbeContext; events: ProbeEvent; input: ProbeInput },
     actors: {
-      presence: fromCallback<ResidentEvent, ResidentInput>(({ input: { run, id } }) =>
+      presence: fromCallback<ProbeEvent, ProbeInput>(({ input: { run, id } }) =>
         environmentOf(run).noteInvocation(id),
       ),
     },
   }).createMachine({
-    id: RESIDENT,
+    id: PROBE,
     context: ({ input }) => ({ ...input, visits: 0, reported: [] }),
     invoke: { src: 'presence', input: ({ context: { run, id } }) => ({ run, id }) },
     on: {
@@ -60,7 +60,7 @@ export function createResident(environmentOf: (run: string) => ResidentEnvironme
           })),
           ({ context, event }) => environmentOf(context.run).noteVisit(context.id, event.id),
           sendTo(
-            ({ self }) => actorOf(self, RESIDENT, REGISTRAR),
+            ({ self }) => actorOf(self, PROBE, COLLECTOR),
             ({ event }) => ({ type: 'report', id: event.id }),
           ),
         ],

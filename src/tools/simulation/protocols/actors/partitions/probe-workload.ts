@@ -5,11 +5,11 @@ import { BALANCED, imbalanceOf } from '../../../invariants/actors/partitions.ts'
 import { Violation } from '../../../violation.ts';
 import type { ReplicatedWorld } from '../replicated-world.ts';
 import type { LeaseWatch } from './lease-watch.ts';
-import { REGISTRAR, RESIDENT, type Resident } from './resident-machine.ts';
+import { COLLECTOR, PROBE, type Probe } from './probe-machine.ts';
 
-export type ResidentClient = Pick<Actors<{ readonly resident: Resident }>, 'start' | 'get'>;
+export type ProbeClient = Pick<Actors<{ readonly probe: Probe }>, 'start' | 'get'>;
 
-const RESIDENTS: readonly string[] = Array.from({ length: 5 }, (_, index) => `resident-${index}`);
+const PROBES: readonly string[] = Array.from({ length: 5 }, (_, index) => `probe-${index}`);
 const PAUSE_MS_MAX = 1200;
 const BURST_MS_MAX = 3;
 const POLL_MS = 100;
@@ -18,17 +18,17 @@ const BALANCE_MS_MAX = 8000;
 const NO_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY };
 
 /** Sends events to actors that stay in memory while their partitions move. */
-export class ResidentWorkload {
-  readonly #client: ResidentClient;
+export class ProbeWorkload {
+  readonly #client: ProbeClient;
   readonly #world: ReplicatedWorld;
   readonly #leases: LeaseWatch;
   readonly #random: Random;
-  readonly #visits = new Map(RESIDENTS.map((id) => [id, 0]));
-  /** The residents whose last visit has not returned. They get no further one, so their mailboxes never fill. */
+  readonly #visits = new Map(PROBES.map((id) => [id, 0]));
+  /** The probes whose last visit has not returned. They get no further one, so their mailboxes never fill. */
   readonly #pending = new Map<string, Promise<void>>();
   #isStopped = false;
 
-  constructor(client: ResidentClient, world: ReplicatedWorld, random: Random) {
+  constructor(client: ProbeClient, world: ReplicatedWorld, random: Random) {
     this.#client = client;
     this.#world = world;
     this.#leases = world.leases!;
@@ -38,16 +38,16 @@ export class ResidentWorkload {
   /** Starts the actors, and then visits them in the background. */
   async start(run: string): Promise<void> {
     const start = async (id: string): Promise<void> => {
-      const resident = await this.#client.start(RESIDENT, { id, input: { run, id }, ...NO_TIMEOUT });
-      await resident.getSnapshot(NO_TIMEOUT);
+      const probe = await this.#client.start(PROBE, { id, input: { run, id }, ...NO_TIMEOUT });
+      await probe.getSnapshot(NO_TIMEOUT);
     };
-    await Promise.all([...RESIDENTS, REGISTRAR].map(start));
+    await Promise.all([...PROBES, COLLECTOR].map(start));
     void this.#world.violations.watch(this.#run());
   }
 
-  /** Visits all residents. Resolves while these visits are in flight, so that a fault can hit them. */
+  /** Visits all probes. Resolves while these visits are in flight, so that a fault can hit them. */
   async burst(): Promise<void> {
-    for (const id of RESIDENTS) this.#visit(id);
+    for (const id of PROBES) this.#visit(id);
     await pause(this.#world.host.clock, this.#random.next() * BURST_MS_MAX);
   }
 
@@ -56,7 +56,7 @@ export class ResidentWorkload {
     await Promise.all(this.#pending.values());
   }
 
-  /** Waits until the partitions are balanced and every resident runs, or until `limitMs` have passed. */
+  /** Waits until the partitions are balanced and every probe runs, or until `limitMs` have passed. */
   async imbalanceAfter(limitMs: number): Promise<string | undefined> {
     const { clock } = this.#world.host;
     for (const untilMs = clock.now() + limitMs; ; await pause(clock, POLL_MS)) {
@@ -84,7 +84,7 @@ export class ResidentWorkload {
   }
 
   async #findMiscount(): Promise<string | undefined> {
-    const { context } = await this.#client.get(RESIDENT, REGISTRAR).getSnapshot(NO_TIMEOUT);
+    const { context } = await this.#client.get(PROBE, COLLECTOR).getSnapshot(NO_TIMEOUT);
     const arrived = [...context.reported, ...this.#world.history.overflows];
     for (const [id, visits] of this.#visits)
       for (let visit = 1; visit <= visits; visit++) {
@@ -104,13 +104,13 @@ export class ResidentWorkload {
     const { partitions, invocations } = this.#leases;
     const executors = await this.#world.executorStatuses();
     const imbalance = imbalanceOf(executors, { executors: host.running.length * threads, partitions });
-    const misplaced = RESIDENTS.find((id) => invocations.get(id)?.length !== 1);
+    const misplaced = PROBES.find((id) => invocations.get(id)?.length !== 1);
     return imbalance ?? (misplaced && `${misplaced} runs ${invocations.get(misplaced)?.length} times`);
   }
 
   async #run(): Promise<void> {
     while (!this.#isStopped) {
-      this.#visit(RESIDENTS[this.#random.integer(0, RESIDENTS.length - 1)]!);
+      this.#visit(PROBES[this.#random.integer(0, PROBES.length - 1)]!);
       await pause(this.#world.host.clock, this.#random.next() * PAUSE_MS_MAX);
     }
   }
@@ -119,7 +119,7 @@ export class ResidentWorkload {
     if (this.#isStopped || this.#pending.has(id)) return;
     const expected = this.#visits.get(id)! + 1;
     this.#visits.set(id, expected);
-    const asked = this.#client.get(RESIDENT, id).ask({ type: 'visit', id: `${id}.${expected}` }, NO_TIMEOUT);
+    const asked = this.#client.get(PROBE, id).ask({ type: 'visit', id: `${id}.${expected}` }, NO_TIMEOUT);
     const checked = asked.then(({ context: { visits } }) => {
       this.#pending.delete(id);
       if (visits !== expected)
