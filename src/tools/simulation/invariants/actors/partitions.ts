@@ -45,6 +45,8 @@ export interface Delays {
 const DRIFT_MAX = 1.1;
 /** A slow node needs a turn to end a lease, and another to pass that to its executor. */
 const TURNS_TO_STOP = 2;
+/** The virtual clock rounds the end of a pause to a microsecond. */
+const RESOLUTION_MS = 0.001;
 
 export const FENCED = 'Only the current lease stores results';
 export const ASSIGNED = 'A partition runs where the log says';
@@ -82,7 +84,7 @@ export function checkOverlap(
 ): void {
   const { node, shardRun } = lease;
   if (shardRun !== later.lease.shardRun) return;
-  const lateMs = TURNS_TO_STOP * (faults['slow-node'] ?? 0);
+  const lateMs = TURNS_TO_STOP * (faults['slow-node'] ?? 0) + RESOLUTION_MS;
   const hasDrifted = (clockRates[shardRun.node] ?? 1) / (clockRates[node] ?? 1) > DRIFT_MAX;
   const stoppedByMs = Math.max(later.startMs, pausedUntilMs.get(node) ?? 0) + lateMs;
   if (lease.state === 'lost' && (hasDrifted || endMs <= stoppedByMs)) return;
