@@ -9,9 +9,9 @@ import type { Strengths } from './fault-names.ts';
 
 /**
  * The format version that this release writes. In version 1, some role states had different names. In version 2,
- * frames carried different replica digests and snapshots.
+ * frames carried different replica digests and snapshots. In version 3, a replicated program had no states for leases.
  */
-export const TRACE_VERSION = 3;
+export const TRACE_VERSION = 4;
 /** The oldest format version that this release reads. */
 export const TRACE_VERSION_MIN = 1;
 
