@@ -22,10 +22,12 @@ import {
 } from '../../../invariants/actors/partitions.ts';
 import type { SystemOptions } from '../../../system.ts';
 import type { Instrument } from '../../../watch/instrumented-program.ts';
-import type { ActorWorld } from '../actor-world.ts';
+import type { WatchedWorld } from '../../watched-world.ts';
+import type { History } from '../history.ts';
 import { contextIn } from '../stored-shard.ts';
 import { PROBE, type ProbeContext, type ProbeEnvironment, type Stamp } from './probe-machine.ts';
 
+type ObservedWorld = WatchedWorld & { readonly history: History };
 type StoredAssignments = readonly (readonly [node: string, thread: number, epoch: number] | undefined)[];
 
 /** Follows the leases, the assignments in the log and the work of the executors, and checks them as they happen. */
@@ -40,7 +42,7 @@ export class LeaseWatch implements ProbeEnvironment {
   readonly #actions = new Map<string, Execution>();
   readonly #pausedUntilMs = new Map<string, number>();
   readonly #delays: Delays;
-  #world!: ActorWorld;
+  #world!: ObservedWorld;
   /** The epoch of the executor whose user code is running. */
   #epoch = 0;
 
@@ -50,7 +52,7 @@ export class LeaseWatch implements ProbeEnvironment {
   }
 
   /** Completes the construction, because the world needs {@link instrument} and {@link loadWorker} first. */
-  attach(world: ActorWorld): void {
+  attach(world: ObservedWorld): void {
     const { host } = world;
     const pause = host.pause.bind(host);
     this.#world = world;
