@@ -42,10 +42,10 @@ describe('the simulation of partitions', function () {
       expect(counts.checkedResults).to.be.above(0);
     });
 
-  itInLongRuns('violates no invariant in 200 seeds, and reaches every counted situation', async () => {
+  itInLongRuns('violates no invariant in 400 seeds, and reaches every counted situation', async () => {
     const totals: Record<string, number> = {};
     const sizes = new Set<number>();
-    for (let seed = 1; seed <= 200; seed++) {
+    for (let seed = 1; seed <= 400; seed++) {
       const running = experiment({ protocol: actors, seed, settings: { partitioned: true } });
       const { nodes, counts } = await running.catch((cause: unknown) => {
         throw new Error(`seed ${seed}: ${cause}`, { cause });

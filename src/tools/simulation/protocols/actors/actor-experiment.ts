@@ -45,8 +45,14 @@ const CONNECT_MS = 50;
  */
 const PROLOGUE_MS = 400;
 const CALLS_MAX = 200;
-/** A partitioned run lasts longer, so its senders spread fewer calls over more time. */
-const PARTITIONED = { slowdown: 16, callsMax: 32, actorsMax: 3 };
+/** A partitioned run lasts longer, so fewer senders spread fewer calls over more time. */
+const PARTITIONED = {
+  slowdown: 16,
+  callsMax: 24,
+  actorsMax: 3,
+  earlySenders: ['a'],
+  unhandledProbability: 0.2,
+};
 const LINK_DELAY_MS_MAX = 400;
 const LINK_LOSS_MAX = 0.3;
 /**
@@ -195,7 +201,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       () => this.#operator!,
       leases,
     );
-    for (const name of EARLY_SENDERS) this.#clients.set(name, await this.world.connect(name));
+    const early = this.#settings.partitioned ? PARTITIONED.earlySenders : EARLY_SENDERS;
+    for (const name of early) this.#clients.set(name, await this.world.connect(name));
     // A system receives reports only after it has connected to the nodes.
     await pause(clock, CONNECT_MS);
     for (const [name, client] of this.#clients) this.#addSender(name, client);
@@ -254,7 +261,13 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   /** Checks the guarantees that can be observed only in an idle system. */
   async exercise(): Promise<void> {
-    await checkUnhandledEvents(this.#clients.get(OWNER)!, this.world.history, this.#run!.name, this.#random);
+    if (!this.#settings.partitioned || this.#random.next() < PARTITIONED.unhandledProbability)
+      await checkUnhandledEvents(
+        this.#clients.get(OWNER)!,
+        this.world.history,
+        this.#run!.name,
+        this.#random,
+      );
     await this.#owner.start(SLEEPER);
     const sleep = await this.#sleep();
     // Under load, the next call would reload an actor whose executor has crashed, which would hide a lost

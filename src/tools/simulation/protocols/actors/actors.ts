@@ -4,8 +4,10 @@ import { FILE_LOSSES } from '../experiment-defaults.ts';
 import { ActorExperiment } from './actor-experiment.ts';
 import { ACTOR_EXPERIMENT_RULE, settingsOf } from './settings.ts';
 
-/** The sizes of a partitioned system. Large ones are less likely, because they take longer to simulate. */
-const HOSTS: readonly number[] = [1, 2, 2, 2, ...Array<number>(16).fill(3), 4, 4, 4, 5, 5, 6, 7, 8, 9, 9];
+/** The sizes of a partitioned system. Large ones have a low weight, because they take longer to simulate. */
+const HOSTS: readonly number[] = [1, 10, 38, 6, 4, 1, 1, 1, 2].flatMap((weight, index) =>
+  Array<number>(weight).fill(index + 1),
+);
 
 /** Simulates actor systems. The seed determines whether a system is durable or replicated. */
 export const actors: SimulatedProtocol = {

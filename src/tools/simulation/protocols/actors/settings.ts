@@ -92,7 +92,7 @@ function drawSettings(random: Random): ActorExperimentSettings {
 
 /** A partitioned run has more nodes and lasts longer, so it has at most one of the optional workloads. */
 function partitionedFrom(drawn: ActorExperimentSettings, random: Random): ActorExperimentSettings {
-  const workload = random.integer(0, 19);
+  const workload = random.integer(0, 39);
   return {
     ...drawn,
     mode: random.next() < 0.6 ? 'raft' : 'paxos',
