@@ -278,7 +278,9 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     }
     await pause(this.host.clock, SLEEP_MS - LATE_MS_MAX);
     const existing =
-      [...this.world.history.finals.values()].filter((final) => final !== undefined).length + 1;
+      [...this.world.history.finals.values()].filter((final) => final !== undefined).length +
+      1 +
+      (this.#probes?.size ?? 0);
     this.#evicted = Math.max(0, existing - ((await this.world.countInMemory()) ?? existing));
     await this.#expectWakeUp(sleep, LATE_MS_MAX);
   }

@@ -19,6 +19,8 @@ const NO_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY };
 
 /** Sends events to actors that stay in memory while their partitions move. */
 export class ProbeWorkload {
+  /** The number of actors. */
+  readonly size: number = PROBES.length + 1;
   readonly #client: ProbeClient;
   readonly #world: ReplicatedWorld;
   readonly #leases: LeaseWatch;
