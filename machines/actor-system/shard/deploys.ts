@@ -121,7 +121,7 @@ export class Deploys {
       loaded?.(actor.key, actor);
     };
     for (const id of ids) {
-      while (loading.size > 0 && runner.loadingBytes >= LOADING_BYTES_MAX) {
+      while (loading.size > 0 && runner.loads.bytes >= LOADING_BYTES_MAX) {
         yield;
         loading.forEach(settle);
       }

@@ -63,7 +63,7 @@ export class Intake {
       return this.#enqueue(
         actor ?? directory.create(key),
         operation,
-        this.#runner.loadingBytes > LOADING_BYTES_MAX ? caller : this.#callerIfInMemory(caller),
+        this.#runner.loads.bytes > LOADING_BYTES_MAX ? caller : this.#callerIfInMemory(caller),
         incarnation,
       );
     }

@@ -13,6 +13,7 @@ import { isInvocationPath, isResponse, noResponseTo } from '../responses.ts';
 import { NO_STATE } from '../summary.ts';
 import { type LifecycleAction, type LifecycleEvent, stepLifecycle } from './actor-lifecycle.ts';
 import { LoadHazards } from './load-hazards.ts';
+import { Loads } from './loads.ts';
 import type { Entry } from './mailbox-entries.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { Parking } from './parking.ts';
@@ -21,8 +22,6 @@ import { beginRetry, endRetry, holdResponse, retryPartsOf } from './repairs.ts';
 import { rejectRequest, unwatchOf } from './requests.ts';
 import type { ShardParts } from './shard-parts.ts';
 
-/** The estimated overhead of loading an actor, in addition to the size of its snapshot. */
-const LOAD_BYTES = 16 * 1024;
 const RESUME_INTERVAL_MS = 100;
 
 /**
@@ -30,27 +29,21 @@ const RESUME_INTERVAL_MS = 100;
  * executors. All other operations are handled here when they reach the head of the mailbox.
  */
 export class Runner {
+  readonly loads: Loads;
   readonly hazards: LoadHazards = new LoadHazards();
   /** The actors whose first mailbox entry is waiting for an executor. */
   readonly busy: Set<ManagedActor> = new Set();
   readonly #parts: ShardParts;
   readonly #parking: Parking;
   readonly #byActivation = new Map<number, ManagedActor>();
-  /** The estimated size in bytes of each load in progress. */
-  readonly #loading = new Map<ManagedActor, number>();
-  #loadingBytes = 0;
   /** Actors whose next `ask` or read is waiting for its caller to receive earlier replies. */
   readonly #paused = new Set<ManagedActor>();
   #isResumeScheduled = false;
 
   constructor(parts: ShardParts) {
     this.#parts = parts;
+    this.loads = new Loads(parts.executors);
     this.#parking = new Parking(parts);
-  }
-
-  /** The approximate total size of the actors that executors are loading. */
-  get loadingBytes(): number {
-    return this.#loadingBytes;
   }
 
   actorOf(activation: number): ManagedActor | undefined {
@@ -59,8 +52,7 @@ export class Runner {
 
   change(actor: ManagedActor, event: LifecycleEvent): void {
     const { state, actions } = stepLifecycle(actor.state, event);
-    this.#loadingBytes -= this.#loading.get(actor) ?? 0;
-    this.#loading.delete(actor);
+    this.loads.delete(actor);
     actor.state = state;
     this.#parts.permits.noteState(actor);
     for (const action of actions) this.#execute(action, actor);
@@ -335,9 +327,7 @@ export class Runner {
     actor.activation = activation;
     actor.loadMs = this.#parts.timeMs();
     actor.dispatched = 0;
-    const bytes = LOAD_BYTES + (snapshot?.byteLength ?? 0);
-    this.#loading.set(actor, bytes);
-    this.#loadingBytes += bytes;
+    this.loads.add(actor);
     const isObserved = streams.isObserved(name);
     const refusal = this.hazards.refusalFor(actor);
     const load = {

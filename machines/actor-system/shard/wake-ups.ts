@@ -1,16 +1,14 @@
 import type { Cancel } from '../../../actors/core/world.ts';
 import type { ActorKey } from '../operations.ts';
 import { Queue } from '../queue.ts';
+import type { Partition } from './executors.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import type { ActorRecords, DuePosition } from './records.ts';
 import type { Runner } from './runner.ts';
 import type { ShardParts } from './shard-parts.ts';
 
-/**
- * No more actors are woken while this many bytes are being loaded, so that calls to other actors are still
- * served.
- */
-const LOADING_BYTES_MAX = 4 * 1024 * 1024;
+/** The search for due actors pauses while this many wait for room in their partitions. */
+const POSTPONED_MAX = 100_000;
 /** Limits the work per turn for actors that need no load, such as those waiting for a restart. */
 const ACTORS_PER_TURN_MAX = 1000;
 
@@ -25,6 +23,9 @@ export class WakeUps {
   readonly #records: ActorRecords;
   /** Actors whose executor has crashed, or whose timer became due while they were waiting for a permit. */
   readonly #interrupted = new Queue<Pick<ManagedActor, 'key'>>();
+  /** Due actors whose partition is loading as much as it may, in the order in which they became due. */
+  readonly #postponed = new Map<Partition, Queue<ActorKey>>();
+  #postponedCount = 0;
   /** No evicted actor is due before this position. */
   #from: DuePosition = [0];
   #isDue: boolean;
@@ -53,12 +54,14 @@ export class WakeUps {
    */
   wake(): void {
     const { directory, clock } = this.#parts;
-    if (!this.#isDue && this.#interrupted.length === 0 && directory.nextRecovered === undefined) return;
+    const { loads } = this.#runner;
+    const hasQueued = this.#interrupted.length > 0 || this.#postponedCount > 0;
+    if (loads.isFull || !(this.#isDue || hasQueued || directory.nextRecovered !== undefined)) return;
     let count = 0;
     for (const key of this.#waiting()) {
-      const actor = directory.find(key);
+      const actor = key && directory.find(key);
       if (actor !== undefined) this.#runner.advance(actor);
-      if (this.#runner.loadingBytes >= LOADING_BYTES_MAX) return;
+      if (loads.isFull) return;
       if (++count < ACTORS_PER_TURN_MAX) continue;
       // The empty callback only serves to trigger another turn.
       clock.after(0, () => {});
@@ -66,10 +69,34 @@ export class WakeUps {
     }
   }
 
-  *#waiting(): IterableIterator<ActorKey> {
-    const { directory, timeMs } = this.#parts;
-    if (this.#runner.loadingBytes >= LOADING_BYTES_MAX) return;
+  /** Yields the actors to wake now, and undefined for each that it postpones. */
+  *#waiting(): IterableIterator<ActorKey | undefined> {
+    const { directory, executors } = this.#parts;
+    const { loads } = this.#runner;
     for (let key = directory.nextRecovered; key !== undefined; key = directory.nextRecovered) yield key;
+    for (const [partition, keys] of this.#postponed)
+      while (keys.length > 0 && loads.hasRoomIn(partition)) {
+        this.#postponedCount -= 1;
+        if (keys.length === 1) this.#postponed.delete(partition);
+        yield keys.shift()!;
+      }
+    if (this.#postponedCount >= POSTPONED_MAX) return;
+    for (const key of this.#due()) {
+      const partition = executors.partitionOf(key);
+      if (loads.hasRoomIn(partition)) {
+        yield key;
+        continue;
+      }
+      const keys = this.#postponed.get(partition) ?? new Queue();
+      this.#postponed.set(partition, keys);
+      keys.push(key);
+      this.#postponedCount += 1;
+      yield undefined;
+    }
+  }
+
+  *#due(): IterableIterator<ActorKey> {
+    const { directory, timeMs } = this.#parts;
     while (this.#interrupted.length > 0) yield this.#interrupted.shift()!.key;
     if (!this.#isDue) return;
     const nowMs = timeMs();

@@ -88,8 +88,8 @@ export function drawRows(rows: readonly AnyRow[]): string {
     style,
   });
   const manyActors = new Table({
-    head: ['durable actors', 'started per second', 'MB', 'reopen s', '1% active: events per second', 'MB'],
-    colAligns: ['right', 'right', 'right', 'right', 'right', 'right'],
+    head: ['durable actors', 'started per second', 'MB', 'reopen s', '1% active: per second', 'MB', 'mapped'],
+    colAligns: ['right', 'right', 'right', 'right', 'right', 'right', 'right'],
     style,
   });
   const queries = new Table({
@@ -118,7 +118,7 @@ export function drawRows(rows: readonly AnyRow[]): string {
     } else if (row.operation === 'many') {
       const { actors: count, startedPerSecond, startingMb, openedS, perSecond, activeMb } = row;
       const [all, started, sent] = [count, startedPerSecond, perSecond].map((n) => n.toLocaleString('en-US'));
-      manyActors.push([all, started, startingMb, openedS.toFixed(1), sent, activeMb]);
+      manyActors.push([all, started, startingMb, openedS.toFixed(1), sent, activeMb, row.mappedMb]);
       const { list, matches, status, enteredBefore, idPrefix, count: counting } = row.queryMs;
       queries.push([list, matches, status, enteredBefore, idPrefix, counting].map((ms) => ms.toFixed(1)));
     } else if ('cpuUs' in row) {

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ActorSystem } from '../../actor-system/actor-system.ts';
 import { createActorSystem } from '../../actor-system/create-actor-system.ts';
@@ -31,6 +32,8 @@ export interface ManyActorsRow {
   /** Peak memory of the process while starting all actors, and (`activeMb`) while 1% are active. */
   readonly startingMb: number;
   readonly activeMb: number;
+  /** The part of `activeMb` that consists of mapped files, which the system can reclaim. Known only on Linux. */
+  readonly mappedMb: number | undefined;
   readonly queryMs: QueryTimes;
 }
 
@@ -74,6 +77,7 @@ export async function* benchManyActors(options: ManyActorsOptions): AsyncGenerat
     perSecond: Math.round(active.result),
     startingMb: starting.megabytes,
     activeMb: active.megabytes,
+    mappedMb: mappedMegabytes(),
     queryMs: await measureQueries(system, earlyMs, idOf(Math.floor(count / 200))),
   };
 }
@@ -125,6 +129,12 @@ async function measureRate(
   };
   await Promise.all(Array.from({ length: Math.min(IN_FLIGHT, count) }, worker));
   return count / ((performance.now() - startedMs) / 1000);
+}
+
+function mappedMegabytes(): number | undefined {
+  if (process.platform !== 'linux') return undefined;
+  const [, kilobytes] = /^RssFile:\s*(\d+) kB$/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
+  return kilobytes === undefined ? undefined : Math.round(Number(kilobytes) / 1024);
 }
 
 /** Runs `work` and samples the peak memory of the process. */

@@ -16,6 +16,7 @@ export interface HostsOptions {
   readonly protocol?: ProtocolName;
   readonly partitions?: number | undefined;
   readonly threads?: number;
+  readonly idleMs?: number;
 }
 
 /** A replicated system on virtual time that records on which node the code of its counters runs. */
@@ -31,6 +32,8 @@ export class Hosts implements AsyncDisposable {
   readonly running = new Map<string, Set<string>>();
   /** The counters whose callback has started while it was running on another node. */
   readonly overlaps: string[] = [];
+  /** The node on which the timer of each sleeper has fired. */
+  readonly woken: string[] = [];
   readonly warnings: Error[] = [];
   starts = 0;
 
@@ -44,7 +47,7 @@ export class Hosts implements AsyncDisposable {
       program: PROTOCOLS[protocol].program({ nodes, applications, settings }),
       loadWorker: async (reference, context, node) => {
         this.#forget(node);
-        const code = userCodeOf({ counter: this.#counterOn(node) });
+        const code = userCodeOf({ counter: this.#counterOn(node), sleeper: this.#sleeperOn(node) });
         return new Executor(context, code, reference.options as ExecutorSettings);
       },
       onLife: ({ event, node }) => event === 'crash' && this.#forget(node),
@@ -55,7 +58,13 @@ export class Hosts implements AsyncDisposable {
   static async open(options: HostsOptions = {}): Promise<Hosts> {
     const hosts = new Hosts(options);
     await hosts.run(hosts.cluster.start());
-    hosts.system = await hosts.run(openSystem(hosts.cluster, { counter: hosts.#counterOn('client') }, {}));
+    hosts.system = await hosts.run(
+      openSystem(
+        hosts.cluster,
+        { counter: hosts.#counterOn('client'), sleeper: hosts.#sleeperOn('client') },
+        {},
+      ),
+    );
     await hosts.advance(100);
     return hosts;
   }
@@ -107,6 +116,13 @@ export class Hosts implements AsyncDisposable {
 
   #forget(node: string): void {
     for (const nodes of this.running.values()) nodes.delete(node);
+  }
+
+  #sleeperOn(node: string): AnyStateMachine {
+    return setup({ delays: { sleep: ({ context }) => context.sleepMs } }).createMachine({
+      context: ({ input }) => ({ sleepMs: input, data: new Uint8Array(400_000) }),
+      after: { sleep: { actions: () => this.woken.push(node) } },
+    });
   }
 
   #counterOn(node: string): AnyStateMachine {

@@ -99,6 +99,21 @@ describe('a replicated actor system with partitions', () => {
       expect(hosts.overlaps).to.deep.equal([]);
     });
 
+  it('wakes the evicted actors of other nodes on time while many wait for a killed node', async () => {
+    await using hosts = await Hosts.open({ idleMs: 100 });
+    const ids = Array.from({ length: 60 }, (_, index) => `s${index}`);
+    await hosts.run(
+      Promise.all(ids.map((id, index) => hosts.system.start('sleeper', { id, input: 1000 + 3 * index }))),
+    );
+    await hosts.advance(800);
+    expect((await hosts.run(hosts.system.status())).inMemory).to.equal(0);
+    await hosts.run(hosts.cluster.crash(2));
+    await hosts.advance(500);
+    expect(hosts.woken.length).to.be.within(36, 44);
+    await hosts.advance(2500);
+    expect(hosts.woken).to.have.length(ids.length);
+  });
+
   it('discards what a stalled node reports after its partitions have moved', async () => {
     await using hosts = await Hosts.open();
     const ids = await hosts.start(12);

@@ -142,7 +142,7 @@ describe('synod bench', () => {
     expect(memory?.historyRatio).to.be.above(0);
     expect(many?.queryMs).to.have.keys('list', 'matches', 'status', 'enteredBefore', 'idPrefix', 'count');
     expect(many).to.include({ operation: 'many', actors: 300, timers: 30 });
-    for (const measured of ['startedPerSecond', 'openedS', 'perSecond', 'startingMb', 'activeMb'])
+    for (const measured of ['startedPerSecond', 'openedS', 'perSecond', 'startingMb', 'activeMb', 'mappedMb'])
       expect(many?.[measured]).to.be.above(0);
     expect(workplace.leftBehind).to.deep.equal([]);
   });
