@@ -21,9 +21,10 @@ function evaluate(...lines: string[]): Record<string, unknown> {
 describe('the conversion to CommonJS for Jest', () => {
   it('converts every module of the package, and keeps its line numbers', () => {
     const dist = fileURLToPath(new URL('dist', ROOT));
+    const scripts = [join('cli', 'main.js'), join('tools', 'build', 'merge-modules.js')];
     for (const folder of ['actors', 'machines', 'src'])
       for (const name of readdirSync(join(dist, folder), { recursive: true, encoding: 'utf8' })) {
-        if (!name.endsWith('.js') || name === join('cli', 'main.js')) continue;
+        if (!name.endsWith('.js') || scripts.includes(name)) continue;
         const source = readFileSync(join(dist, folder, name), 'utf8');
         expect(() => compile(source, name), name).not.to.throw();
         expect(toCommonJs(source).split('\n'), name).to.have.length(source.split('\n').length + 1);
