@@ -109,7 +109,7 @@ export interface WorkerPoolListener {
   joined(worker: LeasedWorker): void;
   /** The worker's node is about to close. It waits until the program releases the worker. */
   leaving(worker: LeasedWorker): void;
-  /** The lease has ended, and no more frames arrive. Unless its node is stalled, the worker was told to stop. */
+  /** The lease has ended, and no more frames arrive. Unless its node is stalled, the worker has stopped its work. */
   left(worker: LeasedWorker): void;
 }
 

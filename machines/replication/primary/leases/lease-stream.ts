@@ -17,8 +17,8 @@ export type WholeItem = Exclude<StreamItem, { readonly 0: 'part' }>;
 /**
  * One end of the reliable, ordered connection between a leased worker and the leader.
  *
- * All messages are sent early. They imply nothing about the log of the sending node, and a program tells its
- * workers only about writes that a majority has already stored.
+ * All messages are sent early. They imply nothing about the log of the sending node, and a program notifies its
+ * workers only of writes that a majority has already stored.
  */
 export class LeaseStream {
   readonly peer: Address;
@@ -137,7 +137,7 @@ export class LeaseStream {
   }
 }
 
-/** Returns the message that tells the other side that a lease is over. */
+/** Returns the message that notifies the other side that a lease is over. */
 export function endOfLease(peer: Address, epoch: number): Effect {
   return sendEarly<LeaseEnded>(peer, { type: 'leaseEnded', epoch });
 }

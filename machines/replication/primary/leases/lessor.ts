@@ -69,6 +69,7 @@ export const lessor: Statechart<LessorContext, LessorEvent, LessorInput> = setup
       event.type === 'leadership' &&
       event.leader !== undefined &&
       event.leader !== nodeOf(context.lease!.stream.peer),
+    hasExpired: ({ context }: OnlyContext) => context.options.services.clock.now() > context.lease!.expiresMs,
     expiresBeforeRenewal: ({ context }: OnlyContext) =>
       context.options.services.clock.now() + RENEW_MS > context.lease!.expiresMs,
   },
@@ -150,7 +151,7 @@ export const lessor: Statechart<LessorContext, LessorEvent, LessorInput> = setup
       context.lease = undefined;
       worker.listen(undefined);
       worker.post(stopFrame(epoch));
-      // A deposed leader is not told, because it would spend its last moments on reassigning the work.
+      // Do not notify a deposed leader, which would reassign the work just before it steps down.
       return event.type === 'leadership' || event.type === 'leaseEnded' ? [] : [endOfLease(peer, epoch)];
     },
 
@@ -210,7 +211,11 @@ export const lessor: Statechart<LessorContext, LessorEvent, LessorInput> = setup
         },
       },
       on: {
-        leaseData: { guard: 'isOfThisLease', actions: 'relayToWorker' },
+        leaseData: [
+          // After a stall, the queued frames may describe work that another worker has taken over.
+          { guard: 'hasExpired', target: 'vacant' },
+          { guard: 'isOfThisLease', actions: 'relayToWorker' },
+        ],
         leaseHeartbeat: { guard: 'isOfThisLease', actions: 'relayToWorker' },
         leaseEnded: { guard: 'isOfThisLease', target: 'vacant' },
         leadership: [

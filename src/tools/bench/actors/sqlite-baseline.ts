@@ -19,7 +19,7 @@ interface Database {
 /**
  * Opens the baseline: plain XState actors in this thread, with their snapshots in SQLite. better-sqlite3 is a
  * native module and not a dependency, so it is resolved from this package, and then from `workingDir`.
- * @returns The baseline, or a line that tells the user how to get it.
+ * @returns The baseline, or a hint on how to install it.
  */
 export function openSqliteBaseline(file: string, workingDir: string): Runtime | string {
   for (const parent of [import.meta.url, join(workingDir, 'package.json')]) {

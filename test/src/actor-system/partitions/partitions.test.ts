@@ -114,14 +114,15 @@ describe('a replicated actor system with partitions', () => {
     expect(hosts.woken).to.have.length(ids.length);
   });
 
-  it('discards what a stalled node reports after its partitions have moved', async () => {
+  it('runs no queued event on a stalled node after its partitions have moved', async () => {
     await using hosts = await Hosts.open();
     const ids = await hosts.start(12);
     const sender = ids.find((id) => hosts.nodeOf(id) === '2')!;
     const to = ids.find((id) => hosts.nodeOf(id) === '1')!;
     hosts.host.pause('2', 4000);
-    await hosts.run(hosts.system.get('counter', sender).ask({ type: 'pass', to }));
+    await hosts.run(Promise.all([hosts.add(sender), hosts.system.get('counter', sender).ask({ type: 'pass', to })]));
     await hosts.advance(3000);
+    expect(hosts.actions.get(sender)).to.have.length(1);
     expect(await hosts.run(hosts.add(to))).to.equal(2);
     expect([...hosts.running.values()].map(({ size }) => size)).to.deep.equal(ids.map(() => 1));
   });
