@@ -56,13 +56,6 @@ export class ChangeDigest {
     this.#note(TRUE, 0);
   }
 
-  /** Like {@link noteWrite}, for a key and an encoded value given as bytes. An empty value is a deletion. */
-  noteDirectWrite(key: Span, value: Span): void {
-    this.#note(TEXT, checksumOf(key, key.start, key.end));
-    if (value.length === 0) this.#note(DELETED, 0);
-    else this.#note(PACKED, checksumOf(value, value.start, value.end));
-  }
-
   /** Records the result of an operation, which must be plain data. */
   noteResult(result: unknown): void {
     if (typeof result === 'boolean') this.#note(result ? TRUE : FALSE, 0);

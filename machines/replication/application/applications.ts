@@ -11,7 +11,6 @@ import type { StateHeader } from '../state-records.ts';
 import type { Application, ReadableState } from './application.ts';
 import { ApplicationStore } from './application-store.ts';
 import { DirectAccess } from './direct-access.ts';
-import { DirectWrites } from './direct-writes.ts';
 
 /** A valid application name: 1 to 64 letters, digits, dots, hyphens and underscores. */
 export const APPLICATION_NAME = /^[\w.-]{1,64}$/;
@@ -22,7 +21,6 @@ interface LoadedApplication {
   readonly store: ApplicationStore;
   readonly digest: ChangeDigest;
   readonly direct: DirectAccess | undefined;
-  readonly writer: DirectAccess | DirectWrites | undefined;
   /** The number of operations that the application has applied. */
   version: number;
 }
@@ -80,8 +78,7 @@ export class Applications {
       const version = known.get(name) ?? 0;
       const digest = this.digests.of(name);
       const direct = DirectAccess.of(application, store.records, digest);
-      const writer = direct ?? DirectWrites.of(application, store, digest);
-      this.#running.set(name, { application, store, digest, direct, writer, version });
+      this.#running.set(name, { application, store, digest, direct, version });
     }
     this.#otherVersions = versions.filter(([name]) => !this.#running.has(name));
     this.#taking = [];
@@ -130,13 +127,13 @@ export class Applications {
   }
 
   /**
-   * Calls {@link DirectAccess.putFrom} or {@link DirectWrites.putFrom} if the application supports one of them. Each
-   * operation that they apply has the result `true`.
+   * Calls {@link DirectAccess.putFrom} if the application supports direct puts. Each such put has the result
+   * `true`.
    */
   putFrom(chunk: ScannedChunk, first: number): number {
     const running = this.#running.get(chunk.application);
-    if (running?.writer === undefined) return first;
-    const end = running.writer.putFrom(chunk, first);
+    if (running?.direct === undefined) return first;
+    const end = running.direct.putFrom(chunk, first);
     running.version += end - first;
     return end;
   }

@@ -60,13 +60,6 @@ export function applyToJournal(operation: JournalOperation, state: ApplicationSt
   return true;
 }
 
-/** Returns whether an operation that starts with these items is a whole transaction of the current run. */
-export function isWholeTransaction(head: readonly unknown[], state: ReadableState): boolean {
-  const record = state.get(RUN);
-  if (head.length !== 3 || head[0] !== 'write' || head[2] !== true || !Array.isArray(record)) return false;
-  return record[0] === head[1] && record[1] === 0;
-}
-
 /** Returns the number of the latest run. */
 export function runIn(state: ReadableState): number {
   return ((state.get(RUN) ?? [0]) as readonly number[])[0]!;

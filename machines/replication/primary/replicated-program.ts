@@ -1,12 +1,10 @@
 import type { Program, ProgramContext } from '../../../actors/core/program.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import type { Application } from '../application/application.ts';
-import { declareWriteLists } from '../application/direct-writes.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 import type { HostedNode } from './hosted-node.ts';
 import {
   applyToJournal,
-  isWholeTransaction,
   type JournalOperation,
   ReplicatedRecords,
 } from './journal-operations.ts';
@@ -34,7 +32,6 @@ export function replicatedProgram<Query, Answer>({
   query,
   ...application
 }: ReplicatedProgram<Query, Answer>): Application<JournalOperation, number | boolean, Query, Answer> {
-  declareWriteLists({ apply: applyToJournal }, isWholeTransaction);
   return {
     ...application,
     apply: applyToJournal,

@@ -1,5 +1,5 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
-import { OTHER, PackedReader } from '../../../actors/encoding/packed-reader.ts';
+import { PackedReader } from '../../../actors/encoding/packed-reader.ts';
 import { BadChunkError } from '../errors.ts';
 
 /** An operation together with the name of its application. */
@@ -106,8 +106,7 @@ export interface ScannedChunk extends ChunkNumbers {
 
 /**
  * Validates a chunk without decoding its operations. Returns undefined unless it is valid, has a single
- * application, and its operations are flat arrays, or flat except for a list of flat arrays at the end. Use
- * {@link decodeChunk} for all other chunks.
+ * application, and its operations are flat arrays. Use {@link decodeChunk} for all other chunks.
  */
 export function scanChunk(bytes: Uint8Array): ScannedChunk | undefined {
   const reader = new PackedReader(bytes);
@@ -118,7 +117,7 @@ export function scanChunk(bytes: Uint8Array): ScannedChunk | undefined {
     const starts = new Array<number>(numbers[3]);
     for (let index = 0; index < starts.length; index++) {
       starts[index] = reader.position;
-      if (!reader.skipTuple() && !skipWithList(reader, starts[index]!)) return undefined;
+      if (!reader.skipTuple()) return undefined;
     }
     const application = reader.value();
     if (typeof application !== 'string' || !reader.isAtEnd) return undefined;
@@ -126,27 +125,6 @@ export function scanChunk(bytes: Uint8Array): ScannedChunk | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Skips an array of primitive values whose last item is a list of flat arrays. Returns false for other values. */
-function skipWithList(reader: PackedReader, start: number): boolean {
-  reader.position = start;
-  let items = reader.arrayLength();
-  for (; items > 1; items--) {
-    if (!isPrimitiveAt(reader)) return false;
-    reader.value();
-  }
-  let rows = items === 1 ? reader.arrayLength() : OTHER;
-  while (rows > 0 && reader.skipTuple()) rows--;
-  return rows === 0;
-}
-
-/** Returns whether the next value is a short string, a boolean or an unsigned integer, which are cheap to decode twice. */
-function isPrimitiveAt({ all, position }: PackedReader): boolean {
-  const tag = all.view.getUint8(position);
-  return (
-    tag < 0x80 || (tag >= 0xa0 && tag < 0xc0) || tag === 0xc2 || tag === 0xc3 || (tag >= 0xcc && tag <= 0xce)
-  );
 }
 
 function decodeOperations(parts: readonly unknown[]): OperationsChunk {

@@ -55,7 +55,7 @@ const WORKLOADS_IN_FLIGHT = [1, 256];
 const PARTITIONS_IN_FLIGHT = [256];
 const SENDS_IN_FLIGHT = [1, 1024];
 const SECONDS = 5;
-/** With this duration, the default run for actors takes about a minute. */
+/** With this duration, the compared workloads of actors take about a minute. */
 const WORKLOAD_SECONDS = 1;
 const VALUE_BYTES_MAX = 256 * 1024;
 
@@ -103,7 +103,6 @@ const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   'restart',
   'simulation',
   'partitions',
-  ...RATED_ACTORS,
   'many',
 ];
 const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {

@@ -78,21 +78,21 @@ describe('synod bench', () => {
     for (const measured of ['medianMs', 'bestMs', 'cpuMs']) expect(row[measured]).to.be.above(0);
   });
 
-  itInLongRuns('compares durable and replicated actors on three workloads by default', async () => {
+  itInLongRuns('compares durable and replicated actors on three workloads by default, and then measures sends', async () => {
     const { status, stdout } = await workplace.run([
       'bench',
       '--json',
       '--protocol',
       'actors',
-      '--rounds',
-      '1',
+      ...['--rounds', '1', '--seconds', '1'],
     ]);
     expect(status).to.equal(0);
-    const rows = stdout
+    const all = stdout
       .trim()
       .split('\n')
-      .map((line): Record<string, unknown> => JSON.parse(line))
-      .filter(({ system }) => system !== 'sqlite');
+      .map((line): Record<string, unknown> => JSON.parse(line));
+    const rows = all.filter(({ system }) => system !== undefined && system !== 'sqlite');
+    expect(all.map(({ operation }) => operation)).to.include.members(['durable', 'memory', 'createActor']);
     expect(rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`)).to.deep.equal(
       [
         ...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated'],
