@@ -16,7 +16,7 @@ const gates = new Set<Int32Array>();
  * Creates a gate that delays process exit (by `process.exit` or an uncaught exception) until no thread is
  * inside it, and then closes. A thread that is terminated during an LMDB transaction keeps its lock, and the
  * process then waits for that thread forever. The LMDB binding also aborts the process if a thread is
- * terminated while loading it, in `open` or `getStats`, or while it creates a transaction or a cursor.
+ * terminated while loading it, in `open` or `getStats`, or while it creates or closes a transaction or a cursor.
  *
  * Each gate serves one thread, and calls to {@link withinGate} must not be nested.
  */

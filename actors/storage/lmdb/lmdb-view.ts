@@ -104,7 +104,7 @@ export class LmdbView implements JournalView, Disposable {
   [Symbol.dispose](): void {
     if (this.#disposed) return;
     this.#disposed = true;
-    this.#transaction?.done();
+    if (this.#transaction !== undefined) withinGate(this.#exitGate, () => this.#transaction!.done());
     this.#tables[Symbol.dispose]();
   }
 
@@ -127,9 +127,7 @@ export class LmdbView implements JournalView, Disposable {
 
   *#inLmdb(start: Buffer, end: Buffer): Entries {
     const range = this.#db.getRange({ start: start.subarray(0, KEY_BYTES_MAX), end, ...this.#options() });
-    // Creating the iterator opens its cursor.
-    const iterator = withinGate(this.#exitGate, () => range[Symbol.iterator]());
-    for (const { key, value } of { [Symbol.iterator]: () => iterator }) {
+    for (const { key, value } of iteratedWithin(this.#exitGate, range)) {
       // LMDB limits the length of a start key. If the key was truncated, the first result may precede
       // `start`.
       if (start.byteLength <= KEY_BYTES_MAX || start.compare(key) <= 0)
@@ -176,6 +174,16 @@ export class LmdbView implements JournalView, Disposable {
     if (isDamage(error)) this.#damaged(error);
     return error;
   }
+}
+
+/** Gates every call to the iterator, because any of them may open or close its cursor. */
+function iteratedWithin<Item>(gate: Int32Array | undefined, items: Iterable<Item>): Iterable<Item> {
+  const iterator = withinGate(gate, () => items[Symbol.iterator]());
+  const gated: Iterator<Item> = {
+    next: () => withinGate(gate, () => iterator.next()),
+    return: () => withinGate(gate, () => iterator.return?.()) ?? { done: true, value: undefined },
+  };
+  return { [Symbol.iterator]: () => gated };
 }
 
 /**

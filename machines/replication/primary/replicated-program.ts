@@ -3,11 +3,7 @@ import type { JournalView } from '../../../actors/storage/journal.ts';
 import type { Application } from '../application/application.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 import type { HostedNode } from './hosted-node.ts';
-import {
-  applyToJournal,
-  type JournalOperation,
-  ReplicatedRecords,
-} from './journal-operations.ts';
+import { applyToJournal, type JournalOperation, ReplicatedRecords } from './journal-operations.ts';
 import { type LessorInput, lessor } from './leases/lessor.ts';
 import { primary } from './primary.ts';
 import type { ProgramRunOptions } from './program-run.ts';

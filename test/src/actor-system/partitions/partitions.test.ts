@@ -120,7 +120,9 @@ describe('a replicated actor system with partitions', () => {
     const sender = ids.find((id) => hosts.nodeOf(id) === '2')!;
     const to = ids.find((id) => hosts.nodeOf(id) === '1')!;
     hosts.host.pause('2', 4000);
-    await hosts.run(Promise.all([hosts.add(sender), hosts.system.get('counter', sender).ask({ type: 'pass', to })]));
+    await hosts.run(
+      Promise.all([hosts.add(sender), hosts.system.get('counter', sender).ask({ type: 'pass', to })]),
+    );
     await hosts.advance(3000);
     expect(hosts.actions.get(sender)).to.have.length(1);
     expect(await hosts.run(hosts.add(to))).to.equal(2);

@@ -78,33 +78,37 @@ describe('synod bench', () => {
     for (const measured of ['medianMs', 'bestMs', 'cpuMs']) expect(row[measured]).to.be.above(0);
   });
 
-  itInLongRuns('compares durable and replicated actors on three workloads by default, and then measures sends', async () => {
-    const { status, stdout } = await workplace.run([
-      'bench',
-      '--json',
-      '--protocol',
-      'actors',
-      ...['--rounds', '1', '--seconds', '1'],
-    ]);
-    expect(status).to.equal(0);
-    const all = stdout
-      .trim()
-      .split('\n')
-      .map((line): Record<string, unknown> => JSON.parse(line));
-    const rows = all.filter(({ system }) => system !== undefined && system !== 'sqlite');
-    expect(all.map(({ operation }) => operation)).to.include.members(['durable', 'memory', 'createActor']);
-    expect(rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`)).to.deep.equal(
-      [
+  itInLongRuns(
+    'compares durable and replicated actors on three workloads by default, and then measures sends',
+    async () => {
+      const { status, stdout } = await workplace.run([
+        'bench',
+        '--json',
+        '--protocol',
+        'actors',
+        ...['--rounds', '1', '--seconds', '1'],
+      ]);
+      expect(status).to.equal(0);
+      const all = stdout
+        .trim()
+        .split('\n')
+        .map((line): Record<string, unknown> => JSON.parse(line));
+      const rows = all.filter(({ system }) => system !== undefined && system !== 'sqlite');
+      expect(all.map(({ operation }) => operation)).to.include.members(['durable', 'memory', 'createActor']);
+      expect(
+        rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`),
+      ).to.deep.equal([
         ...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated'],
         ...['workflow 1 durable', 'workflow 1 replicated', 'workflow 256 durable', 'workflow 256 replicated'],
         ...['ask-100kb 256 durable', 'ask-100kb 256 replicated'],
-      ],
-    );
-    for (const row of rows)
-      for (const measured of ['perSecond', 'p50Ms', 'p99Ms', 'flushes']) expect(row[measured]).to.be.above(0);
-    for (const ratio of ['durableRatio', 'writeLatencyRatio']) expect(rows[1]?.[ratio]).to.be.above(0);
-    expect(workplace.leftBehind).to.deep.equal([]);
-  });
+      ]);
+      for (const row of rows)
+        for (const measured of ['perSecond', 'p50Ms', 'p99Ms', 'flushes'])
+          expect(row[measured]).to.be.above(0);
+      for (const ratio of ['durableRatio', 'writeLatencyRatio']) expect(rows[1]?.[ratio]).to.be.above(0);
+      expect(workplace.leftBehind).to.deep.equal([]);
+    },
+  );
 
   itInLongRuns('measures blocking actions on one host and on three, and the ceiling of the log', async () => {
     const { status, stdout, stderr } = await workplace.run([
