@@ -44,6 +44,7 @@ const BUNDLERS: Readonly<Record<string, (folder: string) => Promise<unknown>>> =
       bundle: true,
       packages: 'external',
       platform: 'node',
+      target: 'node20',
       format: 'esm',
       outdir: 'out',
     }),

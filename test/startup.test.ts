@@ -72,6 +72,19 @@ describe('startup', () => {
     expect(execFileSync(process.execPath, args, { encoding: 'utf8' })).to.match(/^\d+\.\d+\.\d+\n$/);
   });
 
+  it('rejects with the cause if the disk thread cannot start', () => {
+    const options = {
+      machines: moduleBeside('./src/actor-system/machines', import.meta.url),
+      dataDir: folder(),
+    };
+    const script = `import(${JSON.stringify(built('src/index'))})
+      .then(({ createActorSystem }) => createActorSystem(${JSON.stringify(options)}))
+      .catch((error) => console.log(error.message));`;
+    const args = ['--disallow-code-generation-from-strings', '--eval', script];
+    const output = execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 });
+    expect(output).to.include('Code generation from strings disallowed');
+  });
+
   it('starts one disk thread for a durable actor system', async () => {
     let threads = 0;
     const count = (): void => {

@@ -83,7 +83,7 @@ export class MachinesDifferError extends SynodError {
     super(
       'SYNOD_MACHINES_DIFFER',
       `node ${node} runs no actors, because these machines differ from those of the leader: ${machines.join(', ')}. ` +
-        'This is expected during a rolling deploy. Otherwise, deploy the same build to all nodes (docs/versioning.md)',
+        'This is expected during a rolling deploy. Otherwise, give all nodes the same build, and the same delays from `provide` (docs/versioning.md)',
     );
   }
 }

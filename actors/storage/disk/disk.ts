@@ -154,6 +154,8 @@ export class Disk {
   #fail(error: unknown): void {
     this.#failure = error;
     forgetExitGate(this.#exitGate);
+    // A thread that failed to start never received the other port, so its exit does not close this one.
+    this.#control.close();
     for (const { folder, opened, closed } of this.#requests.values()) {
       opened.reject(diskErrorOf(folder, error));
       // A thread that has exited holds no open files.
