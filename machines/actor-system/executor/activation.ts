@@ -133,6 +133,13 @@ export class Activation implements InstanceOptions {
     return this.#instance?.hasActiveChildren === true;
   }
 
+  /** Whether a promise is pending anywhere in the actor, or its outcome has not been processed yet. */
+  get hasRunningPromises(): boolean {
+    if (this.#instance === undefined) return false;
+    const hasOutcome = this.#arrived?.some((input) => 'event' in input && isOutcome(input.event));
+    return hasOutcome === true || this.#instance.hasRunningPromises;
+  }
+
   /** The trace of the current or last step. */
   get stepTrace(): TraceContext | undefined {
     return this.#tracer.stepTrace;

@@ -48,8 +48,17 @@ export function areChildrenIdle(actor: AnyActorRef): boolean {
 }
 
 export function saysIdle(child: AnyActorRef): boolean {
+  return idleClaimOf(child) === true;
+}
+
+/** Returns whether a child is a pending promise, or runs an attempt of `withRetry`. */
+export function isRunningPromise(child: AnyActorRef): boolean {
+  return child.getSnapshot().status === 'active' && (isPromise(child) || idleClaimOf(child) === false);
+}
+
+function idleClaimOf(child: AnyActorRef): boolean | undefined {
   const { logic } = child as { readonly logic?: { isIdle?(self: AnyActorRef): boolean } };
-  return logic?.isIdle?.(child) === true;
+  return logic?.isIdle?.(child);
 }
 
 export function hasActiveChildren(actor: AnyActorRef): boolean {

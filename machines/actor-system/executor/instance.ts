@@ -27,6 +27,7 @@ import {
   hasActiveChildren,
   hasChildren,
   isPromise,
+  isRunningPromise,
   staticPathOf,
 } from './children.ts';
 import { InstanceAttempts, type InstanceAttemptsOptions } from './instance-attempts.ts';
@@ -227,6 +228,10 @@ export class Instance implements EventGate, KnownChildren {
 
   get hasActiveChildren(): boolean {
     return hasActiveChildren(this.#root);
+  }
+
+  get hasRunningPromises(): boolean {
+    return [...descendantsOf(this.#root)].some(isRunningPromise);
   }
 
   /** Whether any machine has processed an event since the instance was created. */
