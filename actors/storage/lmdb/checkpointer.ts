@@ -14,6 +14,7 @@ import {
   WriteAheadLog,
 } from '../wal/write-ahead-log.ts';
 import type { Environment } from './environment.ts';
+import { joinRuns } from './packed-transaction.ts';
 import { releaseBytes } from './release-bytes.ts';
 
 /** Two segments, so that one accepts new entries while the other is checkpointed. */
@@ -122,7 +123,7 @@ export class Checkpointer {
         const positions = new Set(dead);
         const runs = entries.flatMap((entry) => runsWithout(positions, entry));
         // In a single run, only the last write to each key reaches LMDB.
-        const run = Buffer.concat(runs);
+        const run = joinRuns(runs);
         this.#commit([run], { sequence: last, logged });
         releaseBytes(run);
       }

@@ -6,8 +6,11 @@ const RELEASED_BYTES_MIN = 16 * 1024;
 let closedPort: MessagePort | undefined;
 
 /**
- * Immediately frees the whole underlying buffer if it is large. The buffer must not be used again. The
- * garbage collector would let about 64 MiB of buffers accumulate on each thread.
+ * Immediately frees the whole underlying buffer if it is large. The garbage collector would let about 64 MiB
+ * of buffers accumulate on each thread.
+ *
+ * The caller must own the buffer, and must not use it again. The results of `Buffer.concat`, `Buffer.from` and
+ * `Buffer.allocUnsafe` do not qualify: they may be parts of a pool whose size depends on the Node.js version.
  */
 export function releaseBytes({ buffer }: Uint8Array): void {
   if (buffer.byteLength < RELEASED_BYTES_MIN) return;

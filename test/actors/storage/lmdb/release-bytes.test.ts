@@ -1,0 +1,37 @@
+import { MessagePort } from 'node:worker_threads';
+import { expect } from 'chai';
+import { createExitGate, forgetExitGate } from '../../../../actors/platform/exit-gate.ts';
+import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
+import { useTemporaryFolder } from '../../../temporary-folder.ts';
+import { throughLog } from '../wal/log-entries.ts';
+
+describe('releasing the buffers of a journal', () => {
+  const folder = useTemporaryFolder();
+  const { poolSize } = Buffer;
+  const { postMessage } = MessagePort.prototype;
+
+  afterEach(() => {
+    Buffer.poolSize = poolSize;
+    MessagePort.prototype.postMessage = postMessage;
+  });
+
+  it("never transfers Node's shared pool, whatever its size", async () => {
+    Buffer.poolSize = 1024 * 1024;
+    // Use up the current pool, so that Node.js allocates one of the new size.
+    while (Buffer.allocUnsafe(1024).buffer.byteLength < Buffer.poolSize);
+    const transferred: ArrayBuffer[] = [];
+    MessagePort.prototype.postMessage = function (value, buffers) {
+      transferred.push(...(buffers as ArrayBuffer[]));
+      postMessage.call(this, value, buffers);
+    };
+    const exitGate = createExitGate();
+    const settings = { journalBytesMax: 2 ** 30, collectMs: 0, exitGate };
+    const writer = await TransactionWriter.open(folder(), 'test', settings);
+    throughLog(writer)([{ key: ['key'], value: new Uint8Array(20_000) }]);
+    await new Promise((resolve, reject) => writer.attach({ durable: resolve, failed: reject }));
+    await writer.close();
+    forgetExitGate(exitGate);
+    // Node.js 20 silently leaves the pool attached. Later versions throw.
+    expect(transferred.map(({ byteLength }) => byteLength)).to.deep.equal([0, 0]);
+  });
+});
