@@ -8,7 +8,6 @@ import { build as esbuild } from 'esbuild';
 import { build as vite } from 'vite';
 import webpack from 'webpack';
 import { ROOT } from './files.ts';
-import { itWhere } from './long.ts';
 
 const SOURCES = {
   'package.json': '{ "type": "module" }',
@@ -81,7 +80,7 @@ const BUNDLERS: Readonly<Record<string, (folder: string) => Promise<unknown>>> =
 
 describe('a program with an actor system', () => {
   for (const [name, bundle] of Object.entries(BUNDLERS))
-    itWhere(name === 'esbuild')(`runs after being bundled by ${name}`, async () => {
+    it(`runs after being bundled by ${name}`, async () => {
       const folder = mkdtempSync(join(tmpdir(), 'synod-test-'));
       try {
         for (const [file, text] of Object.entries(SOURCES)) writeFileSync(join(folder, file), text);

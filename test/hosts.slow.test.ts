@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { ROOT } from './files.ts';
-import { itInLongRuns, itWhere } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
+import { needs } from './requirements.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 
 const root = fileURLToPath(ROOT);
@@ -48,20 +48,20 @@ describe('the packed package', () => {
 
   // Node.js can require ES modules since 20.19 and 22.12. The machines module of the projects depends on that.
   before(function () {
-    if (!process.features.require_module) this.skip();
+    needs(this, 'a Node.js that can require ES modules', process.features.require_module);
   });
 
   it("runs in Jest's default mode with the preset", () => {
     expect(run('current', `${jest} jest.test.cjs`)).to.include('3 passed');
   });
 
-  itInLongRuns("runs in Jest's ES module mode", async () => {
+  it("runs in Jest's ES module mode", async () => {
     const output = run('current', `--experimental-vm-modules ${jest} --detectOpenHandles jest.test.mjs`);
     expect(output).to.include('3 passed').and.not.include('open handle');
   });
 
   for (const pool of ['forks', 'threads'])
-    itWhere(pool === 'forks')(`runs in Vitest's ${pool} pool`, async () => {
+    it(`runs in Vitest's ${pool} pool`, async () => {
       expect(run('current', `${vitest} --pool ${pool} vitest.test.mjs`)).to.include('3 passed');
     });
 
@@ -70,14 +70,11 @@ describe('the packed package', () => {
   });
 
   for (const options of ['commonjs', 'nodenext', 'esnext --moduleResolution bundler'])
-    itWhere(options === 'commonjs')(
-      `has declarations that compile with the oldest TypeScript and XState, and --module ${options}`,
-      async () => {
-        const type = options === 'commonjs' ? 'commonjs' : 'module';
-        writeFileSync(join(folder(), 'oldest/package.json'), JSON.stringify({ type }));
-        run('oldest', `${tsc} --skipDefaultLibCheck --module ${options} entries.ts typed.ts`);
-      },
-    );
+    it(`has declarations that compile with the oldest TypeScript and XState, and --module ${options}`, async () => {
+      const type = options === 'commonjs' ? 'commonjs' : 'module';
+      writeFileSync(join(folder(), 'oldest/package.json'), JSON.stringify({ type }));
+      run('oldest', `${tsc} --skipDefaultLibCheck --module ${options} entries.ts typed.ts`);
+    });
 
   it('is tested with the oldest XState and TypeScript that it claims to support', () => {
     const { xstate, typescript } = manifestIn(OLDEST_PEERS).dependencies;

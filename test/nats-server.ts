@@ -1,20 +1,17 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freeAddress } from '../actors/hosts/processes/free-address.ts';
+import { isInstalled, needs } from './requirements.ts';
 
-const [PROGRAM] = ['nats-server', '/usr/sbin/nats-server'].filter(
-  (program) => spawnSync(program, ['--version']).status === 0,
-);
+const [PROGRAM] = ['nats-server', '/usr/sbin/nats-server'].filter((program) => isInstalled(program));
 
-/** Skips a suite if `nats-server` is not installed. */
+/** Declares that a suite needs `nats-server`. See {@link needs}. */
 export function needsNatsServer(suite: Mocha.Suite): void {
   suite.beforeAll(function () {
-    if (PROGRAM !== undefined) return;
-    console.log('      skipped: nats-server is not installed');
-    this.skip();
+    needs(this, 'nats-server', PROGRAM !== undefined);
   });
 }
 

@@ -9,7 +9,6 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { blocksOf, commandsIn, printedBy, run } from './doc-pages.ts';
 import { ROOT } from './files.ts';
-import { itInLongRuns } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 
@@ -91,14 +90,14 @@ function testChain(folder: () => string): void {
     expect(replayed.printed).to.include(`the violation recurred:\n  ${found.printed.split('\n')[0]}`);
   });
 
-  itInLongRuns('prints a command that loads a TypeScript protocol through the same loader', async () => {
+  it('prints a command that loads a TypeScript protocol through the same loader', async () => {
     const args = ['simulate', '--protocol', 'with bug/protocol.ts', '--seed', '6'];
     const { printed } = await node('--import', 'tsx', MAIN, ...args);
     const [command] = /NODE_OPTIONS=.* replay .*(?= --inspect)/.exec(printed) ?? [printed];
     expect((await shell(command)).printed).to.include('the violation recurred');
   });
 
-  itInLongRuns('runs its scripts from the TypeScript files', async () => {
+  it('runs its scripts from the TypeScript files', async () => {
     expect(npmRunIn(folder(), 'start')).to.include(printedBy(textOf('main.ts')));
     expect(npmRunIn(folder(), 'test')).to.include('1 passing');
     // With `require`, tsx gives the test and the protocol separate copies of Synod.
@@ -106,7 +105,7 @@ function testChain(folder: () => string): void {
     expect(printed).to.include('1 passing');
   });
 
-  itInLongRuns('survives 300 seeds', async () => {
+  it('survives 300 seeds', async () => {
     const { printed } = await shell('npx synod simulate --protocol out/protocol.js --seeds 300');
     expect(printed).to.include('300 seeds, 0 violated');
   });

@@ -4,7 +4,7 @@ import { LocalMember } from '../../actors/network/identity/local-member.ts';
 import { MarkedJournal } from '../../actors/network/identity/marked-journal.ts';
 import type { ProtocolName } from '../../src/cluster/protocols.ts';
 import { Violation } from '../../src/tools/simulation/violation.ts';
-import { isLong, itWhere } from '../long.ts';
+import { isLong } from '../long.ts';
 import { Operator } from './support/operator/operator.ts';
 import { ProcessSite } from './support/operator/process-site.ts';
 import { SimulatedSite } from './support/operator/simulated-site.ts';
@@ -84,13 +84,10 @@ describe('an operator who makes random mistakes', function () {
     });
 
     for (const seed of [1, 2, 3, 4])
-      itWhere(seed === 1 && protocol === 'raft')(
-        `never loses a ${protocol} write without an error that names the cause, on processes: seed ${seed}`,
-        async () => {
-          await using site = new ProcessSite(protocol);
-          await new Operator(site, seededRandom(seed)).run(isLong ? ROUNDS : 1);
-        },
-      );
+      it(`never loses a ${protocol} write without an error that names the cause, on processes: seed ${seed}`, async () => {
+        await using site = new ProcessSite(protocol);
+        await new Operator(site, seededRandom(seed)).run(isLong ? ROUNDS : 1);
+      });
   }
 
   it('produces the same simulated run for the same seed', async () => {

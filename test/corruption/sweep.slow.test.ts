@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { expect } from 'chai';
 import { seededRandom } from '../../actors/core/world.ts';
 import { moduleBeside, nodeArguments } from '../files.ts';
-import { isLong, itWhere } from '../long.ts';
+import { isLong } from '../long.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 import { DAMAGES } from './damages.ts';
 import type { Request, Response } from './subject-process.ts';
@@ -99,51 +99,46 @@ describe('corruption of one sector in a data folder', function () {
 
   for (const { subject, sectorBytes, samples } of SWEEPS) {
     for (const isKilled of [false, true]) {
-      // A case with actors starts threads, so CI runs only one of these cases.
-      const isInCi = !subject.endsWith('actors') || (isKilled && subject === 'single-node actors');
-      itWhere(isInCi)(
-        `yields correct data or a corruption error for ${subject} after a ${isKilled ? 'kill' : 'clean close'}`,
-        async () => {
-          using child = new SubjectProcess();
-          const random = seededRandom(seed + Number(isKilled));
-          const intact = join(folder(), 'intact');
-          const written = await child.run({ type: 'write', subject, folder: intact, isKilled });
-          expect(written.error).to.equal(isKilled ? 'SIGKILL' : undefined);
+      it(`yields correct data or a corruption error for ${subject} after a ${isKilled ? 'kill' : 'clean close'}`, async () => {
+        using child = new SubjectProcess();
+        const random = seededRandom(seed + Number(isKilled));
+        const intact = join(folder(), 'intact');
+        const written = await child.run({ type: 'write', subject, folder: intact, isKilled });
+        expect(written.error).to.equal(isKilled ? 'SIGKILL' : undefined);
 
-          let copies = 0;
-          async function readCopy(change: (copy: string) => void): Promise<Response> {
-            const copy = join(folder(), `copy-${copies++}`);
-            cpSync(intact, copy, { recursive: true });
-            change(copy);
-            const response = await child.run({ type: 'read', subject, folder: copy });
-            rmSync(copy, { recursive: true });
-            return response;
-          }
+        let copies = 0;
+        async function readCopy(change: (copy: string) => void): Promise<Response> {
+          const copy = join(folder(), `copy-${copies++}`);
+          cpSync(intact, copy, { recursive: true });
+          change(copy);
+          const response = await child.run({ type: 'read', subject, folder: copy });
+          rmSync(copy, { recursive: true });
+          return response;
+        }
 
-          const expected = await readCopy(() => {});
-          expect(outcomeOf(expected, expected.fingerprint)).to.equal('right data');
-          const all = casesIn(intact, sectorBytes);
-          const cases = isLong
-            ? all
-            : Array.from({ length: samples }, () => all[random.integer(0, all.length - 1)]!);
-          const counts: Record<string, number> = {};
-          const wrong: string[] = [];
-          for (const { file, position, damage } of cases) {
-            const response = await readCopy((copy) => {
-              const bytes = readFileSync(join(copy, file));
-              writeFileSync(
-                join(copy, file),
-                DAMAGES[damage]!(bytes, bytes.subarray(position, position + sectorBytes), random),
-              );
-            });
-            const outcome = outcomeOf(response, expected.fingerprint);
-            counts[outcome] = (counts[outcome] ?? 0) + 1;
-            if (outcome.startsWith('WRONG')) wrong.push(`${damage} at ${position} of ${file}: ${outcome}`);
-          }
-          if (isLong) console.log(`      ${cases.length} cases: ${JSON.stringify(counts)}`);
-          expect(wrong).to.deep.equal([]);
-        },
-      );
+        const expected = await readCopy(() => {});
+        expect(outcomeOf(expected, expected.fingerprint)).to.equal('right data');
+        const all = casesIn(intact, sectorBytes);
+        const cases = isLong
+          ? all
+          : Array.from({ length: samples }, () => all[random.integer(0, all.length - 1)]!);
+        const counts: Record<string, number> = {};
+        const wrong: string[] = [];
+        for (const { file, position, damage } of cases) {
+          const response = await readCopy((copy) => {
+            const bytes = readFileSync(join(copy, file));
+            writeFileSync(
+              join(copy, file),
+              DAMAGES[damage]!(bytes, bytes.subarray(position, position + sectorBytes), random),
+            );
+          });
+          const outcome = outcomeOf(response, expected.fingerprint);
+          counts[outcome] = (counts[outcome] ?? 0) + 1;
+          if (outcome.startsWith('WRONG')) wrong.push(`${damage} at ${position} of ${file}: ${outcome}`);
+        }
+        if (isLong) console.log(`      ${cases.length} cases: ${JSON.stringify(counts)}`);
+        expect(wrong).to.deep.equal([]);
+      });
     }
   }
 });

@@ -1,8 +1,7 @@
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { expect } from 'chai';
-import { itInLongRuns } from '../long.ts';
+import { isInstalled, needs } from '../requirements.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 import { podNames } from './deployment.ts';
 import { type Pod, Pods } from './pods.ts';
@@ -16,7 +15,8 @@ describe('the orders example as the pods of a StatefulSet', () => {
 
   before(function () {
     // Only Linux has all of 127.0.0.0/8 by default.
-    if (process.platform !== 'linux' || spawnSync('openssl', ['version']).status !== 0) this.skip();
+    needs(this, 'Linux', process.platform === 'linux');
+    needs(this, 'openssl', isInstalled('openssl', 'version'));
   });
 
   /** Defines a test that has pods and shoppers, and stops both before their folder is removed. */
@@ -99,7 +99,7 @@ describe('the orders example as the pods of a StatefulSet', () => {
     }),
   );
 
-  itInLongRuns(
+  it(
     'exits on SIGTERM while it waits for a majority',
     withPods(async () => {
       const pod = await start(0);
@@ -109,7 +109,7 @@ describe('the orders example as the pods of a StatefulSet', () => {
     }),
   );
 
-  itInLongRuns(
+  it(
     'starts in each order after all pods were killed and their addresses changed',
     withPods(async () => {
       await startAll();
@@ -130,7 +130,7 @@ describe('the orders example as the pods of a StatefulSet', () => {
     }),
   );
 
-  itInLongRuns(
+  it(
     'fails no call under constant load during a rolling restart in which two pods lose their volumes',
     withPods(async () => {
       await startAll();

@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { COMPILED, moduleBeside, nodeArguments } from '../../files.ts';
+import { needs } from '../../requirements.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
 
 describe('process resource limits', () => {
@@ -15,7 +16,7 @@ describe('process resource limits', () => {
 
   for (const left of ['10', '75']) {
     it(`fails to start nodes with SYNOD_PROCESS_LIMIT when only ${left} file descriptors remain`, async function () {
-      if (process.platform === 'win32') this.skip();
+      needs(this, 'a POSIX system', process.platform !== 'win32');
       expect(await run('-n 400', 'start-within-limits', 'files', left)).to.equal('SYNOD_PROCESS_LIMIT\n');
     });
   }
@@ -25,14 +26,14 @@ describe('process resource limits', () => {
 
   for (const left of ['100', '2300']) {
     it(`fails to start nodes with SYNOD_PROCESS_LIMIT when only ${left} MiB of address space remain`, async function () {
-      if (!canLimitAddressSpace) this.skip();
+      needs(this, 'Linux and compiled tests', canLimitAddressSpace);
       const outcome = await run('-v 8000000', 'start-within-limits', 'address-space', left);
       expect(outcome).to.equal('SYNOD_PROCESS_LIMIT\n');
     });
   }
 
   it('fails with SYNOD_PROCESS_LIMIT and keeps the data when a journal outgrows the address space', async function () {
-    if (!canLimitAddressSpace) this.skip();
+    needs(this, 'Linux and compiled tests', canLimitAddressSpace);
     expect(await run('-v 8000000', 'grow-within-limits')).to.equal('SYNOD_PROCESS_LIMIT\nfalse\n');
   });
 });

@@ -6,6 +6,7 @@ import { importModule } from '../../../actors/support/import-module.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
 import { loadMachines } from '../../../src/actor-system/machines-module.ts';
 import { COMPILED } from '../../files.ts';
+import { needs } from '../../requirements.ts';
 import { rejectionOf } from '../../src/actor-system/harness.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
 
@@ -132,9 +133,10 @@ describe('importModule', () => {
       stripsTypes,
     ],
   ];
-  // A loader would change the errors.
-  for (const [title, files, expected, applies = true] of failures)
-    (COMPILED && applies ? it : it.skip)(`names the cause and the fix for ${title}`, async () => {
+  // Node.js fails differently if it strips types. CI runs this file on one version that does and one that does not.
+  for (const [title, files, expected] of failures.filter(([, , , applies = true]) => applies))
+    it(`names the cause and the fix for ${title}`, async function () {
+      needs(this, 'compiled tests, because a loader changes the errors', COMPILED);
       expect(await messageOf(write(files))).to.match(expected);
     });
 });

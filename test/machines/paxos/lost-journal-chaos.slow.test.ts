@@ -5,7 +5,6 @@ import { seededRandom } from '../../../actors/core/world.ts';
 import { acceptor } from '../../../machines/paxos/acceptor/acceptor.ts';
 import type { Arguments } from '../../../machines/paxos/acceptor/acceptor-context.ts';
 import { actions } from '../../../machines/paxos/acceptor/acceptor-lost-journal.ts';
-import { describeShare } from '../../long.ts';
 import { Stage, type StageBug } from './stage.ts';
 
 /** A set of nodes, written as their letters: `acd`. */
@@ -199,7 +198,7 @@ const ONE_HELPER_SUFFICES: StageBug = {
   }),
 };
 
-describeShare(2, 'recovery from a lost journal', () => {
+describe('recovery from a lost journal', () => {
   for (const [name, nodes, play, bug] of [
     [
       'discards the reply of a previous incarnation once a helper reports a later one',
@@ -261,7 +260,7 @@ function chaos(seed: number, nodes: number, bug: StageBug = {}): number {
   return stage.decided.size;
 }
 
-describeShare(2, 'random schedules in which acceptors lose their journals', () => {
+describe('random schedules in which acceptors lose their journals', () => {
   it('never decides two batches for one slot, and often decides one', () => {
     const runs = 200;
     for (const nodes of [3, 5]) {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createActorSystem, createCluster, openActors } from 'synod';
-import { isLong, itWhere } from '../../long.ts';
+import { isLong } from '../../long.ts';
 import { impatient, ledgers } from './acceptance-applications.ts';
 import {
   type CodedError,
@@ -24,7 +24,7 @@ describeModes(
   'user code that exits or blocks its thread',
   [...MODES, 'partitioned'],
   { hungMs: HUNG_MS },
-  ({ mode, harness, newPath }) => {
+  ({ harness, newPath }) => {
     const start = (id: string) => harness().system.start('ledger', { id, ...PATIENT });
     const executorEnds = () => harness().warningsWith('SYNOD_EXECUTOR_ENDED').length;
 
@@ -74,7 +74,7 @@ describeModes(
       ['hang', 1, 'fails an actor the first time that its promise hangs after an await'],
       ['exit', 3, 'fails an actor whose promise has exited the thread three times'],
     ] as const)
-      itWhere(mode === 'durable')(title, async () => {
+      it(title, async () => {
         const file = newPath();
         const id = `promise ${how}`;
         await harness().system.start('task', { id, input: { file, how }, ...PATIENT });

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createActorSystem } from 'synod';
-import { itWhere } from '../../long.ts';
 import {
   codeOf,
   Harness,
@@ -73,7 +72,7 @@ describe('opening an actor folder', () => {
     });
 
   for (const mode of STORED_MODES)
-    itWhere(mode === 'durable')(`resumes 700 busy actors of 100 kB each: ${mode}`, async () => {
+    it(`resumes 700 busy actors of 100 kB each: ${mode}`, async () => {
       const [dataDir, file] = [newPath(), newPath()];
       {
         await using harness = await open(mode, dataDir);
@@ -229,18 +228,20 @@ describe('the restart count of a supervised actor on threads', () => {
     expect(await Promise.all(outcomes)).to.deep.equal(MODES.map(() => [true, true]));
   });
 
-  it('keeps the restart count when the system is closed and reopened', async function () {
-    const dataDir = newPath();
-    let restartMs = 0;
-    {
+  it('keeps the restart count when the system is closed and reopened', async () => {
+    let survives: boolean;
+    let restartMs: number;
+    // An attempt that takes over ten seconds proves nothing, because the count is then rightly reset.
+    do {
+      const dataDir = newPath();
+      {
+        await using harness = await open('durable', dataDir, options);
+        restartMs = performance.now();
+        expect(await survivesThrow(harness)).to.equal(true);
+      }
       await using harness = await open('durable', dataDir, options);
-      restartMs = performance.now();
-      expect(await survivesThrow(harness)).to.equal(true);
-    }
-    await using harness = await open('durable', dataDir, options);
-    const survives = await survivesThrow(harness);
-    // On a very slow host, the count may legitimately have been reset.
-    if (performance.now() - restartMs > 10_000) this.skip();
+      survives = await survivesThrow(harness);
+    } while (survives && performance.now() - restartMs > 10_000);
     expect(survives).to.equal(false);
   });
 });

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { type CreateReplicatedActorSystemOptions, createActorSystem } from 'synod';
 import { moduleBeside } from '../../files.ts';
-import { describeShare } from '../../long.ts';
 
 type Machines = typeof import('./machines.ts');
 const machines = moduleBeside('./machines', import.meta.url);
@@ -15,7 +14,7 @@ const rejection = (promise: Promise<unknown>) =>
     (error: { readonly code?: string }) => error.code ?? error,
   );
 
-describeShare(2, 'a replicated actor system on threads', () => {
+describe('a replicated actor system on threads', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'synod-test-'));

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { createActorSystem } from 'synod';
-import { isLong, itWhere } from '../../long.ts';
+import { isLong } from '../../long.ts';
 import { SYSTEM_OPTIONS, WorkloadRounds } from './workload-rounds.ts';
 
 const DURATION_MS = isLong ? 180_000 : 16_000;
@@ -30,28 +30,25 @@ describe("the simulator's actor workload on real threads", function () {
   });
 
   for (const protocol of ['raft', 'paxos'] as const) {
-    itWhere(protocol === 'raft')(
-      `satisfies all invariants in a system replicated by ${protocol} while leaders crash`,
-      async () => {
-        using rounds = new WorkloadRounds();
-        await using system = await createActorSystem({
-          ...SYSTEM_OPTIONS,
-          ...rounds.listener('system'),
-          dataDir: join(rounds.folder, 'data'),
-          replicate: { protocol, nodes: NODES },
-          threads: 2,
-        });
-        await rounds.run({
-          systems: { system },
-          durationMs: DURATION_MS / 2,
-          hasElections: true,
-          async crash() {
-            const { leader = 0 } = await system.status();
-            await system.cluster.crash(leader);
-            await system.cluster.restart(leader);
-          },
-        });
-      },
-    );
+    it(`satisfies all invariants in a system replicated by ${protocol} while leaders crash`, async () => {
+      using rounds = new WorkloadRounds();
+      await using system = await createActorSystem({
+        ...SYSTEM_OPTIONS,
+        ...rounds.listener('system'),
+        dataDir: join(rounds.folder, 'data'),
+        replicate: { protocol, nodes: NODES },
+        threads: 2,
+      });
+      await rounds.run({
+        systems: { system },
+        durationMs: DURATION_MS / 2,
+        hasElections: true,
+        async crash() {
+          const { leader = 0 } = await system.status();
+          await system.cluster.crash(leader);
+          await system.cluster.restart(leader);
+        },
+      });
+    });
   }
 });

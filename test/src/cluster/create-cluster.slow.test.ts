@@ -3,9 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, kv, openKeyValueStore, type SynodError } from 'synod';
-import { describeShare } from '../../long.ts';
 
-describeShare(3, 'createCluster with real threads and disks', () => {
+describe('createCluster with real threads and disks', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'synod-test-'));

@@ -5,7 +5,6 @@ import { kv } from '../../../src/applications/key-value-store/application.ts';
 import { openKeyValueStore } from '../../../src/applications/key-value-store/client.ts';
 import { createCluster } from '../../../src/cluster/create-cluster.ts';
 import { temporaryFolder } from '../../../src/support/temporary-folder.ts';
-import { itInLongRuns, itWhere } from '../../long.ts';
 
 const KEYS = Array.from({ length: 1000 }, (_, number) => `key ${number}`);
 /** Each round writes more than a store encodes in one turn, and more than `writeBehindBytes`. */
@@ -36,29 +35,26 @@ const OPEN = {
 
 describe('a store that is encoded in parts while its records change', () => {
   for (const [protocol, open] of Object.entries(OPEN)) {
-    itWhere(protocol === 'raft')(
-      `keeps every acknowledged value after all nodes crash: ${protocol}`,
-      async () => {
-        await using folder = await temporaryFolder();
-        let round = 0;
-        for (const rounds of [3, 14, 0]) {
-          const opened = await open(folder.path);
-          await using cluster = opened.cluster;
-          const { store } = opened;
-          const values = await Promise.all(KEYS.map((key) => store.get(key)));
-          expect(
-            KEYS.filter((key, index) => values[index] !== (round === 0 ? undefined : valueIn(round, key))),
-          ).to.deep.equal([]);
-          await Promise.all(
-            KEYS.map(async (key) => {
-              for (let more = 1; more <= rounds; more++) await store.put(key, valueIn(round + more, key));
-            }),
-          );
-          round += rounds;
-          await Promise.all(cluster.nodes.map((node) => cluster.crash(node)));
-        }
-      },
-    );
+    it(`keeps every acknowledged value after all nodes crash: ${protocol}`, async () => {
+      await using folder = await temporaryFolder();
+      let round = 0;
+      for (const rounds of [3, 14, 0]) {
+        const opened = await open(folder.path);
+        await using cluster = opened.cluster;
+        const { store } = opened;
+        const values = await Promise.all(KEYS.map((key) => store.get(key)));
+        expect(
+          KEYS.filter((key, index) => values[index] !== (round === 0 ? undefined : valueIn(round, key))),
+        ).to.deep.equal([]);
+        await Promise.all(
+          KEYS.map(async (key) => {
+            for (let more = 1; more <= rounds; more++) await store.put(key, valueIn(round + more, key));
+          }),
+        );
+        round += rounds;
+        await Promise.all(cluster.nodes.map((node) => cluster.crash(node)));
+      }
+    });
   }
 });
 
@@ -80,7 +76,7 @@ describe('a small journalBytesMax', () => {
 });
 
 describe('Multi-Paxos with a log larger than one frame', () => {
-  itInLongRuns('restarts, and readmits a node that lost its journal', async () => {
+  it('restarts, and readmits a node that lost its journal', async () => {
     await using folder = await temporaryFolder();
     const errors: Error[] = [];
     const options = {

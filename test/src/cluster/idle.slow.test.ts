@@ -8,7 +8,6 @@ import {
   openKeyValueStore,
 } from 'synod';
 import { moduleBeside } from '../../files.ts';
-import { describeShare } from '../../long.ts';
 
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -47,7 +46,7 @@ for (const protocol of ['paxos', 'raft'] as const) {
   });
 }
 
-describeShare(2, 'an idle cluster: eventual', () => {
+describe('an idle cluster: eventual', () => {
   it('sends no messages even during a partition, and converges when the partition heals', async () => {
     await using cluster = await createCluster({ protocol: 'eventual', nodes: 3, journal: 'memory' });
     const [alone, other] = await Promise.all([0, 1].map((node) => cluster.client({ node })));
@@ -65,7 +64,7 @@ describeShare(2, 'an idle cluster: eventual', () => {
   });
 });
 
-describeShare(2, 'an idle replicated actor system', () => {
+describe('an idle replicated actor system', () => {
   it('sends no messages, even though it checks its executors for hangs', async () => {
     await using system = await createActorSystem<typeof import('../actor-system/machines.ts')>({
       machines: moduleBeside('../actor-system/machines', import.meta.url),

@@ -9,7 +9,6 @@ import {
   type SynodError,
 } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
-import { describeShare } from '../../long.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
 
 const CONCURRENT_WRITES = 20;
@@ -68,7 +67,7 @@ async function codeOf(work: Promise<unknown>): Promise<string | undefined> {
   );
 }
 
-describeShare(2, 'Raft membership with real threads and disks', () => {
+describe('Raft membership with real threads and disks', () => {
   const folder = useTemporaryFolder();
   const options = { protocol: 'raft', nodes: 3, application: kv } as const;
 
@@ -155,7 +154,7 @@ describeShare(2, 'Raft membership with real threads and disks', () => {
   });
 });
 
-describeShare(2, 'a membership change', () => {
+describe('a membership change', () => {
   async function openSimulated(protocol: 'paxos' | 'raft', nodes: number) {
     const { cluster, world } = createSimulatedCluster({ protocol, nodes, application: kv, seed: 1 });
     const until = <Value>(work: Promise<Value>): Promise<Value> => world.runWhile(work, 120_000);

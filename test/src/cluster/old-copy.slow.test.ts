@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, kv, openKeyValueStore, type SynodError } from 'synod';
-import { itWhere } from '../../long.ts';
 
 const codeOf = (error: unknown) => (error as SynodError | undefined)?.code;
 
@@ -21,64 +20,58 @@ describe('a node whose folder is replaced with an old copy', () => {
   };
 
   for (const protocol of ['paxos', 'raft'] as const) {
-    itWhere(protocol === 'raft')(
-      `catches up from the other nodes without losing an acknowledged write: ${protocol}`,
-      async () => {
-        const warnings: (string | undefined)[] = [];
-        await using cluster = await createCluster({
-          protocol,
-          nodes: 3,
-          application: kv,
-          dataDir: data(),
-          onWarning: (warning) => warnings.push(codeOf(warning)),
-        });
-        const store = openKeyValueStore(await cluster.client({ timeoutMs: 2000 }));
-        await store.put('colour', 'old');
-        await cluster.settled();
-        copyNode1();
-        await cluster.crash(2);
-        await store.put('colour', 'new'); // acknowledged by 0 and 1
-        await cluster.crash(1);
-        await cluster.crash(0);
-        restoreCopy();
-        await cluster.restart(1);
-        await cluster.restart(2);
-        // Neither node may answer: node 2 never received the write, and node 1 has lost it.
-        expect(await store.get('colour').then(String, codeOf)).to.be.oneOf([
-          'SYNOD_TIMEOUT',
-          'SYNOD_NO_QUORUM',
-        ]);
-        await cluster.restart(0);
-        await cluster.settled();
-        expect(await store.get('colour')).to.equal('new');
-        expect(warnings).to.include('SYNOD_SET_ASIDE');
-      },
-    );
+    it(`catches up from the other nodes without losing an acknowledged write: ${protocol}`, async () => {
+      const warnings: (string | undefined)[] = [];
+      await using cluster = await createCluster({
+        protocol,
+        nodes: 3,
+        application: kv,
+        dataDir: data(),
+        onWarning: (warning) => warnings.push(codeOf(warning)),
+      });
+      const store = openKeyValueStore(await cluster.client({ timeoutMs: 2000 }));
+      await store.put('colour', 'old');
+      await cluster.settled();
+      copyNode1();
+      await cluster.crash(2);
+      await store.put('colour', 'new'); // acknowledged by 0 and 1
+      await cluster.crash(1);
+      await cluster.crash(0);
+      restoreCopy();
+      await cluster.restart(1);
+      await cluster.restart(2);
+      // Neither node may answer: node 2 never received the write, and node 1 has lost it.
+      expect(await store.get('colour').then(String, codeOf)).to.be.oneOf([
+        'SYNOD_TIMEOUT',
+        'SYNOD_NO_QUORUM',
+      ]);
+      await cluster.restart(0);
+      await cluster.settled();
+      expect(await store.get('colour')).to.equal('new');
+      expect(warnings).to.include('SYNOD_SET_ASIDE');
+    });
   }
 
   for (const coordinator of ['single', 'replicated'] as const) {
-    itWhere(coordinator === 'single')(
-      `fails with SYNOD_OLD_COPY in 2pc with a ${coordinator} coordinator`,
-      async () => {
-        const options = { protocol: '2pc', nodes: 3, coordinator, dataDir: data() } as const;
-        const putIn = async (value: string) => {
-          await using cluster = await createCluster(options);
-          const client = await cluster.client();
-          expect(await client.put('colour', value)).to.equal('committed');
-        };
-        await putIn('old');
-        copyNode1();
-        await putIn('new');
-        const last = join(folder, 'last');
-        cpSync(join(data(), '1'), last, { recursive: true });
-        restoreCopy();
-        expect(await createCluster(options).catch(codeOf)).to.equal('SYNOD_OLD_COPY');
-        rmSync(join(data(), '1'), { recursive: true });
-        cpSync(last, join(data(), '1'), { recursive: true });
+    it(`fails with SYNOD_OLD_COPY in 2pc with a ${coordinator} coordinator`, async () => {
+      const options = { protocol: '2pc', nodes: 3, coordinator, dataDir: data() } as const;
+      const putIn = async (value: string) => {
         await using cluster = await createCluster(options);
-        expect(await (await cluster.client()).get('colour')).to.equal('new');
-      },
-    );
+        const client = await cluster.client();
+        expect(await client.put('colour', value)).to.equal('committed');
+      };
+      await putIn('old');
+      copyNode1();
+      await putIn('new');
+      const last = join(folder, 'last');
+      cpSync(join(data(), '1'), last, { recursive: true });
+      restoreCopy();
+      expect(await createCluster(options).catch(codeOf)).to.equal('SYNOD_OLD_COPY');
+      rmSync(join(data(), '1'), { recursive: true });
+      cpSync(last, join(data(), '1'), { recursive: true });
+      await using cluster = await createCluster(options);
+      expect(await (await cluster.client()).get('colour')).to.equal('new');
+    });
   }
 
   it('fails with SYNOD_OLD_COPY in the eventual store, while the other server keeps running', async () => {

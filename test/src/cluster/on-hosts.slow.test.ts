@@ -5,7 +5,6 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { kv, openKeyValueStore } from 'synod';
 import { createOnHosts } from '../../../src/cluster/create-on-hosts.ts';
-import { itInLongRuns } from '../../long.ts';
 import { mortal } from './programs/mortal.ts';
 
 /**
@@ -29,8 +28,7 @@ describe('createOnHosts', () => {
       createOnHosts({ protocol: 'eventual', nodes: [0, 1, 2], dataDir }),
   };
   for (const [protocol, create] of Object.entries(clusters)) {
-    const define = protocol === 'raft' ? it : itInLongRuns;
-    define(`sends few messages while idle: ${protocol}`, async () => {
+    it(`sends few messages while idle: ${protocol}`, async () => {
       await using cluster = await create();
       const { messages: before } = await cluster.tally();
       const sinceMs = performance.now();

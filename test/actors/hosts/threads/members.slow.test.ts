@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { SynodError } from '../../../../actors/support/errors.ts';
 import { Child } from '../../../child.ts';
-import { describeShare, isLong } from '../../../long.ts';
+import { isLong } from '../../../long.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { WORKBENCH, Workbench } from './workbench.ts';
 
@@ -17,7 +17,7 @@ const rejection = (work: Promise<unknown>): Promise<unknown> =>
     (reason: unknown) => reason,
   );
 
-describeShare(2, 'ThreadHost membership', () => {
+describe('ThreadHost membership', () => {
   const folder = useTemporaryFolder();
 
   /**
@@ -161,7 +161,7 @@ describeShare(2, 'ThreadHost membership', () => {
       ['adding', 2],
       ['removed', 3],
     ] as const;
-    for (const [state, times] of isLong ? [...moments, ...moments, ...moments] : moments.slice(0, 3)) {
+    for (const [state, times] of isLong ? [...moments, ...moments, ...moments] : moments) {
       const child = new Child('change-members-until-killed', folder());
       let seen = 0;
       for await (const line of child.lines()) {

@@ -12,14 +12,15 @@ import {
   SynodError,
 } from '../../../../actors/support/errors.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
-import { describeShare, isLong } from '../../../long.ts';
+import { isLong } from '../../../long.ts';
+import { needs } from '../../../requirements.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { WORKBENCH, Workbench } from './workbench.ts';
 
 const NODES = ['a', 'b', 'c'];
 const turnOfEventLoop = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-describeShare(3, 'ThreadHost', () => {
+describe('ThreadHost', () => {
   const folder = useTemporaryFolder();
 
   describe('frames', () => {
@@ -299,7 +300,7 @@ describeShare(3, 'ThreadHost', () => {
 
     it('stops only the node whose writes the operating system rejects', async function () {
       // A file size limit simulates a full disk.
-      if (process.platform === 'win32') this.skip();
+      needs(this, 'a POSIX system', process.platform !== 'win32');
       const script = nodeArguments(moduleBeside('./fixtures/fill-disk', import.meta.url));
       const { stdout } = await promisify(execFile)(
         'sh',

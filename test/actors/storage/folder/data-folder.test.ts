@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import { openDataFolder } from '../../../../actors/storage/folder/data-folder.ts';
 import { loadBinary, lockFile } from '../../../../actors/storage/folder/kernel-lock.ts';
 import { Child } from '../../../child.ts';
+import { needs } from '../../../requirements.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 
 const IDENTITY = { protocol: 'bench', nodes: ['a', 'b', 'c'] };
@@ -234,9 +235,9 @@ describe('data folder', () => {
     expect(tryLock?.(openSync(join(folder(), 'another'), 'a+'), 0, 0)).to.equal(true);
   });
 
-  it("opens a folder whose previous owner's pid has been reused", async () => {
+  it("opens a folder whose previous owner's pid has been reused", async function () {
     // Only Linux reports process start times. Elsewhere any live process with that pid counts as the owner.
-    if (process.platform !== 'linux') return;
+    needs(this, 'Linux', process.platform === 'linux');
     writeFileSync(join(folder(), `in-use-by-${process.ppid}-1234-another-boot`), '');
     writeFileSync(join(folder(), `in-use-by-${process.pid}-1234-another-boot`), '');
     expect(await refusal(IDENTITY)).to.have.property('protocol', 'bench');

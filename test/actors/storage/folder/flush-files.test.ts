@@ -1,9 +1,10 @@
-import fs, { chmodSync, mkdirSync } from 'node:fs';
+import fs, { chmodSync, mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { openDataFolder } from '../../../../actors/storage/folder/data-folder.ts';
 import { flushNames } from '../../../../actors/storage/folder/files.ts';
 import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
+import { needs } from '../../../requirements.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { withFs } from '../changed-fs.ts';
 
@@ -30,8 +31,8 @@ async function flushedBy(run: () => Promise<void>): Promise<Set<string>> {
 describe('flushing new folders', () => {
   const folder = useTemporaryFolder();
 
-  it('flushes the parent of every folder that is created for a journal', async () => {
-    if (process.platform === 'win32') return;
+  it('flushes the parent of every folder that is created for a journal', async function () {
+    needs(this, 'a POSIX system', process.platform !== 'win32');
     const data = join(folder(), 'deep', 'data');
     const flushed = await flushedBy(async () => {
       await using opened = await openDataFolder(data, { protocol: 'test', nodes: ['a'] });
@@ -45,12 +46,21 @@ describe('flushing new folders', () => {
     expect([...flushed]).to.include.members([folder(), join(folder(), 'deep'), data, join(data, 'a')]);
   });
 
-  it('tolerates a parent folder that this user cannot read', async function () {
+  it('tolerates a parent folder that this user cannot read', function () {
+    needs(this, 'a POSIX system', process.platform !== 'win32');
+    const closed = join(folder(), 'closed');
+    mkdirSync(join(closed, 'data'), { recursive: true });
+    chmodSync(folder(), 0o755);
+    chmodSync(closed, 0o311);
     // Root can read any folder.
-    if (process.platform === 'win32' || process.getuid?.() === 0) this.skip();
-    mkdirSync(join(folder(), 'closed', 'data'), { recursive: true });
-    chmodSync(join(folder(), 'closed'), 0o300);
-    flushNames(join(folder(), 'closed', 'data'));
-    chmodSync(join(folder(), 'closed'), 0o700);
+    const user = process.geteuid!();
+    if (user === 0) process.seteuid!('nobody');
+    try {
+      expect(() => readdirSync(closed)).to.throw('EACCES');
+      flushNames(join(closed, 'data'));
+    } finally {
+      process.seteuid!(user);
+      chmodSync(closed, 0o700);
+    }
   });
 });

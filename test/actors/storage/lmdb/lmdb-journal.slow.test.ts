@@ -10,7 +10,6 @@ import { LmdbJournal } from '../../../../actors/storage/lmdb/lmdb-journal.ts';
 import { packTransaction } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
 import { CorruptJournalError, CorruptRecordError, DiskFullError } from '../../../../actors/support/errors.ts';
-import { describeShare } from '../../../long.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -316,13 +315,13 @@ const journalSuite = (settings: Partial<BenchSettings>) => () => {
   });
 };
 
-describeShare(3, 'LmdbJournal', journalSuite({}));
+describe('LmdbJournal', journalSuite({}));
 
-describeShare(3, 'LmdbJournal with batched transactions', journalSuite({ collectMs: 5 }));
+describe('LmdbJournal with batched transactions', journalSuite({ collectMs: 5 }));
 
-describeShare(3, 'LmdbJournal that flushes on its own thread', journalSuite({ flushesItself: true }));
+describe('LmdbJournal that flushes on its own thread', journalSuite({ flushesItself: true }));
 
-describeShare(3, 'LmdbJournal with damaged files', () => {
+describe('LmdbJournal with damaged files', () => {
   const folder = useTemporaryFolder();
 
   async function expectCorrupt(name: string): Promise<void> {

@@ -20,7 +20,6 @@ import {
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { moduleBeside } from '../../../files.ts';
-import { itWhere } from '../../../long.ts';
 import { all, errorOf } from '../operating/systems.ts';
 import { PLAYERS, player } from './machines.ts';
 
@@ -181,10 +180,8 @@ async function checkSeed(seed: number): Promise<void> {
 
 describe('a backup of several threads', () => {
   for (let seed = 1; seed <= 40; seed++)
-    itWhere(seed === 1 || seed === 4)(
-      `delivers every event exactly once after a restore to another shape: seed ${seed}`,
-      () => checkSeed(seed),
-    );
+    it(`delivers every event exactly once after a restore to another shape: seed ${seed}`, () =>
+      checkSeed(seed));
 
   it('loses or repeats events if the threads come from different cuts', async () => {
     await using game = new Game(1);

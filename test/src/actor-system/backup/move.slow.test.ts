@@ -13,7 +13,6 @@ import {
 } from 'synod';
 import { backUpFolder } from '../../../../src/actor-system/backup/back-up-folder.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
-import { itInLongRuns } from '../../../long.ts';
 import { codeOf, linesOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
 import { all } from '../operating/systems.ts';
 
@@ -144,7 +143,7 @@ describe('moving an actor system with a backup', () => {
     expect(existsSync(dataDir)).to.equal(false);
   });
 
-  itInLongRuns('changes the number of threads of a closed folder on the command line', async () => {
+  it('changes the number of threads of a closed folder on the command line', async () => {
     const [source, file, dataDir] = [newPath(), newPath(), newPath()];
     {
       await using system = await createActorSystem<Machines>({ ...COMMON, dataDir: source, threads: 1 });
@@ -160,7 +159,7 @@ describe('moving an actor system with a backup', () => {
       expect((await system.get('bank', id).getSnapshot()).value).to.equal('closed');
   });
 
-  itInLongRuns('keeps the previous file if the system closes during a backup', async () => {
+  it('keeps the previous file if the system closes during a backup', async () => {
     const folder = newPath();
     const file = join(folder, 'backup');
     mkdirSync(folder);

@@ -13,7 +13,6 @@ import { toStately } from 'synod/inspector';
 import { createActor, createMachine, waitFor } from 'xstate';
 import { blocksOf } from '../../../doc-pages.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
-import { itInLongRuns } from '../../../long.ts';
 import { order } from './machines.ts';
 
 const machines = moduleBeside('./machines', import.meta.url);
@@ -193,7 +192,7 @@ describe('inspecting the actors of a system', function () {
     }
   });
 
-  itInLongRuns('keeps the session of an actor across a failover', async () => {
+  it('keeps the session of an actor across a failover', async () => {
     const seen = recorder();
     const replicate = { protocol: 'raft', nodes: 3 } as const;
     await using system = await createActorSystem<typeof import('./machines.ts')>({

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { connectActorSystem, createActorSystem } from '../../../../src/index.ts';
-import { itInLongRuns } from '../../../long.ts';
 import { errorOf } from '../operating/systems.ts';
 import type * as Machines from './machines.ts';
 import { TestSdk } from './sdk.ts';
@@ -65,7 +64,7 @@ describe('monitoring on real threads', () => {
     );
   });
 
-  itInLongRuns('serves metrics from a member and from a connected process', async () => {
+  it('serves metrics from a member and from a connected process', async () => {
     using sdk = new TestSdk();
     const members = { 0: await freeAddress() };
     const replicate = { protocol: 'raft', node: 0, members } as const;

@@ -4,7 +4,6 @@ import {
   type TestSystem,
   type TestSystemOptions,
 } from '../../../../src/tools/testing/index.ts';
-import { describeShare } from '../../../long.ts';
 
 type Machines = Record<string, AnyStateMachine>;
 export type Open = (options: TestSystemOptions<Machines>) => Promise<TestSystem<Machines>>;
@@ -15,17 +14,13 @@ const KINDS = {
   partitioned: { replicate: { protocol: 'raft', nodes: 3, partitions: 12 } },
 } as const;
 
-/**
- * Defines the same tests for a durable system with several threads and for replicated systems. Elections make the
- * latter several times slower, so only long runs execute all of those.
- */
+/** Defines the same tests for a durable system with several threads and for replicated systems. */
 export function describeEachSystem(title: string, define: (open: Open) => void): void {
   for (const [kind, settings] of Object.entries(KINDS))
-    describeShare(kind === 'durable' ? 1 : 6, `${title} in a ${kind} system`, () =>
+    describe(`${title} in a ${kind} system`, () =>
       define(
         (options) => createTestSystem({ onActorFailed: () => {}, ...settings, ...options } as never) as never,
-      ),
-    );
+      ));
 }
 
 export async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {

@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { moduleBeside, ROOT } from '../../../files.ts';
-import { itWhere } from '../../../long.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { codeOf, PATIENT, temporaryPaths, until } from '../harness.ts';
 import { all, idsOf } from '../operating/systems.ts';
@@ -29,7 +28,7 @@ for (const format of [4, 6])
           : createActorSystem<Machines>(options);
       }
 
-      itWhere(kind === 'durable')('can be listed, explained and retried', async () => {
+      it('can be listed, explained and retried', async () => {
         await using system = await open();
         const order = (id: string) => system.get('order', id);
         expect(await idsOf(system.list({ status: 'error' }))).to.deep.equal(FAILED);
@@ -63,7 +62,7 @@ for (const format of [4, 6])
         expect(await idsOf(system.list({ status: 'error' }))).to.deep.equal(rejected);
       });
 
-      itWhere(kind === 'durable' && format === 4)('loses its ended actors to retention', async () => {
+      it('loses its ended actors to retention', async () => {
         await using system = await open({ doneMs: 0, failedMs: 0 });
         await until(async () => (await system.count()).total === 1);
         expect(await idsOf(system.list())).to.deep.equal(['active']);

@@ -4,7 +4,6 @@ import { createActorSystem, joinCluster, openActors } from 'synod';
 import { type InspectorServer, openInspector } from 'synod/inspector';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { ROOT } from '../../../files.ts';
-import { isLong, itInLongRuns, itWhere } from '../../../long.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { PATIENT, until } from '../../actor-system/harness.ts';
 import { Workplace } from '../synod-process.ts';
@@ -196,9 +195,7 @@ describe('synod actors --data', () => {
     this.timeout(300_000);
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');
-    // Each command copies and recovers the folder, which takes most of the time.
-    const more = isLong ? ['count', 'show note a', 'list'] : [];
-    const lines = ['list --status error', 'history note b', 'dead-letters', ...more];
+    const lines = ['list --status error', 'history note b', 'dead-letters', 'count', 'show note a', 'list'];
     const outputs = (...source: string[]) =>
       lines.reduce<Promise<string[]>>(
         async (earlier, line) => [
@@ -224,7 +221,7 @@ describe('synod actors --data', () => {
   });
 
   for (const name of ['durable', 'raft'])
-    itWhere(name === 'durable')(`reads a ${name} folder of a release without an index`, async () => {
+    it(`reads a ${name} folder of a release without an index`, async () => {
       using workplace = new Workplace();
       const dataDir = join(workplace.path, 'data');
       unpackFolder(new URL(`test/src/actor-system/upgrades/released-data/${name}.br`, ROOT), dataDir);
@@ -280,7 +277,7 @@ describe('synod actors --connect', () => {
     expect(JSON.parse(stdout)).to.include({ machine: 'notes', id: 'n', status: 'active' });
   });
 
-  itInLongRuns('operates a replicated actor system without its machines', async () => {
+  it('operates a replicated actor system without its machines', async () => {
     using workplace = new Workplace();
     const members = { 0: await freeAddress() };
     await using system = await createActorSystem<Machines>({

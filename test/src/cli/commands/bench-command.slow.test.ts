@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { benchCommand } from '../../../../src/cli/commands/bench-command.ts';
 import { hasEtcd } from '../../../../src/tools/bench/peers/etcd.ts';
-import { itInLongRuns } from '../../../long.ts';
+import { needs } from '../../../requirements.ts';
 import { Workplace } from '../synod-process.ts';
 
 describe('synod bench', () => {
@@ -13,7 +13,7 @@ describe('synod bench', () => {
   });
   afterEach(() => workplace[Symbol.dispose]());
 
-  itInLongRuns('prints one JSON line per result row with --json', async () => {
+  it('prints one JSON line per result row with --json', async () => {
     const { status, stdout, stderr } = await workplace.run([
       'bench',
       '--json',
@@ -44,11 +44,8 @@ describe('synod bench', () => {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
-  itInLongRuns('compares Synod with etcd using one process per node, and plots both', async function () {
-    if (!hasEtcd()) {
-      process.stderr.write('skipped: etcd is not installed (`apt-get install etcd-server` on Debian)\n');
-      this.skip();
-    }
+  it('compares Synod with etcd using one process per node, and plots both', async function () {
+    needs(this, 'etcd', hasEtcd());
     const plot = join(workplace.path, 'plot.svg');
     const few = ['--in-flight', '2', '--seconds', '1', '--rounds', '1', '--json', '--plot', plot];
     const { status, stdout, stderr } = await workplace.run([
@@ -69,7 +66,7 @@ describe('synod bench', () => {
     expect(readFileSync(plot, 'utf8')).to.match(/^<svg .*raft write, 2 in flight.*etcd write, 2 in flight/s);
   });
 
-  itInLongRuns('measures the real time needed to simulate one minute', async () => {
+  it('measures the real time needed to simulate one minute', async () => {
     const args = ['bench', '--json', '--protocol', 'raft', '--operations', 'simulation', '--rounds', '1'];
     const { status, stdout, stderr } = await workplace.run(args);
     expect([stderr, status]).to.deep.equal(['', 0]);
@@ -78,39 +75,35 @@ describe('synod bench', () => {
     for (const measured of ['medianMs', 'bestMs', 'cpuMs']) expect(row[measured]).to.be.above(0);
   });
 
-  itInLongRuns(
-    'compares durable and replicated actors on three workloads by default, and then measures sends',
-    async () => {
-      const { status, stdout } = await workplace.run([
-        'bench',
-        '--json',
-        '--protocol',
-        'actors',
-        ...['--rounds', '1', '--seconds', '1'],
-      ]);
-      expect(status).to.equal(0);
-      const all = stdout
-        .trim()
-        .split('\n')
-        .map((line): Record<string, unknown> => JSON.parse(line));
-      const rows = all.filter(({ system }) => system !== undefined && system !== 'sqlite');
-      expect(all.map(({ operation }) => operation)).to.include.members(['durable', 'memory', 'createActor']);
-      expect(
-        rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`),
-      ).to.deep.equal([
+  it('compares durable and replicated actors on three workloads by default, and then measures sends', async () => {
+    const { status, stdout } = await workplace.run([
+      'bench',
+      '--json',
+      '--protocol',
+      'actors',
+      ...['--rounds', '1', '--seconds', '1'],
+    ]);
+    expect(status).to.equal(0);
+    const all = stdout
+      .trim()
+      .split('\n')
+      .map((line): Record<string, unknown> => JSON.parse(line));
+    const rows = all.filter(({ system }) => system !== undefined && system !== 'sqlite');
+    expect(all.map(({ operation }) => operation)).to.include.members(['durable', 'memory', 'createActor']);
+    expect(rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`)).to.deep.equal(
+      [
         ...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated'],
         ...['workflow 1 durable', 'workflow 1 replicated', 'workflow 256 durable', 'workflow 256 replicated'],
         ...['ask-100kb 256 durable', 'ask-100kb 256 replicated'],
-      ]);
-      for (const row of rows)
-        for (const measured of ['perSecond', 'p50Ms', 'p99Ms', 'flushes'])
-          expect(row[measured]).to.be.above(0);
-      for (const ratio of ['durableRatio', 'writeLatencyRatio']) expect(rows[1]?.[ratio]).to.be.above(0);
-      expect(workplace.leftBehind).to.deep.equal([]);
-    },
-  );
+      ],
+    );
+    for (const row of rows)
+      for (const measured of ['perSecond', 'p50Ms', 'p99Ms', 'flushes']) expect(row[measured]).to.be.above(0);
+    for (const ratio of ['durableRatio', 'writeLatencyRatio']) expect(rows[1]?.[ratio]).to.be.above(0);
+    expect(workplace.leftBehind).to.deep.equal([]);
+  });
 
-  itInLongRuns('measures blocking actions on one host and on three, and the ceiling of the log', async () => {
+  it('measures blocking actions on one host and on three, and the ceiling of the log', async () => {
     const { status, stdout, stderr } = await workplace.run([
       ...['bench', '--json', '--protocol', 'actors', '--operations', 'partitions'],
       ...['--seconds', '1', '--rounds', '1'],
@@ -151,7 +144,7 @@ describe('synod bench', () => {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
-  itInLongRuns('measures a YCSB workload with in-memory journals', async () => {
+  it('measures a YCSB workload with in-memory journals', async () => {
     const args = [
       'bench',
       '--json',
@@ -170,7 +163,7 @@ describe('synod bench', () => {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
-  itInLongRuns('reports messages and flushes per operation for Paxos and both 2PC coordinators', async () => {
+  it('reports messages and flushes per operation for Paxos and both 2PC coordinators', async () => {
     const args = ['--operations', 'write', '--in-flight', '4', '--seconds', '1', '--rounds', '1'];
     const { status, stdout } = await workplace.run([
       'bench',
@@ -198,7 +191,7 @@ describe('synod bench', () => {
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
-  itInLongRuns('measures writes and generated workloads on the eventually consistent store', async () => {
+  it('measures writes and generated workloads on the eventually consistent store', async () => {
     const args = ['--protocol', 'eventual', '--operations', 'write,workload', '--topologies', 'partition'];
     const few = [
       '--commands',

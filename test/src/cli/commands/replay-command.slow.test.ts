@@ -7,12 +7,11 @@ import { UsageError } from '../../../../src/support/exit-status.ts';
 import { recordExperiment } from '../../../../src/tools/simulation/record.ts';
 import { TraceFile } from '../../../../src/traces/trace-file.ts';
 import { moduleBeside } from '../../../files.ts';
-import { describeShare } from '../../../long.ts';
 import { Workplace } from '../synod-process.ts';
 
 const FAULTY = fileURLToPath(moduleBeside('../../tools/simulation/support/faulty-paxos', import.meta.url));
 
-describeShare(3, 'synod replay', () => {
+describe('synod replay', () => {
   const workplace = new Workplace();
   let path = '';
   before(async () => {

@@ -1,12 +1,11 @@
 import { once } from 'node:events';
 import { expect } from 'chai';
-import { describeShare } from '../../../long.ts';
 import { ended, Workplace } from '../synod-process.ts';
 
 const GREETING = 'start 1 1\nsendMessage 0 hello\nallClear\nprintChatLog 0\n';
 const NO_SUCH_SERVER = 'start 3 1\nprintChatLog 0\ncrashServer 3\n';
 
-describeShare(3, 'synod run', () => {
+describe('synod run', () => {
   let workplace: Workplace;
   beforeEach(() => {
     workplace = new Workplace();

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { moduleBeside } from '../../../files.ts';
-import { itInLongRuns } from '../../../long.ts';
 import { Workplace } from '../synod-process.ts';
 
 const FAULTY = fileURLToPath(moduleBeside('../../tools/simulation/support/faulty-paxos', import.meta.url));
@@ -15,22 +14,19 @@ describe('synod search', () => {
   });
   afterEach(() => workplace[Symbol.dispose]());
 
-  itInLongRuns(
-    'reports the number of states reached, and resumes from the runs saved by --keep',
-    async () => {
-      const file = join(workplace.path, 'kept.jsonl');
-      const args = ['search', '--protocol', 'raft', '--nodes', '3', '--keep', file];
-      const first = await workplace.run([...args, '--runs', '10']);
-      expect(first.stderr).to.equal('');
-      expect(first.stdout).to.match(/^raft: 10 runs reached \d+ states, \d+ runs kept; no violations; /);
-      expect(first.status).to.equal(0);
-      const kept = readFileSync(file, 'utf8').trim().split('\n').slice(1);
-      expect(kept).to.have.length.above(3);
-      const resumed = await workplace.run([...args, '--runs', String(kept.length), '--json']);
-      expect(JSON.parse(resumed.stdout)).to.include({ protocol: 'raft', runs: kept.length });
-      expect(JSON.parse(resumed.stdout).states).to.be.above(200);
-    },
-  );
+  it('reports the number of states reached, and resumes from the runs saved by --keep', async () => {
+    const file = join(workplace.path, 'kept.jsonl');
+    const args = ['search', '--protocol', 'raft', '--nodes', '3', '--keep', file];
+    const first = await workplace.run([...args, '--runs', '10']);
+    expect(first.stderr).to.equal('');
+    expect(first.stdout).to.match(/^raft: 10 runs reached \d+ states, \d+ runs kept; no violations; /);
+    expect(first.status).to.equal(0);
+    const kept = readFileSync(file, 'utf8').trim().split('\n').slice(1);
+    expect(kept).to.have.length.above(3);
+    const resumed = await workplace.run([...args, '--runs', String(kept.length), '--json']);
+    expect(JSON.parse(resumed.stdout)).to.include({ protocol: 'raft', runs: kept.length });
+    expect(JSON.parse(resumed.stdout).states).to.be.above(200);
+  });
 
   it('explains a violation in at most twenty lines and writes a trace that reproduces it', async () => {
     const file = join(workplace.path, 'found.jsonl');

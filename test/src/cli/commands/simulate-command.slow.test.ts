@@ -5,13 +5,12 @@ import { simulateCommand } from '../../../../src/cli/commands/simulate-command.t
 import { UsageError } from '../../../../src/support/exit-status.ts';
 import { SIMULATED_PROTOCOL_NAMES } from '../../../../src/tools/simulation/protocols/index.ts';
 import { moduleBeside } from '../../../files.ts';
-import { describeShare, itWhere } from '../../../long.ts';
 import { ended, Workplace } from '../synod-process.ts';
 
 const FAULTY = fileURLToPath(moduleBeside('../../tools/simulation/support/faulty-paxos', import.meta.url));
 const NO_PROTOCOL = fileURLToPath(moduleBeside('../../../../src/errors', import.meta.url));
 
-describeShare(3, 'synod simulate', () => {
+describe('synod simulate', () => {
   let workplace: Workplace;
   beforeEach(() => {
     workplace = new Workplace();
@@ -19,7 +18,7 @@ describeShare(3, 'synod simulate', () => {
   afterEach(() => workplace[Symbol.dispose]());
 
   for (const protocol of SIMULATED_PROTOCOL_NAMES) {
-    itWhere(protocol === 'paxos')(`reports the seed count and no violations for ${protocol}`, async () => {
+    it(`reports the seed count and no violations for ${protocol}`, async () => {
       const args = ['simulate', '--protocol', protocol, '--seeds', '3', '--seed-from', '5'];
       const { status, stdout, stderr } = await workplace.run(args);
       expect(stderr).to.equal('');

@@ -1,10 +1,9 @@
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { describeShare } from '../../../long.ts';
 import { ended, Workplace } from '../synod-process.ts';
 
-describeShare(3, 'synod start with piped input', () => {
+describe('synod start with piped input', () => {
   let workplace: Workplace;
   beforeEach(() => {
     workplace = new Workplace();

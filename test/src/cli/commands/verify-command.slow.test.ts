@@ -1,7 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { ROOT } from '../../../files.ts';
-import { describeShare } from '../../../long.ts';
 import { Workplace } from '../synod-process.ts';
 
 const FIXTURES = fileURLToPath(new URL('fixtures/histories/', ROOT));
@@ -28,7 +27,7 @@ function line(process: number, type: string, f: string, value: string | null): s
   return JSON.stringify({ process, type, f, key: 'x', value });
 }
 
-describeShare(2, 'synod verify', () => {
+describe('synod verify', () => {
   let workplace: Workplace;
   beforeEach(() => {
     workplace = new Workplace();

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, type EventualCluster, type SynodError } from 'synod';
-import { describeShare } from '../../../long.ts';
 
 const codeOf = (error: unknown) => (error as SynodError | undefined)?.code;
 
@@ -13,7 +12,7 @@ async function shown(cluster: EventualCluster, node: number): Promise<string[]> 
   return lines;
 }
 
-describeShare(2, 'EventualCluster with real threads and disks', () => {
+describe('EventualCluster with real threads and disks', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'synod-test-'));

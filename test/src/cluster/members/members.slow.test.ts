@@ -1,7 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { type Cluster, connectCluster, openKeyValueStore } from 'synod';
-import { itWhere } from '../../../long.ts';
 import { Processes } from './processes.ts';
 
 /** Polls until a leader is reported, since a busy node may respond late. */
@@ -14,28 +13,25 @@ async function leaderOf(cluster: Cluster): Promise<number> {
 
 describe('a cluster with one process per node', () => {
   for (const protocol of ['raft', 'paxos'] as const) {
-    itWhere(protocol === 'paxos')(
-      `keeps serving when the leader's process is killed, and lets it rejoin: ${protocol}`,
-      async () => {
-        await using processes = await Processes.start(protocol, 3);
-        const { members } = processes;
-        await using cluster = await connectCluster({ members, onNodeEnded: () => {} });
-        const store = openKeyValueStore(await cluster.client({ timeoutMs: 60_000 }));
-        await store.put('colour', 'blue');
+    it(`keeps serving when the leader's process is killed, and lets it rejoin: ${protocol}`, async () => {
+      await using processes = await Processes.start(protocol, 3);
+      const { members } = processes;
+      await using cluster = await connectCluster({ members, onNodeEnded: () => {} });
+      const store = openKeyValueStore(await cluster.client({ timeoutMs: 60_000 }));
+      await store.put('colour', 'blue');
 
-        const leader = await leaderOf(cluster);
-        await processes.end(leader, 'SIGKILL');
-        expect(await store.get('colour')).to.equal('blue');
-        await store.put('colour', 'green');
+      const leader = await leaderOf(cluster);
+      await processes.end(leader, 'SIGKILL');
+      expect(await store.get('colour')).to.equal('blue');
+      await store.put('colour', 'green');
 
-        await processes.start(leader);
-        await cluster.whenUp(leader);
-        await cluster.settled();
-        const { nodes } = await cluster.status();
-        expect(nodes.map(({ up }) => up)).to.deep.equal([true, true, true]);
-        expect(await store.get('colour', { consistency: 'stale', node: leader })).to.equal('green');
-      },
-    );
+      await processes.start(leader);
+      await cluster.whenUp(leader);
+      await cluster.settled();
+      const { nodes } = await cluster.status();
+      expect(nodes.map(({ up }) => up)).to.deep.equal([true, true, true]);
+      expect(await store.get('colour', { consistency: 'stale', node: leader })).to.equal('green');
+    });
   }
 
   it('replaces a member with a new node', async () => {

@@ -10,6 +10,7 @@ import { NodeMetrics } from '../../../../src/cluster/metrics/node-metrics.ts';
 import { loadPrometheus } from '../../../../src/cluster/metrics/prometheus.ts';
 import { certificatePath, credentialsOf } from '../../../certificate-files.ts';
 import { ROOT } from '../../../files.ts';
+import { isInstalled, needs } from '../../../requirements.ts';
 
 const RULES = fileURLToPath(new URL('docs/alerts.yml', ROOT));
 const rules = readFileSync(RULES, 'utf8');
@@ -86,9 +87,7 @@ describe('the alert rules', () => {
   describe('with promtool', () => {
     let folder = '';
     before(function () {
-      if (spawnSync('promtool', ['--version']).status === 0) return;
-      console.log('      skipped: promtool is not installed');
-      this.skip();
+      needs(this, 'promtool', isInstalled('promtool'));
     });
     beforeEach(() => {
       folder = mkdtempSync(join(tmpdir(), 'synod-test-'));

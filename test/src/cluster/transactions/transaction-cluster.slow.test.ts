@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, kv, type SynodError } from 'synod';
 import { createSimulatedCluster } from 'synod/simulation';
-import { describeShare } from '../../../long.ts';
 
 const codeOf = (work: Promise<unknown>): Promise<string | undefined> =>
   work.then(
@@ -12,7 +11,7 @@ const codeOf = (work: Promise<unknown>): Promise<string | undefined> =>
     (error: SynodError) => error.code,
   );
 
-describeShare(3, 'TransactionCluster with real threads and disks', () => {
+describe('TransactionCluster with real threads and disks', () => {
   let folder = '';
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'synod-test-'));
@@ -202,7 +201,7 @@ describeShare(3, 'TransactionCluster with real threads and disks', () => {
   });
 });
 
-describeShare(3, 'a simulated TransactionCluster', () => {
+describe('a simulated TransactionCluster', () => {
   it('applies voteNo and delayVote, and times out if the follower does not acknowledge', async () => {
     const { cluster, world } = createSimulatedCluster({ protocol: '2pc', nodes: 3, seed: 1 });
     await using _ = cluster;

@@ -10,7 +10,6 @@ import {
 } from '../../../../src/tools/checks/index.ts';
 import type { Call } from '../../../../src/tools/checks/linearizability/calls.ts';
 import { searchOrder } from '../../../../src/tools/checks/linearizability/order-search.ts';
-import { describeShare } from '../../../long.ts';
 import { type SimulatedRegisterOptions, simulatedRegister } from './simulated-register.ts';
 
 const LONG = { operations: 10_000, clients: 16 };
@@ -20,7 +19,7 @@ const LONG = { operations: 10_000, clients: 16 };
  */
 const CLOCK_READS_MAX = 1000;
 
-describeShare(3, 'checkLinearizability on 10,000 operations from 16 clients', () => {
+describe('checkLinearizability on 10,000 operations from 16 clients', () => {
   const good: readonly (readonly [what: string, options: Partial<SimulatedRegisterOptions>])[] = [
     ['unique values', {}],
     ['a few repeated values', { values: 5 }],
@@ -60,7 +59,7 @@ function recordConcurrentAppends(recorder: HistoryRecorder, key: string): void {
   recorder.invoke({ process: 'last', f: 'get', key })('ok', { value: 'never' });
 }
 
-describeShare(3, 'linearizability check limits', () => {
+describe('linearizability check limits', () => {
   it('returns unknown when the supplied clock passes the time limit', () => {
     let now = 0;
     const clock = { now: () => now++ };
@@ -96,7 +95,7 @@ describeShare(3, 'linearizability check limits', () => {
   });
 });
 
-describeShare(3, 'checkSerializability with a time limit', () => {
+describe('checkSerializability with a time limit', () => {
   it('reports an invalid history as unknown or violated, never ok, at every time limit', () => {
     const recorder = new HistoryRecorder();
     const blind = [1, 2].map((value) => {
@@ -178,7 +177,7 @@ function applyStep([f, key, value]: Step, store: Store): Step {
   return [f, key, value];
 }
 
-describeShare(3, 'checkSerializability on 10,000 transactions from 16 clients', () => {
+describe('checkSerializability on 10,000 transactions from 16 clients', () => {
   for (const f of ['append', 'w'] as const) {
     it(`accepts a valid history and detects a stale read on ${f === 'w' ? 'registers' : 'lists'}`, () => {
       for (const realTime of [false, true]) {

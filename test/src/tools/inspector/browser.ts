@@ -1,6 +1,7 @@
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
+import { needs } from '../../../requirements.ts';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome'];
 
@@ -19,15 +20,12 @@ function findChromium(): string | undefined {
   });
 }
 
-/** Starts the system's Chromium, restricted to loopback. Skips the suite if Chromium is not installed. */
+/** Starts the system's Chromium, restricted to loopback. See {@link needs} if it is not installed. */
 export async function startBrowser(context: Mocha.Context): Promise<Browser> {
   const executablePath = findChromium();
-  if (executablePath === undefined) {
-    process.stderr.write('skipped: Chromium is not installed (`apt-get install chromium` on Debian)\n');
-    context.skip();
-  }
+  needs(context, 'Chromium', executablePath !== undefined);
   return chromium.launch({
-    executablePath: executablePath!,
+    executablePath,
     args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
   });
 }

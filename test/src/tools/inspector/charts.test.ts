@@ -8,13 +8,8 @@ import { toSvg } from '../../../../src/tools/inspector/drawing/to-svg.ts';
 import { chartsOf } from '../../../../src/tools/inspector/protocol-charts.ts';
 import { SIMULATED_PROTOCOLS } from '../../../../src/tools/simulation/protocols/index.ts';
 import { ROOT } from '../../../files.ts';
-import { isLong } from '../../../long.ts';
 
 const FOLDER = new URL('docs/charts/', ROOT);
-/** Layout is slow, so only one picture in this many is compared, except in long runs. */
-const SHARE = isLong ? 1 : 6;
-/** The maximum length of the JSON of a compared chart. The largest charts take seconds each. */
-const LENGTH_MAX = isLong ? Infinity : 6000;
 
 const lamp = chartOf(
   setup({ guards: { isDark: () => true } }).createMachine({
@@ -49,7 +44,8 @@ describe('chart export', () => {
       for (const [role, chart] of Object.entries(await chartsOf(protocol))) {
         // Several protocols can share a role.
         const key = JSON.stringify(chart);
-        if (seen.has(key) || seen.add(key).size % SHARE !== 0 || key.length > LENGTH_MAX) continue;
+        if (seen.has(key)) continue;
+        seen.add(key);
         const picture = await toSvg(chart, 'all');
         if (!pictures.has(picture))
           outdated.push(`npx synod chart ${name}/${role} > docs/charts/${name}-${role}.svg`);
@@ -57,7 +53,7 @@ describe('chart export', () => {
       }
     }
     expect(outdated, 'run these commands to update the charts').to.deep.equal([]);
-    if (isLong) expect(pictures.size, 'number of charts in docs/charts').to.equal(current.size);
+    expect(pictures.size, 'number of charts in docs/charts').to.equal(current.size);
   });
 
   it('escapes markup characters of event names in SVG', async () => {

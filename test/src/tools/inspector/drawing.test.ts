@@ -4,13 +4,12 @@ import { layoutsOf } from '../../../../src/tools/inspector/drawing/layout.ts';
 import type { Detail, Measure } from '../../../../src/tools/inspector/drawing/text.ts';
 import { chartsOf } from '../../../../src/tools/inspector/protocol-charts.ts';
 import { SIMULATED_PROTOCOLS } from '../../../../src/tools/simulation/protocols/index.ts';
-import { describeShare, isLong, itWhere } from '../../../long.ts';
 import { SPECIMENS } from '../../../machines/actor-system/specimens/index.ts';
 import { faultsOf } from './drawing-faults.ts';
 import * as drawn from './drawn-machines.ts';
 
 const measure: Measure = (text, style) => text.length * (style === 'title' ? 7.5 : 6.5);
-const DETAILS: readonly Detail[] = isLong ? ['states', 'events', 'all'] : ['events'];
+const DETAILS: readonly Detail[] = ['states', 'events', 'all'];
 
 async function faultsIn(chart: Chart, details = DETAILS): Promise<string[]> {
   const faults: string[] = [];
@@ -37,12 +36,12 @@ describe('chart layout', () => {
   });
 
   for (const [name, protocol] of Object.entries(SIMULATED_PROTOCOLS))
-    itWhere(name === 'eventual')(`draws every role of ${name} legibly`, async () => {
+    it(`draws every role of ${name} legibly`, async () => {
       for (const chart of Object.values(await chartsOf(protocol)))
         expect(await faultsIn(chart)).to.deep.equal([]);
     });
 
-  describeShare(12, 'of the machines of the differential tests', () => {
+  describe('of the machines of the differential tests', () => {
     for (const [name, { machine }] of Object.entries(SPECIMENS))
       it(name, async () => {
         expect(await faultsIn(chartOf(machine))).to.deep.equal([]);

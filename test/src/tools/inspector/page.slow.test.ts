@@ -13,7 +13,6 @@ import { pagePrompt } from '../../../../src/tools/shell/page-prompt.ts';
 import { traceExperiment } from '../../../../src/tools/simulation/record.ts';
 import { createSimulatedCluster } from '../../../../src/tools/simulation/simulated-cluster.ts';
 import { ROOT } from '../../../files.ts';
-import { itInLongRuns } from '../../../long.ts';
 import { openPage, startBrowser } from './browser.ts';
 
 const SEED = 7;
@@ -140,16 +139,13 @@ describe('the inspector page', () => {
     expect([...faults, ...late.faults]).to.deep.equal([]);
   });
 
-  itInLongRuns(
-    'keeps the DOM small while scrubbing through a recorded run with 10,000 messages',
-    async () => {
-      const trace = await traceExperiment('seed 9', { protocol: 'raft', seed: 9, nodes: 5, stormMs: 5500 });
-      const messages = trace.records.filter(({ event }) => event === 'send').length;
-      expect(messages).to.be.above(10_000);
-      await using inspector = await InspectorServer.open(new RecordedSession(trace));
-      const { page, faults } = await openPage(browser!, inspector.url, 'dark');
-      expect(await page.evaluate<number>(SCRUB)).to.be.within(300, ELEMENTS_MAX);
-      expect(faults).to.deep.equal([]);
-    },
-  );
+  it('keeps the DOM small while scrubbing through a recorded run with 10,000 messages', async () => {
+    const trace = await traceExperiment('seed 9', { protocol: 'raft', seed: 9, nodes: 5, stormMs: 5500 });
+    const messages = trace.records.filter(({ event }) => event === 'send').length;
+    expect(messages).to.be.above(10_000);
+    await using inspector = await InspectorServer.open(new RecordedSession(trace));
+    const { page, faults } = await openPage(browser!, inspector.url, 'dark');
+    expect(await page.evaluate<number>(SCRUB)).to.be.within(300, ELEMENTS_MAX);
+    expect(faults).to.deep.equal([]);
+  });
 });

@@ -7,7 +7,6 @@ import { openChatCluster } from '../../../../src/tools/scenario/chat/chat-cluste
 import { chatGrammar } from '../../../../src/tools/scenario/chat/chat-grammar.ts';
 import { parseScript } from '../../../../src/tools/scenario/parse.ts';
 import { runScript } from '../../../../src/tools/scenario/run-script.ts';
-import { itInLongRuns } from '../../../long.ts';
 
 const MESSAGES = 600;
 const BUSY_THREADS = 8;
@@ -15,7 +14,7 @@ const TIMES = 2;
 
 describe('a two-client script under CPU load', () => {
   for (const protocol of ['paxos', 'raft'] as const) {
-    itInLongRuns(`prints the messages of both clients in script order with ${protocol}`, async function () {
+    it(`prints the messages of both clients in script order with ${protocol}`, async function () {
       this.timeout(600_000);
       const busy = Array.from({ length: BUSY_THREADS }, () => new Worker('for (;;) {}', { eval: true }));
       try {

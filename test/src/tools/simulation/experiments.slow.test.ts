@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { SIMULATED_PROTOCOL_NAMES, type SwarmSettings, swarm, type Verdict } from 'synod/simulation';
 import { freshSeed } from '../../../../actors/platform/real-time.ts';
 import { inspectCommandFor } from '../../../../src/tools/simulation/swarm/commands.ts';
-import { describeShare, isLong } from '../../../long.ts';
+import { isLong } from '../../../long.ts';
 
 /** To run more seeds: npx synod simulate --protocol raft --seeds 10000 */
 const SEEDS = isLong ? 500 : 5;
@@ -61,7 +61,7 @@ async function failuresOf(settings: SwarmSettings, count: number): Promise<strin
   return failures;
 }
 
-describeShare(2, 'simulated runs with injected faults', function () {
+describe('simulated runs with injected faults', function () {
   this.timeout(isLong ? 3_600_000 : 300_000);
 
   for (const protocol of SIMULATED_PROTOCOL_NAMES) {

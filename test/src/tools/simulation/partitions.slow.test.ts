@@ -4,7 +4,6 @@ import { FAULT_NAMES } from '../../../../src/tools/simulation/faults/index.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { simulateCommandFor } from '../../../../src/tools/simulation/swarm/commands.ts';
 import { Violation } from '../../../../src/tools/simulation/violation.ts';
-import { itInLongRuns } from '../../../long.ts';
 import { PARTITION_BUGS, type PartitionBug } from './support/partition-bugs.ts';
 
 const SEEDS_MAX = 20;
@@ -32,8 +31,8 @@ async function firstViolation(bug: PartitionBug): Promise<{ seed: number; violat
 describe('the simulation of partitions', function () {
   this.timeout(3_600_000);
 
-  for (const [index, bug] of PARTITION_BUGS.entries())
-    (index === 0 ? it : itInLongRuns)(`finds the planted bug: ${bug.what}`, async () => {
+  for (const bug of PARTITION_BUGS)
+    it(`finds the planted bug: ${bug.what}`, async () => {
       const { seed, violation } = await firstViolation(bug);
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
       // The same seed passes without the bug.
@@ -42,7 +41,7 @@ describe('the simulation of partitions', function () {
       expect(counts.checkedResults).to.be.above(0);
     });
 
-  itInLongRuns('violates no invariant in 400 seeds, and reaches every counted situation', async () => {
+  it('violates no invariant in 400 seeds, and reaches every counted situation', async () => {
     const totals: Record<string, number> = {};
     const sizes = new Set<number>();
     for (let seed = 1; seed <= 400; seed++) {

@@ -7,7 +7,6 @@ import { type RecordOptions, recordExperiment } from '../../../../src/tools/simu
 import { replay } from '../../../../src/tools/simulation/replay.ts';
 import { readTrace } from '../../../../src/traces/read-trace.ts';
 import type { Trace } from '../../../../src/traces/trace.ts';
-import { describeShare } from '../../../long.ts';
 import { Workplace } from '../../cli/synod-process.ts';
 import { plantedBug } from './support/planted-bugs.ts';
 
@@ -21,7 +20,7 @@ const FAULTY: RecordOptions = {
   faults: { ...NONE, crash: 3, bomb: 8, cut: 2 },
 };
 
-describeShare(2, 'recording and replaying an experiment', () => {
+describe('recording and replaying an experiment', () => {
   const workplace = new Workplace();
   after(() => workplace[Symbol.dispose]());
 

@@ -18,8 +18,6 @@ import {
 import { SPECIMENS } from '../../../machines/actor-system/specimens/index.ts';
 
 const SEEDS = isLong ? 10 : 1;
-/** CI runs only every `SHARE`th specimen here, because it runs all of them without replication elsewhere. */
-const SHARE = 6;
 const NODES = ['0', '1', '2'];
 const STEPS = 12;
 const LIMIT_MS = 60_000;
@@ -104,7 +102,7 @@ describe('a replicated actor behaves as under createActor:', function () {
   this.timeout(isLong ? 3_600_000 : 300_000);
   // Skip specimens with their own delays: simulating months of heartbeats takes too long.
   const specimens = Object.entries(SPECIMENS).filter(([, { waitsMs }]) => waitsMs === undefined);
-  for (const [name, specimen] of specimens.filter((_, index) => isLong || index % SHARE === 0))
+  for (const [name, specimen] of specimens)
     it(name, async () => {
       for (let seed = 1; seed <= SEEDS; seed++) await expectSame(name, specimen, seed);
     });

@@ -13,7 +13,6 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { ThreadHost } from '../../../../../actors/hosts/threads/thread-host.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
-import { describeShare, itWhere } from '../../../../long.ts';
 import { useFolderOnce, useTemporaryFolder } from '../../../../temporary-folder.ts';
 import { WORKBENCH, Workbench } from '../workbench.ts';
 
@@ -67,7 +66,7 @@ function rot(file: string): void {
   writeFileSync(file, content);
 }
 
-describeShare(3, 'data status (memory) of a node on a ThreadHost', () => {
+describe('data status (memory) of a node on a ThreadHost', () => {
   const folder = useTemporaryFolder();
   const pathOf = (node: string, kind: 'journal' | 'store') => join(folder(), node, kind);
 
@@ -140,8 +139,7 @@ describeShare(3, 'data status (memory) of a node on a ThreadHost', () => {
   }
 
   for (const [how, [spoil, warning]] of Object.entries(DAMAGE)) {
-    const define = itWhere(['truncated', 'deleted'].includes(how));
-    define(`reports "lost" and starts with an empty journal when the journal was ${how}`, async () => {
+    it(`reports "lost" and starts with an empty journal when the journal was ${how}`, async () => {
       fill();
       spoil(pathOf('b', 'journal'));
       {
@@ -167,7 +165,7 @@ describeShare(3, 'data status (memory) of a node on a ThreadHost', () => {
       expect(await bench.ask('b', recall)).to.include({ memory: 'kept', count: 1 });
     });
 
-    define(`reports "kept" when only the store was ${how}`, async () => {
+    it(`reports "kept" when only the store was ${how}`, async () => {
       fill();
       spoil(pathOf('b', 'store'));
       await using bench = new Workbench(folder());
@@ -260,39 +258,32 @@ describeShare(3, 'data status (memory) of a node on a ThreadHost', () => {
       for (const lost of combinations) {
         const enough = lost.length < 2;
         const whose = lost.length === 0 ? 'none' : lost.join(', ');
-        // CI runs only one case with one damaged node and one with two.
-        const isInCi =
-          kind === 'journal' && [1, 2].includes(lost.length) && lost.at(-1) === NODES[lost.length - 1];
-        const define = itWhere(isInCi);
-        define(
-          `${enough ? 'starts' : 'does not start'} a three-node cluster when the ${kind} is damaged on ${whose}`,
-          async () => {
-            fill();
-            const spoils = Object.values(DAMAGE);
-            for (const [index, node] of lost.entries()) spoils[index]![0](pathOf(node, kind));
-            const before = lost.map((node) => readdirSync(join(folder(), node)));
-            await using bench = new Workbench(folder());
-            const outcome = await rejection(bench.host.start(NODES));
-            if (enough) {
-              expect(outcome).to.equal(undefined);
-              expect(bench.warnings).to.have.length(lost.length);
-              return;
-            }
-            const rejectionCode = spoils[0]![2];
-            expect(outcome).to.equal(rejectionCode);
-            // Starting the nodes one at a time also fails, because stopped nodes count with the status that
-            // they would start with.
-            for (const node of lost)
-              expect(await rejection(bench.host.start([node]))).to.match(/^SYNOD_CORRUPT_/);
-            for (const node of NODES) {
-              if (!lost.includes(node)) await bench.host.start([node]);
-            }
-            for (const node of lost)
-              expect(await rejection(bench.host.start([node]))).to.match(/^SYNOD_CORRUPT_/);
-            expect(bench.warnings).to.deep.equal([]);
-            expect(lost.map((node) => readdirSync(join(folder(), node)))).to.deep.equal(before);
-          },
-        );
+        it(`${enough ? 'starts' : 'does not start'} a three-node cluster when the ${kind} is damaged on ${whose}`, async () => {
+          fill();
+          const spoils = Object.values(DAMAGE);
+          for (const [index, node] of lost.entries()) spoils[index]![0](pathOf(node, kind));
+          const before = lost.map((node) => readdirSync(join(folder(), node)));
+          await using bench = new Workbench(folder());
+          const outcome = await rejection(bench.host.start(NODES));
+          if (enough) {
+            expect(outcome).to.equal(undefined);
+            expect(bench.warnings).to.have.length(lost.length);
+            return;
+          }
+          const rejectionCode = spoils[0]![2];
+          expect(outcome).to.equal(rejectionCode);
+          // Starting the nodes one at a time also fails, because stopped nodes count with the status that
+          // they would start with.
+          for (const node of lost)
+            expect(await rejection(bench.host.start([node]))).to.match(/^SYNOD_CORRUPT_/);
+          for (const node of NODES) {
+            if (!lost.includes(node)) await bench.host.start([node]);
+          }
+          for (const node of lost)
+            expect(await rejection(bench.host.start([node]))).to.match(/^SYNOD_CORRUPT_/);
+          expect(bench.warnings).to.deep.equal([]);
+          expect(lost.map((node) => readdirSync(join(folder(), node)))).to.deep.equal(before);
+        });
       }
     }
 
@@ -339,8 +330,7 @@ describeShare(3, 'data status (memory) of a node on a ThreadHost', () => {
   describe('with the damage policy "refuse"', () => {
     for (const kind of ['journal', 'store'] as const) {
       for (const [how, [spoil, , rejectionCode]] of Object.entries(DAMAGE)) {
-        const define = itWhere(how === 'truncated');
-        define(`rejects only the node whose ${kind} was ${how}, and leaves its files untouched`, async () => {
+        it(`rejects only the node whose ${kind} was ${how}, and leaves its files untouched`, async () => {
           fill();
           spoil(pathOf('b', kind));
           const before = readdirSync(join(folder(), 'b'));
@@ -452,28 +442,24 @@ describeShare(3, 'data status (memory) of a node on a ThreadHost', () => {
       ['a node with cluster.json', ['b', 'cluster.json']],
       ['only cluster.json', ['cluster.json']],
     ] as const) {
-      itWhere(names.length === 2)(
-        `does not start the cluster after restoring ${what}, until the rest is restored`,
-        async () => {
-          await runOnce();
-          copyOut(...NODES, 'cluster.json');
-          await runOnce();
-          putBack(...names);
-          const before = NODES.map((node) => readdirSync(join(folder(), node)));
-          {
-            await using bench = new Workbench(folder());
-            for (const _ of [1, 2])
-              expect(await rejection(bench.host.start(NODES))).to.equal('SYNOD_OLD_COPY');
-            expect(bench.warnings).to.deep.equal([]);
-          }
-          expect(NODES.map((node) => readdirSync(join(folder(), node)))).to.deep.equal(before);
-          putBack(...NODES, 'cluster.json');
+      it(`does not start the cluster after restoring ${what}, until the rest is restored`, async () => {
+        await runOnce();
+        copyOut(...NODES, 'cluster.json');
+        await runOnce();
+        putBack(...names);
+        const before = NODES.map((node) => readdirSync(join(folder(), node)));
+        {
           await using bench = new Workbench(folder());
-          await bench.host.start(NODES);
-          for (const node of NODES)
-            expect(await bench.ask(node, recall)).to.include({ memory: 'kept', count: 1 });
-        },
-      );
+          for (const _ of [1, 2]) expect(await rejection(bench.host.start(NODES))).to.equal('SYNOD_OLD_COPY');
+          expect(bench.warnings).to.deep.equal([]);
+        }
+        expect(NODES.map((node) => readdirSync(join(folder(), node)))).to.deep.equal(before);
+        putBack(...NODES, 'cluster.json');
+        await using bench = new Workbench(folder());
+        await bench.host.start(NODES);
+        for (const node of NODES)
+          expect(await bench.ask(node, recall)).to.include({ memory: 'kept', count: 1 });
+      });
     }
 
     it('reports "kept" after the process exited between any two steps of a start', async () => {

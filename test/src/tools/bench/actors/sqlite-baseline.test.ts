@@ -6,6 +6,7 @@ import { expect } from 'chai';
 import type { Runtime } from '../../../../../src/tools/bench/actors/runtime.ts';
 import { openSqliteBaseline } from '../../../../../src/tools/bench/actors/sqlite-baseline.ts';
 import { WORKLOADS } from '../../../../../src/tools/bench/actors/workloads.ts';
+import { needs } from '../../../../requirements.ts';
 
 /** Replaces better-sqlite3, and records the rows of each committed transaction. */
 const FAKE = `
@@ -40,7 +41,7 @@ describe('the XState + SQLite baseline', () => {
       return;
     }
     // The real module would take precedence over the fake.
-    this.skip();
+    needs(this, 'a checkout without better-sqlite3', false);
   });
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'synod-test-'));

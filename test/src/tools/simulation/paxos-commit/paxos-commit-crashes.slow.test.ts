@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { ParticipantStatus } from '../../../../../machines/two-phase-commit/client-messages.ts';
-import { describeShare, isLong } from '../../../../long.ts';
+import { isLong } from '../../../../long.ts';
 import { PaxosCommitWorld } from '../support/paxos-commit/paxos-commit-world.ts';
 
 /**
@@ -126,7 +126,7 @@ for (const groupCommit of [true, false]) {
   const scenarios = Object.entries(SCENARIOS).filter(
     ([, scenario]) => groupCommit || scenario !== SINGLE_TRANSACTION,
   );
-  describeShare(3, `Paxos Commit, group commit ${groupCommit ? 'on' : 'off'}`, function () {
+  describe(`Paxos Commit, group commit ${groupCommit ? 'on' : 'off'}`, function () {
     this.timeout(isLong ? 3_600_000 : 300_000);
     const three = { followers: 2, groupCommit };
     const five = { followers: 4, groupCommit };

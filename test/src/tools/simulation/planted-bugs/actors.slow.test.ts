@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { experiment } from '../../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { Violation } from '../../../../../src/tools/simulation/violation.ts';
-import { describeShare, itInLongRuns } from '../../../../long.ts';
 import { ACTOR_BUGS, type ActorBug } from '../support/actor-bugs.ts';
 import { DEPLOY_BUGS } from '../support/deploy-bugs.ts';
 import { OPERATOR_BUGS } from '../support/operator-bugs.ts';
@@ -26,11 +25,11 @@ async function firstViolation(bug: ActorBug): Promise<{ seed: number; violation:
   throw new Error(`${SEEDS_MAX} seeds did not find the bug`);
 }
 
-describeShare(2, 'unguided simulation of actors finds the planted bug:', function () {
+describe('unguided simulation of actors finds the planted bug:', function () {
   this.timeout(300_000);
 
   for (const bug of [...ACTOR_BUGS, ...RETRY_BUGS, ...DEPLOY_BUGS, ...OPERATOR_BUGS]) {
-    (OPERATOR_BUGS.includes(bug) ? itInLongRuns : it)(bug.what, async () => {
+    it(bug.what, async () => {
       const { seed, violation } = await firstViolation(bug);
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
       // The same seed passes without the bug.

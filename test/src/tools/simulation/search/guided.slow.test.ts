@@ -9,14 +9,13 @@ import { explain } from '../../../../../src/tools/simulation/search/explain.ts';
 import { guidedSwarm } from '../../../../../src/tools/simulation/search/guided-swarm.ts';
 import { readKeptRuns, writeKeptRuns } from '../../../../../src/tools/simulation/search/kept-runs.ts';
 import type { Failing } from '../../../../../src/tools/simulation/search/shrink.ts';
-import { describeShare, isLong, itWhere } from '../../../../long.ts';
+import { isLong } from '../../../../long.ts';
 import { keptRunsOf } from '../support/kept-runs-of.ts';
 
 /**
  * Search time per protocol. All protocols together take at most twenty minutes, and less than a minute in CI.
  */
 const UNTIL_MS = isLong ? 60_000 : 1500;
-const IN_CI: readonly SimulatedProtocolName[] = ['raft', '2pc', 'eventual'];
 const REPORT_INTERVAL_MS = 30_000;
 const KEPT_MAX = 1000;
 
@@ -56,10 +55,10 @@ async function search(protocol: SimulatedProtocolName): Promise<Failing | undefi
   return failing;
 }
 
-describeShare(3, 'a guided search without planted bugs', function () {
+describe('a guided search without planted bugs', function () {
   this.timeout(UNTIL_MS + 300_000);
   for (const protocol of SIMULATED_PROTOCOL_NAMES) {
-    itWhere(IN_CI.includes(protocol))(`finds no violation in ${protocol}`, async () => {
+    it(`finds no violation in ${protocol}`, async () => {
       const failing = await search(protocol);
       if (failing === undefined) return;
       const file = join(tmpdir(), `synod-found-${protocol}.jsonl`);

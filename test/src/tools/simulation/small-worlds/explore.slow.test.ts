@@ -9,7 +9,6 @@ import {
   type SmallWorldSettings,
 } from '../../../../../src/tools/simulation/small-worlds/index.ts';
 import { ROOT } from '../../../../files.ts';
-import { describeShare, itInLongRuns } from '../../../../long.ts';
 import { plantedBug } from '../support/planted-bugs.ts';
 import { RAFT_BUGS } from '../support/raft-bugs.ts';
 import { RAFT_RARE_BUGS } from '../support/raft-rare-bugs.ts';
@@ -73,7 +72,7 @@ function counterexampleOf({ found }: Explored) {
   return found?.story;
 }
 
-describeShare(2, 'exhaustive exploration of a small world', () => {
+describe('exhaustive exploration of a small world', () => {
   it('explores a tiny world completely and finds a fixed number of states', async () => {
     const explored = await exploreSmallWorld(TINY);
     expect(explored).to.include({ isWhole: true, found: undefined, states: 1427 });
@@ -120,7 +119,7 @@ describeShare(2, 'exhaustive exploration of a small world', () => {
   }
 
   for (const protocol of ['raft', 'paxos'] as const) {
-    itInLongRuns(`finds no violation in ${protocol} with up to two surprises`, async function () {
+    it(`finds no violation in ${protocol} with up to two surprises`, async function () {
       this.timeout(1_800_000);
       const explored = await exploreSmallWorld({ protocol, operations: 1, timers: 7, surprises: 2 });
       expect(explored).to.include({ found: undefined, isWhole: true });

@@ -4,7 +4,7 @@ import {
   type TwoPhaseCommitSettings,
 } from '../../../../../machines/two-phase-commit/settings.ts';
 import type { Transaction } from '../../../../../machines/two-phase-commit/transaction.ts';
-import { describeShare, isLong } from '../../../../long.ts';
+import { isLong } from '../../../../long.ts';
 import { TwoPhaseWorld } from '../support/two-phase/two-phase-world.ts';
 
 /** The numbers of events to run between the first crash and the second. */
@@ -128,7 +128,7 @@ const CRASHES = [
 ];
 
 for (const presume of PRESUMPTIONS) {
-  describeShare(3, `two-phase commit with presume: '${presume}'`, function () {
+  describe(`two-phase commit with presume: '${presume}'`, function () {
     this.timeout(isLong ? 3_600_000 : 300_000);
 
     for (const { scenario: name, groupCommit, downMs } of CRASHES) {

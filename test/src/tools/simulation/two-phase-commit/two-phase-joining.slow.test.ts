@@ -6,7 +6,7 @@ import {
 } from '../../../../../machines/two-phase-commit/settings.ts';
 import type { Write } from '../../../../../machines/two-phase-commit/transaction.ts';
 import { Violation } from '../../../../../src/tools/simulation/violation.ts';
-import { describeShare, isLong } from '../../../../long.ts';
+import { isLong } from '../../../../long.ts';
 import { storeRareBug } from '../support/store-rare-bugs.ts';
 import { TwoPhaseWorld, type TwoPhaseWorldOptions } from '../support/two-phase/two-phase-world.ts';
 
@@ -109,7 +109,7 @@ for (const presume of PRESUMPTIONS) {
   });
 }
 
-describeShare(4, 'a joining follower', function () {
+describe('a joining follower', function () {
   this.timeout(isLong ? 600_000 : 300_000);
 
   it('serves no reads before it is a member', async () => {
@@ -210,7 +210,7 @@ describeShare(4, 'a joining follower', function () {
   }
 });
 
-describeShare(4, 'a follower that joins over slow links', () => {
+describe('a follower that joins over slow links', () => {
   /** Creates a cluster in which node 3 joins over links with the given latency. */
   async function worldWithNewcomer(
     delayMs: number,

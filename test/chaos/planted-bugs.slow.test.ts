@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import type { ProtocolName } from '../../src/cluster/protocols.ts';
-import { itInLongRuns } from '../long.ts';
 import { chaos } from './support/chaos.ts';
 import { LogSystem } from './support/log-system.ts';
 
@@ -18,7 +17,7 @@ const BUGS: readonly (readonly [ProtocolName, string])[] = [
 
 describe('chaos testing on threads finds the planted bug', () => {
   for (const [protocol, bug] of BUGS) {
-    itInLongRuns(`${protocol}: ${bug}`, async function () {
+    it(`${protocol}: ${bug}`, async function () {
       this.timeout(SEEDS_MAX * (DURATION_MS + 60_000));
       let found: unknown;
       for (let seed = 1; seed <= SEEDS_MAX && found === undefined; seed++) {
