@@ -1,13 +1,13 @@
 import type { ResourceLimits, Transferable, Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
-import { forgetExitGate, watchExitGate } from './exit-gate.ts';
+import { ExitGate } from './exit-gate.ts';
 
 /** Options for running a task. */
 interface TaskOptions {
   /** The name of the exported function that handles the task. Defaults to the module's default export. */
   readonly name?: string;
   readonly transferList?: Transferable[];
-  /** Terminates the thread immediately when aborted. */
+  /** Terminates the thread when aborted. */
   readonly signal?: AbortSignal;
 }
 
@@ -18,20 +18,15 @@ interface TaskOptions {
  */
 export class LastingThread {
   readonly #pool: Piscina;
-  readonly #lmdbLoadingGate: Int32Array | undefined;
+  readonly #gate = new ExitGate();
   #worker: Worker | undefined;
   /** Rejects with the cause when the thread exits. */
   #ended: Promise<never> | undefined;
   /** The error that the thread threw outside of any task. */
   #failure: Error | undefined;
 
-  /**
-   * Creates the pool. The thread starts with its first task.
-   * @param loadsLmdb Delays process exit while the thread loads LMDB, which would otherwise abort the
-   * process.
-   */
-  constructor(filename: string, resourceLimits: ResourceLimits, { loadsLmdb = false } = {}) {
-    this.#lmdbLoadingGate = loadsLmdb ? new Int32Array(new SharedArrayBuffer(4)) : undefined;
+  /** Creates the pool. The thread starts with its first task. */
+  constructor(filename: string, resourceLimits: ResourceLimits) {
     this.#pool = new Piscina({
       filename,
       minThreads: 0,
@@ -41,7 +36,7 @@ export class LastingThread {
       idleTimeout: Number.POSITIVE_INFINITY,
       recordTiming: false,
       resourceLimits,
-      ...(loadsLmdb && { workerData: { lmdbLoadingGate: this.#lmdbLoadingGate } }),
+      workerData: this.#gate.workerData,
     });
     this.#pool.on('error', (error: Error) => this.blame(error));
   }
@@ -57,7 +52,8 @@ export class LastingThread {
   }
 
   /** Runs a task. Rejects if the task throws, or if the thread exits first. */
-  async run(task: unknown, options: TaskOptions = {}): Promise<void> {
+  async run(task: unknown, { signal, ...options }: TaskOptions = {}): Promise<void> {
+    signal?.addEventListener('abort', () => void this.end(), { once: true });
     const running = this.#pool.run(task, options);
     const [worker] = this.#pool.threads;
     if (worker !== undefined && worker !== this.#worker) this.#track(worker);
@@ -66,28 +62,24 @@ export class LastingThread {
   }
 
   /** Runs the startup task, and rejects with the cause when the thread exits. Never resolves. */
-  async live(task: unknown, { signal, ...options }: TaskOptions): Promise<never> {
-    signal?.addEventListener('abort', () => void this.#pool.destroy(), { once: true });
+  async live(task: unknown, options: TaskOptions): Promise<never> {
     await this.run(task, options);
     return this.#ended!;
   }
 
-  /** Terminates the thread, and resolves when it has exited. */
+  /** Terminates the thread once it is outside its {@link ExitGate}, and resolves when it has exited. */
   async end(): Promise<void> {
-    await this.#pool.destroy();
+    await new Promise((resolve) => this.#gate.close(() => resolve(this.#pool.destroy())));
     await this.#ended?.catch(() => {});
   }
 
   #track(worker: Worker): void {
     this.#worker = worker;
     this.#failure = undefined;
-    const gate = this.#lmdbLoadingGate;
-    if (gate !== undefined) {
-      watchExitGate(gate);
-      worker.once('exit', () => {
-        if (this.#worker === worker) forgetExitGate(gate);
-      });
-    }
+    this.#gate.watch();
+    worker.once('exit', () => {
+      if (this.#worker === worker) this.#gate.forget();
+    });
     this.#ended = new Promise((_, reject) => {
       worker.once('exit', (code) =>
         reject(this.#failure ?? new Error(`its thread exited with code ${code}`)),

@@ -3,8 +3,8 @@ import { createActorSystem } from 'synod';
 import { checkFolder } from '../../actors/hosts/check-folder.ts';
 import { verifyEnvironment } from '../../actors/storage/integrity/verify-environment.ts';
 import type { JournalWrite } from '../../actors/storage/journal.ts';
-import { ENVIRONMENT, open } from '../../actors/storage/lmdb/lmdb.ts';
-import { LmdbView, type Reader } from '../../actors/storage/lmdb/lmdb-view.ts';
+import { Database } from '../../actors/storage/lmdb/lmdb.ts';
+import { LmdbView } from '../../actors/storage/lmdb/lmdb-view.ts';
 import { packTransaction } from '../../actors/storage/lmdb/packed-transaction.ts';
 import { TransactionWriter } from '../../actors/storage/lmdb/transaction-writer.ts';
 import { HEAVY_WRITES } from '../../actors/storage/tables/table-stack.ts';
@@ -30,7 +30,6 @@ function environment(kind: 'journal' | 'store'): Subject {
   const settings = {
     journalBytesMax: 2 ** 30,
     collectMs: kind === 'journal' ? 0 : 1,
-    exitGate: new Int32Array(new SharedArrayBuffer(4)),
   };
 
   async function commit(
@@ -78,7 +77,7 @@ function environment(kind: 'journal' | 'store'): Subject {
     async read(folder) {
       if (!(await verifyEnvironment(folder))) throw new CorruptJournalError(folder, 'its files are missing');
       await commit(folder, [someWrites(9, 0), someWrites(9, 1)]);
-      const db: Reader = open(folder, { ...ENVIRONMENT, readOnly: true });
+      const db = new Database(folder, { readOnly: true });
       try {
         using view = new LmdbView(folder, db, () => {});
         view.refresh();

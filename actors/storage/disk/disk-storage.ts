@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import type { DamagePolicy } from '../../core/host.ts';
-import { createExitGate, forgetExitGate } from '../../platform/exit-gate.ts';
 import { ensureRoomForThreads } from '../../platform/process-limits.ts';
 import { nextTurn } from '../../platform/real-time.ts';
 import { OldCopyError } from '../../platform/thread-errors.ts';
@@ -154,8 +153,6 @@ export class DiskStorage implements NodeStorage {
         const journal = isOpen(found) ? found : await this.#replace('journal', name, found, open);
         const kept = stores[index]!.found;
         const store = isOpen(kept) ? kept : await this.#replace('store', name, kept, open);
-        const exitGate = createExitGate();
-        void journal.closed.then(() => forgetExitGate(exitGate));
         prepared.push({
           memory,
           disks: {
@@ -164,7 +161,6 @@ export class DiskStorage implements NodeStorage {
             storeFolder: this.#pathOf('store', name),
             storeDisk: store.port,
             flushTimes: this.flushTimes,
-            exitGate,
           },
           released: this.#noteWhenClosed(name, [journal, store]),
         });

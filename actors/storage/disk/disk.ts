@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import { createExitGate, forgetExitGate } from '../../platform/exit-gate.ts';
 import { LastingThread } from '../../platform/lasting-thread.ts';
 import { ProcessHold } from '../../platform/process-hold.ts';
 import { StillCheckingError, unpackError } from '../../platform/thread-errors.ts';
@@ -54,7 +53,6 @@ export class Disk {
   readonly flushTimes = createFlushTimes();
   readonly #thread: LastingThread;
   readonly #control: MessagePort;
-  readonly #exitGate = createExitGate();
   readonly #running = new ProcessHold();
   readonly #warn: (warning: Error) => void;
   readonly #requests = new Map<number, Request>();
@@ -70,13 +68,9 @@ export class Disk {
    */
   constructor(journalBytesMax: number, collectMs = 0, warn: (warning: Error) => void = () => {}) {
     this.#warn = warn;
-    this.#thread = new LastingThread(
-      threadFile('disk-thread', import.meta.url),
-      {
-        maxYoungGenerationSizeMb: YOUNG_MB_MAX,
-      },
-      { loadsLmdb: true },
-    );
+    this.#thread = new LastingThread(threadFile('disk-thread', import.meta.url), {
+      maxYoungGenerationSizeMb: YOUNG_MB_MAX,
+    });
     const { port1, port2 } = new MessageChannel();
     this.#control = port1;
     this.#control.on('message', (reply: DiskReply) => this.#settle(reply));
@@ -86,7 +80,6 @@ export class Disk {
       control: port2,
       journalBytesMax,
       collectMs,
-      exitGate: this.#exitGate,
       flushTimes: this.flushTimes,
     };
     this.#thread.live(task, { transferList: [port2] }).catch((error: unknown) => this.#fail(error));
@@ -153,7 +146,6 @@ export class Disk {
 
   #fail(error: unknown): void {
     this.#failure = error;
-    forgetExitGate(this.#exitGate);
     // A thread that failed to start never received the other port, so its exit does not close this one.
     this.#control.close();
     for (const { folder, opened, closed } of this.#requests.values()) {

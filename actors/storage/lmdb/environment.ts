@@ -1,10 +1,8 @@
 import { closeSync, fstatSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RootDatabase } from 'lmdb';
 import { boundsBelowBytes } from '../../encoding/key-bytes.ts';
 import { putsAnything, WriteCursor } from '../../encoding/packed-writes.ts';
 import { BorrowedArrays, Span } from '../../encoding/span.ts';
-import { withinGate } from '../../platform/exit-gate.ts';
 import { ensureAddressSpace, freeAddressBytes, hasAmpleAddresses } from '../../platform/process-limits.ts';
 import { diskErrorOf } from '../disk/disk-errors.ts';
 import { fileBytesOf, flushFile, flushNames, hasFiles, reserveFiles } from '../folder/files.ts';
@@ -22,7 +20,7 @@ import { dataFileErrorOf, scanRecords } from '../integrity/verify-records.ts';
 import { MANIFEST_KEY, type Manifest, manifestOf, manifestRecord } from '../tables/manifest.ts';
 import { LOG_KEY, type LogMark, logMarkRecord, readLogMark } from '../wal/log-mark.ts';
 import { closedIncarnation, INCARNATION_KEY, type Incarnations, incarnationRecord } from './incarnation.ts';
-import { ENVIRONMENT, open } from './lmdb.ts';
+import { Database } from './lmdb.ts';
 import { ensureOwnFiles, OWNER_KEY, ownerRecord } from './ownership.ts';
 import { bytesOf } from './packed-transaction.ts';
 import { PREFETCHED_WRITES, prefetchWrites, writeOrderOf } from './write-order.ts';
@@ -48,8 +46,6 @@ const AMPLE_MAP_BYTES = 1024 * 1024 * 1024;
 export interface EnvironmentSettings {
   /** The maximum size of the LMDB file. */
   readonly journalBytesMax: number;
-  /** Marks the sections in which this thread must not be terminated. See {@link withinGate}. */
-  readonly exitGate: Int32Array;
 }
 
 /**
@@ -68,8 +64,7 @@ interface DigestChange {
 export class Environment {
   readonly #folder: string;
   readonly #journalBytesMax: number;
-  readonly #exitGate: Int32Array;
-  readonly #db: RootDatabase<Uint8Array, Uint8Array>;
+  readonly #db: Database;
   readonly #file: number;
   readonly #receipt: Receipt;
   readonly #isNew: boolean;
@@ -87,10 +82,9 @@ export class Environment {
    * The caller must verify the folder first, because LMDB trusts the contents of its file.
    * @throws CorruptJournalError if LMDB rejects the file.
    */
-  constructor(folder: string, { journalBytesMax, exitGate }: EnvironmentSettings) {
+  constructor(folder: string, { journalBytesMax }: EnvironmentSettings) {
     this.#folder = folder;
     this.#journalBytesMax = journalBytesMax;
-    this.#exitGate = exitGate;
     let receipt: Receipt | undefined;
     try {
       this.#isNew = !hasFiles(folder);
@@ -103,11 +97,9 @@ export class Environment {
       rmSync(join(folder, 'closed'), { force: true });
       const mapSize = 2 * fileBytesOf(folder) + (hasAmpleAddresses() ? AMPLE_MAP_BYTES : MAP_BYTES);
       ensureAddressSpace(folder, mapSize);
-      const options = { ...ENVIRONMENT, mapSize };
-      this.#db = withinGate(exitGate, () => open<Uint8Array, Uint8Array>(folder, options));
+      this.#db = new Database(folder, { mapSize });
       this.#file = openSync(join(folder, 'data.mdb'), 'r');
-      // The first read creates the read transaction, which later reads renew.
-      const stored = withinGate(exitGate, () => readDigest(this.#db));
+      const stored = readDigest(this.#db);
       this.#digest = stored?.digest ?? this.#computeDigest();
       if (this.#isNew) flushFile(join(folder, 'data.mdb'));
       // Also at an upgrade: `synod check` expects a receipt beside every file that has a digest.
@@ -180,7 +172,7 @@ export class Environment {
 
   /** Returns the size of a record in LMDB, ignoring the tables, or 0 if there is none. */
   recordBytesOf(key: Span): number {
-    return this.#db.getBinaryFast(this.#keys.of(key))?.length ?? 0;
+    return this.#db.getBorrowed(this.#keys.of(key))?.length ?? 0;
   }
 
   /**
@@ -240,21 +232,19 @@ export class Environment {
   }
 
   #stats(): EnvironmentStats {
-    return withinGate(this.#exitGate, () => this.#db.getStats() as EnvironmentStats);
+    return this.#db.stats() as EnvironmentStats;
   }
 
   #transact(write: () => void): void {
     let transaction = 0;
     try {
-      withinGate(this.#exitGate, () =>
-        this.#db.transactionSync(() => {
-          write();
-          if (this.#change === undefined) return;
-          transaction = this.#db.getWriteTxnId();
-          this.#db.putSync(DIGEST_KEY, digestRecord(this.#digest.plus(this.#change.all), transaction));
-        }),
-      );
-      this.#db.resetReadTxn();
+      this.#db.transact((id) => {
+        write();
+        if (this.#change === undefined) return;
+        transaction = id;
+        this.#db.write(DIGEST_KEY, digestRecord(this.#digest.plus(this.#change.all), id));
+      });
+      this.#db.refresh();
       if (this.#change === undefined) return;
       this.#digest = this.#digest.plus(this.#change.all);
       if (this.#scan !== undefined) this.#scan.digest = this.#scan.digest.plus(this.#change.scanned);
@@ -267,15 +257,11 @@ export class Environment {
 
   /** Puts a record, or deletes it if `record` is undefined. Every write goes through here, to keep the digest up to date. */
   #write(key: Uint8Array, record: Uint8Array | undefined): void {
-    const stored = this.#db.getBinaryFast(key);
+    const stored = this.#db.getBorrowed(key);
     if (stored === undefined && record === undefined) return;
     if (stored !== undefined) this.#count(key, stored, -1);
-    if (record === undefined) {
-      this.#db.removeSync(key);
-    } else {
-      this.#count(key, record, 1);
-      this.#db.putSync(key, record);
-    }
+    if (record !== undefined) this.#count(key, record, 1);
+    this.#db.write(key, record);
   }
 
   #count(key: Uint8Array, record: Uint8Array, sign: 1 | -1): void {
@@ -317,7 +303,7 @@ export class Environment {
   #clear(prefix: Uint8Array): void {
     const bounds = boundsBelowBytes(prefix);
     for (;;) {
-      const keys = [...this.#db.getKeys({ ...bounds, limit: CLEAR_KEYS_MAX })];
+      const keys = this.#db.keys({ ...bounds, limit: CLEAR_KEYS_MAX });
       for (const key of keys) this.#write(key, undefined);
       if (keys.length < CLEAR_KEYS_MAX) return;
     }

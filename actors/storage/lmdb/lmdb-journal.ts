@@ -2,7 +2,6 @@ import { join } from 'node:path';
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import { keyBytes } from '../../encoding/key-bytes.ts';
 import { payloadOf, WRITE_HEADER_BYTES } from '../../encoding/packed-writes.ts';
-import { withinGate } from '../../platform/exit-gate.ts';
 import { realClock } from '../../platform/real-time.ts';
 import { DiskFailedError, type PackedError, packError, unpackError } from '../../platform/thread-errors.ts';
 import { CorruptRecordError } from '../../support/errors.ts';
@@ -13,8 +12,8 @@ import type { Journal, JournalKey, JournalView, JournalWrite } from '../journal.
 import { readLogMark } from '../wal/log-mark.ts';
 import { LogSegments } from '../wal/log-segments.ts';
 import { type LogEntry, WriteAheadLog } from '../wal/write-ahead-log.ts';
-import { ENVIRONMENT, open } from './lmdb.ts';
-import { LmdbView, type Reader } from './lmdb-view.ts';
+import { Database } from './lmdb.ts';
+import { LmdbView } from './lmdb-view.ts';
 import { bytesOf, type PackedTransaction, packTransaction } from './packed-transaction.ts';
 
 /**
@@ -41,8 +40,6 @@ export interface JournalSettings {
   readonly flushesItself?: boolean | undefined;
   /** Records the durations of this thread's flushes. */
   readonly flushTimes?: FlushTimes;
-  /** Delays the exit of the process while this thread opens or reads LMDB: see {@link withinGate}. */
-  readonly exitGate?: Int32Array;
   /** Called once if the journal fails. Transactions that are not durable by then are never acknowledged. */
   readonly failed: (error: Error) => void;
 }
@@ -59,7 +56,7 @@ interface Log {
 
 /**
  * A node's journal, as used on the node's own thread. Reads go directly to LMDB through a read-only handle,
- * so the thread can safely be terminated at any point. Transactions go to a write-ahead log, which the disk
+ * so terminating the thread cannot leave a lock behind. Transactions go to a write-ahead log, which the disk
  * thread applies to LMDB. If there is no log, or a transaction does not fit even in an empty one, the
  * transaction is posted to the disk thread instead.
  */
@@ -97,15 +94,13 @@ export class LmdbJournal implements Journal {
     this.#folder = folder;
     this.#disk = disk;
     this.#settings = settings;
-    let db: Reader;
+    let db: Database;
     try {
-      db = withinGate(settings.exitGate, () =>
-        open<Buffer, Uint8Array>(folder, { ...ENVIRONMENT, readOnly: true }),
-      );
+      db = new Database(folder, { readOnly: true });
     } catch (cause) {
       throw diskErrorOf(join(folder, 'data.mdb'), cause);
     }
-    this.#view = new LmdbView(folder, db, (damage) => this.#failDamaged(damage), settings.exitGate);
+    this.#view = new LmdbView(folder, db, (damage) => this.#failDamaged(damage));
     this.#view.refresh();
     this.#log = openLog(folder, db);
     disk.on('message', (update: DiskUpdate) => {
@@ -294,7 +289,7 @@ export class LmdbJournal implements Journal {
 }
 
 /** The log that the disk thread has made; a store has none, nor has a journal without room for one. */
-function openLog(folder: string, db: Reader): Log | undefined {
+function openLog(folder: string, db: Database): Log | undefined {
   const mark = readLogMark(db);
   if (mark?.isOpen !== true) return undefined;
   return { file: WriteAheadLog.reopen(folder, mark), segments: new LogSegments(mark) };

@@ -1,17 +1,14 @@
 import { join } from 'node:path';
-import type { RootDatabase, Transaction } from 'lmdb';
+import type { Transaction } from 'lmdb';
 import { boundsBelow, KEY_BYTES_MAX, keyBytes, keyOf } from '../../encoding/key-bytes.ts';
 import { CHECKSUM_BYTES, payloadOf, type WriteCursor } from '../../encoding/packed-writes.ts';
 import { Span } from '../../encoding/span.ts';
-import { withinGate } from '../../platform/exit-gate.ts';
 import { CorruptRecordError } from '../../support/errors.ts';
 import { diskErrorOf, isDamage } from '../disk/disk-errors.ts';
 import type { JournalKey, JournalView } from '../journal.ts';
 import { MANIFEST_KEY, manifestOf } from '../tables/manifest.ts';
 import { TableSet } from '../tables/table-set.ts';
-
-/** A read-only handle to an environment. */
-export type Reader = RootDatabase<Buffer, Uint8Array>;
+import type { Database } from './lmdb.ts';
 
 type Entries = IterableIterator<readonly [key: Uint8Array, payload: Uint8Array]>;
 
@@ -20,9 +17,8 @@ type Entries = IterableIterator<readonly [key: Uint8Array, payload: Uint8Array]>
  */
 export class LmdbView implements JournalView, Disposable {
   readonly #folder: string;
-  readonly #db: Reader;
+  readonly #db: Database;
   readonly #damaged: (damage: Error) => void;
-  readonly #exitGate: Int32Array | undefined;
   #transaction: Transaction | undefined;
   #tables: TableSet;
   #snapshots: LmdbView[] = [];
@@ -31,10 +27,8 @@ export class LmdbView implements JournalView, Disposable {
   /**
    * Tables are not visible until the first {@link refresh}.
    * @param damaged Called before a read throws because of corruption.
-   * @param exitGate Delays the exit of the process during a read, which may create a transaction or a cursor.
    */
-  constructor(folder: string, db: Reader, damaged: (damage: Error) => void, exitGate?: Int32Array) {
-    this.#exitGate = exitGate;
+  constructor(folder: string, db: Database, damaged: (damage: Error) => void) {
     this.#damaged = damaged;
     this.#folder = folder;
     this.#db = db;
@@ -54,7 +48,7 @@ export class LmdbView implements JournalView, Disposable {
   }
 
   snapshot(): LmdbView {
-    const view = new LmdbView(this.#folder, this.#db, this.#damaged, this.#exitGate);
+    const view = new LmdbView(this.#folder, this.#db, this.#damaged);
     view.#open(this.#tables, true);
     this.#snapshots = [...this.#snapshots.filter((other) => !other.#disposed), view];
     return view;
@@ -104,15 +98,14 @@ export class LmdbView implements JournalView, Disposable {
   [Symbol.dispose](): void {
     if (this.#disposed) return;
     this.#disposed = true;
-    if (this.#transaction !== undefined) withinGate(this.#exitGate, () => this.#transaction!.done());
+    if (this.#transaction !== undefined) this.#db.endRead(this.#transaction);
     this.#tables[Symbol.dispose]();
   }
 
   #open(known: TableSet, isSnapshot: boolean): void {
     try {
-      // Otherwise reads would keep returning the state first seen in this turn of the event loop.
-      this.#db.resetReadTxn();
-      if (isSnapshot) this.#transaction = withinGate(this.#exitGate, () => this.#db.useReadTransaction());
+      this.#db.refresh();
+      if (isSnapshot) this.#transaction = this.#db.beginRead();
       const manifest = manifestOf(this.#folder, this.#read(MANIFEST_KEY));
       this.#tables = new TableSet(this.#folder, manifest, known);
     } catch (cause) {
@@ -122,12 +115,12 @@ export class LmdbView implements JournalView, Disposable {
   }
 
   #read(key: Uint8Array): Buffer | undefined {
-    return withinGate(this.#exitGate, () => this.#db.get(key, this.#options()));
+    return this.#db.get(key, this.#options());
   }
 
   *#inLmdb(start: Buffer, end: Buffer): Entries {
-    const range = this.#db.getRange({ start: start.subarray(0, KEY_BYTES_MAX), end, ...this.#options() });
-    for (const { key, value } of iteratedWithin(this.#exitGate, range)) {
+    const range = this.#db.range({ start: start.subarray(0, KEY_BYTES_MAX), end, ...this.#options() });
+    for (const { key, value } of range) {
       // LMDB limits the length of a start key. If the key was truncated, the first result may precede
       // `start`.
       if (start.byteLength <= KEY_BYTES_MAX || start.compare(key) <= 0)
@@ -174,16 +167,6 @@ export class LmdbView implements JournalView, Disposable {
     if (isDamage(error)) this.#damaged(error);
     return error;
   }
-}
-
-/** Gates every call to the iterator, because any of them may open or close its cursor. */
-function iteratedWithin<Item>(gate: Int32Array | undefined, items: Iterable<Item>): Iterable<Item> {
-  const iterator = withinGate(gate, () => items[Symbol.iterator]());
-  const gated: Iterator<Item> = {
-    next: () => withinGate(gate, () => iterator.next()),
-    return: () => withinGate(gate, () => iterator.return?.()) ?? { done: true, value: undefined },
-  };
-  return { [Symbol.iterator]: () => gated };
 }
 
 /**

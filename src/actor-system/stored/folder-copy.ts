@@ -10,8 +10,8 @@ import { discard } from '../../../actors/storage/disk/node-storage.ts';
 import { type ClusterFile, folderNameOf } from '../../../actors/storage/folder/cluster-file.ts';
 import { pathExists } from '../../../actors/storage/folder/files.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
-import { ENVIRONMENT, open } from '../../../actors/storage/lmdb/lmdb.ts';
-import { LmdbView, type Reader } from '../../../actors/storage/lmdb/lmdb-view.ts';
+import { Database } from '../../../actors/storage/lmdb/lmdb.ts';
+import { LmdbView } from '../../../actors/storage/lmdb/lmdb-view.ts';
 import { type TemporaryFolder, temporaryFolder } from '../../support/temporary-folder.ts';
 
 const KINDS = ['journal', 'store'] as const;
@@ -32,7 +32,7 @@ export interface CopyOptions {
 export class FolderCopy implements AsyncDisposable {
   readonly nodes: NodeRecords[] = [];
   readonly #copy: TemporaryFolder;
-  readonly #open: { readonly db: Reader; readonly view: LmdbView }[] = [];
+  readonly #open: { readonly db: Database; readonly view: LmdbView }[] = [];
 
   private constructor(copy: TemporaryFolder) {
     this.#copy = copy;
@@ -78,7 +78,7 @@ export class FolderCopy implements AsyncDisposable {
 
   #read(node: string, kind: keyof NodeRecords): JournalView {
     const path = join(this.#copy.path, folderNameOf(node), kind);
-    const db: Reader = open<Buffer, Uint8Array>(path, { ...ENVIRONMENT, readOnly: true });
+    const db = new Database(path, { readOnly: true });
     const view = new LmdbView(path, db, () => {});
     this.#open.push({ db, view });
     view.refresh();

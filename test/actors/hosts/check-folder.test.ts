@@ -96,7 +96,6 @@ describe('checkFolder', () => {
         {
           journalBytesMax: 2 ** 30,
           collectMs: 0,
-          exitGate: new Int32Array(new SharedArrayBuffer(4)),
         },
       );
       try {

@@ -67,12 +67,6 @@ export class NodeIncarnation {
   #graceMs: number | undefined;
   #draining: Promise<void> | undefined;
   #stopLimit: Cancel = () => {};
-  /**
-   * False until LMDB is open, because terminating a thread while the binding opens LMDB would abort the
-   * process.
-   */
-  #mayAbort = false;
-  #endsWhenOpen = false;
   #reason: { readonly error: Error | undefined } | undefined;
 
   /** Starts the incarnation on a thread. The thread exits when the incarnation stops. */
@@ -174,17 +168,13 @@ export class NodeIncarnation {
     cancel();
   }
 
-  /**
-   * Terminates the thread at an arbitrary instruction, as soon as its files are open. Resolves when it has
-   * exited.
-   */
+  /** Terminates the thread at an arbitrary instruction outside LMDB. Resolves when it has exited. */
   end(): Promise<void> {
     if (this.#reason === undefined) {
       this.#wasKilled = true;
       this.#reason = { error: undefined };
     }
-    if (this.#mayAbort) this.#abort.abort();
-    else this.#endsWhenOpen = true;
+    this.#abort.abort();
     return this.ended;
   }
 
@@ -228,9 +218,7 @@ export class NodeIncarnation {
   #receive(message: NodeMessage): void {
     switch (message.type) {
       case 'opened':
-        this.#mayAbort = true;
-        if (this.#endsWhenOpen) this.#abort.abort();
-        else if (!message.awaitsAdmission) this.#limitLoading();
+        if (!message.awaitsAdmission) this.#limitLoading();
         return;
       case 'admitted':
         this.#cluster = message.cluster;

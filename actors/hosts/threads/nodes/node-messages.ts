@@ -20,8 +20,6 @@ export interface NodeDisks {
   readonly storeDisk: MessagePort;
   /** Collects the durations of flushes. */
   readonly flushTimes: FlushTimes;
-  /** Delays the exit of the process while the node's thread opens LMDB. */
-  readonly exitGate: Int32Array;
 }
 
 /** The settings of a node in a multi-process cluster. */

@@ -1,4 +1,5 @@
 import { packError } from '../../../platform/thread-errors.ts';
+import { loadLmdb } from '../../../storage/lmdb/lmdb.ts';
 import { importModule } from '../../../support/import-module.ts';
 import { importThreadWorker } from '../workers/node-workers.ts';
 import { markNodeThread } from './nested-host.ts';
@@ -19,8 +20,10 @@ async function load(world: ThreadWorld): Promise<void> {
   }
 }
 
-/** An empty task. Its completion shows that the thread has loaded this module and its dependencies. */
-export function begin(): void {}
+/** Loads everything that a spare thread needs besides the program. */
+export function begin(): void {
+  loadLmdb();
+}
 
 /** Preloads a program's module on a spare thread. */
 export async function prepare(module: string): Promise<void> {
@@ -32,5 +35,6 @@ export async function prepare(module: string): Promise<void> {
 export async function preload({ program, worker, memoryMbMax }: Preload): Promise<void> {
   const { startSpareThread } = await importThreadWorker();
   startSpareThread(worker, memoryMbMax);
+  begin();
   await prepare(program);
 }

@@ -96,7 +96,6 @@ function hasRoomForThreads(count: number): boolean {
 export class NodeThread {
   readonly #thread: LastingThread;
   readonly #loadingMsMax: number;
-  #prepared: Promise<unknown> = Promise.resolve();
   #isTaken = false;
 
   /** The thread starts with its first task. */
@@ -106,26 +105,20 @@ export class NodeThread {
     hasSmallHeaps,
   }: Pick<NodeThreadsOptions, 'hasSmallHeaps' | 'memoryMbMax' | 'loadingMsMax'>) {
     this.#loadingMsMax = loadingMsMax;
-    this.#thread = new LastingThread(
-      threadFile('node-thread', import.meta.url),
-      {
-        maxYoungGenerationSizeMb: YOUNG_MB_MAX[hasSmallHeaps ? 'small' : 'usual'],
-        ...(memoryMbMax !== undefined && { maxOldGenerationSizeMb: memoryMbMax }),
-      },
-      { loadsLmdb: true },
-    );
+    this.#thread = new LastingThread(threadFile('node-thread', import.meta.url), {
+      maxYoungGenerationSizeMb: YOUNG_MB_MAX[hasSmallHeaps ? 'small' : 'usual'],
+      ...(memoryMbMax !== undefined && { maxOldGenerationSizeMb: memoryMbMax }),
+    });
   }
 
   /** Preloads a module. A failure is ignored here, because the node that needs the module will report it. */
   prepare(module: string): void {
-    this.#prepared = this.#prepare(module).catch(() => {});
+    this.#prepare(module).catch(() => {});
   }
 
   /** Starts the thread and that of its first worker. The node that takes it reports any failure. */
   preload(modules: Preload): void {
-    this.#prepared = this.#thread
-      .run(modules, { name: 'preload' })
-      .catch((error: Error) => this.#thread.blame(error));
+    this.#thread.run(modules, { name: 'preload' }).catch((error: Error) => this.#thread.blame(error));
   }
 
   /**
@@ -151,14 +144,11 @@ export class NodeThread {
 
   /** Terminates the thread if it is still alive, and resolves when it has exited. */
   async close(): Promise<void> {
-    // Terminating a thread while it loads the LMDB binding would abort the process.
-    await this.#prepared;
     await this.#thread.end();
   }
 
   async #prepare(module: string): Promise<void> {
-    // Wait until the LMDB binding has loaded, because terminating the thread before that would abort the
-    // process.
+    // The limit applies only to the program's module.
     await this.#thread.run(undefined, { name: 'begin' });
     if (this.#isTaken) return;
     const abort = new AbortController();

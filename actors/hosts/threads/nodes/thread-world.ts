@@ -109,15 +109,10 @@ export class ThreadWorld implements World {
       this.#store = this.#traced('store', new MemoryJournal({ flush }));
     } else {
       const failed = (error: Error) => this.#fail(error);
-      const { journalFolder, journalDisk, storeFolder, storeDisk, flushTimes, exitGate } = disks;
-      const journal = new LmdbJournal(journalFolder, journalDisk, {
-        flushesItself,
-        flushTimes,
-        exitGate,
-        failed,
-      });
+      const { journalFolder, journalDisk, storeFolder, storeDisk, flushTimes } = disks;
+      const journal = new LmdbJournal(journalFolder, journalDisk, { flushesItself, flushTimes, failed });
       this.#journal = this.#traced('journal', journal);
-      const store = new LmdbJournal(storeFolder, storeDisk, { flushesItself: false, exitGate, failed });
+      const store = new LmdbJournal(storeFolder, storeDisk, { flushesItself: false, failed });
       this.#store = this.#traced('store', store);
     }
     this.sendToHost({ type: 'opened', awaitsAdmission: network !== undefined });

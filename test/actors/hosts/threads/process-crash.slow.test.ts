@@ -69,17 +69,4 @@ describe('process.exit() while LMDB is in use', () => {
     const child = new Child('exit-while-writing', folder());
     expect(await child.exitCode()).to.equal(3);
   });
-
-  it('waits for a thread that is loading LMDB', async () => {
-    const child = new Child('exit-in-binding', folder(), 'dlopen');
-    const lines: string[] = [];
-    for await (const line of child.lines()) lines.push(line);
-    expect(lines).to.deep.equal(['loaded']);
-    expect(await child.exitCode()).to.equal(3);
-  });
-
-  for (const call of ['open', 'getStats', 'reads'])
-    it(`does not abort while other threads are in LMDB's ${call}`, async () => {
-      expect(await new Child('exit-in-binding', folder(), call).exitCode()).to.equal(3);
-    });
 });

@@ -39,7 +39,6 @@ describe('flushing new folders', () => {
       const writer = await TransactionWriter.open(join(opened.nodeFolder('a'), 'journal'), 'test', {
         journalBytesMax: 2 ** 26,
         collectMs: 0,
-        exitGate: new Int32Array(new SharedArrayBuffer(4)),
       });
       await writer.close();
     });

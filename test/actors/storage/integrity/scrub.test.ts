@@ -22,7 +22,7 @@ import { HEAVY_WRITES } from '../../../../actors/storage/tables/table-stack.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { throughLog } from '../wal/log-entries.ts';
 
-const SETTINGS = { journalBytesMax: 2 ** 30, exitGate: new Int32Array(new SharedArrayBuffer(4)) };
+const SETTINGS = { journalBytesMax: 2 ** 30 };
 
 const puts = (count: number, value: string): JournalWrite[] =>
   Array.from({ length: count }, (_, id) => ({ key: ['k', id], value: Buffer.from(value) }));

@@ -3,11 +3,10 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { keyBytes } from '../../../../actors/encoding/key-bytes.ts';
 import { recordOf } from '../../../../actors/encoding/packed-writes.ts';
-import { createExitGate } from '../../../../actors/platform/exit-gate.ts';
 import { DIGEST_KEY } from '../../../../actors/storage/integrity/digest.ts';
 import { verifyEnvironment } from '../../../../actors/storage/integrity/verify-environment.ts';
 import { Environment } from '../../../../actors/storage/lmdb/environment.ts';
-import { ENVIRONMENT, open } from '../../../../actors/storage/lmdb/lmdb.ts';
+import { Database } from '../../../../actors/storage/lmdb/lmdb.ts';
 import { packTransaction } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
@@ -17,7 +16,7 @@ describe('verifyEnvironment', () => {
   const folder = useTemporaryFolder();
 
   it('reports its progress', async () => {
-    const settings = { journalBytesMax: 2 ** 30, collectMs: 0, exitGate: createExitGate() };
+    const settings = { journalBytesMax: 2 ** 30, collectMs: 0 };
     const writer = await TransactionWriter.open(folder(), 'test', settings);
     const value = new Uint8Array(1000);
     writer.write(packTransaction(Array.from({ length: 4000 }, (_, id) => ({ key: ['a', id], value }))));
@@ -33,7 +32,7 @@ describe('verifyEnvironment', () => {
 describe('LMDB file verification', () => {
   const folder = useTemporaryFolder();
   const path = () => join(folder(), 'data.mdb');
-  const settings = { journalBytesMax: 2 ** 30, exitGate: new Int32Array(new SharedArrayBuffer(4)) };
+  const settings = { journalBytesMax: 2 ** 30 };
 
   async function put(value: string, count = 500): Promise<void> {
     const environment = new Environment(folder(), settings);
@@ -114,8 +113,8 @@ describe('LMDB file verification', () => {
 
   it('accepts a file without a digest, and adds one with the next commit', async () => {
     await put('paid');
-    const db = open<Buffer, Uint8Array>(folder(), ENVIRONMENT);
-    db.removeSync(DIGEST_KEY);
+    const db = new Database(folder(), {});
+    db.transact(() => db.write(DIGEST_KEY, undefined));
     await db.close();
     expect(await verifyEnvironment(folder())).to.equal(true);
     await put('sent', 1);

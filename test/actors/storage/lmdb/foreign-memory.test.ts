@@ -20,7 +20,6 @@ describe('journal files', () => {
     const settings = {
       journalBytesMax: 2 ** 30,
       collectMs: 0,
-      exitGate: new Int32Array(new SharedArrayBuffer(4)),
     };
     const writer = await TransactionWriter.open(folder(), 'test', settings);
     const log = throughLog(writer);

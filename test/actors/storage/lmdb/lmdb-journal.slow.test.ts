@@ -381,7 +381,6 @@ describe('LmdbJournal with damaged files', () => {
     const settings = {
       journalBytesMax: 2 ** 20,
       collectMs: 0,
-      exitGate: new Int32Array(new SharedArrayBuffer(4)),
     };
     const writer = await TransactionWriter.open(folder(), 'bench', settings);
     writer.write(packTransaction([put(['a'], '1')]));

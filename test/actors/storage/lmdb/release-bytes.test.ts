@@ -1,6 +1,5 @@
 import { MessagePort } from 'node:worker_threads';
 import { expect } from 'chai';
-import { createExitGate, forgetExitGate } from '../../../../actors/platform/exit-gate.ts';
 import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { throughLog } from '../wal/log-entries.ts';
@@ -24,13 +23,11 @@ describe('releasing the buffers of a journal', () => {
       transferred.push(...(buffers as ArrayBuffer[]));
       postMessage.call(this, value, buffers);
     };
-    const exitGate = createExitGate();
-    const settings = { journalBytesMax: 2 ** 30, collectMs: 0, exitGate };
+    const settings = { journalBytesMax: 2 ** 30, collectMs: 0 };
     const writer = await TransactionWriter.open(folder(), 'test', settings);
     throughLog(writer)([{ key: ['key'], value: new Uint8Array(20_000) }]);
     await new Promise((resolve, reject) => writer.attach({ durable: resolve, failed: reject }));
     await writer.close();
-    forgetExitGate(exitGate);
     // Node.js 20 silently leaves the pool attached. Later versions throw.
     expect(transferred.map(({ byteLength }) => byteLength)).to.deep.equal([0, 0]);
   });

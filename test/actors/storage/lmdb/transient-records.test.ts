@@ -113,7 +113,6 @@ describe('transient records', () => {
     const writer = await TransactionWriter.open(live, 'test', {
       journalBytesMax: 2 ** 32,
       collectMs: 0,
-      exitGate: new Int32Array(new SharedArrayBuffer(4)),
     });
     const log = throughLog(writer);
     const receipt = readFileSync(join(live, 'ahead.receipt'));

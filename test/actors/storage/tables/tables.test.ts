@@ -8,9 +8,9 @@ import { RecordStore } from '../../../../actors/storage/cache/record-store.ts';
 import { Disk } from '../../../../actors/storage/disk/disk.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { Environment } from '../../../../actors/storage/lmdb/environment.ts';
-import { ENVIRONMENT, open } from '../../../../actors/storage/lmdb/lmdb.ts';
+import { Database } from '../../../../actors/storage/lmdb/lmdb.ts';
 import { LmdbJournal } from '../../../../actors/storage/lmdb/lmdb-journal.ts';
-import { LmdbView, type Reader } from '../../../../actors/storage/lmdb/lmdb-view.ts';
+import { LmdbView } from '../../../../actors/storage/lmdb/lmdb-view.ts';
 import { packTransaction } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 import { appendFilter, filterHashOf, mayHave } from '../../../../actors/storage/tables/bloom-filter.ts';
@@ -28,7 +28,7 @@ import { withFs } from '../changed-fs.ts';
 class Store implements AsyncDisposable {
   readonly model = new MemoryJournal({ flush: (run) => run() });
   readonly environment: Environment;
-  readonly db: Reader;
+  readonly db: Database;
   readonly view: LmdbView;
   nowMs = 0;
   readonly #stack: TableStack;
@@ -37,7 +37,6 @@ class Store implements AsyncDisposable {
   constructor(folder: string, journalBytesMax = 2 ** 32) {
     this.environment = new Environment(folder, {
       journalBytesMax,
-      exitGate: new Int32Array(new SharedArrayBuffer(4)),
     });
     const clock: Clock = {
       now: () => this.nowMs,
@@ -53,7 +52,7 @@ class Store implements AsyncDisposable {
       replaced: (tables) => this.#stack.remove(tables, true),
       failed: (cause) => expect.fail(String(cause)),
     });
-    this.db = open(folder, { ...ENVIRONMENT, readOnly: true });
+    this.db = new Database(folder, { readOnly: true });
     this.view = new LmdbView(folder, this.db, () => {});
     this.view.refresh();
   }

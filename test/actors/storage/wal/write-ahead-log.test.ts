@@ -13,7 +13,6 @@ import { throughLog } from './log-entries.ts';
 const SETTINGS = {
   journalBytesMax: 2 ** 26,
   collectMs: 0,
-  exitGate: new Int32Array(new SharedArrayBuffer(4)),
 };
 const LOG = 'ahead.log';
 const RECEIPT = 'ahead.receipt';
