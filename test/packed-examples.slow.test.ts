@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { blocksOf, commandsIn, printedBy, run } from './doc-pages.ts';
 import { ROOT } from './files.ts';
+import { isLong } from './long.ts';
 import { installPackage, packPackage } from './packed-package.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 
@@ -105,9 +106,10 @@ function testChain(folder: () => string): void {
     expect(printed).to.include('1 passing');
   });
 
-  it('survives 300 seeds', async () => {
-    const { printed } = await shell('npx synod simulate --protocol out/protocol.js --seeds 300');
-    expect(printed).to.include('300 seeds, 0 violated');
+  it('violates no invariant in the simulator', async () => {
+    const seeds = isLong ? 300 : 20;
+    const { printed } = await shell(`npx synod simulate --protocol out/protocol.js --seeds ${seeds}`);
+    expect(printed).to.include(`${seeds} seeds, 0 violated`);
   });
 }
 

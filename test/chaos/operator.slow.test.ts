@@ -83,7 +83,7 @@ describe('an operator who makes random mistakes', function () {
       for (let seed = 1; seed <= SEEDS; seed++) await simulate(protocol, seed);
     });
 
-    for (const seed of [1, 2, 3, 4])
+    for (const seed of isLong ? [1, 2, 3, 4] : [1])
       it(`never loses a ${protocol} write without an error that names the cause, on processes: seed ${seed}`, async () => {
         await using site = new ProcessSite(protocol);
         await new Operator(site, seededRandom(seed)).run(isLong ? ROUNDS : 1);

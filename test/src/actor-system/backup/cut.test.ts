@@ -20,6 +20,7 @@ import {
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 import { moduleBeside } from '../../../files.ts';
+import { isLong } from '../../../long.ts';
 import { all, errorOf } from '../operating/systems.ts';
 import { PLAYERS, player } from './machines.ts';
 
@@ -179,7 +180,7 @@ async function checkSeed(seed: number): Promise<void> {
 }
 
 describe('a backup of several threads', () => {
-  for (let seed = 1; seed <= 40; seed++)
+  for (let seed = 1; seed <= (isLong ? 40 : 4); seed++)
     it(`delivers every event exactly once after a restore to another shape: seed ${seed}`, () =>
       checkSeed(seed));
 

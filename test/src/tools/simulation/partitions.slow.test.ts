@@ -4,8 +4,10 @@ import { FAULT_NAMES } from '../../../../src/tools/simulation/faults/index.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { simulateCommandFor } from '../../../../src/tools/simulation/swarm/commands.ts';
 import { Violation } from '../../../../src/tools/simulation/violation.ts';
+import { isLong } from '../../../long.ts';
 import { PARTITION_BUGS, type PartitionBug } from './support/partition-bugs.ts';
 
+const SEEDS = isLong ? 400 : 40;
 const SEEDS_MAX = 20;
 const NO_FAULTS = Object.fromEntries(FAULT_NAMES.map((name) => [name, 0]));
 const NO_WORKLOADS = { addressing: false, retries: false, deploys: false, operator: false };
@@ -41,10 +43,10 @@ describe('the simulation of partitions', function () {
       expect(counts.checkedResults).to.be.above(0);
     });
 
-  it('violates no invariant in 400 seeds, and reaches every counted situation', async () => {
+  it(`violates no invariant in ${SEEDS} seeds, and reaches every counted situation`, async () => {
     const totals: Record<string, number> = {};
     const sizes = new Set<number>();
-    for (let seed = 1; seed <= 400; seed++) {
+    for (let seed = 1; seed <= SEEDS; seed++) {
       const running = experiment({ protocol: actors, seed, settings: { partitioned: true } });
       const { nodes, counts } = await running.catch((cause: unknown) => {
         throw new Error(`seed ${seed}: ${cause}`, { cause });
