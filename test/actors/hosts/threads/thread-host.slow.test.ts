@@ -117,7 +117,7 @@ describe('ThreadHost', () => {
     for (const [how, expected, words] of [
       ['exit', NodeDiedError, /node b stopped unexpectedly.*exit/],
       ['memory', NodeDiedError, /memory/],
-      ['reject', NodeDiedError, /nobody caught this/],
+      ['uncaught', NodeDiedError, /nobody caught this/],
       ['throw', RoleFailedError, /b\/bench failed in state "open".*the bench broke/],
     ] as const) {
       it(`reports a crash once with its cause, and can restart the node (${how})`, async () => {
