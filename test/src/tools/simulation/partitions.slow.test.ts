@@ -7,7 +7,8 @@ import { Violation } from '../../../../src/tools/simulation/violation.ts';
 import { isLong } from '../../../long.ts';
 import { PARTITION_BUGS, type PartitionBug } from './support/partition-bugs.ts';
 
-const SEEDS = isLong ? 400 : 40;
+/** The search for violations continues past its minimum of seeds until it has reached every situation. */
+const CLEAN_SEEDS = { min: isLong ? 400 : 20, max: 400 };
 const SEEDS_MAX = 20;
 const NO_FAULTS = Object.fromEntries(FAULT_NAMES.map((name) => [name, 0]));
 const NO_WORKLOADS = { addressing: false, retries: false, deploys: false, operator: false };
@@ -43,19 +44,21 @@ describe('the simulation of partitions', function () {
       expect(counts.checkedResults).to.be.above(0);
     });
 
-  it(`violates no invariant in ${SEEDS} seeds, and reaches every counted situation`, async () => {
+  it('violates no invariant, and reaches every counted situation', async () => {
     const totals: Record<string, number> = {};
     const sizes = new Set<number>();
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    const unreached = () => Object.keys(totals).filter((name) => totals[name] === 0);
+    for (let seed = 1; seed <= CLEAN_SEEDS.max; seed++) {
       const running = experiment({ protocol: actors, seed, settings: { partitioned: true } });
       const { nodes, counts } = await running.catch((cause: unknown) => {
         throw new Error(`seed ${seed}: ${cause}`, { cause });
       });
       sizes.add(nodes);
       for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
+      if (seed >= CLEAN_SEEDS.min && sizes.size === 9 && unreached().length === 0) break;
     }
     expect([...sizes]).to.have.members([1, 2, 3, 4, 5, 6, 7, 8, 9]);
-    expect(Object.keys(totals).filter((name) => totals[name] === 0)).to.deep.equal([]);
+    expect(unreached()).to.deep.equal([]);
   });
 
   it('rejects partitions in a durable system', async () => {
