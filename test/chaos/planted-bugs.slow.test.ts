@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { ProtocolName } from '../../src/cluster/protocols.ts';
+import { Violation } from '../../src/tools/simulation/violation.ts';
 import { chaos } from './support/chaos.ts';
 import { LogSystem } from './support/log-system.ts';
 
@@ -19,17 +20,17 @@ describe('chaos testing on threads finds the planted bug', () => {
   for (const [protocol, bug] of BUGS) {
     it(`${protocol}: ${bug}`, async function () {
       this.timeout(SEEDS_MAX * (DURATION_MS + 60_000));
-      let found: unknown;
+      let found: Error | undefined;
       for (let seed = 1; seed <= SEEDS_MAX && found === undefined; seed++) {
         await chaos((options) => LogSystem.start(protocol, options), {
           seed,
           durationMs: DURATION_MS,
           bug,
-        }).catch((error: unknown) => {
+        }).catch((error: Error) => {
           found = error;
         });
       }
-      expect(found, `in ${SEEDS_MAX} seeds`).to.be.instanceOf(Error);
+      expect(found?.cause, found?.message ?? `in ${SEEDS_MAX} seeds`).to.be.instanceOf(Violation);
     });
   }
 });
