@@ -6,7 +6,9 @@ import { hasEtcd } from '../../../../src/tools/bench/peers/etcd.ts';
 import { needs } from '../../../requirements.ts';
 import { Workplace } from '../synod-process.ts';
 
-describe('synod bench', () => {
+describe('synod bench', function () {
+  // The default benchmark of actors opens a dozen systems, while other test files compete for the processors.
+  this.timeout(600_000);
   let workplace: Workplace;
   beforeEach(() => {
     workplace = new Workplace();
