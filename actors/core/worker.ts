@@ -54,9 +54,11 @@ export interface WorkerProgram {
   receive(frame: Uint8Array): void;
   /** Handles an uncaught exception or an unhandled rejection. `owner` is 0 if no owner started the code. */
   uncaught(error: unknown, owner: number): void;
+  /** Stops the worker's work, and resolves when it has cleaned up. Called once the node's program has drained. */
+  finish?(): Promise<void>;
   /**
    * Releases what the worker has opened, and settles after at most `withinMs`. Called when the host closes,
-   * after the node's program has drained.
+   * after {@link finish} has resolved or has taken too long.
    */
   close?(withinMs: number): Promise<void>;
 }
@@ -101,6 +103,8 @@ export interface LeasedWorker extends Pick<NodeWorker, 'post' | 'listen'> {
   readonly index: number;
   /** Higher than the epoch of every earlier lease, of any worker and under any leader. */
   readonly epoch: number;
+  /** How long the worker's node waits for {@link release} when it closes. */
+  readonly graceMs: number;
   /** Ends the lease. */
   release(): void;
 }

@@ -15,7 +15,7 @@ import type { DeployedVersion, VersionHistory } from './versions.ts';
  * The version of these messages. With partitions, they pass between hosts, so raise it with every change. A leader
  * then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 1;
+export const FRAME_VERSION = 2;
 
 /** A child number that a rolled-back step assigned, and that only its repetition may use. See `ChildNumbers`. */
 export type Reservation = readonly [cause: string, path: string, number: number];
@@ -85,6 +85,13 @@ export type Task =
    * these actors are dropped. The executor responds with `released`.
    */
   | readonly [kind: 'release', activation: 0, sequence: 0, count: number, partitions: readonly number[]]
+  /** The executor responds with `settled` once each actor that has running promises now has had none. */
+  | readonly [kind: 'settle', activation: 0, sequence: 0]
+  /**
+   * Stops each actor as soon as it has no running promises, and ignores later loads. `withinMs` after this task
+   * has arrived, the executor stops all actors and drops its queue. It responds with `drained`.
+   */
+  | readonly [kind: 'drain', activation: 0, sequence: 0, withinMs: number]
   /** Passes the versions that have run so far. The executor responds with `machines`. */
   | readonly [
       kind: 'describe',
@@ -97,10 +104,10 @@ export type Task =
 export type MachineSummary = readonly [machine: string, version: DeployedVersion, fingerprint: string];
 
 /**
- * A batch of tasks. `drainMs` asks the executor to stop all activations within that time. A higher `epoch`
- * stops the activations of earlier epochs. It is the epoch of the executor's lease, or else the shard's run.
+ * A batch of tasks. A higher `epoch` stops the activations of earlier epochs. It is the epoch of the executor's
+ * lease, or else the shard's run.
  */
-export type TaskFrame = readonly [epoch: number, durable: number, tasks: readonly Task[], drainMs?: number];
+export type TaskFrame = readonly [epoch: number, durable: number, tasks: readonly Task[]];
 
 /**
  * An attempt of `withRetry` that holds a permit or is waiting for one. The ticket identifies it within its
@@ -159,6 +166,7 @@ export type Report =
   /** What the executor has counted since its last frame. */
   | readonly [kind: 'totals', totals: readonly Total[]]
   | readonly [kind: 'released', partitions: readonly number[]]
+  | readonly [kind: 'settled']
   | readonly [kind: 'drained'];
 
 export type ReportFrame = readonly [epoch: number, reports: readonly Report[]];

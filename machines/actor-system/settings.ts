@@ -53,7 +53,7 @@ export interface ActorSettings {
    * Fails an actor whose code blocks its thread for this long, and replaces the thread. Defaults to 30,000.
    */
   readonly hungMs?: number;
-  /** How long closing waits for queued events, aborted promises and cleanups. Defaults to 2,000. */
+  /** How long closing waits for queued events, running promises and cleanups. Defaults to 2,000. */
   readonly closeGraceMs?: number;
   /** Whether a value that cannot be stored unchanged is an error instead of a warning. Defaults to false. */
   readonly strictData?: boolean;

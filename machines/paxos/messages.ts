@@ -2,7 +2,13 @@ import type { Address } from '../../actors/core/address.ts';
 import type { PersistedEvent } from '../../actors/core/effects.ts';
 import type { PeerDown } from '../../actors/core/program.ts';
 import type { ChangeReport } from '../replication/replica-digests.ts';
-import type { ConfirmRead, Propose, ReadConfirmed, WriteStore } from '../replication/replica-messages.ts';
+import type {
+  ConfirmRead,
+  Propose,
+  ReadConfirmed,
+  Resign,
+  WriteStore,
+} from '../replication/replica-messages.ts';
 import type { Batch } from '../replication/sessions/batch.ts';
 import type { StatusRequest } from '../replication/sessions/client-messages.ts';
 import type { Page, Paged } from './acceptor/pvalue-pages.ts';
@@ -176,6 +182,7 @@ export type LeaderMessage =
   | Recovered
   | StatusRequest
   | OpenSlots
+  | Resign
   | PeerDown;
 
 /** Sent by a leader to itself, to open slots for the commands collected during this turn. */

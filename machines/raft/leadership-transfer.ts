@@ -5,7 +5,7 @@ import { configurationIndex, configurationOf, lastIndex } from './log.ts';
 import type { TimeoutNow } from './messages.ts';
 import { type Arguments, type OnlyContext, type ServerContext, serverOf } from './server-context.ts';
 
-/** Leadership transfer, on request or when the leader is no longer a voter (thesis, section 3.10). */
+/** Leadership transfer, on request, or when the leader resigns or is no longer a voter (thesis, section 3.10). */
 export const actions = {
   beginTransfer({ context, event }: Arguments): void {
     assertEvent(event, 'transferLeadership');
@@ -39,12 +39,16 @@ export const actions = {
     context.transfer = 'failed';
   },
 
+  resign({ context }: OnlyContext): void {
+    context.hasResigned = true;
+  },
+
   /**
-   * Hands over leadership when a configuration without this leader is committed (section 4.2.2), which avoids
-   * an election timeout.
+   * Hands over leadership when this leader resigns, or a configuration without it is committed (section 4.2.2),
+   * which avoids an election timeout.
    */
-  transferIfRemoved({ context }: OnlyContext): Effect[] {
-    const successor = isRemovedVoter(context) ? mostUpToDateVoter(context) : undefined;
+  transferIfLeaving({ context }: OnlyContext): Effect[] {
+    const successor = isLeaving(context) ? mostUpToDateVoter(context) : undefined;
     if (successor === undefined) return [];
     return [send<TimeoutNow>(serverOf(successor), { type: 'timeoutNow', term: context.term })];
   },
@@ -64,11 +68,11 @@ export const guards = {
     const successor = successorOf(context, event.to);
     return successor !== undefined && isActive(context, successor);
   },
-  isRemovedVoter: ({ context }: OnlyContext) => isRemovedVoter(context),
+  isLeaving: ({ context }: OnlyContext) => isLeaving(context),
 };
 
-function isRemovedVoter({ log, commitIndex, member }: ServerContext): boolean {
-  return configurationIndex(log) <= commitIndex && !isVoter(configurationOf(log), member);
+function isLeaving({ log, commitIndex, member, hasResigned }: ServerContext): boolean {
+  return hasResigned || (configurationIndex(log) <= commitIndex && !isVoter(configurationOf(log), member));
 }
 
 function successorOf(context: ServerContext, node: string | undefined): Member | undefined {

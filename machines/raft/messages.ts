@@ -2,7 +2,7 @@ import type { Address } from '../../actors/core/address.ts';
 import type { PersistedEvent } from '../../actors/core/effects.ts';
 import type { PeerDown } from '../../actors/core/program.ts';
 import type { ChangeReport } from '../replication/replica-digests.ts';
-import type { ConfirmRead, Propose } from '../replication/replica-messages.ts';
+import type { ConfirmRead, Propose, Resign } from '../replication/replica-messages.ts';
 import type { StatusRequest } from '../replication/sessions/client-messages.ts';
 import type { Member } from './configuration.ts';
 import type { Entry, Position } from './log.ts';
@@ -227,6 +227,7 @@ export type ServerMessage =
   | TimeoutNow
   | SetMembers
   | TransferLeadership
+  | Resign
   | HandOver
   | Durable
   | Installed

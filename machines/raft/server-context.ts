@@ -73,6 +73,8 @@ export interface ServerContext {
    * leader.
    */
   caughtUp: boolean;
+  /** True once the host is closing. The server still votes, but does not lead. */
+  hasResigned: boolean;
   /** The leader of the current term, if known. */
   leader: string | undefined;
   /**
@@ -174,6 +176,7 @@ export function newServerContext(input: ServerInput): ServerContext {
     deliveredIndex: applied,
     cachedBytes: 0,
     caughtUp: false,
+    hasResigned: false,
     leader: undefined,
     leaderContactMs: isNew ? Number.NEGATIVE_INFINITY : clock.now(),
     announcedLeader: undefined,

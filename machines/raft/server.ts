@@ -103,6 +103,7 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
         durable: { actions: 'compactLog' },
         installed: { actions: 'continueFromSnapshot' },
         status: { actions: 'reportFollowing' },
+        resign: { actions: 'resign' },
         '*': {},
       },
     },
@@ -187,8 +188,8 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
     leader: {
       type: 'parallel',
       entry: ['announceSelf', 'becomeLeader'],
-      always: { guard: 'isRemovedVoter', target: '#server.follower.suspecting' },
-      exit: ['transferIfRemoved', 'stepDown'],
+      always: { guard: 'isLeaving', target: '#server.follower.suspecting' },
+      exit: ['transferIfLeaving', 'stepDown'],
       states: {
         heartbeats: {
           initial: 'sending',
@@ -305,6 +306,7 @@ export const server: Statechart<ServerContext, ServerEvent, ServerInput> = setup
     timeoutNow: { guard: 'mayStartElection', target: '.candidate.vote', actions: 'markTransfer' },
     handOver: { actions: 'redeliverCommitted' },
     needSnapshot: { actions: 'answerNeedSnapshot' },
+    resign: { actions: 'resign' },
     persisted: { actions: 'unloadDelivered' },
     durable: { actions: 'compactLog' },
     installed: [

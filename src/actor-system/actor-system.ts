@@ -190,7 +190,7 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>>
     });
   }
 
-  /** Closes the system. Actors get up to `closeGraceMs` to process queued events and run their cleanups. */
+  /** Closes the system. Actors get up to `closeGraceMs` to process queued events, finish promises and clean up. */
   override async [Symbol.asyncDispose](): Promise<void> {
     this.#actors?.close();
     await super[Symbol.asyncDispose]();

@@ -1,7 +1,7 @@
 import type { EventObject } from 'xstate';
 import { type Chart, chartOf } from '../../../actors/core/inspection/chart.ts';
 import type { WorkerContext, WorkerProgram } from '../../../actors/core/worker.ts';
-import type { Alarm } from '../../../actors/core/world.ts';
+import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { checkMigrations } from '../check-migrations.ts';
@@ -87,11 +87,13 @@ export class Executor implements WorkerProgram, ActivationHost {
   #durable = 0;
   /** The highest sequence number that the shard was asked to make durable. */
   #requested = 0;
-  /** While draining, the time at which the remaining tasks are abandoned. */
-  #drainAtMs: number | undefined;
-  /** Whether the last release of partitions has aborted children, which may still be cleaning up. */
-  #hasReleasedChildren = false;
-  #isDrained = false;
+  /** After a `settle` or `drain` task, the actors whose promises have been running ever since. */
+  #busy: Set<Activation> | undefined;
+  #phase: 'serving' | 'draining' | 'drained' = 'serving';
+  /** Cancels the time limits of the `drain` tasks. */
+  readonly #cancelLimits: Cancel[] = [];
+  /** Whether a drain has aborted children, which may still be cleaning up. */
+  #hasCleanups = false;
   #isStopped = false;
   #isScheduled = false;
 
@@ -129,24 +131,30 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   receive(frame: Uint8Array): void {
-    const [epoch, durable, tasks, drainMs] = unpack(frame) as TaskFrame;
+    const [epoch, durable, tasks] = unpack(frame) as TaskFrame;
     if (epoch < this.#epoch || this.#isStopped) return;
     if (epoch > this.#epoch) this.#beginEpoch(epoch);
-    if (this.#isDrained) return;
+    if (this.#phase === 'drained') return;
     this.#durable = durable;
     for (const task of tasks) {
       if (task[0] === 'release') this.#release(task[3], task[4]);
       else this.#tasks.push(task);
+      if (task[0] === 'drain') this.#cancelLimits.push(this.clock.after(task[3], () => this.#endDrain()));
     }
-    // Reserve the second half of the grace period for cleanups.
-    if (drainMs !== undefined) this.#drainAtMs = this.#context.clock.now() + drainMs / 2;
     if (!this.#isScheduled) this.#work();
   }
 
   /** Stops the actors that still run, and ignores all later frames, even if the node becomes the leader. */
   stop(): void {
-    if (!this.#isDrained) this.#drain();
+    if (this.#phase !== 'drained') this.#endDrain();
     this.#isStopped = true;
+  }
+
+  /** Stops like {@link stop}, and resolves when the children that were aborted have cleaned up. */
+  async finish(): Promise<void> {
+    this.stop();
+    // Wait only if children were aborted, because an open connection pool would keep the thread busy indefinitely.
+    if (this.#hasCleanups) await new Promise<void>((resolve) => this.#context.whenIdle(resolve));
   }
 
   uncaught(error: unknown, owner: number): void {
@@ -207,13 +215,14 @@ export class Executor implements WorkerProgram, ActivationHost {
     let isWaiting = false;
     let tasksLeft = SLICE_TASKS_MAX;
     while (this.#tasks.length > 0 && !isWaiting && tasksLeft-- > 0 && clock.now() < untilMs) {
-      isWaiting = !this.#runTask(this.#tasks.at(0)!);
+      const task = this.#tasks.at(0)!;
+      isWaiting = !this.#runTask(task);
       if (isWaiting) continue;
       this.#tasks.shift();
       this.#suspended = undefined;
+      if (this.#busy !== undefined) this.#updateBusy(this.#activations.get(task[1]));
     }
-    const drainAtMs = this.#drainAtMs;
-    if (drainAtMs !== undefined && (this.#tasks.length === 0 || clock.now() >= drainAtMs)) this.#drain();
+    this.#checkBusy();
     this.#post();
     this.#isScheduled = false;
     if (this.#tasks.length > 0 && !isWaiting) this.#schedule();
@@ -231,11 +240,20 @@ export class Executor implements WorkerProgram, ActivationHost {
   #runTask(task: Task): boolean {
     const [, number, sequence] = task;
     if (task[0] === 'describe') {
+      // The executor serves a new leader, so the last drain was not for its own host.
+      this.#hasCleanups = false;
       for (const warning of checkMigrations(this.code)) this.warn(warning);
       this.report(['machines', this.versions.resume(task[3])]);
       return true;
     }
+    if (task[0] === 'settle' || task[0] === 'drain') {
+      if (task[0] === 'drain') this.#phase = 'draining';
+      this.#busy = new Set(this.#activations.values());
+      for (const activation of this.#busy) this.#updateBusy(activation);
+      return true;
+    }
     if (task[0] === 'load') {
+      if (this.#phase === 'draining') return true;
       if (!this.#isDurableUpTo(sequence)) return false;
       const load = task[3];
       const previous = this.#activations.get(load.previous ?? 0);
@@ -367,28 +385,44 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#stopAll();
     this.#reports = [];
     this.#epoch = epoch;
-    this.#hasReleasedChildren = false;
     this.#requested = 0;
-    this.#isDrained = false;
+    this.#phase = 'serving';
   }
 
-  #drain(): void {
-    this.#isDrained = true;
+  /** Returns whether an actor is still busy. If not, stops waiting for it, and in a drain also stops it. */
+  #updateBusy(activation: Activation | undefined): boolean {
+    if (activation === undefined || !this.#busy!.has(activation)) return false;
+    // A suspended task may hold the result of a promise.
+    const isSuspended = this.#suspended !== undefined && this.#tasks.at(0)![1] === activation.number;
+    if (isSuspended || activation.hasRunningPromises) return true;
+    this.#busy!.delete(activation);
+    if (this.#phase === 'draining') this.#shutDown([activation]);
+    return false;
+  }
+
+  /** Responds to the `settle` or `drain` task if no actor is busy. An actor may also end outside of its tasks. */
+  #checkBusy(): void {
+    if (this.#busy === undefined) return;
+    for (const activation of this.#busy) if (this.#updateBusy(activation)) return;
+    this.#busy = undefined;
+    if (this.#phase === 'draining') this.#endDrain();
+    else this.report(['settled']);
+  }
+
+  #endDrain(): void {
+    this.#phase = 'drained';
     this.#post();
-    const report = () => this.report(['drained']);
-    // Wait for the thread to become idle only if children were aborted, because an open connection pool would
-    // keep it busy indefinitely.
-    if (this.#stopAll() || this.#hasReleasedChildren) this.#context.whenIdle(report);
-    else report();
+    this.#stopAll();
+    this.report(['drained']);
   }
 
-  /** Returns whether any actor had running children. */
-  #stopAll(): boolean {
+  #stopAll(): void {
     this.#tasks.takeAll();
     this.#held.takeAll();
     this.#suspended = undefined;
-    this.#drainAtMs = undefined;
-    return this.#shutDown([...this.#activations.values()]);
+    this.#busy = undefined;
+    for (const cancel of this.#cancelLimits.splice(0)) cancel();
+    this.#shutDown([...this.#activations.values()]);
   }
 
   /** Stops the actors of partitions that move to another executor. Their queued tasks then find no activation. */
@@ -398,17 +432,15 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const task of this.#tasks.takeAll())
       if (task[0] !== 'load' || !isReleased(task[3].key)) this.#tasks.push(task);
     const activations = [...this.#activations.values()].filter(({ key }) => isReleased(key));
-    this.#hasReleasedChildren = this.#shutDown(activations);
+    this.#shutDown(activations);
     this.report(['released', partitions]);
   }
 
-  /** Returns whether any of the actors had running children. */
-  #shutDown(activations: readonly Activation[]): boolean {
-    const hadRunningChildren = activations.some((activation) => activation.hasActiveChildren);
+  #shutDown(activations: readonly Activation[]): void {
+    if (this.#phase !== 'serving') this.#hasCleanups ||= activations.some((actor) => actor.hasActiveChildren);
     for (const { number } of activations) this.#activations.delete(number);
     for (const activation of activations)
       this.#context.runAs(activation.number, 0, () => activation.shutDown());
-    return hadRunningChildren;
   }
 }
 

@@ -37,6 +37,7 @@ export const worker: LoadWorker = async (context, options) => {
     charts: executor.charts,
     receive: (frame) => executor.receive(frame),
     uncaught: (error, owner) => executor.uncaught(error, owner),
+    finish: () => executor.finish(),
     close(withinMs) {
       executor.stop();
       return close(withinMs);

@@ -149,9 +149,10 @@ export class Executors {
   }
 
   /** Asks an executor to finish its tasks and stop its actors. The executor responds with `drained`. */
-  drain(link: ExecutorLink, graceMs: number): void {
-    const tasks = link.tasks.splice(0);
-    post(link, [link.epoch, this.#durable, link.isPaused ? [] : tasks, graceMs]);
+  drain(link: ExecutorLink, withinMs: number): void {
+    if (link.isPaused) link.tasks = [];
+    link.tasks.push(['drain', 0, 0, withinMs]);
+    this.sendTo(link);
   }
 
   /** Stops all actors because another node is taking over. */

@@ -58,6 +58,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
   types: {} as { context: ShardContext; events: Arguments['event']; input: ShardInput },
   guards: {
     isHostClosing: ({ context }: OnlyContext) => context.handle.drained !== undefined,
+    hasSettled: ({ context }: OnlyContext) => !context.handle.shard!.isServing,
   },
   actions: {
     upgradeJournal({ context: { options } }: OnlyContext): Effect[] {
@@ -122,10 +123,16 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
       states: {
         serving: {
           on: onEach(WORK, 'handleRequest'),
-          always: { guard: 'isHostClosing', target: 'draining' },
+          always: { guard: 'isHostClosing', target: 'settling' },
+        },
+        /** A replicated shard keeps serving the other hosts while it waits for running promises. */
+        settling: {
+          entry: 'drainExecutors',
+          on: onEach(WORK, 'handleRequest'),
+          always: { guard: 'hasSettled', target: 'draining' },
         },
         /** The executors finish their tasks and stop their actors, and the last results are stored. */
-        draining: { entry: 'drainExecutors' },
+        draining: {},
       },
       on: {
         ...onEach(OTHERS, 'handleRequest'),

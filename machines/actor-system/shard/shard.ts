@@ -15,6 +15,7 @@ import { Queue } from '../queue.ts';
 import { ActorViews } from './actor-views.ts';
 import { Deploys } from './deploys.ts';
 import { Directory } from './directory.ts';
+import { Drain } from './drain.ts';
 import { Eviction } from './eviction.ts';
 import { type ExecutorLink, Executors } from './executors.ts';
 import { Histories } from './histories.ts';
@@ -98,11 +99,8 @@ export class Shard {
   #committed: number;
   /** Set while a commit is waiting for executor results. */
   #cancelWait: Cancel | undefined;
-  /**
-   * Set while draining. Holds the executors that have not finished, and the callback to call once everything
-   * is stored.
-   */
-  #drain: { readonly links: Set<ExecutorLink>; readonly done: () => void } | undefined;
+  /** Set once the host closes. */
+  #drain: Drain | undefined;
 
   /** Recovers the shard's state from the journal. */
   constructor(options: ShardOptions) {
@@ -191,6 +189,11 @@ export class Shard {
     );
   }
 
+  /** Whether the shard accepts and starts new work. */
+  get isServing(): boolean {
+    return this.#drain?.isSettling ?? true;
+  }
+
   handle(message: Received<ToShard>): void {
     const { transaction, directory, notices } = this.#parts;
     switch (message.type) {
@@ -252,7 +255,8 @@ export class Shard {
    */
   endTurn(): Effect[] {
     const { transaction, executors, settings, clock } = this.#parts;
-    if (this.#drain === undefined) {
+    const { isServing } = this;
+    if (isServing) {
       this.#balancer?.advance();
       this.#wakeUps.wake();
       this.#deploys.advance();
@@ -261,10 +265,10 @@ export class Shard {
     this.#runner.resume();
     this.#route();
     this.#inquiries.advance();
-    if (this.#drain === undefined) this.#parts.permits.grant(this.#load);
-    if (this.#drain === undefined) this.#eviction.check();
+    if (isServing) this.#parts.permits.grant(this.#load);
+    if (isServing) this.#eviction.check();
     const hasSentTasks = executors.send();
-    const mayWait = settings.isDurable && transaction.urgency === 'required' && this.#drain === undefined;
+    const mayWait = settings.isDurable && transaction.urgency === 'required' && isServing;
     const { resultsWaitMs = RESULTS_WAIT_MS } = settings;
     if (mayWait && hasSentTasks) this.#cancelWait ??= clock.after(resultsWaitMs, () => transaction.hurry());
     const effects = mayWait && this.#cancelWait !== undefined ? [] : this.#commit();
@@ -272,16 +276,17 @@ export class Shard {
   }
 
   /**
-   * Lets the executors finish their tasks and stop their actors. Calls `done` when their last results are
-   * durable.
+   * Lets the executors finish their tasks and promises, and stop their actors. Calls `done` when their last
+   * results are durable.
    */
   drain(done: () => void): void {
-    const { executors, settings } = this.#parts;
+    const { executors, settings, transaction } = this.#parts;
     this.#backups.close();
-    this.#balancer?.drain();
-    this.#drain = { links: new Set(executors.links), done };
-    if (executors.links.size === 0) this.#parts.transaction.afterDurable(done);
-    for (const link of executors.links) executors.drain(link, settings.closeGraceMs);
+    this.#drain = new Drain(this.#parts, executors.links, {
+      graceMs: settings.closeGraceMs,
+      hasCallers: this.#options.run > 0,
+      done: () => transaction.afterDurable(done),
+    });
   }
 
   /** Stops the actors on this node because another node is taking over. */
@@ -314,7 +319,8 @@ export class Shard {
         defer: (callback) => this.#defer(callback),
         introduce: (link) => this.#deploys.introduce(link),
         interrupt: (partitions) => this.#wakeLater(this.#supervisor.interrupt(partitions)),
-        left: (link) => this.#noteDrained(link),
+        left: (link) => this.#drain?.noteDrained(link),
+        isServing: () => this.isServing,
       });
     for (const [number, worker] of workers.entries()) {
       const link = executors.connect(worker, run);
@@ -368,6 +374,7 @@ export class Shard {
   #handleReports(reports: readonly Report[], link: ExecutorLink): void {
     for (const report of reports) {
       if (report[0] === 'drained') this.#noteDrained(link);
+      else if (report[0] === 'settled') this.#noteSettled(link);
       else if (report[0] === 'released') this.#balancer!.noteReleased(report[1]);
       else if (report[0] === 'machines') {
         // Only the leader's own machines count as deployed.
@@ -378,23 +385,28 @@ export class Shard {
   }
 
   #handleEnd(end: WorkerEnd, link: ExecutorLink): void {
-    if (this.#drain !== undefined) {
+    if (!this.isServing) {
       this.#noteDrained(link);
       return;
     }
     if (this.#balancer === undefined) this.#deploys.introduce(link);
     else this.#balancer.noteEnded(link);
     this.#wakeLater(this.#supervisor.executorEnded(end, link));
+    this.#noteSettled(link);
   }
 
   #wakeLater(actors: readonly ManagedActor[]): void {
     for (const actor of actors) this.#wakeUps.noteInterrupted(actor);
   }
 
+  #noteSettled(link: ExecutorLink): void {
+    this.#balancer?.noteSettled(link);
+    this.#drain?.noteSettled(link);
+  }
+
   #noteDrained(link: ExecutorLink): void {
-    const drain = this.#drain;
     this.#balancer?.noteDrained(link);
-    if (drain?.links.delete(link) && drain.links.size === 0) this.#parts.transaction.afterDurable(drain.done);
+    this.#drain?.noteDrained(link);
   }
 
   #defer(callback: () => void): void {

@@ -48,7 +48,10 @@ export class Supervisor {
   }
 
   handle(
-    report: Exclude<Report, { readonly 0: 'drained' | 'machines' | 'earlierVersion' | 'released' }>,
+    report: Exclude<
+      Report,
+      { readonly 0: 'settled' | 'drained' | 'machines' | 'earlierVersion' | 'released' }
+    >,
     link: ExecutorLink,
   ): void {
     const { outgoing, notices, transaction, executors, warn } = this.#parts;

@@ -3,6 +3,7 @@ import type { Received } from '../../../actors/core/address.ts';
 import { type Address, addressOf, nodeOf, roleOf } from '../../../actors/core/address.ts';
 import type { DoneEvent } from '../../../actors/core/effects.ts';
 import { type Effect, send, sendEarly, spawn, stop } from '../../../actors/core/effects.ts';
+import type { PeerDown } from '../../../actors/core/program.ts';
 import type { Leadership } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import {
@@ -49,6 +50,8 @@ export interface ElectionContext {
   /** Whether acceptors track reserved ids for this role. */
   readonly reservesIds?: true;
   hasLostJournal: boolean;
+  /** True once the host is closing. The node still grants pre-votes, but does not lead. */
+  hasResigned: boolean;
   readonly self: Address;
   /** The last ballot that this leader used. */
   ballot: Ballot;
@@ -79,6 +82,7 @@ export function newElectionContext({ promised, ...input }: ElectionInput) {
     ballot: promised,
     highestSeen: promised,
     floor: input.floor,
+    hasResigned: false,
     roundsWithoutQuorum: 0,
     roundsWithoutProgress: 0,
     backOff: 1,
@@ -96,7 +100,8 @@ type OnlyContext = Pick<Arguments, 'context'>;
 
 export const guards = {
   isFirstLeader: ({ context }: OnlyContext) => context.isFirstLeader,
-  mayBeCandidate: ({ context }: OnlyContext) => !context.hasLostJournal,
+  mayBeCandidate: ({ context }: OnlyContext) => !context.hasLostJournal && !context.hasResigned,
+  hasResigned: ({ context }: OnlyContext) => context.hasResigned,
   isNew: ({ context }: OnlyContext) =>
     !context.hasLostJournal && compareBallots(context.highestSeen, LOWEST_BALLOT) === 0,
   isCurrentLeader: ({ context, event }: Arguments) =>
@@ -226,6 +231,15 @@ export const actions = {
     assertEvent(event, 'applied');
     context.applied = event.slot;
     context.roundsWithoutQuorum = hasQuorum(context, event) ? 0 : context.roundsWithoutQuorum + 1;
+  },
+
+  resign({ context }: OnlyContext): void {
+    context.hasResigned = true;
+  },
+
+  /** Makes the other nodes suspect this leader now, as if they had lost their connections to it. */
+  announceResignation({ context }: OnlyContext): Effect[] {
+    return peersOf(context).map((peer) => send<PeerDown>(peer, { type: 'peerDown', peer: context.node }));
   },
 
   stepDown({ context }: OnlyContext): void {

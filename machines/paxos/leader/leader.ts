@@ -65,6 +65,7 @@ export const leader: Statechart<LeaderContext, LeaderEvent, LeaderInput> = setup
       type: 'parallel',
       entry: ['announceSelf', 'openSlots'],
       exit: 'abandon',
+      always: { guard: 'hasResigned', target: 'preempted.suspecting', actions: 'announceResignation' },
       states: {
         heartbeats: sendingHeartbeats,
         reading: {
@@ -116,6 +117,7 @@ export const leader: Statechart<LeaderContext, LeaderEvent, LeaderInput> = setup
     propose: { actions: 'refuseProposal' },
     collect: { actions: 'collect' },
     applied: { actions: 'noteApplied' },
+    resign: { actions: 'resign' },
     recovered: { actions: 'handleRecovered' },
     status: { actions: 'reportFollowing' },
   },

@@ -1,6 +1,7 @@
 import type { Program, ProgramContext } from '../../../actors/core/program.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import type { Application } from '../application/application.ts';
+import type { Resign } from '../replica-messages.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 import type { HostedNode } from './hosted-node.ts';
 import { applyToJournal, type JournalOperation, ReplicatedRecords } from './journal-operations.ts';
@@ -58,6 +59,7 @@ export async function programsOf(
     throw new TypeError('this host does not provide the services needed to run programs');
   const services = { clock, random, timeMs, alarm, inject, ...(tracer && { tracer }) };
   const running = new Map<string, HostedNode>();
+  let onAllStopped: (() => void) | undefined;
   const leaseMs = Math.max(LEASE.msMin, LEASE.electionTimeouts * electionTimeoutMs);
   const inputs = await Promise.all(
     withPrograms.map(
@@ -66,6 +68,7 @@ export async function programsOf(
         const runs = (hosted: HostedNode | undefined) => {
           if (hosted === undefined) running.delete(role);
           else running.set(role, hosted);
+          if (running.size === 0) onAllStopped?.();
         };
         const workers = await Promise.all(references.map(startWorker));
         const data = {
@@ -80,13 +83,27 @@ export async function programsOf(
   );
   const onClosed = new Map<string, () => void>();
   const lessors = inputs.flatMap(({ role: programRole, application, workers }, at) => {
-    const { sharedWorkers } = withPrograms[at]!;
+    const { sharedWorkers, graceMs = 0 } = withPrograms[at]!;
     if (sharedWorkers === undefined) return [];
     return workers.map((worker, index): LessorInput => {
       const role = `lessor-${index}-${application}`;
       const closed = () => onClosed.get(role)!();
-      return { ...sharedWorkers, role, programRole, worker, index, services, closed };
+      return { ...sharedWorkers, role, programRole, worker, index, graceMs, services, closed };
     });
+  });
+  /** Only the current run can store the results of its work, so a leader resigns after its programs have drained. */
+  const handOver = (done: () => void): void =>
+    afterAll(
+      Array.from(running.values(), (hosted) => (end) => hosted.drain(end)),
+      () => {
+        inject(leaderRole, { type: 'resign' } satisfies Resign);
+        if (running.size === 0) done();
+        else onAllStopped = done;
+      },
+    );
+  const leaves = lessors.map(({ role }) => (done: () => void): void => {
+    onClosed.set(role, done);
+    inject(role, { type: 'leave' });
   });
   return {
     hosted: {
@@ -99,15 +116,7 @@ export async function programsOf(
     },
     drain: {
       graceMs: Math.max(...withPrograms.map(({ graceMs = 0 }) => graceMs)),
-      begin(done) {
-        const drained = Array.from(
-          running.values(),
-          (hosted) => new Promise<void>((end) => hosted.drain(end)),
-        );
-        const released = lessors.map(({ role }) => new Promise<void>((end) => onClosed.set(role, end)));
-        for (const { role } of lessors) inject(role, { type: 'leave' });
-        void Promise.all([...drained, ...released]).then(done);
-      },
+      begin: (done) => afterAll([handOver, ...leaves], done),
     },
     roles: Object.fromEntries([
       ...inputs.map(({ role }) => [role, primary]),
@@ -115,4 +124,14 @@ export async function programsOf(
     ]),
     start: [...inputs, ...lessors].map((input) => ({ role: input.role, input })),
   };
+}
+
+/**
+ * Starts the steps, and calls `done` when all have called `end`, which they may do repeatedly. Promises
+ * would not do, because the simulator does not run their jobs between the turns of a node.
+ */
+function afterAll(steps: readonly ((end: () => void) => void)[], done: () => void): void {
+  const pending = new Set(steps);
+  if (pending.size === 0) done();
+  for (const step of steps) step(() => pending.delete(step) && pending.size === 0 && done());
 }

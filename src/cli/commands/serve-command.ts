@@ -99,29 +99,34 @@ async function serve(options: ServeArguments, signal: AbortSignal): Promise<numb
     onNodeRestarted: (other: number) => log('info', `node ${other} is running again`),
     onWarning: (warning: Error) => log('warn', messageWithCode(warning)),
   };
-  await using member = await join(options, nodeOptions);
+  const applications = await applicationsOf(options);
+  await using member = await join(options, nodeOptions, applications);
   log('info', `the cluster id is ${member.id}`);
   log('info', 'joined');
   while (!signal.aborted && member.finalErrorOf(node) === undefined) await once(changes, 'change');
   // Exit with a failure, so that a service manager does not consider the process healthy after its node has
   // failed.
   if (!signal.aborted) return EXIT_FAILED;
-  if (member instanceof Cluster) await handOver(member, node, log);
+  // A node that runs actors hands over as it closes, after it has stored the results of their promises.
+  const hasActors = applications.some(({ program }) => program !== undefined);
+  if (member instanceof Cluster && !hasActors) await handOver(member, node, log);
   log('info', 'stopping');
   return 0;
 }
 
-function join(options: ServeArguments, nodeOptions: MemberOptions & NodeGroupOptions): Promise<AnyCluster> {
-  const { protocol, coordinator, application, join: joins } = options;
+function join(
+  options: ServeArguments,
+  nodeOptions: MemberOptions & NodeGroupOptions,
+  application: readonly Application[],
+): Promise<AnyCluster> {
+  const { protocol, coordinator, join: joins } = options;
   switch (protocol) {
     case '2pc':
       return joinCluster({ protocol, ...nodeOptions, ...(coordinator !== undefined && { coordinator }) });
     case 'eventual':
       return joinCluster({ protocol, ...nodeOptions });
     default:
-      return applicationsOf(application).then((applications) =>
-        joinCluster({ protocol, ...nodeOptions, joins, application: applications }),
-      );
+      return joinCluster({ protocol, ...nodeOptions, joins, application });
   }
 }
 
@@ -140,7 +145,7 @@ async function handOver(member: Cluster, node: number, log: Log): Promise<void> 
   }
 }
 
-async function applicationsOf(path: string | undefined): Promise<readonly Application[]> {
+async function applicationsOf({ application: path }: ServeArguments): Promise<readonly Application[]> {
   if (path === undefined) return [kv, chatroom, chatService];
   const exported = Object.values(await importModule(moduleUrlOf(path)));
   const applications = exported.filter(isApplication);

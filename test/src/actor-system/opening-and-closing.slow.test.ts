@@ -139,8 +139,8 @@ describe('closing an actor system', () => {
 
       before(async () => {
         [dataDir, file] = [newPath(), newPath()];
-        // The system closes as soon as the cleanups have finished, so a long grace period costs nothing.
-        await using harness = await open(mode, dataDir, { closeGraceMs: PATIENT.timeoutMs });
+        // The promise ends only when it is aborted, after half of this time. The cleanups have the other half.
+        await using harness = await open(mode, dataDir, { closeGraceMs: 8000 });
         closed = harness;
         const tenant = await harness.system.start('tenant', { id: 'a', input: { file } });
         tenant.subscribe({ error: () => seen.push('error'), complete: () => seen.push('complete') });

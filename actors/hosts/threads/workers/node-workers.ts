@@ -11,7 +11,7 @@ import type { WorkerHome } from './worker-incarnation.ts';
 const FLUSH_MS_MAX = 500;
 
 /**
- * The part of the grace period after which workers close their resources even if the program has not drained.
+ * The part of the grace period after which workers close their resources even if they have not finished.
  * A pool that has connected since it was opened looks like pending work until it is closed.
  */
 const DRAIN_PART = 0.75;
@@ -74,13 +74,14 @@ export class NodeWorkers {
   }
 
   /**
-   * Closes the workers once the program has drained. Resolves when the output of all responsive workers has
-   * reached this thread. The host stops waiting after `graceMs`.
+   * Lets the workers clean up once the program has drained, and then closes them. Resolves when the output of all
+   * responsive workers has reached this thread. The host stops waiting after `graceMs`.
    */
   async closeAfter(drained: Promise<void>, graceMs: number): Promise<void> {
     const untilMs = realClock.now() + CLOSE_PART * graceMs;
     const hasOpened = this.#workers.some((worker) => worker.hasOpened);
-    await (hasOpened ? Promise.race([drained, pause(realClock, DRAIN_PART * graceMs, false)]) : drained);
+    const finished = drained.then(() => Promise.all(this.#workers.map((worker) => worker.finish())));
+    await (hasOpened ? Promise.race([finished, pause(realClock, DRAIN_PART * graceMs, false)]) : finished);
     const closed = Promise.all(this.#workers.map((worker) => worker.close(untilMs - realClock.now())));
     await (hasOpened ? closed : Promise.race([closed, pause(realClock, FLUSH_MS_MAX, false)]));
     await drained;

@@ -60,6 +60,11 @@ export class ThreadWorker implements NodeWorker {
     return this.#incarnation.hasOpened;
   }
 
+  /** Resolves when the worker's program has stopped its work and cleaned up. */
+  finish(): Promise<void> {
+    return this.#incarnation.finishProgram();
+  }
+
   /** Closes the worker's program, and resolves when the worker's output has reached this thread. */
   close(withinMs: number): Promise<void> {
     return this.#incarnation.closeProgram(withinMs);

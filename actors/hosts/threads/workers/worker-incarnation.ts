@@ -44,6 +44,7 @@ export class WorkerIncarnation {
   #state: 'loading' | 'running' | 'ended' = 'loading';
   #thread: LastingThread | undefined;
   #watch: HangWatch | undefined;
+  readonly #finished = deferred();
   #closed: Deferred<void> | undefined;
   /** Names the code that opens the worker's shared resources. Set when that code starts. */
   #opener: string | undefined;
@@ -82,6 +83,13 @@ export class WorkerIncarnation {
     this.#channel.port1.postMessage(frame, [frame.buffer]);
   }
 
+  /** Resolves when the worker's program has stopped its work and cleaned up, or the worker has exited. */
+  async finishProgram(): Promise<void> {
+    if (this.#state !== 'running') return;
+    this.#channel.port1.postMessage({ type: 'finish' } satisfies ToWorker);
+    await this.#finished.promise;
+  }
+
   /** Closes the worker's program. Resolves when its output has reached this thread, or the worker has exited. */
   async closeProgram(withinMs: number): Promise<void> {
     if (this.#state !== 'running') return;
@@ -115,6 +123,7 @@ export class WorkerIncarnation {
     if (isBinary(message)) this.#listener.receive(message);
     else if (message.type === 'opening') this.#opener = message.what;
     else if (message.type === 'warning') this.#home.warn(unpackError(message.error));
+    else if (message.type === 'finished') this.#finished.resolve();
     else if (message.type === 'closed') {
       if (message.error !== undefined) this.#home.warn(unpackError(message.error));
       this.#closed?.resolve();
@@ -166,6 +175,7 @@ export class WorkerIncarnation {
   #close(): void {
     this.#state = 'ended';
     this.#watch?.stop();
+    this.#finished.resolve();
     this.#closed?.resolve();
     this.#channel.port1.close();
     void this.#thread?.end();

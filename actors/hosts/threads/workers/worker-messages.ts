@@ -17,8 +17,11 @@ export interface WorkerTask {
   readonly marker: SharedArrayBuffer;
 }
 
-/** A frame, or the request to close the worker's program and flush stdout and stderr. */
-export type ToWorker = Uint8Array | { readonly type: 'close'; readonly withinMs: number };
+/** A frame, or a request to finish or close the worker's program. `close` also flushes stdout and stderr. */
+export type ToWorker =
+  | Uint8Array
+  | { readonly type: 'finish' }
+  | { readonly type: 'close'; readonly withinMs: number };
 
 export type FromWorker =
   | Uint8Array
@@ -26,4 +29,5 @@ export type FromWorker =
   | { readonly type: 'loaded'; readonly charts: Readonly<Record<string, Chart>> }
   | { readonly type: 'failed'; readonly error: PackedError }
   | { readonly type: 'warning'; readonly error: PackedError }
+  | { readonly type: 'finished' }
   | { readonly type: 'closed'; readonly error?: PackedError };

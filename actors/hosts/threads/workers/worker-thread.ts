@@ -59,6 +59,8 @@ async function start(
   // Frames sent so far are queued in the port until this listener is added.
   port.on('message', (message: ToWorker) => {
     if (isBinary(message)) program.receive(message);
+    else if (message.type === 'finish')
+      void Promise.resolve(program.finish?.()).then(() => notify({ type: 'finished' }));
     else void close(program, message.withinMs).then(notify);
   });
   work.setBaseline();

@@ -4,6 +4,7 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { MachinesDifferError } from '../../errors.ts';
 import type { MachineSummary } from '../../executor-messages.ts';
 import type { ExecutorStatus } from '../../messages.ts';
+import { Drain } from '../drain.ts';
 import type { ExecutorLink, Partition } from '../executors.ts';
 import { put, readValue, TABLES, type Writes } from '../records.ts';
 import type { ShardParts } from '../shard-parts.ts';
@@ -29,8 +30,10 @@ interface Member {
   /** Undefined until the executor has loaded, and while it takes too long to restart. */
   code: Code | undefined;
   hasWarned: boolean;
-  phase: 'serving' | 'draining' | 'drained';
   isLeaving: boolean;
+  /** Set while a follower's executor is leaving. The shard itself drains those of the leader. */
+  drain?: Drain;
+  isDrained: boolean;
   cancelRestartLimit: Cancel | undefined;
 }
 
@@ -52,6 +55,8 @@ export interface BalancerParts
   interrupt(partitions: ReadonlySet<Partition>): void;
   /** Called when an executor is gone. */
   left(link: ExecutorLink): void;
+  /** Returns false once the shard stops the actors of all executors, after which no partition moves. */
+  isServing(): boolean;
 }
 
 /**
@@ -72,7 +77,6 @@ export class Balancer {
   #isGathering: boolean;
   #isPlanDue = false;
   #isStoreDue = false;
-  #isDraining = false;
 
   constructor(parts: BalancerParts) {
     const { pool, journal, executors, clock, defer } = parts;
@@ -120,7 +124,7 @@ export class Balancer {
   /** Handles the crash of an executor. Its tasks wait until the machines of its replacement are known. */
   noteEnded(link: ExecutorLink): void {
     const member = this.#members.get(link)!;
-    if (member.phase === 'draining') {
+    if (member.drain?.isSettling === false) {
       this.noteDrained(link);
       return;
     }
@@ -133,23 +137,21 @@ export class Balancer {
     });
   }
 
+  noteSettled(link: ExecutorLink): void {
+    this.#members.get(link)?.drain?.noteSettled(link);
+  }
+
+  /** Ends the lease of a leaving executor, which frees its partitions. */
   noteDrained(link: ExecutorLink): void {
     const member = this.#members.get(link);
     if (member === undefined) return;
-    member.phase = 'drained';
+    member.isDrained = true;
     if (member.isLeaving) member.worker.release();
-  }
-
-  /** Stops all moves, because the shard is draining every executor. */
-  drain(): void {
-    this.#isDraining = true;
-    for (const member of this.#members.values()) if (member.phase === 'serving') member.phase = 'draining';
   }
 
   /** Starts the moves that are due. Called on every turn. */
   advance(): void {
-    if (!this.#isPlanDue || this.#isDraining) return;
-    const { executors, settings } = this.#parts;
+    if (!this.#isPlanDue) return;
     const members = this.#sorted();
     const eligible = members.filter((member) => this.#isEligible(member));
     for (const member of members)
@@ -167,17 +169,16 @@ export class Balancer {
       }
       return;
     }
-    const owners = this.#assignments.map((assignment) =>
-      assignment === undefined ? 'free' : assignment.isReleasing ? 'releasing' : assignment.member,
-    );
+    const owners = this.#assignments.map((assignment) => {
+      if (assignment === undefined) return 'free';
+      // A leaving executor keeps its partitions until it has drained.
+      return assignment.isReleasing || assignment.member.isLeaving ? 'releasing' : assignment.member;
+    });
     const { assignments, releases } = planMoves(owners, eligible, previousOwner);
     for (const [number, member] of assignments) this.#assign(number, member);
     for (const member of members) {
       const numbers = releases.filter(([, from]) => from === member).map(([number]) => number);
       if (numbers.length > 0) this.#release(member, numbers);
-      if (!member.isLeaving || member.phase !== 'serving' || this.#numbersOf(member).length > 0) continue;
-      member.phase = 'draining';
-      executors.drain(member.link, settings.closeGraceMs);
     }
   }
 
@@ -188,27 +189,31 @@ export class Balancer {
 
   #add(worker: LeasedWorker): void {
     const link = this.#parts.executors.connect(worker, worker.epoch);
-    const phase = this.#isDraining ? 'drained' : 'serving';
-    const member = {
+    const isDrained = !this.#parts.isServing();
+    this.#members.set(link, {
       worker,
       link,
       code: undefined,
       hasWarned: false,
       isLeaving: false,
+      isDrained,
       cancelRestartLimit: undefined,
-    };
-    this.#members.set(link, { ...member, phase });
-    if (!this.#isDraining) this.#describe(link);
+    });
+    if (!isDrained) this.#describe(link);
   }
 
   #noteLeaving(member: Member): void {
+    const { worker, link } = member;
     member.isLeaving = true;
-    if (member.phase === 'drained') member.worker.release();
+    if (member.isDrained) worker.release();
+    else if (!worker.isLocal)
+      member.drain = new Drain(this.#parts, [link], { graceMs: worker.graceMs, hasCallers: true });
     this.#isPlanDue = true;
   }
 
   #remove(member: Member): void {
     member.cancelRestartLimit?.();
+    member.drain?.noteDrained(member.link);
     this.#members.delete(member.link);
     this.#parts.executors.disconnect(member.link);
     this.#takeBack(member);
@@ -229,7 +234,7 @@ export class Balancer {
     this.#stored[number] = [node, index, epoch];
     this.#isStoreDue = true;
     transaction.afterDurable(() => {
-      if (this.#assignments[number] === assignment && !assignment.isReleasing && !this.#isDraining)
+      if (this.#assignments[number] === assignment && !assignment.isReleasing && this.#parts.isServing())
         executors.route(number, member.link);
     });
   }
@@ -252,7 +257,7 @@ export class Balancer {
   #free(numbers: readonly number[]): void {
     const { executors, interrupt } = this.#parts;
     this.#isPlanDue = true;
-    if (numbers.length === 0 || this.#isDraining) return;
+    if (numbers.length === 0 || !this.#parts.isServing()) return;
     for (const number of numbers) {
       this.#assignments[number] = undefined;
       executors.reset(number);

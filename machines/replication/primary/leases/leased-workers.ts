@@ -26,6 +26,7 @@ class Lease implements LeasedWorker {
   readonly isLocal: boolean;
   readonly index: number;
   readonly epoch: number;
+  readonly graceMs: number;
   readonly nonce: string;
   readonly stream: LeaseStream;
   listener: WorkerListener | undefined;
@@ -34,11 +35,12 @@ class Lease implements LeasedWorker {
   isReleased = false;
   silentTicks = 0;
 
-  constructor({ from, index, nonce }: Received<WorkerOffered>, epoch: number, leader: string) {
+  constructor({ from, index, graceMs, nonce }: Received<WorkerOffered>, epoch: number, leader: string) {
     this.node = nodeOf(from);
     this.isLocal = this.node === leader;
     this.index = index;
     this.epoch = epoch;
+    this.graceMs = graceMs;
     this.nonce = nonce;
     this.stream = new LeaseStream(from, epoch);
   }

@@ -15,6 +15,7 @@ export interface LessorInput extends SharedWorkers {
   readonly programRole: string;
   readonly worker: NodeWorker;
   readonly index: number;
+  readonly graceMs: number;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'inject'>>;
   /** Called after a `leave` event, once the program no longer needs the worker. */
   readonly closed: () => void;
@@ -92,11 +93,11 @@ export const lessor: Statechart<LessorContext, LessorEvent, LessorInput> = setup
     },
 
     sendOffer({ context }: OnlyContext): Effect[] {
-      const { programRole, index, version } = context.options;
+      const { programRole, index, version, graceMs } = context.options;
       const offer = context.offer!;
       offer.attempts += 1;
       // An offer promises nothing.
-      const message: WorkerOffered = { type: 'workerOffered', nonce: offer.nonce, index, version };
+      const message: WorkerOffered = { type: 'workerOffered', nonce: offer.nonce, index, version, graceMs };
       return [sendEarly(addressOf(context.leader!, programRole), message)];
     },
 

@@ -14,6 +14,8 @@ export type WorkerOffered = {
   readonly index: number;
   /** The version of the frames that the worker understands. */
   readonly version: number;
+  /** How long the node waits for the end of the lease when it closes. */
+  readonly graceMs: number;
 };
 
 export type WorkerLeased = {
