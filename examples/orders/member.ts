@@ -16,16 +16,9 @@ export const replicate: ReplicateMemberOptions | undefined = MEMBERS
     }
   : undefined;
 
-/**
- * Returns whether this member follows a leader and can vote. A rolling update stops the next member as soon
- * as this one is ready, so this one must count towards the majority by then.
- */
+/** Returns whether this member counts towards the majority. A rolling update then stops the next member. */
 export async function isReady({ cluster }: Pick<ReplicatedActorSystem, 'cluster'>): Promise<boolean> {
-  const report = await cluster.report(node);
-  if (report === undefined) return false;
-  const { replica, leader } = report;
-  // A member that lost its volume is readmitted by a membership change, which needs both other members.
-  return replica.leader !== undefined && replica.current && leader.hasVote && !leader.members?.changing;
+  return (await cluster.status()).nodes.some((status) => status.node === node && status.ready);
 }
 
 /** Returns false if Synod has given up restarting this node. A restart would not help a node that lacks a majority. */

@@ -134,6 +134,7 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
   assertEvent(event, 'status');
   const { term, log, commitIndex, pending, transfer } = context;
   const configuration = configurationOf(log);
+  const isRejoining = !hasVote(context) && (context.hasLostJournal || context.member !== context.node);
   const removed = context.removedNodes?.() ?? [];
   return send<LeaderStatus>(event.from, {
     type: 'leaderStatus',
@@ -153,5 +154,6 @@ function report(context: ServerContext, event: Arguments['event'], leads: boolea
     open: lastIndex(log) - commitIndex,
     pending: pending.chunks.length,
     hasVote: hasVote(context),
+    ...(isRejoining && { isRejoining }),
   });
 }

@@ -66,6 +66,7 @@ export const replica: Statechart<
     noteDurable,
     sendSnapshot,
     report,
+    reportCatchingUp,
   },
   delays: {
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
@@ -116,6 +117,7 @@ export const replica: Statechart<
           entry: 'answerHeld',
           on: {
             query: { actions: 'answerOrConfirm' },
+            status: { actions: 'report' },
             committed: { actions: 'applyCommitted' },
             snapshotOffer: { guard: 'isAhead', target: 'installing', actions: 'beginInstall' },
           },
@@ -147,7 +149,7 @@ export const replica: Statechart<
     request: { actions: 'submit' },
     follow: { actions: 'follow' },
     persisted: { guard: 'isPieceToken', actions: 'notePieceStored' },
-    status: { actions: 'report' },
+    status: { actions: 'reportCatchingUp' },
     backup: { actions: 'offerBackup' },
     leadership: { actions: 'noteLeadership' },
     readConfirmed: { actions: 'confirm' },
@@ -205,7 +207,12 @@ function sendSnapshot({ context, event }: Arguments): Effect[] {
 
 function report({ context, event }: Arguments): Effect {
   assertEvent(event, 'status');
-  return clients.report(context, event, context.state.installing === undefined);
+  return clients.report(context, event, true, false);
+}
+
+function reportCatchingUp({ context, event }: Arguments): Effect {
+  assertEvent(event, 'status');
+  return clients.report(context, event, context.state.installing === undefined, true);
 }
 
 function serverOf({ node }: RaftReplicaContext) {

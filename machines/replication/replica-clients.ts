@@ -151,7 +151,12 @@ export function answerWaiting(context: ReplicaContext): Effect[] {
  * Replies to a status request.
  * @param current Whether the replica has applied every slot that it knows to be decided.
  */
-export function report(context: ReplicaContext, event: Received<StatusRequest>, current: boolean): Effect {
+export function report(
+  context: ReplicaContext,
+  event: Received<StatusRequest>,
+  current: boolean,
+  isCatchingUp: boolean,
+): Effect {
   const { leader, state } = context;
   const { differences } = state.digests;
   return send<ReplicaStatus>(event.from, {
@@ -161,6 +166,7 @@ export function report(context: ReplicaContext, event: Received<StatusRequest>, 
     applied: state.applied,
     durable: state.durable,
     current,
+    ...(isCatchingUp && { isCatchingUp }),
     ...(differences.length > 0 && { differences }),
   });
 }

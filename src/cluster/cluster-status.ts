@@ -3,11 +3,18 @@ import type { NodeReport } from './observer.ts';
 import type { ProtocolName } from './protocols.ts';
 import type { Topology } from './topology.ts';
 
+export const NO_LEADER = 'no leader is known: check that a majority is up and connected';
+
 /** The status of one node. */
 export interface NodeStatus {
   readonly node: number;
   readonly up: boolean;
   readonly leads: boolean;
+  /**
+   * Whether the node knows a leader, can vote and has caught up, as `/health` reports it. In a rolling
+   * replacement, wait for this before you stop the next node.
+   */
+  readonly ready: boolean;
   /**
    * The log position up to which the node has applied commands. Undefined if the node is down or does not
    * respond.
@@ -16,8 +23,8 @@ export interface NodeStatus {
   /** The log position up to which the applied state is on disk. */
   readonly durable: number | undefined;
   /**
-   * The node's membership. A voter counts towards a majority, while a learner only receives the log.
-   * Undefined while there is no leader.
+   * The node's membership. A voter counts towards a majority, while a learner only receives the log. A node that
+   * has lost its journal is a learner until it votes again. Undefined while there is no leader.
    */
   readonly member: 'voter' | 'learner' | 'none' | undefined;
 }
@@ -92,18 +99,30 @@ export function isSettled(reports: readonly NodeReport[], side: readonly string[
   });
 }
 
+/** Returns why the cluster cannot rely on a node in place of another one, or undefined if the node is ready. */
+export function whyNotReady({ replica, leader }: NodeReport): string | undefined {
+  if (leader.isRejoining)
+    return 'the node has lost its data, and cannot vote until the other nodes have repaired it';
+  if (replica.leader === undefined) return NO_LEADER;
+  if (!leader.hasVote) return 'the node is not a voter';
+  return replica.isCatchingUp ? 'the node is catching up with the log' : undefined;
+}
+
 /** Builds the status of every node from the reports of the nodes that responded. */
 export function nodeStatusesOf(reports: readonly NodeReport[], topology: Topology): NodeStatus[] {
   const leader = leaderOf(reports);
   return topology.nodes.map((name) => {
-    const replica = reports.find(({ node }) => node === name)?.replica;
+    const report = reports.find(({ node }) => node === name);
+    const member = leader && membershipIn(leader, name);
     return {
       node: Number(name),
       up: topology.isUp(name),
       leads: name === leader?.node,
-      applied: replica?.applied,
-      durable: replica?.durable,
-      member: leader && membershipIn(leader, name),
+      ready: report !== undefined && whyNotReady(report) === undefined,
+      applied: report?.replica.applied,
+      durable: report?.replica.durable,
+      // The leader lists the node under its name, although that voter no longer exists.
+      member: member === 'voter' && report?.leader.isRejoining ? 'learner' : member,
     };
   });
 }

@@ -136,5 +136,6 @@ function report(context: LeaderContext, event: LeaderEvent, leads: boolean): Eff
     open: open.size + adopted.length,
     pending: pending.chunks.length,
     hasVote: !context.hasLostJournal,
+    ...(context.hasLostJournal && { isRejoining: true }),
   });
 }

@@ -49,7 +49,12 @@ export const actions = {
 
   report({ context, event }: Arguments): Effect {
     assertEvent(event, 'status');
-    return report(context, event, context.log.highest <= context.state.applied);
+    return report(context, event, context.log.highest <= context.state.applied, false);
+  },
+
+  reportCatchingUp({ context, event }: Arguments): Effect {
+    assertEvent(event, 'status');
+    return report(context, event, context.log.highest <= context.state.applied, true);
   },
 };
 

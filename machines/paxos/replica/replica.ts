@@ -99,6 +99,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
           always: { guard: 'isBehind', target: 'lagging' },
           on: {
             query: { actions: 'answerOrConfirm' },
+            status: { actions: 'report' },
             decision: { actions: ['learn', 'applyDecided'] },
             decisions: { actions: ['learnMany', 'applyDecided'] },
           },
@@ -109,6 +110,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
           after: { lagMs: { target: 'lagging', reenter: true, actions: 'askDecisions' } },
           on: {
             query: { actions: 'answerOrConfirm' },
+            status: { actions: 'report' },
             decision: { actions: ['learn', 'applyDecided'] },
             decisions: { guard: 'hasNewDecisions', actions: ['learnMany', 'applyDecided', 'askDecisions'] },
             snapshotOffer: { guard: 'isAhead', target: 'installing', actions: 'beginInstall' },
@@ -142,7 +144,7 @@ export const replica: Statechart<PaxosReplicaContext, PaxosReplicaEvent, Replica
     request: { actions: 'submit' },
     follow: { actions: 'follow' },
     persisted: { guard: 'isPieceToken', actions: 'notePieceStored' },
-    status: { actions: 'report' },
+    status: { actions: 'reportCatchingUp' },
     backup: { actions: 'offerBackup' },
     leadership: { actions: 'noteLeadership' },
     readConfirmed: { actions: 'confirm' },

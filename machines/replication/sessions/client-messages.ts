@@ -89,6 +89,8 @@ export type ReplicaStatus = {
   readonly durable: number;
   /** Whether the replica has applied every slot that it knows to be decided. */
   readonly current: boolean;
+  /** Set until the replica has caught up after its start, or after it needed a snapshot. Earlier releases omit it. */
+  readonly isCatchingUp?: true;
   /** The divergences from other nodes that this node detected while it was the leader. */
   readonly differences?: readonly Difference[];
 };
@@ -134,6 +136,8 @@ export type LeaderStatus = {
    * journal.
    */
   readonly hasVote: boolean;
+  /** Set while the node has no vote because it has lost its journal. Earlier releases omit it. */
+  readonly isRejoining?: true;
 };
 
 /**

@@ -85,7 +85,8 @@ export class NodeMetrics implements Disposable {
   }
 
   async problem(): Promise<string | undefined> {
-    return (await this.#node.state()).problem;
+    const { problem, whyNotReady } = await this.#node.state();
+    return whyNotReady ?? problem;
   }
 
   async text(): Promise<string> {

@@ -1,12 +1,15 @@
 import { Cluster } from '../cluster.ts';
+import { NO_LEADER, whyNotReady } from '../cluster-status.ts';
 import type { AnyCluster } from '../connect-cluster.ts';
 import { EventualCluster } from '../eventual/eventual-cluster.ts';
 import type { TransactionCluster } from '../transactions/transaction-cluster.ts';
 
 /** The state of a node for monitoring. Fields that do not apply to its protocol are undefined. */
 export interface NodeState {
-  /** Why the node is not serving, or undefined if it is healthy. */
+  /** Why the node is not serving, or undefined if it is. */
   readonly problem: string | undefined;
+  /** Why the node is not ready. It may be serving nevertheless. */
+  readonly whyNotReady?: string | undefined;
   readonly leads?: boolean;
   readonly term?: number;
   /**
@@ -19,7 +22,6 @@ export interface NodeState {
   readonly learners?: number;
 }
 
-const NO_LEADER = 'no leader is known: check that a majority is up and connected';
 const UNRESPONSIVE: NodeState = { problem: 'the node is down or does not respond' };
 
 /** Returns the state of a node that runs in this process. No other node is asked, so a frozen host cannot delay it. */
@@ -55,6 +57,7 @@ async function stateInLog(cluster: Cluster, node: number): Promise<NodeState> {
   const { replica, leader } = own;
   return {
     problem: replica.leader === undefined ? NO_LEADER : undefined,
+    whyNotReady: whyNotReady(own),
     leads: leader.leads,
     term: leader.term,
     applied: replica.applied,

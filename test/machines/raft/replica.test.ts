@@ -283,7 +283,8 @@ describe('the replica of a Raft node', () => {
   it('reports its applied index, and that it is not current while it installs a snapshot', () => {
     const report = (driver: Pick<ReturnType<typeof replicaOn>, 'receive'>) =>
       sent(driver.receive({ type: 'status', id: 5 }, CLIENT), 'replicaStatus');
-    const status = { type: 'replicaStatus', id: 5, leader: undefined, applied: 4, durable: 4, current: true };
+    const progress = { applied: 4, durable: 4, current: true, isCatchingUp: true };
+    const status = { type: 'replicaStatus', id: 5, leader: undefined, ...progress };
     const driver = replicaOn(storeWith(4));
     expect(report(driver)).to.deep.equal([[CLIENT, status]]);
     driver.offer(9);

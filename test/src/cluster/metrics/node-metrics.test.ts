@@ -45,6 +45,12 @@ describe('NodeMetrics', () => {
     expect(await samplesOf(metrics)).to.deep.equal(['synod_serving 0']);
   });
 
+  it('fails the health check of a node that is serving but not ready', async () => {
+    using metrics = await metricsOf({ state: async () => ({ problem: undefined, whyNotReady: 'no vote' }) });
+    expect(await metrics.problem()).to.equal('no vote');
+    expect(await samplesOf(metrics)).to.deep.equal(['synod_serving 1']);
+  });
+
   it('does not wait for a leader that never responds', async () => {
     using metrics = await metricsOf({ behind: () => new Promise(() => {}) });
     expect(await samplesOf(metrics)).to.deep.equal(['synod_serving 1']);
