@@ -13,6 +13,13 @@ export class TimeoutError extends SynodError {
   }
 }
 
+/** The `cause` of a timeout: the call needs a node that was stopped, or that has not started yet. */
+export class NodeDownError extends SynodError {
+  constructor(node: string) {
+    super('SYNOD_NODE_DOWN', `node ${node} is down. Restart it, or wait until it has started`);
+  }
+}
+
 /**
  * A call timed out because no majority of the nodes was up and connected. The operation may have taken
  * effect, or may still take effect once a majority is back.
@@ -20,13 +27,11 @@ export class TimeoutError extends SynodError {
 export class NoQuorumError extends SynodError {
   /**
    * `nonVoting` lists the nodes that are up but do not count towards a majority because they have lost their
-   * journals.
+   * journals. `what` is undefined if this is the `cause` of another error.
    */
-  constructor(what: string, timeoutMs: number, nonVoting: readonly string[] = []) {
-    super(
-      'SYNOD_NO_QUORUM',
-      `${what} timed out after ${timeoutMs} ms: no majority of the nodes ${missingMajority(nonVoting)}`,
-    );
+  constructor(what: string | undefined, timeoutMs: number, nonVoting: readonly string[] = []) {
+    const call = what === undefined ? '' : `${what} timed out after ${timeoutMs} ms: `;
+    super('SYNOD_NO_QUORUM', `${call}no majority of the nodes ${missingMajority(nonVoting)}`);
   }
 }
 

@@ -82,7 +82,7 @@ describe('startup', () => {
       .catch((error) => console.log(error.message));`;
     const args = ['--disallow-code-generation-from-strings', '--eval', script];
     const output = execFileSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 });
-    expect(output).to.include('Code generation from strings disallowed');
+    expect(output).to.include('Code generation from strings disallowed').and.not.include('Repair the disk');
   });
 
   it('starts one disk thread for a durable actor system', async () => {

@@ -89,6 +89,8 @@ export interface Host extends AsyncDisposable {
     | undefined;
   /** Set while another cluster has replaced this one. */
   readonly replacement?: SynodError | undefined;
+  /** True if all nodes run in other processes, and none of the reachable ones is connected to a majority. */
+  readonly lacksQuorum?: boolean;
   /**
    * Returns why a node in another process is unreachable, or undefined if it is reachable or no connection
    * was attempted yet.

@@ -222,7 +222,12 @@ export function ensureUnused(folder: string): void {
   } catch (cause) {
     throw diskErrorOf(folder, cause);
   }
-  if (owner !== undefined) throw new FolderInUseError(folder, owner);
+  if (owner !== undefined)
+    throw new FolderInUseError(
+      folder,
+      owner,
+      'Stop that owner before reading its files, or query the running system',
+    );
 }
 
 /**

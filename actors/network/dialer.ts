@@ -1,4 +1,5 @@
 import type { Clock, Random } from '../core/world.ts';
+import { unpackError } from '../platform/thread-errors.ts';
 import { PeerRefusedError } from '../support/errors.ts';
 import {
   ANY_NODE,
@@ -155,6 +156,9 @@ export class Dialer {
     }
     const update = unpackAnswer(frame);
     if (update?.synod === 'welcome') this.#handlers.updated(update);
+    if (update?.synod !== 'refusal') return;
+    const code = typeof update.code === 'string' ? update.code : undefined;
+    this.#connection?.destroy(unpackError({ name: 'Error', message: update.reason, code, stack: undefined }));
   }
 
   /**

@@ -49,10 +49,15 @@ export interface Welcome {
   readonly standing?: Standing;
 }
 
-/** The response to a rejected {@link Hello}. The connection is closed after it. */
+/**
+ * The response to a rejected {@link Hello}, or the last frame that a failing node sends to its clients. The
+ * connection is closed after it.
+ */
 export interface Refusal {
   readonly synod: 'refusal';
   readonly reason: string;
+  /** The code of the error that stopped the node. */
+  readonly code?: string | undefined;
   /**
    * Whether one side is still starting. That is not an error, so no warning is emitted and the next attempt
    * follows soon.

@@ -1,6 +1,7 @@
 import { isClients } from '../core/host.ts';
 import type { Program } from '../core/program.ts';
 import type { Cancel, Clock, Random } from '../core/world.ts';
+import type { PackedError } from '../platform/thread-errors.ts';
 import { PeerRefusedError } from '../support/errors.ts';
 import { Dialer, type Objection } from './dialer.ts';
 import {
@@ -163,6 +164,14 @@ export class NodeNetwork {
   flush(): void {
     for (const { dialer } of this.#peers.values()) dialer.flush();
     for (const client of this.#clients.values()) client.flush();
+  }
+
+  /** Tells the clients why the node is about to stop, so that their calls can name the cause. */
+  announceFailure({ message, code }: PackedError): void {
+    for (const client of this.#clients.values()) {
+      client.send(packHandshake({ synod: 'refusal', reason: message, code }));
+      client.flush();
+    }
   }
 
   close(): void {

@@ -23,6 +23,21 @@ export class DiskFailedError extends SynodError {
   }
 }
 
+/** The code that reads and writes a node's files cannot be loaded, or has a bug. The disk reported no error. */
+export class StorageFailedError extends SynodError {
+  constructor(path: string, cause: unknown) {
+    super(
+      'SYNOD_STORAGE_FAILED',
+      `Synod's storage code failed for ${path} (${messageOf(cause)}). The disk reported no error. If a module cannot be ` +
+        'loaded, install synod and lmdb for this platform, and keep them out of bundles (docs/toolchains.md). ' +
+        'Otherwise, restart the process, and report this error with its stack as a bug',
+      { cause },
+    );
+    // The stack crosses threads, but the cause does not.
+    if (isError(cause)) this.stack += `\nCaused by: ${cause.stack}`;
+  }
+}
+
 /** The process has reached its limit on open files or address space. */
 export class ProcessLimitError extends SynodError {
   constructor(what: string, cause: unknown) {
@@ -68,13 +83,15 @@ export class StillCheckingError extends SynodError {
   }
 }
 
+const SHARE =
+  'A folder has one owner at a time, so close or stop that owner first. To share a system between processes, ' +
+  'serve its HTTP API, or run it as a cluster member and call connectActorSystem or connectCluster in the other ' +
+  'processes (docs/errors.md#share-a-system-between-processes)';
+
 /** Another process or cluster has the data folder open. */
 export class FolderInUseError extends SynodError {
-  constructor(folder: string, owner: string) {
-    super(
-      'SYNOD_FOLDER_IN_USE',
-      `the data folder ${folder} is in use by ${owner}. Stop its current owner first, or use another folder`,
-    );
+  constructor(folder: string, owner: string, remedy = SHARE) {
+    super('SYNOD_FOLDER_IN_USE', `the data folder ${folder} is in use by ${owner}. ${remedy}`);
   }
 }
 
@@ -127,6 +144,7 @@ const CLASSES = [
   RecordTooLargeError,
   RoleFailedError,
   RoleUnsupportedError,
+  StorageFailedError,
   WrongFolderError,
 ];
 

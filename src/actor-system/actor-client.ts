@@ -22,7 +22,8 @@ import { withTrace } from '../../machines/actor-system/trace-context.ts';
 import { activeTrace } from '../../machines/actor-system/tracing/open-telemetry.ts';
 import { EVENT, type PackOptions, UserData } from '../../machines/actor-system/user-data.ts';
 import type { Gateway, GatewayUser } from '../client/gateway.ts';
-import { GivenUpError } from '../errors.ts';
+import { RECOVERY_MS } from '../client/outages.ts';
+import { GivenUpError, TimeoutError } from '../errors.ts';
 import type { CallLimits } from './call-limits.ts';
 import { ActorFailedError } from './errors.ts';
 import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
@@ -214,6 +215,15 @@ export class ActorClient implements Outgoing {
    */
   subscribe(key: ActorKey, observer: ActorObserver): Cancel {
     return this.#connectionOf(key).subscribe(key, observer);
+  }
+
+  /** Returns the error for a wait for an actor's snapshot that has timed out. */
+  waitError(key: ActorKey, what: string, timeoutMs: number): Error {
+    const advice = 'the actor is not affected. Increase timeoutMs to wait longer';
+    const error = new TimeoutError(what, timeoutMs, advice);
+    return this.gateway.outages.explain(error, Math.min(timeoutMs, RECOVERY_MS), [
+      this.#connectionOf(key).node,
+    ]);
   }
 
   /**

@@ -17,7 +17,7 @@ import {
 import type { Reply } from '../../machines/actor-system/messages.ts';
 import type { ActorKey, Operation } from '../../machines/actor-system/operations.ts';
 import { RemoteActor } from '../../machines/actor-system/remote-actor.ts';
-import { GivenUpError, TimeoutError } from '../errors.ts';
+import { GivenUpError } from '../errors.ts';
 import type { ActorClient } from './actor-client.ts';
 import { type CallLimits, limitsOf, WAIT_RULES } from './call-limits.ts';
 import { ActorEndedError, ActorFailedError, NoSuchActorError } from './errors.ts';
@@ -409,13 +409,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
       if (timeoutMs !== Number.POSITIVE_INFINITY)
         cleanups.push(
           gateway.clock.after(timeoutMs, () =>
-            fail(
-              new TimeoutError(
-                description,
-                timeoutMs,
-                'the actor is not affected. Increase timeoutMs to wait longer',
-              ),
-            ),
+            fail(this.#client.waitError(this.#key, description, timeoutMs)),
           ),
         );
     });

@@ -58,6 +58,10 @@ export class ShardConnection implements GatewayUser {
     this.#schedulePoll();
   }
 
+  get node(): string {
+    return this.#options.node;
+  }
+
   /**
    * Subscribes to an actor, and returns a function that unsubscribes.
    * @throws ClosedError if the connection is closed.

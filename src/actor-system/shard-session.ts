@@ -15,6 +15,7 @@ import { SESSION_RESULTS_MAX } from '../../machines/replication/sessions/session
 import { partsBySize, sizeMark } from '../../machines/shared/limits.ts';
 import { Backoff } from '../client/call.ts';
 import type { Gateway, GatewayUser } from '../client/gateway.ts';
+import { RECOVERY_MS } from '../client/outages.ts';
 import { OverloadedError, SessionExpiredError, TimeoutError } from '../errors.ts';
 import { describeOperation } from './outcomes.ts';
 
@@ -318,21 +319,24 @@ export class ShardSession implements GatewayUser {
    * Rejects the calls whose deadline has passed, or all calls if the cluster has been replaced by another.
    */
   #timeOut(nowMs: number): void {
-    const { replacement } = this.#link.gateway;
+    const { node, gateway } = this.#link;
+    const { replacement, outages } = gateway;
     this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
-    const rejectIfOverdue = (submission: Submission): boolean => {
+    const rejectIfOverdue = (submission: Submission, isAccepted: boolean): boolean => {
       const { operation, deadlineMs, timeoutMs } = submission;
       if (deadlineMs > nowMs && replacement === undefined) {
         this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
         return false;
       }
-      if (!submission.hasReply)
-        submission.reject(replacement ?? new TimeoutError(describeOperation(operation), timeoutMs));
+      if (submission.hasReply) return true;
+      const error = new TimeoutError(describeOperation(operation), timeoutMs);
+      const blamedMs = isAccepted ? Math.min(timeoutMs, RECOVERY_MS) : timeoutMs;
+      submission.reject(replacement ?? outages.explain(error, blamedMs, [node]));
       return true;
     };
-    for (const submission of this.#queue) if (rejectIfOverdue(submission)) submission.hasReply = true;
+    for (const submission of this.#queue) if (rejectIfOverdue(submission, false)) submission.hasReply = true;
     for (const [number, submission] of this.#awaiting)
-      if (rejectIfOverdue(submission)) this.#awaiting.delete(number);
+      if (rejectIfOverdue(submission, true)) this.#awaiting.delete(number);
   }
 
   /**

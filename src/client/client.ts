@@ -243,7 +243,10 @@ export class Client implements AsyncDisposable {
       timeoutMs,
     );
     this.#assertOpen('a query');
-    if (status === undefined) throw new TimeoutError(`a request to node ${name}`, timeoutMs);
+    if (status === undefined) {
+      const error = new TimeoutError(`a request to node ${name}`, timeoutMs);
+      throw this.#gateway.outages.explain(error, timeoutMs, [name]);
+    }
     return status.leader === name;
   }
 

@@ -4,7 +4,7 @@ import { CLIENTS, type Host } from '../../actors/core/host.ts';
 import type { Cancel, Random } from '../../actors/core/world.ts';
 import type { SynodError } from '../../actors/support/errors.ts';
 import { AttentiveClock } from './attentive-clock.ts';
-import { DiskFailures } from './disk-failures.ts';
+import { Outages, type WatchedHost } from './outages.ts';
 
 /** A client, or one component of a client, that sends through a gateway. */
 export interface GatewayUser {
@@ -30,7 +30,7 @@ export interface GatewayUser {
 }
 
 /** The part of a host that a gateway uses. */
-type ClientHost = Pick<Host, 'nodes' | 'clients' | 'clock' | 'random' | 'send' | 'hold' | 'replacement'>;
+type ClientHost = WatchedHost & Pick<Host, 'clients' | 'random' | 'send' | 'hold'>;
 
 /** Once this many calls are queued, they are flushed without waiting for the current event to finish. */
 const FLUSH_CALLS = 512;
@@ -54,8 +54,8 @@ export class Gateway {
   /** The clock for all timeouts and retries. */
   readonly clock: AttentiveClock;
   readonly random: Random;
-  /** Supplies the cause when a call fails because of a node's disk error. */
-  readonly diskFailures: DiskFailures;
+  /** Supplies the cause when a call gets no response. */
+  readonly outages: Outages;
   readonly #host: ClientHost;
   readonly #clientRole: string;
   readonly #users = new Map<string, readonly GatewayUser[]>();
@@ -77,14 +77,17 @@ export class Gateway {
   /** When the target last completed a request, or when it became the target. */
   #targetServedMs = 0;
 
-  /** `clientRole` is the role that serves clients on each node. */
-  constructor(host: ClientHost, clientRole: string) {
+  /**
+   * @param clientRole The role that serves clients on each node.
+   * @param outages Those of the underlying cluster, if the host stands for a program that runs on its leader.
+   */
+  constructor(host: ClientHost, clientRole: string, outages?: Outages) {
     this.#host = host;
     this.#clientRole = clientRole;
     this.#target = host.nodes[0]!;
     this.clock = new AttentiveClock(host.clock);
     this.random = host.random;
-    this.diskFailures = new DiskFailures(this.clock, () => host.replacement);
+    this.outages = outages ?? new Outages(host, (node) => this.isUp(node));
   }
 
   get nodes(): readonly string[] {
@@ -129,7 +132,7 @@ export class Gateway {
 
   nodeStarted(node: string): void {
     this.#up.add(node);
-    this.diskFailures.noteStarted(node);
+    this.outages.noteStarted(node);
     for (const user of this.#parts()) user.nodeStarted?.(node);
     const previous = this.#target;
     if (previous !== node && this.#up.has(previous)) return;

@@ -61,7 +61,7 @@ export class ProgramLink implements GatewayUser {
         return cluster.replacement;
       },
     };
-    this.gateway = new Gateway(host, options.clientRole);
+    this.gateway = new Gateway(host, options.clientRole, cluster.outages);
     cluster.join(options.name, this);
     this.#probeAll();
   }

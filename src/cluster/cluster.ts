@@ -101,6 +101,7 @@ export class Cluster extends NodeGroup {
     this.protocol = protocol;
     this.#protocol = PROTOCOLS[protocol];
     this.#quorum = new Quorum(this.topology);
+    this.gateway.outages.voters = this.#quorum;
     this.#observer = new Observer(this.gateway, this.#protocol.leader);
     this.#membership = new Membership({
       clock: host.clock,
@@ -470,10 +471,7 @@ export class Cluster extends NodeGroup {
     const error = this.hasQuorum()
       ? new TimeoutError(what, timeoutMs)
       : new NoQuorumError(what, timeoutMs, this.#quorum.nonVoting);
-    const { diskFailures } = this.gateway;
-    return this.#quorum.isUpWithout(diskFailures.nodesWithin(timeoutMs))
-      ? error
-      : diskFailures.explain(error, timeoutMs);
+    return this.gateway.outages.explainInCode(error, timeoutMs);
   }
 
   async #leadership(): Promise<Leadership | undefined> {

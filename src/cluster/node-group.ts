@@ -347,7 +347,7 @@ export abstract class NodeGroup implements AsyncDisposable {
     const failures = new Map(
       names.flatMap((name, index) => (reasons[index] ? [[name, reasons[index] as Error]] : [])),
     );
-    for (const [name, reason] of failures) this.gateway.diskFailures.noteEnded(name, reason);
+    for (const [name, reason] of failures) this.gateway.outages.noteEnded(name, reason);
     return failures;
   }
 
@@ -428,7 +428,7 @@ export abstract class NodeGroup implements AsyncDisposable {
 
   /** Handles a node that stopped on its own. */
   protected noteFailed(name: string, error: Error | undefined): void {
-    this.gateway.diskFailures.noteEnded(name, error);
+    this.gateway.outages.noteEnded(name, error);
     this.noteEnded(name);
     this.lastFailure = error;
     const restarter = this.#restarters.get(name);
@@ -516,7 +516,7 @@ export abstract class NodeGroup implements AsyncDisposable {
         }),
       recovered: () => this.events.onNodeRestarted?.(Number(name)),
       failed: (error) => {
-        if (!this.topology.isUp(name)) this.gateway.diskFailures.noteEnded(name, error);
+        if (!this.topology.isUp(name)) this.gateway.outages.noteEnded(name, error);
         this.events.onNodeEnded?.(Number(name), error);
       },
     });

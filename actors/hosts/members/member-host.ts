@@ -72,6 +72,10 @@ export class MemberHost implements Host {
     return this.#remote.replacement;
   }
 
+  get lacksQuorum(): boolean {
+    return this.#threads === undefined && !this.#remote.hasQuorum;
+  }
+
   whyDown(node: string): string | undefined {
     return this.#remote.whyDown(node);
   }

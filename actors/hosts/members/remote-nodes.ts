@@ -63,6 +63,11 @@ export class RemoteNodes {
     return this.#replacement;
   }
 
+  /** Whether a connected node is itself connected to a majority. */
+  get hasQuorum(): boolean {
+    return this.#withQuorum.size > 0;
+  }
+
   get isOpen(): boolean {
     return this.#transport !== undefined;
   }

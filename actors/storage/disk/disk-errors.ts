@@ -1,7 +1,12 @@
 import { type StatsFs, statfsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { dirname } from 'node:path';
-import { DiskFailedError, FolderNotWritableError, ProcessLimitError } from '../../platform/thread-errors.ts';
+import {
+  DiskFailedError,
+  FolderNotWritableError,
+  ProcessLimitError,
+  StorageFailedError,
+} from '../../platform/thread-errors.ts';
 import { CorruptJournalError, CorruptRecordError, DiskFullError, SynodError } from '../../support/errors.ts';
 import { isError } from '../../support/realms.ts';
 
@@ -10,6 +15,7 @@ const LMDB_NAMES = new Map<unknown, string>([
   [-30792, 'MDB_MAP_FULL'],
   [-30793, 'MDB_INVALID'],
   [-30794, 'MDB_VERSION_MISMATCH'],
+  [-30795, 'MDB_PANIC'],
   [-30796, 'MDB_CORRUPTED'],
   [-30797, 'MDB_PAGE_NOTFOUND'],
 ]);
@@ -61,7 +67,8 @@ const FUSE_BLOCK_BYTES = 4096;
  */
 export function diskErrorOf(path: string, cause: unknown, bytes = 0): Error {
   if (cause instanceof SynodError) return cause;
-  const code = isError(cause) && 'code' in cause ? cause.code : undefined;
+  // The numeric code of a DOMException is not that of a system error.
+  const code = isError(cause) && 'code' in cause && !(cause instanceof DOMException) ? cause.code : undefined;
   const systemNames = process.platform === 'win32' ? WINDOWS_NAMES : POSIX_NAMES;
   const name = LMDB_NAMES.get(code) ?? systemNames.get(code) ?? String(code);
   // LMDB reports a short write as an I/O error.
@@ -70,7 +77,11 @@ export function diskErrorOf(path: string, cause: unknown, bytes = 0): Error {
   if (OVER_LIMIT.includes(name)) return new ProcessLimitError(path, cause);
   if (DAMAGED.includes(name)) return new CorruptJournalError(dirname(path), cause);
   if (NOT_WRITABLE.includes(name)) return new FolderNotWritableError(path, cause);
-  return new DiskFailedError(path, cause);
+  // Only the operating system can report a failed disk. LMDB panics if it cannot write a meta page.
+  const isFromSystem =
+    typeof code === 'number' ? code > 0 : name in constants.errno || (isError(cause) && 'syscall' in cause);
+  const isDisk = (isFromSystem && name !== 'EBADF') || name === 'MDB_PANIC';
+  return isDisk ? new DiskFailedError(path, cause) : new StorageFailedError(path, cause);
 }
 
 /** Returns whether an error indicates corrupt file contents, as opposed to a failure to access the file. */

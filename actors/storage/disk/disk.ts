@@ -20,7 +20,7 @@ const YOUNG_MB_MAX = 3;
 export interface ClosedFolder {
   /** Whether all writes succeeded and the files are closed. */
   readonly isSound: boolean;
-  /** An error that occurred after the node had stopped, and so was not reported to it. */
+  /** An error that was not reported to the node, for example because the node had already stopped. */
   readonly error: Error | undefined;
 }
 
@@ -149,9 +149,10 @@ export class Disk {
     // A thread that failed to start never received the other port, so its exit does not close this one.
     this.#control.close();
     for (const { folder, opened, closed } of this.#requests.values()) {
-      opened.reject(diskErrorOf(folder, error));
-      // A thread that has exited holds no open files.
-      closed.resolve({ isSound: false, error: undefined });
+      const reason = diskErrorOf(folder, error);
+      opened.reject(reason);
+      // A thread that has exited holds no open files. Its nodes learn only that it has exited, and not why.
+      closed.resolve({ isSound: false, error: reason });
     }
     this.#requests.clear();
   }

@@ -3,7 +3,12 @@ import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import { keyBytes } from '../../encoding/key-bytes.ts';
 import { payloadOf, WRITE_HEADER_BYTES } from '../../encoding/packed-writes.ts';
 import { realClock } from '../../platform/real-time.ts';
-import { DiskFailedError, type PackedError, packError, unpackError } from '../../platform/thread-errors.ts';
+import {
+  type PackedError,
+  packError,
+  StorageFailedError,
+  unpackError,
+} from '../../platform/thread-errors.ts';
 import { CorruptRecordError } from '../../support/errors.ts';
 import { diskErrorOf, isDamage } from '../disk/disk-errors.ts';
 import { type DiskPost, type DiskUpdate, SETTLED } from '../disk/disk-messages.ts';
@@ -107,7 +112,9 @@ export class LmdbJournal implements Journal {
       if ('landed' in update) this.#handleUpdate(update);
       else this.#fail(unpackError(update));
     });
-    disk.on('close', () => this.#fail(new DiskFailedError(folder, new Error('the disk thread has exited'))));
+    disk.on('close', () =>
+      this.#fail(new StorageFailedError(folder, new Error('the disk thread has exited'))),
+    );
   }
 
   get(key: JournalKey): Uint8Array | undefined {
@@ -267,7 +274,7 @@ export class LmdbJournal implements Journal {
     for (;;) {
       const update = receiveMessageOnPort(this.#disk)?.message as DiskUpdate | undefined;
       if (update === undefined)
-        return new DiskFailedError(this.#folder, new Error('committed transactions cannot be read'));
+        return new StorageFailedError(this.#folder, new Error('committed transactions cannot be read'));
       if (!('landed' in update)) return unpackError(update);
     }
   }

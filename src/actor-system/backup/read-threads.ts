@@ -38,7 +38,7 @@ export async function readThreads<Result>(
   limits: CallLimits,
   consume: (pages: AsyncIterable<ThreadPage>) => Promise<Result>,
 ): Promise<Result> {
-  const { clock } = link.gateway;
+  const { clock, nodes, outages } = link.gateway;
   let deadlineMs = clock.now() + limits.timeoutMs;
   for (let transfers = 0; transfers < TRANSFERS_MAX; await pause(clock, RETRY_MS)) {
     using attempt = new Attempt(link, limits);
@@ -50,12 +50,9 @@ export async function readThreads<Result>(
       transfers += 1;
       deadlineMs = clock.now() + limits.timeoutMs;
     }
-    if (clock.now() >= deadlineMs)
-      throw new TimeoutError(
-        WHAT,
-        limits.timeoutMs,
-        'no file was written. Check in `status()` that all threads are up',
-      );
+    if (clock.now() < deadlineMs) continue;
+    const advice = 'no file was written. Check in `status()` that all threads are up';
+    throw outages.explain(new TimeoutError(WHAT, limits.timeoutMs, advice), limits.timeoutMs, nodes);
   }
   throw new GivenUpError(
     WHAT,

@@ -48,7 +48,10 @@ export class LiveShard implements InquiredShard {
     const { node, gateway, calls, requests } = this.#options;
     const inquiry = [kind, ...parameters] as unknown as Inquiry;
     const route = () => (gateway.isUp(node) ? node : undefined);
-    const timeout = () => new TimeoutError(NAMES[kind], timeoutMs, 'nothing was changed. Check `status()`');
+    const timeout = () => {
+      const error = new TimeoutError(NAMES[kind], timeoutMs, 'nothing was changed. Check `status()`');
+      return gateway.outages.explain(error, timeoutMs, [node]);
+    };
     const ask = async (): Promise<InquiryResult<Kind>> => {
       if (!(await this.#afterEarlierCalls(timeoutMs))) throw timeout();
       // Each response without a result shows that the shard is alive and still building its index.

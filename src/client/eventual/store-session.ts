@@ -298,6 +298,8 @@ export class StoreSession implements GatewayUser, Sender {
 
   /** Adds the server's disk failure, if any, to an error as its cause. */
   #explain(error: SynodError, ms = 0): SynodError {
-    return this.#server === undefined ? error : this.#gateway.diskFailures.explain(error, ms, this.#server);
+    return this.#server === undefined
+      ? error
+      : this.#gateway.outages.explainInCode(error, ms, [this.#server]);
   }
 }

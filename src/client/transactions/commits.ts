@@ -304,8 +304,9 @@ export class Commits implements GatewayUser {
     );
   }
 
-  /** Adds any node's disk failure to an error as its cause, since a commit needs all nodes. */
+  /** A commit needs the leader, and waits for any node that has a storage error. */
   #explain(error: SynodError, timeoutMs: number): SynodError {
-    return this.#gateway.diskFailures.explain(error, timeoutMs);
+    const { outages } = this.#gateway;
+    return outages.explainInCode(error, timeoutMs, [this.#leader, ...outages.withStorageErrors(timeoutMs)]);
   }
 }

@@ -194,9 +194,8 @@ export class TransactionClient implements AsyncDisposable {
     );
     this.#assertOpen('a read');
     if (found !== undefined) return found.values[0]!;
-    throw this.#followers().length === 0
-      ? new NoFollowerError('a read')
-      : new TimeoutError('a read', timeoutMs);
+    if (this.#followers().length > 0) throw new TimeoutError('a read', timeoutMs);
+    throw this.#gateway.outages.explain(new NoFollowerError('a read'), timeoutMs, this.#gateway.nodes);
   }
 
   /**

@@ -129,7 +129,8 @@ export class ProgramCluster extends NodeGroup {
         },
         tick(nowMs) {
           if (nowMs - startedMs >= timeoutMs) {
-            reject(new TimeoutError(`the request "${message.type}" to ${to}`, timeoutMs, NO_RESPONSE));
+            const error = new TimeoutError(`the request "${message.type}" to ${to}`, timeoutMs, NO_RESPONSE);
+            reject(gateway.outages.explain(error, timeoutMs, [node]));
             return false;
           }
           if (nowMs - sentMs >= retryMs) {

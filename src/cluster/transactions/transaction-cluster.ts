@@ -12,6 +12,7 @@ import { BadOptionError, GivenUpError, NoLeaderError, TimeoutError } from '../..
 import { ABORTED, CHANGE_MS_MAX, CHANGE_OPTIONS, type ChangeOptions } from '../membership.ts';
 import { NodeGroup, type NodeGroupOptions } from '../node-group.ts';
 import { QuiescenceCheck, quiescenceOf, replicatedQuiescenceOf } from '../quiescence.ts';
+import { Quorum } from '../quorum.ts';
 import { type TransactionNodeReport, TransactionObserver } from './transaction-observer.ts';
 import { type TransactionClusterStatus, transactionStatusOf } from './transaction-status.ts';
 
@@ -72,6 +73,7 @@ export class TransactionCluster extends NodeGroup {
     super(host, PARTICIPANT, options, afterwards);
     this.#leader = host.nodes[0]!;
     this.coordinator = coordinator;
+    if (this.#isReplicated) this.gateway.outages.voters = new Quorum(this.topology);
     this.#observer = new TransactionObserver(this.gateway, this.#leader, this.#isReplicated);
   }
 

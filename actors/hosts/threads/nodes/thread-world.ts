@@ -239,7 +239,9 @@ export class ThreadWorld implements World {
 
   failed(error: unknown): void {
     this.#batch.handOver();
-    this.sendToHost({ type: 'failed', error: packError(error) });
+    const packed = packError(error);
+    this.#network?.announceFailure(packed);
+    this.sendToHost({ type: 'failed', error: packed });
   }
 
   warn(error: Error): void {

@@ -2,10 +2,12 @@ import fs from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { Disk } from '../../../../actors/storage/disk/disk.ts';
+import { diskErrorOf } from '../../../../actors/storage/disk/disk-errors.ts';
 import { openDataFolder } from '../../../../actors/storage/folder/data-folder.ts';
 import { verifyEnvironment } from '../../../../actors/storage/integrity/verify-environment.ts';
 import { packTransaction } from '../../../../actors/storage/lmdb/packed-transaction.ts';
 import { TransactionWriter } from '../../../../actors/storage/lmdb/transaction-writer.ts';
+import type { SynodError } from '../../../../actors/support/errors.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { withFs } from '../changed-fs.ts';
 import { throughLog } from '../wal/log-entries.ts';
@@ -63,6 +65,32 @@ describe('disk errors', () => {
       );
     });
   }
+
+  it('blames the disk only for an error that the operating system has reported', () => {
+    const codeOf = (fields: object): unknown =>
+      (diskErrorOf(folder(), Object.assign(new Error('failed'), fields)) as SynodError).code;
+    const disk = [{ code: 'EIO' }, { code: 'UNKNOWN', syscall: 'write' }, { code: 74 }, { code: -30795 }];
+    for (const fields of disk) expect(codeOf(fields), JSON.stringify(fields)).to.equal('SYNOD_DISK_FAILED');
+    const code = [{}, { code: 'MODULE_NOT_FOUND' }, { code: 'EBADF', syscall: 'read' }, { code: -30782 }];
+    for (const fields of code)
+      expect(codeOf(fields), JSON.stringify(fields)).to.equal('SYNOD_STORAGE_FAILED');
+    // The code of a DOMException is a number, but not an errno.
+    expect(diskErrorOf(folder(), new DOMException('not cloned', 'DataCloneError'))).to.have.property(
+      'code',
+      'SYNOD_STORAGE_FAILED',
+    );
+  });
+
+  it('reports a bug on the disk thread with its stack, and does not blame the disk', async () => {
+    const disk = new Disk(SETTINGS.journalBytesMax);
+    const { port, closed } = await disk.open(folder(), 'test');
+    port.postMessage('not a transaction');
+    for (const error of [(await closed).error, await disk.open(folder(), 'test').catch((error) => error)]) {
+      expect(error).to.have.property('code', 'SYNOD_STORAGE_FAILED');
+      expect(error.stack).to.match(/Caused by: TypeError/);
+    }
+    await disk.close();
+  });
 
   it('fails the journal when its log cannot be flushed', async () => {
     const writer = await TransactionWriter.open(folder(), 'test', SETTINGS);

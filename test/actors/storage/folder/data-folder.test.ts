@@ -178,6 +178,7 @@ describe('data folder', () => {
       const error = await refusal({ protocol: 'bench', nodes: ['a'] });
       expect(error).to.have.property('code', 'SYNOD_FOLDER_IN_USE');
       expect(error).to.have.property('message').that.contains(`process ${child.pid}`);
+      expect(String(error)).to.contain('connectActorSystem').and.not.contain('another folder');
       await child.kill();
     }
     expect(recordsIn(folder())).to.have.length(1);
