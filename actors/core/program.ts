@@ -111,8 +111,14 @@ export interface Program {
   /** Stops the program's background work. Called if the node stops before its thread exits. */
   readonly stop?: () => void;
   /** Lets the program finish its work when the host closes. The node runs until `begin` calls `done`, or for `graceMs`. */
-  readonly drain?: { readonly graceMs: number; begin(done: () => void): void };
+  readonly drain?: { readonly graceMs: number; begin(done: () => void, ready?: ReadyToStop): void };
 }
+
+/**
+ * Lets several programs stop serving together. A program calls this function once it can stop without a long pause
+ * for its callers, and keeps serving until `stop` is called.
+ */
+export type ReadyToStop = (stop: () => void) => void;
 
 /**
  * The type of the `program` function that a program module must export. `options` is a structured clone of

@@ -61,8 +61,8 @@ export function shardProgram(context: ProgramContext, settings: ShardSettings): 
     stop: () => handle.shard?.stop(),
     drain: {
       graceMs: settings.closeGraceMs,
-      begin(done) {
-        handle.drained = done;
+      begin(done, ready) {
+        handle.closing = { done, ready };
         wake();
       },
     },

@@ -1,3 +1,4 @@
+import type { ReadyToStop } from '../../../actors/core/program.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
 import type { ExecutorLink } from './executors.ts';
 import type { ShardParts } from './shard-parts.ts';
@@ -14,6 +15,8 @@ export interface DrainOptions {
   readonly graceMs: number;
   /** Whether callers on other hosts may depend on the actors. If not, the drain skips settling. */
   readonly hasCallers: boolean;
+  /** Decides when `stopping` begins. By default, it begins as soon as the executors have settled. */
+  readonly ready?: ReadyToStop | undefined;
   /** Called when the executors have reported their last results, or callers have waited too long for that. */
   readonly done?: () => void;
 }
@@ -29,7 +32,7 @@ export interface DrainOptions {
 export class Drain {
   readonly #parts: Pick<ShardParts, 'executors' | 'clock'>;
   readonly #options: DrainOptions;
-  readonly #abortAtMs: number;
+  #abortAtMs: number;
   readonly #marginMs: number;
   readonly #running: Set<ExecutorLink>;
   readonly #unsettled = new Set<ExecutorLink>();
@@ -58,7 +61,7 @@ export class Drain {
   noteSettled(link: ExecutorLink): void {
     if (!this.#unsettled.delete(link) || this.#unsettled.size > 0) return;
     if (this.#parts.clock.now() - this.#roundStartMs > SHORT_MS) this.#settle();
-    else this.#stop();
+    else this.#noteReady();
   }
 
   /** Handles an executor that has stopped its actors, or is gone. */
@@ -73,13 +76,21 @@ export class Drain {
     // An executor whose link is paused has just started, and runs no actors.
     for (const link of this.#running) if (!link.isPaused) this.#unsettled.add(link);
     for (const link of this.#unsettled) link.tasks.push(['settle', 0, 0]);
-    if (this.#unsettled.size > 0) this.#limit(this.#abortAtMs - this.#marginMs, () => this.#stop());
-    else this.#stop();
+    if (this.#unsettled.size > 0) this.#limit(this.#abortAtMs - this.#marginMs, () => this.#noteReady());
+    else this.#noteReady();
+  }
+
+  #noteReady(): void {
+    const { ready = (stop) => stop() } = this.#options;
+    this.#unsettled.clear();
+    this.#cancelLimit?.();
+    ready(() => this.#stop());
   }
 
   #stop(): void {
     this.#phase = 'stopping';
-    this.#unsettled.clear();
+    // Another program may have had a longer grace period.
+    this.#abortAtMs = Math.max(this.#abortAtMs, this.#parts.clock.now() + this.#marginMs);
     for (const link of this.#running) this.#parts.executors.drain(link, this.#msUntil(this.#abortAtMs));
     if (this.#running.size === 0) this.#finish();
     else if (this.#options.hasCallers) this.#limit(this.#abortAtMs + this.#marginMs, () => this.#finish());

@@ -1,6 +1,7 @@
 import { setup } from 'xstate';
 import { addressOf, type Received } from '../../../actors/core/address.ts';
 import { awaitDurable, type Effect, type PersistedEvent, send } from '../../../actors/core/effects.ts';
+import type { ReadyToStop } from '../../../actors/core/program.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { SHARD, type ToShard } from '../messages.ts';
 import { upgradeFromFormat4 } from './format-4.ts';
@@ -10,8 +11,8 @@ import { Shard, type ShardOptions } from './shard.ts';
 export interface ShardHandle {
   /** Undefined while the shard is recovering. */
   shard?: Shard;
-  /** The callback to call once the shard has drained. Set when the host starts closing. */
-  drained?: () => void;
+  /** The callbacks of the drain. Set when the host starts closing. */
+  closing?: { readonly done: () => void; readonly ready: ReadyToStop | undefined };
 }
 
 export interface ShardInput {
@@ -57,7 +58,7 @@ function onEach<Action extends string>(types: readonly ToShard['type'][], action
 export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInput> = setup({
   types: {} as { context: ShardContext; events: Arguments['event']; input: ShardInput },
   guards: {
-    isHostClosing: ({ context }: OnlyContext) => context.handle.drained !== undefined,
+    isHostClosing: ({ context }: OnlyContext) => context.handle.closing !== undefined,
     hasSettled: ({ context }: OnlyContext) => !context.handle.shard!.isServing,
   },
   actions: {
@@ -98,7 +99,8 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
     },
 
     drainExecutors({ context }: OnlyContext): Effect[] {
-      context.handle.shard!.drain(context.handle.drained!);
+      const { done, ready } = context.handle.closing!;
+      context.handle.shard!.drain(done, ready);
       return scheduleEndOfTurn(context);
     },
   },

@@ -1,7 +1,7 @@
 import { nodeOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, warn } from '../../../actors/core/effects.ts';
 import type { ActorState } from '../../../actors/core/inspection/views.ts';
-import type { ProgramContext } from '../../../actors/core/program.ts';
+import type { ProgramContext, ReadyToStop } from '../../../actors/core/program.ts';
 import type { NodeWorker, WorkerEnd } from '../../../actors/core/worker.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
 import type { Journal, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
@@ -279,12 +279,13 @@ export class Shard {
    * Lets the executors finish their tasks and promises, and stop their actors. Calls `done` when their last
    * results are durable.
    */
-  drain(done: () => void): void {
+  drain(done: () => void, ready: ReadyToStop | undefined): void {
     const { executors, settings, transaction } = this.#parts;
     this.#backups.close();
     this.#drain = new Drain(this.#parts, executors.links, {
       graceMs: settings.closeGraceMs,
       hasCallers: this.#options.run > 0,
+      ready: ready && ((stop) => ready(() => this.#defer(stop))),
       done: () => transaction.afterDurable(done),
     });
   }

@@ -3,7 +3,7 @@ import { type Effect, send, warn } from '../../../actors/core/effects.ts';
 import type { StateChange } from '../../../actors/core/inspection/trace.ts';
 import type { ActorState } from '../../../actors/core/inspection/views.ts';
 import { Node } from '../../../actors/core/node.ts';
-import type { Program, ProgramContext } from '../../../actors/core/program.ts';
+import type { Program, ProgramContext, ReadyToStop } from '../../../actors/core/program.ts';
 import type { NodeWorker, WorkerPool } from '../../../actors/core/worker.ts';
 import type { Cancel, Clock, World } from '../../../actors/core/world.ts';
 import { unpackFrame } from '../../../actors/encoding/codec.ts';
@@ -174,10 +174,10 @@ export class HostedNode implements World {
   }
 
   /** Lets the program finish its work before the host closes. */
-  drain(done: () => void): void {
+  drain(done: () => void, ready: ReadyToStop): void {
     this.#drained = done;
     if (this.#program.drain === undefined) done();
-    else this.#program.drain.begin(done);
+    else this.#program.drain.begin(done, ready);
   }
 
   /** Stops the program and cancels its timers. No further callbacks run. */

@@ -93,14 +93,11 @@ export async function programsOf(
   });
   /** Only the current run can store the results of its work, so a leader resigns after its programs have drained. */
   const handOver = (done: () => void): void =>
-    afterAll(
-      Array.from(running.values(), (hosted) => (end) => hosted.drain(end)),
-      () => {
-        inject(leaderRole, { type: 'resign' } satisfies Resign);
-        if (running.size === 0) done();
-        else onAllStopped = done;
-      },
-    );
+    drainTogether([...running.values()], () => {
+      inject(leaderRole, { type: 'resign' } satisfies Resign);
+      if (running.size === 0) done();
+      else onAllStopped = done;
+    });
   const leaves = lessors.map(({ role }) => (done: () => void): void => {
     onClosed.set(role, done);
     inject(role, { type: 'leave' });
@@ -124,6 +121,25 @@ export async function programsOf(
     ]),
     start: [...inputs, ...lessors].map((input) => ({ role: input.role, input })),
   };
+}
+
+/** The callers of a program that has stopped wait for the next leader, so none stops before all are ready. */
+function drainTogether(nodes: readonly HostedNode[], done: () => void): void {
+  const unready = new Set(nodes);
+  const stops: (() => void)[] = [];
+  const drains = nodes.map((hosted) => (end: () => void): void => {
+    const ready = (stop?: () => void): void => {
+      if (stop !== undefined) stops.push(stop);
+      unready.delete(hosted);
+      if (unready.size === 0) for (const run of stops.splice(0)) run();
+    };
+    hosted.drain(() => {
+      // The run may have ended before it was ready.
+      ready();
+      end();
+    }, ready);
+  });
+  afterAll(drains, done);
 }
 
 /**

@@ -73,6 +73,27 @@ describe('fromMachine', () => {
     await until(cluster[Symbol.asyncDispose]());
   });
 
+  it('serves the actors of all applications while a closing leader waits for a promise of one', async () => {
+    const { cluster, world } = createSimulatedCluster({
+      protocol: 'raft',
+      nodes: 3,
+      seed: 1,
+      application: [counters, workers],
+    });
+    const until = <Value>(work: Promise<Value>) => world.runWhile(work, LIMIT_MS);
+    await until(cluster.start());
+    const client = await until(cluster.client());
+    const actor = await until(openActors(client, counters).start({ id: 'a', input: { from: 0 } }));
+    await until(openActors(client, workers).start({ id: 'a' }));
+    await until(pause(world.clock, 100));
+    const drained = world.drain(String((await until(cluster.status())).leader));
+    await until(pause(world.clock, 100));
+    await until(actor.ask({ type: 'add' }, { timeoutMs: 100 }));
+    await until(drained);
+    await until(cluster[Symbol.asyncDispose]());
+    pendingWork.length = 0;
+  });
+
   it('rejects a machine without a valid application name', () => {
     const createWithoutName = () => fromMachine(counter, { module: import.meta.url });
     expect(createWithoutName).to.throw('name').with.property('code', 'SYNOD_BAD_OPTION');

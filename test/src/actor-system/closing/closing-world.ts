@@ -21,7 +21,7 @@ export interface Layout {
   readonly partitions?: number;
 }
 
-/** The input of a promise. After an abort, the promise resolves at once with a partial result. */
+/** The input of a promise. After an abort, the promise resolves immediately with a partial result. */
 export interface Job {
   readonly name: string;
   readonly ms: number;
