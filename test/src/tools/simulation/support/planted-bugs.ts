@@ -41,8 +41,9 @@ const TUNING: Readonly<Record<string, Pick<BuggyExperiment, 'faults' | 'settings
   'a leader serves reads without a round of heartbeats': { faults: { ...NO_FAULTS, partition: 3, cut: 2 } },
   'the lease of a leader outlasts the election timeout': {
     faults: { ...NO_FAULTS, partition: 3 },
-    settings: { reads: 'lease' },
-    stormMs: 6000,
+    // The planted lease lasts as long as the quorum timeout, so a long one leaves more time for a stale read.
+    settings: { reads: 'lease', quorumTimeoutMs: 2000 },
+    stormMs: 3000,
   },
   // With a short write-behind delay, the applied state and the state on disk rarely differ.
   'a log is compacted before its entries are applied on disk': { settings: { writeBehindMs: 800 } },
