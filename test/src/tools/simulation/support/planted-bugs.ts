@@ -45,6 +45,11 @@ const TUNING: Readonly<Record<string, Pick<BuggyExperiment, 'faults' | 'settings
     settings: { reads: 'lease', quorumTimeoutMs: 2000 },
     stormMs: 3000,
   },
+  // A leader sends no commit index to a follower whose match index it has compacted.
+  'a follower commits past the last entry that matches the leader': {
+    faults: { ...NO_FAULTS, partition: 3, cut: 2 },
+    settings: { logKeptBytes: 1_000_000, logBytesMax: 4_000_000 },
+  },
   // With a short write-behind delay, the applied state and the state on disk rarely differ.
   'a log is compacted before its entries are applied on disk': { settings: { writeBehindMs: 800 } },
 };
