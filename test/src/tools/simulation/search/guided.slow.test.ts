@@ -12,9 +12,7 @@ import type { Failing } from '../../../../../src/tools/simulation/search/shrink.
 import { isLong } from '../../../../long.ts';
 import { keptRunsOf } from '../support/kept-runs-of.ts';
 
-/**
- * Search time per protocol. All protocols together take at most twenty minutes, and less than a minute in CI.
- */
+/** Search time per protocol. Runs that have started by then still finish. */
 const UNTIL_MS = isLong ? 60_000 : 1500;
 const REPORT_INTERVAL_MS = 30_000;
 const KEPT_MAX = 1000;

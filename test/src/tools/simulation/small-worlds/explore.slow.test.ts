@@ -9,6 +9,7 @@ import {
   type SmallWorldSettings,
 } from '../../../../../src/tools/simulation/small-worlds/index.ts';
 import { ROOT } from '../../../../files.ts';
+import { isLong } from '../../../../long.ts';
 import { plantedBug } from '../support/planted-bugs.ts';
 import { RAFT_BUGS } from '../support/raft-bugs.ts';
 import { RAFT_RARE_BUGS } from '../support/raft-rare-bugs.ts';
@@ -119,9 +120,14 @@ describe('exhaustive exploration of a small world', () => {
   }
 
   for (const protocol of ['raft', 'paxos'] as const) {
-    it(`finds no violation in ${protocol} with up to two surprises`, async function () {
+    it(`finds no violation in ${protocol} with surprises`, async function () {
       this.timeout(1_800_000);
-      const explored = await exploreSmallWorld({ protocol, operations: 1, timers: 7, surprises: 2 });
+      const explored = await exploreSmallWorld({
+        protocol,
+        operations: 1,
+        timers: 7,
+        surprises: isLong ? 2 : 1,
+      });
       expect(explored).to.include({ found: undefined, isWhole: true });
     });
   }
