@@ -210,16 +210,32 @@ export class NoticesDroppedError extends SynodError {
   }
 }
 
+const CHILD_LOSSES = {
+  unnamedLogic:
+    'cannot continue after a restart: its logic has no name. Name it in `setup({ actors })`, or export it from the ' +
+    'machines module',
+  hiddenActors:
+    'may lose its own children and references in a restart: its logic persists them in a form of its own. Let the ' +
+    "logic pass on the machine's snapshot with unchanged `value`, `context` and `children`",
+};
+
 /**
- * A child cannot be restored because its logic has no name. Emitted as a warning when the child is saved, and
+ * A child cannot be restored as it is. Emitted as a warning when the child is saved. If its logic has no name, also
  * raised as the child's error when it is restored.
  */
 export class ChildLostError extends SynodError {
-  constructor(child: string) {
+  constructor(child: string, reason: keyof typeof CHILD_LOSSES = 'unnamedLogic') {
+    super('SYNOD_CHILD_LOST', `the child '${child}' ${CHILD_LOSSES[reason]}`);
+  }
+}
+
+/** A warning that a machine has added a listener to one of its XState actors, which a restart will not restore. */
+export class ListenerLostError extends SynodError {
+  constructor(actor: string) {
     super(
-      'SYNOD_CHILD_LOST',
-      `the child '${child}' cannot continue after a restart: its logic has no name. Name it in ` +
-        '`setup({ actors })`, or export it from the machines module',
+      'SYNOD_LISTENER_LOST',
+      `a listener on '${actor}' cannot be saved, so the actor stays in memory and a restart loses the listener. ` +
+        'Add it in an invoked `fromCallback`, which starts again, or use `onSnapshot` or `sendParent`',
     );
   }
 }

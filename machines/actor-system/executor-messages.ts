@@ -31,6 +31,8 @@ export interface Load {
   /** The highest child number already used. It may be higher than the number in the snapshot. */
   readonly lastChild: number;
   readonly reservations?: readonly Reservation[] | undefined;
+  /** The number of the sending child for each event in the mailbox that has one. */
+  readonly senders?: readonly number[] | undefined;
   /** The number of the failed activation, if this load is a supervised restart. */
   readonly previous: number | undefined;
   readonly isObserved: boolean;
@@ -131,7 +133,9 @@ export type State = readonly [
   /** The type of the processed event. */
   type: string,
   value: StateText,
-  claims?: readonly Claim[],
+  claims?: readonly Claim[] | undefined,
+  /** Whether the snapshot lacks values that the actor has in memory. */
+  hasLosses?: boolean,
 ];
 
 /**
@@ -143,6 +147,8 @@ export type Report =
   | readonly [kind: 'loaded' | 'stepped' | 'fired', activation: number, state: State]
   /** `skipped`: the receiving child does not exist, or the sending child or timer was cancelled. */
   | readonly [kind: 'skipped' | 'stopped', activation: number]
+  /** The actor has acquired something between steps that an eviction would lose. */
+  | readonly [kind: 'pinned', activation: number]
   /** `threw`: the error occurred during a delivery. `failed`: it occurred at any other time. */
   | readonly [
       kind: 'threw' | 'failed',

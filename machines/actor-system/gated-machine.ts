@@ -2,30 +2,19 @@ import {
   type AnyActor,
   type AnyActorRef,
   type AnyActorScope,
-  type AnyMachineSnapshot,
   type AnyStateMachine,
   type AnyStateNode,
   createActor,
-  type EventObject,
 } from 'xstate';
 import { freshId } from '../../actors/platform/real-time.ts';
 import { watchEntries } from './entry-hooks.ts';
 import type { Outgoing, RemoteActor } from './remote-actor.ts';
 import type { AttemptHost } from './retry/attempt-host.ts';
-import { keepUnnamed, watchChildren } from './watched-children.ts';
 
-/** Intercepts every event that reaches the machines of one actor. */
+/** Connects the XState actors of one actor to its system. */
 export interface EventGate {
-  /**
-   * Returns whether the machine may process the event now. If not, the gate queues the event and delivers it
-   * later.
-   */
-  admits(receiver: AnyActorRef, event: EventObject): boolean;
-  /**
-   * Called for every descendant whenever a machine's children change. A new child is therefore reported
-   * before it starts.
-   */
-  noteChild(child: AnyActorRef): void;
+  /** Called when XState has created the root actor, before its initial transition or its restoration. */
+  attach(root: AnyActorRef): void;
   /** Called whenever one of the machines enters a state. */
   noteEntry(actor: AnyActorRef, state: AnyStateNode, context: unknown): void;
   /** Returns the address of the actor or of one of its descendants. */
@@ -82,18 +71,14 @@ export const gates = {
 
 const gated = new WeakSet<AnyStateMachine>();
 
-/**
- * Installs the gate in a machine and in every machine that it invokes or spawns, so that an asynchronous
- * event (from a promise, a callback or a timer) can be stored before it is processed. Outside an actor
- * system, the machine's behaviour is unchanged.
- */
+/** Makes a machine report to the gate of each actor that runs it. Outside an actor system, its behaviour is unchanged. */
 export function gateMachine(machine: AnyStateMachine): AnyStateMachine {
   if (gated.has(machine)) return machine;
   gated.add(machine);
   watchEntries(machine.root, (actor, state, context) =>
     gates.get(actor.system)?.noteEntry(actor, state, context),
   );
-  const { transition, getInitialSnapshot, restoreSnapshot } = machine;
+  const { getInitialSnapshot, restoreSnapshot } = machine;
   machine.getInitialSnapshot = (scope, input) => {
     attachGate(scope);
     return getInitialSnapshot(scope, input);
@@ -102,16 +87,6 @@ export function gateMachine(machine: AnyStateMachine): AnyStateMachine {
     attachGate(scope);
     return restoreSnapshot(snapshot, scope);
   };
-  machine.transition = (snapshot, event, scope) => {
-    const gate = gates.get(scope.system);
-    if (gate === undefined) return transition(snapshot, event, scope);
-    if (!gate.admits(scope.self, event)) return snapshot;
-    watchChildren(scope);
-    const next = transition(snapshot, event, scope);
-    if (next.children !== snapshot.children) gateChildren(scope.self, next);
-    return next;
-  };
-  for (const logic of Object.values(machine.implementations.actors)) if (isMachine(logic)) gateMachine(logic);
   return machine;
 }
 
@@ -128,23 +103,12 @@ export function createGated(gate: EventGate, machine: AnyStateMachine, options: 
   }
 }
 
-function attachGate(scope: AnyActorScope): void {
-  if (nextGate !== undefined) Object.defineProperty(scope.system, GATE, { value: nextGate });
+function attachGate({ self, system }: AnyActorScope): void {
+  const gate = nextGate;
   nextGate = undefined;
-  watchChildren(scope);
-}
-
-/** Installs the gate in all descendant machines of an actor. */
-export function gateChildren(parent: AnyActorRef, snapshot: AnyMachineSnapshot = parent.getSnapshot()): void {
-  keepUnnamed(parent, snapshot);
-  const gate = gates.get(parent.system);
-  for (const child of Object.values<AnyActorRef | undefined>(snapshot.children ?? {})) {
-    if (child === undefined) continue;
-    gate?.noteChild(child);
-    if (!('logic' in child) || !isMachine(child.logic)) continue;
-    gateMachine(child.logic);
-    gateChildren(child);
-  }
+  if (gate === undefined) return;
+  Object.defineProperty(system, GATE, { value: gate });
+  gate.attach(self);
 }
 
 /** Returns whether a value is an XState machine. Works across copies of XState. */

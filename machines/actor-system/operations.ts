@@ -51,7 +51,7 @@ export type EndOperation = readonly [
 
 /**
  * An input that originates inside an actor between two steps: the outcome of a promise, an event from a
- * callback, or a timer. `source` is the number of the child or timer, or 0 if the sender is unknown.
+ * callback, or a timer. `source` is the number of the timer, or else the result of {@link sourceOf}.
  */
 export type InputOperation = readonly [
   kind: 'outcome' | 'input' | 'timer',
@@ -61,6 +61,22 @@ export type InputOperation = readonly [
   path: ChildPath,
   source: number,
 ];
+
+/** The numbers of the children between which an input passes. At most one is needed to identify both. */
+export interface Parties {
+  readonly sender?: number | undefined;
+  readonly receiver?: number | undefined;
+}
+
+/** Encodes the receiver as a negative number, which earlier releases read as an unknown sender. */
+export function sourceOf({ sender, receiver }: Parties): number {
+  return sender ?? (receiver === undefined ? 0 : -receiver);
+}
+
+export function partiesOf([kind, , , , , source]: InputOperation): Parties {
+  if (kind === 'timer' || source === 0) return {};
+  return source > 0 ? { sender: source } : { receiver: -source };
+}
 
 export type StartOperation = readonly [kind: 'start', machine: string, id: string, input: Uint8Array];
 

@@ -19,18 +19,30 @@ export function addressOfActor(actor: AnyActorRef): RemoteActor | undefined {
  * circular. Returns the value, or its replacement if the value is itself an actor.
  */
 export function withActors(value: unknown, replace: (actor: AnyActorRef | RemoteActor) => unknown): unknown {
+  const visit = (part: unknown): unknown => (isReference(part) ? replace(part) : part);
+  for (const object of objectsIn(value)) if (!isReference(object)) replaceParts(object, visit);
+  return visit(value);
+}
+
+/** Returns the objects within a value, including the value itself, but not those within actors and class instances. */
+export function objectsIn(value: unknown): Set<object> {
   // Iterate instead of recursing, because the codec accepts data that is nested more deeply than the call
   // stack allows.
-  const containers = new Set<object>();
-  const visit = (part: unknown): unknown => {
-    if (typeof part !== 'object' || part === null) return part;
-    if (part instanceof RemoteActor || isActor(part)) return replace(part);
-    containers.add(part);
-    return part;
+  const objects = new Set<object>();
+  const add = (part: unknown): void => {
+    if (typeof part === 'object' && part !== null) objects.add(part);
   };
-  const result = visit(value);
-  for (const container of containers) replaceParts(container, visit);
-  return result;
+  add(value);
+  for (const object of objects) {
+    if (types.isMap(object)) for (const key of object.keys()) add(key);
+    if (types.isMap(object) || types.isSet(object)) object.forEach(add);
+    else if (Array.isArray(object) || isObjectLiteral(object)) Object.values(object).forEach(add);
+  }
+  return objects;
+}
+
+function isReference(value: unknown): value is AnyActorRef | RemoteActor {
+  return typeof value === 'object' && value !== null && (value instanceof RemoteActor || isActor(value));
 }
 
 function replaceParts(container: object, visit: (part: unknown) => unknown): void {

@@ -1,12 +1,7 @@
-import { type AnyActorRef, type AnyMachineSnapshot, type AnyStateMachine, createActor } from 'xstate';
+import { type AnyMachineSnapshot, type AnyStateMachine, createActor } from 'xstate';
 import { Addresses } from '../../machines/actor-system/executor/addresses.ts';
-import { descendantsOf } from '../../machines/actor-system/executor/children.ts';
-import {
-  completeActor,
-  forEachRestored,
-  restorable,
-  type SavedMachine,
-} from '../../machines/actor-system/executor/saved-machine.ts';
+import { completeActors, restorable } from '../../machines/actor-system/executor/restore.ts';
+import type { SavedMachine } from '../../machines/actor-system/executor/saved-machine.ts';
 import type { ActorKey } from '../../machines/actor-system/operations.ts';
 import { rejectGuardsInCan } from '../../machines/actor-system/provide/provided-guards.ts';
 import type { Outgoing } from '../../machines/actor-system/remote-actor.ts';
@@ -48,21 +43,16 @@ export function reviveSnapshot(
   if (known !== undefined) return withGuardsRejected(known, saved);
   const revivable = withStandIns(machine, saved, machines);
   const actor = createActor(revivable.logic, { id: key[1], snapshot: restorable(revivable.saved) } as never);
-  const addresses = new Addresses(key, outgoing, () => 0);
+  const addresses = new Addresses(key, outgoing);
   addresses.root = actor;
-  addresses.restoreAliases(saved);
+  const family = completeActors(addresses, saved, hasReferences);
   const root: AnyMachineSnapshot = actor.getSnapshot();
-  const searched = hasReferences ? saved : { ...saved, context: undefined };
-  completeActor(actor, searched, (reference) => addresses.actorOf(reference));
-  if (!hasReferences && 'machine' in root) root.context = saved.context;
   keepTemplate(machine, saved, root);
-  for (const member of [actor as AnyActorRef, ...descendantsOf(actor)]) {
+  for (const [member, { snapshot: part }] of family) {
     const path = addresses.pathOf(member);
     member.send = (event) => outgoing.sent(key, event, path);
-  }
-  forEachRestored(actor, { snapshot: saved }, (member, { snapshot: part }) => {
     completeStandIn(withGuardsRejected(member.getSnapshot(), part), part);
-  });
+  }
   return root;
 }
 

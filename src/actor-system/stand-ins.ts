@@ -1,4 +1,5 @@
 import { type AnyActorLogic, type AnyMachineSnapshot, type AnyStateMachine, createMachine } from 'xstate';
+import { machineOf } from '../../machines/actor-system/executor/logic-kinds.ts';
 import { LogicLocator } from '../../machines/actor-system/executor/logic-locator.ts';
 import { logicOf } from '../../machines/actor-system/executor/reconcile/reconcile.ts';
 import { fitValue } from '../../machines/actor-system/executor/reconcile/state-value.ts';
@@ -39,9 +40,9 @@ export function withStandIns(
   saved: SavedMachine,
   machines: Machines,
 ): Revivable {
-  const machine = isMachine(logic) ? logic : undefined;
   if (saved.children === undefined || !('value' in saved))
-    return { logic: machine === undefined ? (logic ?? STAND_IN_LOGIC) : STAND_IN_LOGIC, saved };
+    return { logic: logic === undefined || isMachine(logic) ? STAND_IN_LOGIC : logic, saved };
+  const machine = machineOf(logic);
   const isKnown = machine !== undefined && hasState(machine, saved.value);
   if (isKnown && isEmpty(saved.children)) return { logic: machine, saved };
   const entries = Object.entries(saved.children).map(([id, child]): [string, SavedChild] => {

@@ -8,8 +8,10 @@ import type {
 import { isMachine } from '../gated-machine.ts';
 import type { InspectionBatch, InspectionSender } from '../inspection/channel.ts';
 import { DataCopier } from '../inspection/data-copier.ts';
-import { descendantsOf } from './children.ts';
+import { inspectAsHost } from './actor-hooks.ts';
+import { descendantsOf, isStopped } from './children.ts';
 import type { Instance } from './instance.ts';
+import { isTask } from './logic-kinds.ts';
 import { INIT } from './pure-events.ts';
 
 /** An inspection event that still refers to live actors and data. */
@@ -48,7 +50,7 @@ export class ActivationInspector {
     this.#identity = identity;
     this.#instance = instance;
     this.#root = instance()?.root;
-    this.#root?.system.inspect(this.note);
+    if (this.#root !== undefined) inspectAsHost(this.#root, this.note);
   }
 
   readonly note = (inspected: XStateEvent): void => {
@@ -56,8 +58,8 @@ export class ActivationInspector {
     this.#root ??= actor;
     if (this.#isClosed || !this.#sender.isOn || !this.#isLocal(actor)) return;
     const isInStep = this.#instance()?.isInStep ?? true;
-    // Between steps, a machine only queues an event. A later step delivers the event again.
-    if (!isInStep && inspected.type !== '@xstate.actor' && machineOf(actor) !== undefined) return;
+    // Between steps, the event is only queued. A later step delivers it again.
+    if (!isInStep && inspected.type === '@xstate.event' && !isTask(actor)) return;
     if (inspected.type === '@xstate.actor') this.#noted.push({ type: inspected.type, actor });
     else if (inspected.type === '@xstate.event') {
       const { type, event } = inspected;
@@ -80,6 +82,7 @@ export class ActivationInspector {
   announce(): void {
     if (this.#root === undefined || this.#isClosed) return;
     for (const actor of [this.#root, ...descendantsOf(this.#root)]) {
+      if (isStopped(actor)) continue;
       const snapshot = actor.getSnapshot();
       this.#noted.push({ type: '@xstate.actor', actor });
       this.#noted.push({ type: '@xstate.snapshot', actor, event: { type: INIT }, snapshot });

@@ -4,6 +4,7 @@ import { ATTEMPT_ENDED, type AttemptTrace } from '../retry/attempt-host.ts';
 import type { TraceContext } from '../trace-context.ts';
 import type { ExecutorTracing } from '../tracing/executor-tracing.ts';
 import type { ActorSpan } from '../tracing/types.ts';
+import { subscribeAsHost } from './actor-hooks.ts';
 import { isOutcome } from './child-events.ts';
 import type { Input } from './instance.ts';
 import type { SavedInstance } from './saved-machine.ts';
@@ -154,7 +155,7 @@ export class ActivationTracer {
       span.setAttribute('synod.invocation.status', status).end();
     };
     this.#open = (this.#open ?? new Set<ActorSpan>()).add(span);
-    child.subscribe({
+    subscribeAsHost(child, {
       complete: () => end(child.getSnapshot().status === 'done' ? 'done' : 'stopped'),
       error(error) {
         span.fail(error);

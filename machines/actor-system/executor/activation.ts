@@ -5,6 +5,7 @@ import { CannotRetryError } from '../actor-errors.ts';
 import {
   ChildLostError,
   DelayLostError,
+  ListenerLostError,
   NotExportedError,
   RefusedLoadError,
   UncaughtError,
@@ -13,7 +14,14 @@ import {
 import type { Load, Origin, Report, State } from '../executor-messages.ts';
 import { type InspectionSender, inspectedActorOf } from '../inspection/channel.ts';
 import type { UserCode } from '../machines-module.ts';
-import type { ActorKey, InputOperation, MachineOperation } from '../operations.ts';
+import {
+  type ActorKey,
+  type InputOperation,
+  isInput,
+  type MachineOperation,
+  partiesOf,
+  sourceOf,
+} from '../operations.ts';
 import type { Outgoing } from '../remote-actor.ts';
 import { isInvocationPath } from '../responses.ts';
 import type { AttemptTrace } from '../retry/attempt-host.ts';
@@ -106,6 +114,7 @@ export class Activation implements InstanceOptions {
   #firing: Input | undefined;
   #isOver = false;
   #hasFinished = false;
+  #wasEvicted = false;
 
   constructor(number: number, { key, incarnation }: Load, host: ActivationHost) {
     this.number = number;
@@ -175,8 +184,8 @@ export class Activation implements InstanceOptions {
     // skipped.
     if (kind === 'timer' || (bytes === undefined && typeof source === 'number'))
       return { path, timer: kind === 'timer' ? source : 0 };
-    const child = typeof source === 'number' && source > 0 ? source : undefined;
-    return { path, event: data.eventOf(operation), child };
+    const parties = isInput(operation) ? partiesOf(operation) : undefined;
+    return { path, event: data.eventOf(operation), child: parties?.sender, receiver: parties?.receiver };
   }
 
   /**
@@ -293,6 +302,7 @@ export class Activation implements InstanceOptions {
   unload(): void {
     this.#inspector?.close();
     if (this.#instance?.isIdle === false) this.stop();
+    this.#wasEvicted = this.#instance !== undefined;
     this.#instance?.release();
     this.#tracer.release();
     this.#instance = undefined;
@@ -354,6 +364,14 @@ export class Activation implements InstanceOptions {
   failed(error: unknown): void {
     // Defer the failure, because XState is still processing an event.
     this.#host.alarm(0, () => this.#isOver || this.fail('failed', error));
+  }
+
+  listenerAdded(): void {
+    if (this.#instance !== undefined) {
+      if (this.#checkUnsaved(this.#instance)) this.#host.report(['pinned', this.number]);
+    } else if (this.#wasEvicted) {
+      this.#warnOnce('listener', () => new ListenerLostError(this.key.join('/')));
+    }
   }
 
   observed(snapshot: AnyMachineSnapshot): void {
@@ -448,7 +466,7 @@ export class Activation implements InstanceOptions {
   #resume(
     stored: StoredSnapshot,
     { saved, changes, lostDelays, isLegacy }: Reconciled,
-    { reservations, isObserved, retry, trace }: Load,
+    { reservations, senders, isObserved, retry, trace }: Load,
   ): void {
     const isChanged = changes.length > 0;
     try {
@@ -456,7 +474,7 @@ export class Activation implements InstanceOptions {
       this.#tracer.restore(saved);
       if (this.#inspector !== undefined) this.#inspector.isResuming = true;
       this.#tracer.beginStep('synod.retry', trace);
-      this.#instance = this.#tracer.inStep(() => new Instance(this, { saved, reservations }));
+      this.#instance = this.#tracer.inStep(() => new Instance(this, { saved, reservations, senders }));
       for (const type of lostDelays) this.#warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
       if (isChanged && this.#instance.snapshot.status === 'active')
         releaseAbandonedWatches(this.key, stored.snapshot, this.#instance.save().snapshot, this.#host);
@@ -472,14 +490,14 @@ export class Activation implements InstanceOptions {
   #operationOf(input: Input): InputOperation {
     const { data, isDurable } = this.#host;
     if ('timer' in input) return ['timer', ...this.key, data.tryPack(input.delayed), input.path, input.timer];
-    const { event, path, child = 0 } = input;
+    const { event, path, child: sender, receiver } = input;
     // Do not check child snapshots for data loss: an observable's snapshot contains its subscription, which
     // XState does not persist either.
     const isChecked = isDurable && !isSnapshotOfChild(event);
     const bytes = isChecked ? data.pack(this.key, event, EVENT) : data.tryPack(event);
     const kind =
       isOutcome(event) || isSnapshotOfChild(event) || event.type === ATTEMPT_ENDED ? 'outcome' : 'input';
-    return [kind, ...this.key, bytes, path, child];
+    return [kind, ...this.key, bytes, path, sourceOf({ sender, receiver })];
   }
 
   #reportUnreadable(stored: StoredSnapshot, cause: unknown): void {
@@ -512,7 +530,7 @@ export class Activation implements InstanceOptions {
     try {
       const saved = this.#tracer.save(instance.save());
       const isActive = status === 'active';
-      const staysInMemory = this.#checkChildren(instance) || !instance.isIdle;
+      const staysInMemory = this.#checkUnsaved(instance) || !instance.isIdle;
       const notifications = this.#packObservations(instance);
       state = [
         hasChanged ? this.#packSnapshot(saved) : undefined,
@@ -523,8 +541,9 @@ export class Activation implements InstanceOptions {
         stateTextOf(value),
       ];
       const { claims } = instance;
-      if (claims !== undefined && isActive)
-        state = [state[0], state[1], state[2], state[3], state[4], state[5], claims];
+      const hasLosses = this.#unpacked !== undefined;
+      if ((claims !== undefined || hasLosses) && isActive)
+        state = [state[0], state[1], state[2], state[3], state[4], state[5], claims, hasLosses];
     } catch (cause) {
       if (reconciled === undefined) this.fail(failure, cause);
       else this.#reportUnreadable(reconciled, cause);
@@ -537,12 +556,16 @@ export class Activation implements InstanceOptions {
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
     this.#host.report([kind, this.number, state]);
+    this.#instance?.postQueued();
   }
 
-  /** Returns whether evicting the actor would lose a child. If so, warns that a restart will lose it. */
-  #checkChildren({ unnamedChild }: Instance): boolean {
-    if (unnamedChild === undefined || !this.#host.isDurable) return false;
-    this.#warnOnce('child', () => new ChildLostError(`${this.key.join('/')}/${unnamedChild}`));
+  /** Returns whether evicting the actor would lose a part of it. If so, warns that a restart will lose that part. */
+  #checkUnsaved({ unsaved }: Instance): boolean {
+    if (unsaved === undefined || !this.#host.isDurable) return false;
+    const { kind, name } = unsaved;
+    this.#warnOnce(kind, () =>
+      kind === 'listener' ? new ListenerLostError(name) : new ChildLostError(name, kind),
+    );
     return true;
   }
 

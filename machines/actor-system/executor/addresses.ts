@@ -3,88 +3,60 @@ import type { ActorKey } from '../operations.ts';
 import { addressOfActor, withActors } from '../references.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../remote-actor.ts';
 import { isInvocationPath, waitingAddressOf } from '../responses.ts';
-import { childOf, childrenOf, descendantsOf } from './children.ts';
-import { type ChildAlias, forEachRestored, type SavedMachine } from './saved-machine.ts';
-
-/**
- * Matches the ids that XState generates for children without an id. They come from a per-thread counter, so
- * they are not stable.
- */
-const GENERATED = /^x:\d+$/;
-const NUMBERED = '.n';
-
-/** The aliases among the children of one actor. */
-interface Aliases {
-  readonly byChild: WeakMap<AnyActorRef, ChildAlias>;
-  readonly names: Set<string>;
-  /** The aliases of children that are about to be created, by id. */
-  readonly reserved: Map<string, ChildAlias>;
-}
+import { childrenOf, descendantsOf, hasEnded, listedIn } from './children.ts';
+import type { ChildAlias } from './saved-machine.ts';
 
 /** Maps an actor and its descendants to addresses that are stable across restarts. */
 export class Addresses {
   readonly #key: ActorKey;
   readonly #outgoing: Outgoing;
-  readonly #numberOf: (child: AnyActorRef) => number;
-  /** By parent. Undefined unless a change to a machine has changed the id of a child. */
-  #aliases: WeakMap<AnyActorRef, Aliases> | undefined;
+  /** Undefined until a child has a name other than its id. */
+  #aliases: WeakMap<AnyActorRef, ChildAlias> | undefined;
+  /** The alias for the next child that is created. */
+  nextAlias: ChildAlias | undefined;
   /** The root actor. Undefined until it has been created. */
   root: AnyActorRef | undefined;
 
-  /** @param numberOf Returns a number for a child that stays the same when the child is recreated. */
-  constructor(key: ActorKey, outgoing: Outgoing, numberOf: (child: AnyActorRef) => number) {
+  constructor(key: ActorKey, outgoing: Outgoing) {
     this.#key = key;
     this.#outgoing = outgoing;
-    this.#numberOf = numberOf;
   }
 
   /** Returns the name of a child in addresses. */
   nameOf(child: AnyActorRef): string {
-    return this.aliasOf(child)?.name ?? this.idOf(child);
-  }
-
-  idOf(child: AnyActorRef): string {
-    return GENERATED.test(child.id) ? `x:${this.#numberOf(child)}${NUMBERED}` : child.id;
+    return this.aliasOf(child)?.name ?? child.id;
   }
 
   aliasOf(child: AnyActorRef): ChildAlias | undefined {
-    const aliases = child._parent && this.#aliases?.get(child._parent);
-    if (aliases === undefined || aliases.byChild.has(child)) return aliases?.byChild.get(child);
-    const { id } = child;
-    const alias =
-      aliases.reserved.get(id) ??
-      (aliases.names.has(id) ? { name: `${id}#${this.#numberOf(child)}` } : undefined);
-    aliases.reserved.delete(id);
-    if (alias !== undefined) aliases.byChild.set(child, alias);
-    return alias;
+    return this.#aliases?.get(child);
   }
 
-  /** Assigns an alias to the first child with this id that {@link aliasOf} has not seen yet. */
-  reserveAlias(parent: AnyActorRef, id: string, alias: ChildAlias): void {
+  setAlias(child: AnyActorRef, alias: ChildAlias): void {
     this.#aliases ??= new WeakMap();
-    const aliases: Aliases = this.#aliases.get(parent) ?? {
-      byChild: new WeakMap(),
-      names: new Set(),
-      reserved: new Map(),
-    };
-    this.#aliases.set(parent, aliases);
-    aliases.names.add(alias.name);
-    aliases.reserved.set(id, alias);
+    this.#aliases.set(child, alias);
   }
 
-  restoreAliases(snapshot: SavedMachine): void {
-    forEachRestored(this.root!, { snapshot }, (child, { alias }) => {
-      if (alias === undefined) return;
-      this.reserveAlias(child._parent!, child.id, alias);
-      this.aliasOf(child);
-    });
+  /**
+   * Gives a new child a name that no sibling has. A sibling that has ended gives up its name. A running one keeps it,
+   * because other actors may have its address.
+   */
+  name(child: AnyActorRef, numberOf: (child: AnyActorRef) => number): void {
+    if (this.nextAlias !== undefined) this.setAlias(child, this.nextAlias);
+    this.nextAlias = undefined;
+    const name = this.nameOf(child);
+    for (const sibling of childrenOf(child._parent!)) {
+      if (sibling === child || this.nameOf(sibling) !== name) continue;
+      const renamed = hasEnded(sibling) ? sibling : child;
+      this.setAlias(renamed, { ...this.aliasOf(renamed), name: `${name}#${numberOf(renamed)}` });
+    }
   }
 
   childNamed(actor: AnyActorRef, name: string): AnyActorRef | undefined {
-    const child = childOf(actor, name);
-    if (child !== undefined && this.aliasOf(child) === undefined) return child;
-    if (!name.endsWith(NUMBERED) && !this.#aliases?.has(actor)) return undefined;
-    return Object.values(childrenOf(actor)).find((candidate) => this.nameOf(candidate) === name);
+    const listed = listedIn(actor.getSnapshot());
+    const child = Object.hasOwn(listed, name) ? listed[name] : undefined;
+    if (child !== undefined && this.nameOf(child) === name) return child;
+    for (const other of childrenOf(actor)) if (this.nameOf(other) === name) return other;
+    return undefined;
   }
 
   /** Returns the child names that lead from the root to an actor. */
@@ -118,9 +90,13 @@ export class Addresses {
    */
   actorOf(reference: AnyActorRef | RemoteActor): AnyActorRef | RemoteActor {
     const address = reference instanceof RemoteActor ? reference : addressOfActor(reference);
-    const [machine, id] = this.#key;
-    if (address?.machine !== machine || address.id !== id) return address ?? reference;
-    return this.find(address.path) ?? address;
+    if (address === undefined) return reference;
+    return (this.isOwn(address) ? this.find(address.path) : undefined) ?? address;
+  }
+
+  /** Returns whether an address belongs to the root actor or one of its descendants. */
+  isOwn({ machine, id }: RemoteActor): boolean {
+    return machine === this.#key[0] && id === this.#key[1];
   }
 
   /** Resolves the references in an event that point to the root actor or its descendants. */

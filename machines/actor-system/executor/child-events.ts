@@ -17,6 +17,17 @@ export function withActorId(event: Outcome, id: string): Outcome {
   return actorId === id ? event : { ...event, type: `${type.slice(0, -actorId.length)}${id}`, actorId: id };
 }
 
+/** Returns how the snapshot of a child with this outcome has ended. */
+export function endingOf(event: EventObject): { status: string; output: unknown; error: unknown } {
+  const { output, error } = event as { readonly output?: unknown; readonly error?: unknown };
+  return { status: event.type.startsWith('xstate.done.') ? 'done' : 'error', output, error };
+}
+
+/** Returns whether an event is one with which XState's promise or observable logic updates its own snapshot. */
+export function isOwnProgress({ type }: EventObject): boolean {
+  return type.startsWith('xstate.promise.') || type.startsWith('xstate.observable.');
+}
+
 /** Returns a child's snapshot event with the child's id replaced by `id`. */
 export function withSnapshotId(event: EventObject, id: string): EventObject {
   return { ...event, type: `xstate.snapshot.${id}` };

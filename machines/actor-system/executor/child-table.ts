@@ -1,26 +1,31 @@
 import type { AnyActorRef } from 'xstate';
 import type { ChildNumbers } from './child-numbers.ts';
-import type { SavedMachine } from './saved-machine.ts';
+import { isStopped } from './children.ts';
+import { runsOnStart } from './logic-kinds.ts';
+import { persist, type SavedMachine } from './saved-machine.ts';
 
 interface Child {
   number?: number;
-  /** The initial snapshot of a child that is not a machine. */
+  /** The snapshot with which a child that is not a machine has started. */
   initial?: SavedMachine;
   /**
    * `queued`: the child has finished, and its done or error event is in the mailbox. `delivered`: the parent
    * has processed that event.
    */
   outcome?: 'queued' | 'delivered';
-  isSeen?: boolean;
 }
 
 /** Tracks the data about an instance's descendants that XState does not keep. */
 export class ChildTable {
   readonly #children = new WeakMap<AnyActorRef, Child>();
   readonly #numbers: ChildNumbers;
+  /** The number of events that each child has in the mailbox, by the child's number. */
+  readonly #queued = new Map<number, number>();
 
-  constructor(numbers: ChildNumbers) {
+  /** @param senders The number of the sending child for each event that is already in the mailbox. */
+  constructor(numbers: ChildNumbers, senders: readonly number[] = []) {
     this.#numbers = numbers;
+    for (const sender of senders) this.countQueued(sender, 1);
   }
 
   /**
@@ -41,17 +46,20 @@ export class ChildTable {
     this.#entryOf(child).number = number;
   }
 
-  /**
-   * Records the initial snapshot of a child before it starts. Returns false if the child was already added.
-   */
-  add(child: AnyActorRef): boolean {
-    const entry = this.#entryOf(child);
-    if (entry.isSeen) return false;
-    entry.isSeen = true;
-    const snapshot = child.getSnapshot();
-    if (snapshot.status === 'active' && !('children' in snapshot))
-      entry.initial = child.getPersistedSnapshot() as SavedMachine;
-    return true;
+  /** Records the initial snapshot of a child that is about to start. */
+  noteStart(child: AnyActorRef): void {
+    if (child.getSnapshot().status === 'active' && runsOnStart(child))
+      this.#entryOf(child).initial ??= persist(child);
+  }
+
+  countQueued(sender: number, change: 1 | -1): void {
+    const count = (this.#queued.get(sender) ?? 0) + change;
+    if (count > 0) this.#queued.set(sender, count);
+    else this.#queued.delete(sender);
+  }
+
+  hasQueuedEvents(child: AnyActorRef): boolean {
+    return this.#queued.size > 0 && this.#queued.has(this.knownNumberOf(child)!);
   }
 
   noteOutcome(child: AnyActorRef, outcome: 'queued' | 'delivered'): void {
@@ -73,8 +81,12 @@ export class ChildTable {
    * parent would wait forever for a finished child.
    */
   unsettledState(child: AnyActorRef): SavedMachine | undefined {
-    const entry = this.#children.get(child);
-    return entry?.outcome === 'queued' ? entry.initial : undefined;
+    return this.isAwaited(child) ? this.#children.get(child)!.initial : undefined;
+  }
+
+  /** Returns whether a child has finished, and its parent has yet to process the outcome. */
+  isAwaited(child: AnyActorRef): boolean {
+    return this.#children.get(child)?.outcome === 'queued' && !isStopped(child);
   }
 
   #entryOf(child: AnyActorRef): Child {

@@ -1,68 +1,111 @@
-import { type AnyActorRef, type AnyStateMachine, type AnyStateNode, fromPromise } from 'xstate';
-import { waitingAddressOf } from '../responses.ts';
+import type { AnyActorRef, AnyStateMachine, AnyStateNode } from 'xstate';
+import { isActor, objectsIn } from '../references.ts';
+import { isMachineSnapshot } from './logic-kinds.ts';
 
-/** Returns the children of an actor by id, or an empty object for logic that cannot have children. */
-export function childrenOf(actor: AnyActorRef): Readonly<Record<string, AnyActorRef>> {
-  const children: Record<string, AnyActorRef> = actor.getSnapshot()?.children ?? {};
-  // XState lists an invocation whose logic has no implementation as an undefined child.
-  for (const id in children)
-    if (children[id] === undefined)
-      return Object.fromEntries(Object.entries(children).filter(([, child]) => child !== undefined));
-  return children;
+/*
+ * The tree of an actor's descendants. A machine's snapshot lists only some of its children: XState drops a child from
+ * the list when another one is spawned with the same id, or without an id, although the first one keeps running. A
+ * stopped child is dropped too, although a context may still refer to it.
+ */
+
+// As the value of a `WeakMap`, a set of children would keep the whole actor alive until a full garbage collection.
+const CHILDREN = Symbol('children');
+const STOPPED = Symbol('stopped');
+const NONE: ReadonlySet<AnyActorRef> = new Set();
+
+/** `_stop` is the only way in which XState lets anyone but the parent stop a child. */
+type Member = AnyActorRef & { [CHILDREN]?: Set<AnyActorRef>; [STOPPED]?: true; _stop(): void };
+
+/** Adds a child to the tree. */
+export function adopt(child: AnyActorRef): void {
+  const parent = child._parent as Member;
+  parent[CHILDREN] ??= new Set();
+  parent[CHILDREN].add(child);
 }
 
-export function childOf(actor: AnyActorRef, id: string): AnyActorRef | undefined {
-  const children = childrenOf(actor);
-  return Object.hasOwn(children, id) ? children[id] : undefined;
+/** Returns the children of an actor, whether or not its snapshot lists them. */
+export function childrenOf(actor: AnyActorRef): ReadonlySet<AnyActorRef> {
+  return (actor as Member)[CHILDREN] ?? NONE;
 }
 
-export function hasChildren(actor: AnyActorRef): boolean {
-  for (const _ in childrenOf(actor)) return true;
-  return false;
+/** Returns the children that a snapshot lists. XState lists an invocation without an implementation as undefined. */
+export function listedIn(snapshot: object): Readonly<Record<string, AnyActorRef | undefined>> {
+  return isMachineSnapshot(snapshot) ? snapshot.children : {};
 }
 
 /** Yields the descendants of an actor, parents first. */
 export function* descendantsOf(actor: AnyActorRef): Iterable<AnyActorRef> {
-  for (const child of Object.values(childrenOf(actor))) {
+  for (const child of childrenOf(actor)) {
     yield child;
     yield* descendantsOf(child);
   }
 }
 
+/** Returns whether a descendant that has not ended satisfies a condition. */
+export function someRunning(actor: AnyActorRef, condition: (child: AnyActorRef) => boolean): boolean {
+  for (const child of childrenOf(actor))
+    if (!hasEnded(child) && (condition(child) || someRunning(child, condition))) return true;
+  return false;
+}
+
+export function markStopped(child: AnyActorRef): void {
+  (child as Member)[STOPPED] = true;
+}
+
 /**
- * Returns whether a child itself cannot act without receiving an event. Apart from machines, only
- * `fromTransition` reducers, invocations that wait for another actor, and logic whose `isIdle` method says so
- * are idle while active.
+ * Returns whether a child or an ancestor was stopped. The snapshot does not tell: that of a reducer, or of a child
+ * that had not started, stays active. The events of a stopped child that are still in the mailbox are ignored.
  */
-export function isIdle(child: AnyActorRef): boolean {
-  const snapshot = child.getSnapshot();
-  if (snapshot.status !== 'active' || waitingAddressOf(child) !== undefined) return true;
-  return 'children' in snapshot || startOf(child) === undefined || saysIdle(child);
+export function isStopped(child: AnyActorRef): boolean {
+  return STOPPED in child || (child._parent !== undefined && isStopped(child._parent));
 }
 
-/** Returns whether all descendants that the snapshots list are idle, including those that have not started. */
-export function areChildrenIdle(actor: AnyActorRef): boolean {
-  return Object.values(childrenOf(actor)).every(
-    (child) => isIdle(child) && (child.getSnapshot().status !== 'active' || areChildrenIdle(child)),
-  );
+export function hasEnded(child: AnyActorRef): boolean {
+  // A child has no snapshot while it initializes.
+  const { _snapshot: snapshot } = child as { readonly _snapshot?: { readonly status: string } };
+  return (snapshot !== undefined && snapshot.status !== 'active') || isStopped(child);
 }
 
-export function saysIdle(child: AnyActorRef): boolean {
-  return idleClaimOf(child) === true;
+export function stop(child: AnyActorRef): void {
+  (child as Member)._stop();
 }
 
-/** Returns whether a child is a pending promise, or runs an attempt of `withRetry`. */
-export function isRunningPromise(child: AnyActorRef): boolean {
-  return child.getSnapshot().status === 'active' && (isPromise(child) || idleClaimOf(child) === false);
+export function stopDescendantsOf(ancestor: AnyActorRef): void {
+  for (const child of descendantsOf(ancestor)) stop(child);
 }
 
-function idleClaimOf(child: AnyActorRef): boolean | undefined {
-  const { logic } = child as { readonly logic?: { isIdle?(self: AnyActorRef): boolean } };
-  return logic?.isIdle?.(child);
-}
-
-export function hasActiveChildren(actor: AnyActorRef): boolean {
-  return Object.values(childrenOf(actor)).some((child) => child.getSnapshot().status === 'active');
+/**
+ * Removes the children from the tree that have ended, and to which nothing refers any longer.
+ *
+ * @param isAwaited Returns whether the parent has yet to process the outcome of a child.
+ * @param holders Returns the values outside the snapshots that may refer to children.
+ */
+export function forgetUnreachable(
+  root: AnyActorRef,
+  isAwaited: (child: AnyActorRef) => boolean,
+  holders: () => unknown[],
+): void {
+  const unreached = new Set<AnyActorRef>();
+  const pending = [root];
+  for (const actor of [root, ...descendantsOf(root)]) {
+    const listed =
+      childrenOf(actor).size === 0 ? NONE : new Set(Object.values(listedIn(actor.getSnapshot())));
+    for (const child of childrenOf(actor))
+      if (unreached.has(actor) || !(listed.has(child) || !hasEnded(child) || isAwaited(child)))
+        unreached.add(child);
+      else pending.push(child);
+  }
+  const reach = (actor: AnyActorRef): void => {
+    if (!unreached.delete(actor)) return;
+    pending.push(actor);
+    reach(actor._parent!);
+  };
+  const search = (value: unknown): void => {
+    if (unreached.size > 0) for (const object of objectsIn(value)) if (isActor(object)) reach(object);
+  };
+  search(unreached.size > 0 && holders());
+  for (const actor of pending) search(actor.getSnapshot());
+  for (const child of unreached) (child._parent as Member)[CHILDREN]!.delete(child);
 }
 
 /**
@@ -90,22 +133,4 @@ function invokes({ invoke, states }: AnyStateNode, id: string): boolean {
     invoke.some((invocation) => invocation.id === id) ||
     Object.values<AnyStateNode>(states).some((state) => invokes(state, id))
   );
-}
-
-const PROMISE_START = String(fromPromise(async () => {}).start);
-const promiseStarts = new WeakMap<object, boolean>();
-
-/**
- * Returns whether a child runs promise logic. Returns false, the safe default, for promises from another
- * XState version.
- */
-export function isPromise(child: AnyActorRef): boolean {
-  const start = startOf(child);
-  if (typeof start !== 'function') return false;
-  if (!promiseStarts.has(start)) promiseStarts.set(start, String(start) === PROMISE_START);
-  return promiseStarts.get(start)!;
-}
-
-function startOf(child: AnyActorRef): unknown {
-  return (child as { readonly logic?: { readonly start?: unknown } }).logic?.start;
 }

@@ -10,45 +10,57 @@ import type {
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import { hasReferences } from '../data/data-codec.ts';
 import type { Claim, Reservation } from '../executor-messages.ts';
-import { createGated, type EventGate, gateChildren } from '../gated-machine.ts';
+import { createGated, type EventGate, gateMachine, isMachine } from '../gated-machine.ts';
 import type { ActorKey, ChildPath } from '../operations.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../remote-actor.ts';
 import { invocationPath, waitingAddressOf } from '../responses.ts';
 import { isLastResult } from '../retry/attempt.ts';
-import { isStopped } from '../watched-children.ts';
+import { ActorHooks, type HookHandlers, listenAsHost, subscribeAsHost } from './actor-hooks.ts';
 import { Addresses } from './addresses.ts';
-import { isOutcome, isSnapshotOfChild, withActorId, withSnapshotId } from './child-events.ts';
+import {
+  endingOf,
+  isOutcome,
+  isOwnProgress,
+  isSnapshotOfChild,
+  withActorId,
+  withSnapshotId,
+} from './child-events.ts';
 import { ChildNumbers, outcomeCause, timerCause } from './child-numbers.ts';
 import { ChildTable } from './child-table.ts';
 import {
-  areChildrenIdle,
   childrenOf,
   descendantsOf,
-  hasActiveChildren,
-  hasChildren,
-  isPromise,
-  isRunningPromise,
+  forgetUnreachable,
+  hasEnded,
+  isStopped,
+  someRunning,
   staticPathOf,
+  stopDescendantsOf,
 } from './children.ts';
 import { InstanceAttempts, type InstanceAttemptsOptions } from './instance-attempts.ts';
 import { type CurrentTimer, InstanceTimers, type ScheduledEvent } from './instance-timers.ts';
+import {
+  isIdle,
+  isMachineSnapshot,
+  isPendingPromise,
+  isPromise,
+  isTask,
+  runsOnStart,
+} from './logic-kinds.ts';
 import type { LogicLocator } from './logic-locator.ts';
 import { catchUp } from './reconcile/catch-up.ts';
 import type { CatchUp } from './reconcile/plan.ts';
-import { RunningChildren } from './running-children.ts';
+import { completeActors, endAgain, restorable, setIds, startWithParent } from './restore.ts';
 import {
   type ChildAlias,
-  completeActor,
-  forEachRestored,
+  isRunning,
   type KnownChildren,
-  restorable,
   type SavedInstance,
   type SavedMachine,
   type SavedTimer,
   saveActor,
 } from './saved-machine.ts';
 import { type SavedEntries, StateEntries } from './state-entries.ts';
-import { tapInspection } from './tap-inspection.ts';
 
 /** An event or a due timer for one of the machines of an instance. */
 export type Input = {
@@ -60,6 +72,8 @@ export type Input = {
       readonly event: EventObject;
       /** The number of the child that sent the event. */
       readonly child?: number | undefined;
+      /** The number of the receiving child, if the sender is unknown. A later child may have the same path. */
+      readonly receiver?: number | undefined;
     }
   | {
       readonly timer: number;
@@ -95,6 +109,8 @@ export interface InstanceOptions extends Pick<InstanceAttemptsOptions, 'traceAtt
   observed(snapshot: AnyMachineSnapshot): void;
   /** Called if the machine fails between steps because one of its children sent a malformed event. */
   failed(error: unknown): void;
+  /** Called if asynchronous code adds a listener, which cannot be saved. */
+  listenerAdded?(): void;
   emitted(event: EventObject): void;
   logged(values: readonly unknown[]): void;
 }
@@ -114,17 +130,25 @@ export type InstanceStart =
   | {
       readonly saved: SavedInstance & { readonly catchUps?: readonly CatchUp[] };
       readonly reservations?: readonly Reservation[] | undefined;
+      /** The number of the sending child for each event that is in the mailbox. */
+      readonly senders?: readonly number[] | undefined;
     };
+
+/** A part of an actor that a restart would lose, and the name of the XState actor that it belongs to. */
+export interface Unsaved {
+  readonly kind: 'unnamedLogic' | 'hiddenActors' | 'listener';
+  readonly name: string;
+}
 
 /**
  * A running user machine and all its descendants, wrapped so that it changes only in steps. A step consists
  * of one input and everything that follows from it synchronously.
  */
-export class Instance implements EventGate, KnownChildren {
+export class Instance implements EventGate, HookHandlers, KnownChildren {
   readonly #options: InstanceOptions;
   readonly #root: AnyActor;
   readonly #addresses: Addresses;
-  readonly #running: RunningChildren;
+  readonly #hooks = new ActorHooks(this);
   // Most actors have neither timers nor children, so these are created on demand.
   #timers: InstanceTimers | undefined;
   #childTable: ChildTable | undefined;
@@ -134,15 +158,14 @@ export class Instance implements EventGate, KnownChildren {
   readonly #lastTimer: number;
   readonly #numbers: ChildNumbers;
   #held: (readonly [child: AnyActorRef, start: AnyActorRef['start']])[] | undefined;
-  /**
-   * The stored snapshots of the children while they are being resumed. Their parents have already seen these
-   * snapshots.
-   */
-  #restoredSnapshots: WeakSet<object> | undefined;
-  /** Whether the actor had children at the end of its last step. Only then can an event have a sender. */
-  #hasChildren = false;
-  #lastSender: AnyActorRef | undefined;
-  #unnamedChild: string | undefined;
+  /** The children that are being resumed, with their stored snapshots. Their parents have already seen these. */
+  #resuming: Map<AnyActorRef, object> | undefined;
+  /** The inputs that the current step has put behind the mailbox. */
+  #queuedInStep: Input[] | undefined;
+  #unsaved: Unsaved | undefined;
+  #isRestoring: boolean;
+  /** Whether new children get their numbers only when they need them. See {@link StepMode}. */
+  #numbersLazily: boolean;
   #mode: StepMode;
   #isInStep = false;
   #hasChanged = false;
@@ -154,15 +177,20 @@ export class Instance implements EventGate, KnownChildren {
   constructor(options: InstanceOptions, source: InstanceStart, mode: StepMode = 'normal') {
     this.#options = options;
     this.#mode = mode;
+    this.#numbersLazily = mode === 'format4';
+    this.#isRestoring = 'saved' in source;
+    this.#isInStep = true;
     const { key, machine, logic, outgoing } = options;
     const saved = 'saved' in source ? source.saved : undefined;
     const stored = saved?.snapshot as SavedMachine | undefined;
     const start =
       'saved' in source ? { snapshot: stored && restorable(logic.toLogic(stored)) } : { input: source.input };
     this.#numbers = new ChildNumbers(saved, 'saved' in source ? source.reservations : undefined);
+    if ('senders' in source && source.senders)
+      this.#childTable = new ChildTable(this.#numbers, source.senders);
     this.#lastTimer = saved?.lastTimer ?? 0;
     this.#rootEntries = new StateEntries(options.timeMs());
-    this.#addresses = new Addresses(key, outgoing, (child) => this.#children.numberOf(child));
+    this.#addresses = new Addresses(key, outgoing);
     this.#root = createGated(this, machine, {
       id: key[1],
       ...start,
@@ -173,18 +201,15 @@ export class Instance implements EventGate, KnownChildren {
         clearTimeout: (cancel: Cancel) => cancel(),
       },
     });
-    this.#addresses.root = this.#root;
-    this.#running = new RunningChildren(this.#root);
+    this.#hooks.acting = undefined;
     if (stored !== undefined) this.#restore(stored, saved?.children ?? []);
+    this.#isRestoring = false;
     const timers = saved?.timers ?? [];
     // XState calls this first when it starts, so the deferred actions of a catch-up can cancel resumed timers.
     if (timers.length > 0)
       this.#root.system.start = () => this.#ownTimers.resume(timers, (timer) => this.#schedule(timer));
-    gateChildren(this.#root);
-    tapInspection(this.#root, (event) => this.#noteInspected(event));
-    this.#noteChildren();
-    this.#root.on('*', (event: EventObject) => options.emitted(event));
-    this.#root.subscribe({
+    listenAsHost(this.#root, (event) => options.emitted(event));
+    subscribeAsHost<AnyMachineSnapshot>(this.#root, {
       next: (snapshot) => {
         if (this.#isInStep && (this.#hasChanged || saved === undefined)) options.observed(snapshot);
       },
@@ -195,7 +220,7 @@ export class Instance implements EventGate, KnownChildren {
     this.#step(mode, () => {
       for (const step of saved?.catchUps ?? []) catchUp(step, this.#addresses);
       this.#root.start();
-      this.#restoredSnapshots = undefined;
+      this.#resuming = undefined;
     });
   }
 
@@ -218,20 +243,22 @@ export class Instance implements EventGate, KnownChildren {
 
   /** Whether the actor can change only in response to an event or a timer. */
   get isIdle(): boolean {
-    return areChildrenIdle(this.#root) && this.#running.areIdle;
+    return !someRunning(this.#root, (child) => !isIdle(child));
   }
 
-  /** The id of a child that cannot be restored from the last saved state because its logic has no name. */
-  get unnamedChild(): string | undefined {
-    return this.#unnamedChild;
+  /** What the last saved state lacks, if anything. Evicting the actor would lose it. */
+  get unsaved(): Unsaved | undefined {
+    // A promise or a callback adds its listeners again when it restarts.
+    const listener = this.#hooks.listeners?.current.find(({ isLost }) => isLost || this.isIdle);
+    return this.#unsaved ?? (listener && { kind: 'listener', name: this.#nameOf(listener.target) });
   }
 
   get hasActiveChildren(): boolean {
-    return hasActiveChildren(this.#root);
+    return someRunning(this.#root, () => true);
   }
 
   get hasRunningPromises(): boolean {
-    return [...descendantsOf(this.#root)].some(isRunningPromise);
+    return someRunning(this.#root, isPendingPromise);
   }
 
   /** Whether any machine has processed an event since the instance was created. */
@@ -254,7 +281,7 @@ export class Instance implements EventGate, KnownChildren {
    */
   get held(): 'none' | 'promises' | 'others' {
     if (this.#held === undefined) return 'none';
-    return this.#held.every(([child]) => isPromise(child)) ? 'promises' : 'others';
+    return this.#held.every(([child]) => isPromise(child) || isStopped(child)) ? 'promises' : 'others';
   }
 
   /**
@@ -285,6 +312,13 @@ export class Instance implements EventGate, KnownChildren {
     this.#numbers.endStep();
   }
 
+  /** Reports the inputs that the last step has queued. Call it only if the step is not rolled back. */
+  postQueued(): void {
+    const inputs = this.#queuedInStep;
+    this.#queuedInStep = undefined;
+    for (const input of inputs ?? []) this.#options.arrived(input);
+  }
+
   /** Returns the inputs that fire the timers that were due before a time, earliest first. */
   timersDueBefore(timeMs: number): Input[] {
     const timers = this.#timers?.dueBefore(timeMs) ?? [];
@@ -296,25 +330,29 @@ export class Instance implements EventGate, KnownChildren {
    * input was cancelled.
    */
   deliver(input: Input, mode: StepMode = 'normal'): boolean {
-    const receiver = input.between?.receiver ?? this.#addresses.receiverAt(input.path);
-    if (receiver?.getSnapshot().status !== 'active') return false;
     if ('timer' in input) {
       const timer = this.#timers?.find(input.timer);
-      if (timer === undefined) return false;
+      if (timer === undefined || hasEnded(this.#root)) return false;
       this.#numbers.beginStep(timerCause(input.timer));
       this.#step(mode, timer.fire);
       return true;
     }
+    if (input.child !== undefined) this.#children.countQueued(input.child, -1);
+    const receiver = input.between?.receiver ?? this.#addresses.receiverAt(input.path);
+    if (receiver === undefined || hasEnded(receiver)) return false;
+    if (input.receiver !== undefined && input.receiver !== this.knownNumberOf(receiver)) return false;
     const sender = input.between?.sender ?? this.#childNumbered(receiver, input.child);
     if (sender === undefined ? input.child !== undefined : isStopped(sender)) return false;
     let event = hasReferences(input.event) ? this.#addresses.withActors(input.event) : input.event;
     let ending = receiver !== this.#root && isEndedBy(receiver, event) ? receiver : undefined;
     if (isOutcome(event) && !('actor' in event)) {
       const child = sender ?? this.#addresses.childNamed(receiver, String(event.actorId));
-      if (child === undefined || this.isSettled(child)) return false;
+      if (child === undefined || this.#children.isSettled(child)) return false;
       this.#children.noteOutcome(child, 'delivered');
       event = withActorId(event, child.id);
       ending = child;
+      // The child has run again after a restart, or its outcome is being retried.
+      if (child !== input.between?.sender) endAgain(child, endingOf(event));
     } else if (sender?._parent === receiver && isSnapshotOfChild(event)) {
       event = withSnapshotId(event, sender.id);
     }
@@ -342,20 +380,18 @@ export class Instance implements EventGate, KnownChildren {
 
   /** Returns the state needed to resume the actor. The result shares objects with the running machine. */
   save(snapshot: AnyMachineSnapshot = this.snapshot): SavedInstance {
+    this.#unsaved = undefined;
     const root = saveActor(this.#root, this, snapshot);
-    // XState can lose track of a child that is still running. Such a child is not saved, so its timers are
-    // dropped.
-    const timers = (this.#timers?.current ?? []).filter(
-      ({ scheduled: { source } }) => this.#addresses.find(this.#addresses.pathOf(source)) === source,
-    );
     const saved = {
       snapshot: root,
-      timers: timers.map((timer) => this.#saveTimer(timer)),
+      timers: (this.#timers?.current ?? []).map((timer) => this.#saveTimer(timer)),
       lastChild: this.lastChild,
       lastTimer: this.#timers?.last ?? this.#lastTimer,
     };
-    this.#unnamedChild = this.#options.logic.toLocations(root);
-    if (!hasChildren(this.#root)) return saved;
+    const unnamed = this.#options.logic.toLocations(root);
+    if (unnamed !== undefined)
+      this.#unsaved = { kind: 'unnamedLogic', name: this.#nameOf(this.#root, unnamed) };
+    if (childrenOf(this.#root).size === 0) return saved;
     const numbers = Array.from(
       descendantsOf(this.#root),
       (child) => [this.#addresses.pathOf(child), this.#children.numberOf(child)] as const,
@@ -370,7 +406,7 @@ export class Instance implements EventGate, KnownChildren {
     this.#held = undefined;
     this.#step('normal', () => {
       this.#root.stop();
-      this.#running.stopDescendantsOf(this.#root);
+      stopDescendantsOf(this.#root);
     });
     this.release();
   }
@@ -412,8 +448,7 @@ export class Instance implements EventGate, KnownChildren {
   get attempts(): InstanceAttempts {
     this.#attempts ??= new InstanceAttempts(this.#options, {
       numberOf: (child) => this.#children.numberOf(child),
-      post: (receiver, event) =>
-        this.#options.arrived({ path: this.#addresses.pathOf(receiver), event, between: { receiver } }),
+      post: (receiver, event) => this.#options.arrived(this.#inputOfEvent(receiver, event, undefined)),
     });
     return this.#attempts;
   }
@@ -422,8 +457,12 @@ export class Instance implements EventGate, KnownChildren {
     return this.#attempts?.claims;
   }
 
-  idOf(child: AnyActorRef): string {
-    return this.#addresses.idOf(child);
+  numberOf(child: AnyActorRef): number {
+    return this.#children.numberOf(child);
+  }
+
+  noteHidden(child: AnyActorRef): void {
+    this.#unsaved = { kind: 'hiddenActors', name: this.#nameOf(child) };
   }
 
   aliasOf(child: AnyActorRef): ChildAlias | undefined {
@@ -431,54 +470,102 @@ export class Instance implements EventGate, KnownChildren {
   }
 
   noteEntry(actor: AnyActorRef, state: AnyStateNode, context: unknown): void {
-    this.#entriesOf(actor).note(state, this.#options.timeMs(), context);
+    this.#entriesOf(actor, state.machine).note(state, this.#options.timeMs(), context);
   }
 
   entriesOf(actor: AnyActorRef, snapshot: AnyMachineSnapshot): SavedEntries {
-    return this.#entriesOf(actor).save(snapshot);
-  }
-
-  isSettled(child: AnyActorRef): boolean {
-    return this.#children.isSettled(child);
+    return this.#entriesOf(actor, snapshot.machine).save(snapshot);
   }
 
   unsettledState(child: AnyActorRef): SavedMachine | undefined {
     return this.#children.unsettledState(child);
   }
 
-  noteChild(child: AnyActorRef): void {
-    if (!this.#children.add(child) || this.#mode === 'format4') return;
-    const number = this.#children.numberOf(child);
-    this.#options.noteChild?.(child, number);
-    if (this.#mode !== 'early' || child._parent !== this.#root) return;
+  attach(root: AnyActorRef): void {
+    this.#addresses.root = root;
+    setIds(root, { sessionId: this.#sessionIdOf(0) });
+    this.#hooks.attach(root);
+  }
+
+  created(child: AnyActorRef): void {
+    const { logic, id, sessionId } = child as AnyActor;
+    if (isMachine(logic)) gateMachine(logic);
+    if (this.#isRestoring) return;
+    // XState takes both ids from a counter of the thread, so they would change when a step is repeated.
+    if (id === sessionId) setIds(child, { id: this.#sessionIdOf(this.numberOf(child)) });
+    this.#addresses.name(child, (renamed) => this.numberOf(renamed));
+    if (this.#numbersLazily) return;
+    this.#identify(child);
+    if (this.#mode !== 'early' || child._parent !== this.#addresses.root) return;
     this.#held ??= [];
     this.#held.push([child, child.start]);
     child.start = () => child;
   }
 
-  admits(receiver: AnyActorRef, event: EventObject): boolean {
-    if (this.#isInStep) {
-      if (isSnapshotOfChild(event) && this.#restoredSnapshots?.has(event.snapshot)) return false;
-      this.#hasChanged = true;
+  starting(child: AnyActorRef): void {
+    const snapshot = child.getSnapshot();
+    if (isMachineSnapshot(snapshot)) gateMachine(snapshot.machine);
+    this.#children.noteStart(child);
+  }
+
+  admits(receiver: AnyActorRef, event: EventObject, sender: AnyActorRef | undefined): boolean {
+    if (isSnapshotOfChild(event) && sender && this.#resuming?.get(sender) === event.snapshot) return false;
+    const isDue = this.#isInStep && !this.#wouldOvertake(receiver, sender);
+    if (isDue) this.#hasChanged = true;
+    // No saved state depends on the remaining events.
+    if (isDue || hasEnded(receiver) || isTask(receiver) || (sender === receiver && isOwnProgress(event)))
       return true;
-    }
-    // XState publishes a child machine's snapshot even if the gate deferred the event, so ignore that
-    // snapshot.
-    if (isSnapshotOfChild(event) && 'children' in event.snapshot) return false;
-    const sender = this.#lastSender;
-    const isFromChild = sender?._parent === receiver;
-    const outcome =
-      sender !== undefined && isOutcome(event)
-        ? withActorId(event, this.#addresses.nameOf(sender))
-        : undefined;
-    if (outcome !== undefined) this.#children.noteOutcome(sender!, 'queued');
-    this.#options.arrived({
-      path: this.#addresses.pathOf(receiver),
-      event: outcome ?? event,
-      child: isFromChild ? this.#children.numberOf(sender) : undefined,
-      between: { sender, receiver },
-    });
+    const input = this.#inputOfEvent(receiver, event, sender);
+    if (this.#isInStep) this.#queuedInStep = [...(this.#queuedInStep ?? []), input];
+    else this.#options.arrived(input);
     return false;
+  }
+
+  isGone(reference: RemoteActor): boolean {
+    return this.#addresses.isOwn(reference);
+  }
+
+  listenerAdded(): void {
+    if (!this.#isInStep) this.#options.listenerAdded?.();
+  }
+
+  /** Returns whether an event within a step must wait behind earlier events of the same child or of its last run. */
+  #wouldOvertake(receiver: AnyActorRef, sender: AnyActorRef | undefined): boolean {
+    const { acting } = this.#hooks;
+    if (acting !== undefined && acting !== receiver && this.#resuming?.has(acting) && runsOnStart(acting))
+      return true;
+    return sender?._parent === receiver && this.#children.hasQueuedEvents(sender);
+  }
+
+  #inputOfEvent(receiver: AnyActorRef, event: EventObject, sender: AnyActorRef | undefined): Input {
+    const path = this.#addresses.pathOf(receiver);
+    const between = { sender, receiver };
+    if (sender?._parent !== receiver)
+      return {
+        path,
+        event,
+        between,
+        receiver: receiver === this.#root ? undefined : this.numberOf(receiver),
+      };
+    const child = this.numberOf(sender);
+    this.#children.countQueued(child, 1);
+    if (!isOutcome(event)) return { path, event, between, child };
+    this.#children.noteOutcome(sender, 'queued');
+    return { path, event: withActorId(event, this.#addresses.nameOf(sender)), between, child };
+  }
+
+  #identify(child: AnyActorRef): void {
+    const number = this.numberOf(child);
+    setIds(child, { sessionId: this.#sessionIdOf(number) });
+    if (this.#mode !== 'format4') this.#options.noteChild?.(child, number);
+  }
+
+  #sessionIdOf(number: number): string {
+    return `x:${number}.${this.#options.incarnation}`;
+  }
+
+  #nameOf(actor: AnyActorRef, ...below: string[]): string {
+    return [...this.#options.key, ...this.#addresses.pathOf(actor), ...below].join('/');
   }
 
   get #children(): ChildTable {
@@ -504,15 +591,14 @@ export class Instance implements EventGate, KnownChildren {
     return { path: this.#addresses.pathOf(receiver), timer, delayed, between: { receiver } };
   }
 
-  #entriesOf(actor: AnyActorRef): StateEntries {
+  #entriesOf(actor: AnyActorRef, machine: AnyStateMachine): StateEntries {
     if (actor._parent === undefined) return this.#rootEntries;
     this.#childEntries ??= new WeakMap();
-    const { logic } = actor as AnyActor;
     const entries =
       this.#childEntries.get(actor) ??
       new StateEntries(this.#options.timeMs(), {
-        version: logic.version,
-        exportedAs: this.#options.exportNameOf?.(logic),
+        version: machine.version,
+        exportedAs: this.#options.exportNameOf?.(machine),
       });
     this.#childEntries.set(actor, entries);
     return entries;
@@ -520,36 +606,57 @@ export class Instance implements EventGate, KnownChildren {
 
   #step(mode: StepMode, run: () => void): void {
     this.#mode = mode;
+    if (!this.#isInStep) this.#numbersLazily = mode === 'format4' && childrenOf(this.#root).size === 0;
     this.#isInStep = true;
     try {
       run();
     } finally {
       this.#isInStep = false;
     }
-    this.#noteChildren();
+    if (childrenOf(this.#root).size === 0) return;
+    forgetUnreachable(
+      this.#root,
+      (child) => this.#children.isAwaited(child),
+      () => [this.#timers?.current, this.#queuedInStep],
+    );
+    if (this.#numbersLazily) for (const child of descendantsOf(this.#root)) this.numberOf(child);
   }
 
   #restore(stored: SavedMachine, numbers: NonNullable<SavedInstance['children']>): void {
-    forEachRestored(this.#root, { snapshot: stored }, (actor, { snapshot: saved }) => {
+    const family = completeActors(this.#addresses, stored);
+    for (const [actor, { snapshot: saved }] of family) {
       const snapshot = actor.getSnapshot();
       if (snapshot.status === 'error' && saved.status !== 'error') throw snapshot.error;
-      if (saved.entered !== undefined && 'machine' in snapshot)
-        this.#entriesOf(actor).restore(snapshot, saved);
-    });
-    this.#addresses.restoreAliases(stored);
-    completeActor(this.#root, stored, (reference) => this.#addresses.actorOf(reference));
-    this.#restoredSnapshots = new WeakSet(
-      Array.from(descendantsOf(this.#root), (descendant) => descendant.getSnapshot()),
-    );
+      if (saved.entered !== undefined && isMachineSnapshot(snapshot))
+        this.#entriesOf(actor, snapshot.machine).restore(snapshot, saved);
+    }
+    if (family.length === 1) return;
     for (const [path, number] of numbers) {
       const child = this.#addresses.find(path);
       if (child !== undefined) this.#children.restoreNumber(child, number);
+    }
+    this.#resuming = new Map();
+    for (const child of descendantsOf(this.#root)) {
+      this.#identify(child);
+      this.#resuming.set(child, child.getSnapshot());
+    }
+    for (const [child, entry] of family.slice(1)) {
+      const { snapshot: saved, unlistedId } = entry;
+      if (isRunning(entry)) {
+        if (unlistedId !== undefined) startWithParent(child);
+      } else if (saved.hasResult) {
+        child.start = () => child;
+      } else {
+        this.#children.noteOutcome(child, 'delivered');
+        endAgain(child, saved);
+      }
     }
   }
 
   #childNumbered(parent: AnyActorRef, number: number | undefined): AnyActorRef | undefined {
     if (number === undefined) return undefined;
-    return Object.values(childrenOf(parent)).find((child) => this.#children.numberOf(child) === number);
+    for (const child of childrenOf(parent)) if (this.knownNumberOf(child) === number) return child;
+    return undefined;
   }
 
   #saveTimer({ scheduled, ...timer }: CurrentTimer): SavedTimer {
@@ -564,19 +671,6 @@ export class Instance implements EventGate, KnownChildren {
     const delayMs = Math.max(0, dueMs - this.#options.timeMs());
     this.#root.system.scheduler.schedule(from, to, this.#addresses.withActors(event), delayMs, id);
     return from;
-  }
-
-  #noteChildren(): void {
-    if (hasChildren(this.#root) === this.#hasChildren) return;
-    this.#hasChildren = !this.#hasChildren;
-    this.#lastSender = undefined;
-    for (const child of descendantsOf(this.#root)) this.#children.numberOf(child);
-  }
-
-  #noteInspected(event: InspectionEvent): void {
-    if (!this.#hasChildren) return;
-    if (event.type === '@xstate.event') this.#lastSender = event.sourceRef as AnyActorRef | undefined;
-    else if (event.type === '@xstate.actor') this.#children.numberOf(event.actorRef as AnyActorRef);
   }
 }
 

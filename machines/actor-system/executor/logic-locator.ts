@@ -1,8 +1,9 @@
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { isObject, isObjectLiteral } from '../../../actors/support/realms.ts';
 import { ChildLostError } from '../errors.ts';
+import { machineOf } from './logic-kinds.ts';
 import { signatureOf } from './reconcile/signatures.ts';
-import type { SavedMachine } from './saved-machine.ts';
+import { isRunning, type SavedMachine } from './saved-machine.ts';
 
 /** Identifies unnamed actor logic by its location (property path) in the machines module. */
 interface LogicLocation {
@@ -35,7 +36,7 @@ export class LogicLocator {
     let unnamed: string | undefined;
     for (const [id, child] of Object.entries(children)) {
       if (isLogic(child.src)) child.src = this.locationOf(child.src);
-      if (isLocation(child.src) && child.src.place === '' && child.snapshot.status === 'active') unnamed = id;
+      if (isLocation(child.src) && child.src.place === '' && isRunning(child)) unnamed = id;
       unnamed = this.toLocations(child.snapshot) ?? unnamed;
     }
     return unnamed;
@@ -133,6 +134,12 @@ function locationsOf(module: object): Map<string, AnyActorLogic> {
     }
   };
   for (const [name, part] of Object.entries(module)) visit(part, name);
+  // Wrapped machines come last, so that they do not change the stored location of logic that is also visible elsewhere.
+  for (const [location, logic] of locations) {
+    const machine = logic.config === undefined ? machineOf(logic) : undefined;
+    visit(machine?.implementations, location);
+    visit(machine?.config, location);
+  }
   return locations;
 }
 

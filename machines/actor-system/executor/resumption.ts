@@ -57,7 +57,9 @@ export function forRetry<Saved extends SavedInstance>(
     : isOutcome(event) && base.children?.find(([, number]) => number === source)?.[0];
   if (!child) return base;
   // `withRetry` receives its own result, so it has to stay active.
-  const changes = isAttempt && !isSkipping ? { hasResult: true } : { status: 'done' };
+  const changes = isSkipping
+    ? { status: 'done' }
+    : { hasResult: true, ...(!isAttempt && { status: 'done' }) };
   const snapshot = withChanges(base.snapshot as SavedMachine, child, changes);
   if (!isSkipping) return { ...base, snapshot };
   // A promise that ran again after a crash may have a second outcome in the mailbox, which names it by number.

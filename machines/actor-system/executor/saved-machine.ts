@@ -1,9 +1,19 @@
-import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from 'xstate';
+import type {
+  AnyActor,
+  AnyActorRef,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyStateNode,
+  EventObject,
+} from 'xstate';
+import { isObject } from '../../../actors/support/realms.ts';
+import { isMachine } from '../gated-machine.ts';
 import { providedGuards } from '../provide/provided-guards.ts';
-import { withActors } from '../references.ts';
+import { objectsIn } from '../references.ts';
 import type { RemoteActor } from '../remote-actor.ts';
 import type { TraceContext } from '../trace-context.ts';
-import { childrenOf } from './children.ts';
+import { childrenOf, hasEnded, isStopped, listedIn, someRunning } from './children.ts';
+import { isMachineSnapshot, isTask } from './logic-kinds.ts';
 
 /** A saved delayed event. `dueMs` is a wall-clock timestamp, so it stays valid across restarts. */
 export interface SavedTimer {
@@ -57,6 +67,12 @@ export interface SavedMachine {
   readonly version?: string | undefined;
   /** The export name of a child's machine. Code without that export finds the history of `version` by it. */
   readonly exportedAs?: string | undefined;
+  /** The properties that logic which wraps the machine has added to its snapshot. */
+  readonly wrapper?: object;
+  /** What custom logic has persisted, if that has no `status` or could be mistaken for the fields above. */
+  readonly opaque?: unknown;
+  /** Set when a failed actor is resumed with the stored result of this child, which must not run again. */
+  readonly hasResult?: true;
 }
 
 /** Identifies the code that a child machine's snapshot is meant for. */
@@ -68,9 +84,15 @@ export interface SavedChild {
   systemId?: string | undefined;
   syncSnapshot?: boolean | undefined;
   alias?: ChildAlias;
+  /** The child's key in the snapshot of its parent, if that is not its id. */
+  listedAs?: string;
+  /** The id of a child that the snapshot of its parent does not list. Another child may have the same id. */
+  unlistedId?: string;
+  /** Set if the child was stopped although its snapshot is active. */
+  isStopped?: true;
 }
 
-/** Preserves the identity of a child whose id has changed with its parent's machine. */
+/** Distinguishes a child from a sibling with the same id, or preserves its identity after a deploy has changed its id. */
 export interface ChildAlias {
   /** Replaces the id in the child's address. */
   readonly name: string;
@@ -83,9 +105,8 @@ export function addressNameOf(id: string, { alias }: SavedChild): string {
   return alias?.name ?? id;
 }
 
-/** The persistence method of an XState actor. */
-interface Savable {
-  getPersistedSnapshot(options?: object): unknown;
+export function isRunning({ snapshot, isStopped }: SavedChild): boolean {
+  return snapshot.status === 'active' && isStopped === undefined;
 }
 
 /** The options with which XState has created a child. The public type omits `syncSnapshot`. */
@@ -95,23 +116,19 @@ interface Configured {
 
 /** The information about an instance's children that is needed to save them. */
 export interface KnownChildren {
-  /** Returns the child's id, or a stable substitute if XState generated the id. */
-  idOf(child: AnyActorRef): string;
+  numberOf(child: AnyActorRef): number;
   aliasOf(child: AnyActorRef): ChildAlias | undefined;
   entriesOf(
     actor: AnyActorRef,
     snapshot: AnyMachineSnapshot,
   ): Pick<SavedMachine, 'entered' | 'declared' | 'changedContext' | keyof VersionLabel>;
   /**
-   * Returns whether the child's outcome was delivered. If so, the child is saved as done even while it
-   * reruns, so that it does not run a third time.
-   */
-  isSettled(child: AnyActorRef): boolean;
-  /**
    * Returns the child's initial snapshot if the child has finished but its parent has not processed the
    * outcome.
    */
   unsettledState(child: AnyActorRef): SavedMachine | undefined;
+  /** Called for a child whose logic persists other actors, or references to them, in a way that Synod cannot see. */
+  noteHidden(child: AnyActorRef): void;
 }
 
 /**
@@ -119,16 +136,16 @@ export interface KnownChildren {
  * circular or refer to any actor.
  */
 export function saveActor(
-  actor: AnyActorRef & Partial<Savable>,
+  actor: AnyActorRef,
   childInfo: KnownChildren,
-  snapshot: AnyMachineSnapshot = actor.getSnapshot(),
+  snapshot: object = actor.getSnapshot(),
 ): SavedMachine {
-  if (!isMachineSnapshot(snapshot))
-    return childInfo.unsettledState(actor) ?? (actor.getPersistedSnapshot?.() as SavedMachine);
+  if (!isMachineSnapshot(snapshot)) return saveOther(actor, childInfo);
+  const isWrapped = !isMachine((actor as AnyActor).logic);
+  const wrapper = isWrapped ? additionsOf(actor, snapshot) : undefined;
+  if (isWrapped && wrapper === undefined) return saveOther(actor, childInfo);
   const { status, value, context, output, error, machine } = snapshot;
-  const children: Record<string, SavedChild> = {};
-  for (const child of Object.values<AnyActorRef | undefined>(snapshot.children))
-    if (child !== undefined) children[childInfo.idOf(child)] = saveChild(child, childInfo);
+  const children = saveChildren(actor, snapshot, childInfo);
   const order = orderOf(snapshot);
   const guards = providedGuards.get(machine);
   return Object.assign(
@@ -136,21 +153,90 @@ export function saveActor(
     childInfo.entriesOf(actor, snapshot),
     order && { order },
     guards && { providedGuards: guards },
-  );
+    !isEmpty(wrapper) && { wrapper },
+  ) as SavedMachine;
+}
+
+/** Persists an actor with the method of its logic. */
+export function persist(actor: AnyActorRef): SavedMachine {
+  const { logic } = actor as AnyActor;
+  const snapshot = actor.getSnapshot();
+  const opaque: unknown =
+    logic.getPersistedSnapshot?.(snapshot, { __unsafeAllowInlineActors: true }) ?? snapshot;
+  const { status, output, error } = snapshot;
+  const isPlain =
+    isObject(opaque) && Object(opaque).status === status && !('children' in opaque || 'opaque' in opaque);
+  return isPlain ? (opaque as SavedMachine) : { status, output, error, opaque };
+}
+
+function saveOther(actor: AnyActorRef, childInfo: KnownChildren): SavedMachine {
+  const saved = childInfo.unsettledState(actor) ?? persist(actor);
+  // A task creates its children again when it restarts.
+  if (isTask(actor) || hasEnded(actor)) return saved;
+  const isReducer = typeof (actor as AnyActor).logic.config === 'function';
+  // XState marks the references that it persists in this way, and restores only some of them.
+  const hasReferences = !isReducer && [...objectsIn(saved)].some((part) => 'xstate$$type' in part);
+  if (hasReferences || someRunning(actor, () => true)) childInfo.noteHidden(actor);
+  return saved;
+}
+
+/**
+ * Returns the properties that a wrapper adds to the persisted snapshot of its machine, or undefined if the wrapper
+ * changes the machine's own properties.
+ */
+function additionsOf(actor: AnyActorRef, snapshot: AnyMachineSnapshot): object | undefined {
+  const marker = {};
+  try {
+    const hollow = { ...snapshot, context: marker, children: {} };
+    const persisted = (actor as AnyActor).logic.getPersistedSnapshot(hollow);
+    const { status, value, context, output, error, children, historyValue, ...additions } = persisted;
+    return context === marker && value === snapshot.value ? additions : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function saveChildren(
+  actor: AnyActorRef,
+  snapshot: AnyMachineSnapshot,
+  childInfo: KnownChildren,
+): Record<string, SavedChild> {
+  const children: Record<string, SavedChild> = {};
+  if (childrenOf(actor).size === 0 && isEmpty(snapshot.children)) return children;
+  const unlisted = new Set(childrenOf(actor));
+  for (const [key, child] of Object.entries(listedIn(snapshot))) {
+    if (child === undefined) continue;
+    unlisted.delete(child);
+    children[child.id] = Object.assign(
+      saveChild(child, childInfo),
+      key !== String(child.id) && { listedAs: key },
+    );
+  }
+  for (const child of unlisted) {
+    const { id: unlistedId } = child;
+    const entry = { alias: { name: unlistedId }, ...saveChild(child, childInfo), unlistedId };
+    children[`${unlistedId}#${childInfo.numberOf(child)}`] = entry;
+  }
+  return children;
 }
 
 /** Unnamed logic stays in `src` until `LogicLocator` replaces it. */
 function saveChild(child: AnyActorRef, childInfo: KnownChildren): SavedChild {
-  const saved = saveActor(child, childInfo);
+  const snapshot = saveActor(child, childInfo);
   const { systemId, syncSnapshot } = (child as Partial<Configured>).options ?? {};
   const alias = childInfo.aliasOf(child);
+  // Another child may have taken over the `systemId` of one that has ended.
+  const holder = systemId === undefined ? undefined : child.system.get(systemId);
+  const isRegistered =
+    holder === child || (holder === undefined && childInfo.unsettledState(child) !== undefined);
   const entry: SavedChild = {
-    snapshot: saved.status === 'active' && childInfo.isSettled(child) ? { ...saved, status: 'done' } : saved,
+    snapshot,
     src: child.src,
-    systemId,
+    systemId: isRegistered ? systemId : undefined,
     syncSnapshot,
   };
   if (alias !== undefined) entry.alias = alias;
+  if (snapshot.status === 'active' && isStopped(child)) entry.isStopped = true;
   return entry;
 }
 
@@ -159,10 +245,6 @@ function saveHistory(snapshot: AnyMachineSnapshot): unknown {
   if (isEmpty(snapshot.historyValue)) return {};
   const parts = { ...snapshot, context: undefined, children: {} };
   return (snapshot.machine.getPersistedSnapshot(parts as never) as SavedMachine).historyValue;
-}
-
-function isMachineSnapshot(snapshot: object): snapshot is AnyMachineSnapshot {
-  return 'machine' in snapshot && 'value' in snapshot;
 }
 
 export function isEmpty(value: unknown): boolean {
@@ -175,7 +257,7 @@ export function isEmpty(value: unknown): boolean {
  */
 const parallelMachines = new WeakMap<AnyStateMachine, readonly AnyStateNode[] | undefined>();
 
-function statesOfParallel(machine: AnyStateMachine): readonly AnyStateNode[] | undefined {
+export function statesOfParallel(machine: AnyStateMachine): readonly AnyStateNode[] | undefined {
   if (!parallelMachines.has(machine)) {
     const states: AnyStateNode[] = [];
     for (const state of [machine.root, ...statesBelow(machine.root)]) states[state.order] = state;
@@ -194,64 +276,4 @@ function* statesBelow({ states }: AnyStateNode): Iterable<AnyStateNode> {
 function orderOf({ machine, _nodes: nodes }: AnyMachineSnapshot): SavedMachine['order'] {
   const states = statesOfParallel(machine);
   return states && { entered: nodes.map(({ order }) => order), of: states.length };
-}
-
-/** Restores the order in which the states were entered, unless the machine's states have changed. */
-function reorder(
-  snapshot: AnyMachineSnapshot,
-  order: NonNullable<SavedMachine['order']>,
-  value: unknown,
-): void {
-  const states = statesOfParallel(snapshot.machine);
-  if (states?.length !== order.of) return;
-  const entered = order.entered.flatMap((index) => states[index] ?? []);
-  if (entered.length !== snapshot._nodes.length) return;
-  if (!entered.every((state) => snapshot._nodes.includes(state))) return;
-  snapshot._nodes = entered;
-  // The saved state value lists the parallel regions in the same order.
-  snapshot.value = value as never;
-}
-
-/**
- * Returns the snapshot to pass to XState. If there are no children, the context is omitted and
- * {@link completeActor} adds it later, because XState searches a context for children recursively, including
- * every byte of a buffer.
- */
-export function restorable(saved: SavedMachine): SavedMachine {
-  return isEmpty(saved.children) ? { ...saved, context: undefined } : saved;
-}
-
-/** Calls `visit` with a restored actor and each of its descendants, parents first. */
-export function forEachRestored(
-  actor: AnyActorRef,
-  entry: SavedChild,
-  visit: (actor: AnyActorRef, entry: SavedChild) => void,
-): void {
-  visit(actor, entry);
-  for (const [id, child] of Object.entries(childrenOf(actor))) {
-    const childEntry = entry.snapshot.children?.[id];
-    if (childEntry !== undefined) forEachRestored(child, childEntry, visit);
-  }
-}
-
-const WITH_REFERENCES = ['context', 'input', 'output', 'error'] as const;
-
-/**
- * Restores the parts that XState does not: the order of the active states, and references to actors other
- * than children.
- */
-export function completeActor(
-  actor: AnyActorRef,
-  saved: SavedMachine,
-  actorOf: (reference: AnyActorRef | RemoteActor) => unknown,
-): void {
-  const snapshot = actor.getSnapshot() as Record<string, unknown>;
-  if (isMachineSnapshot(snapshot)) snapshot.context = saved.context;
-  for (const part of WITH_REFERENCES)
-    if (snapshot[part] !== undefined) snapshot[part] = withActors(snapshot[part], actorOf);
-  if (saved.order !== undefined && isMachineSnapshot(snapshot)) reorder(snapshot, saved.order, saved.value);
-  for (const [id, child] of Object.entries(childrenOf(actor))) {
-    const entry = saved.children?.[id];
-    if (entry !== undefined) completeActor(child, entry.snapshot, actorOf);
-  }
 }

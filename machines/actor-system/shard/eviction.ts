@@ -56,7 +56,7 @@ export class Eviction {
     this.#isSweepDue = false;
     this.#isCrowded = false;
     for (const actor of this.#parts.directory.all) {
-      if (!actor.isUsed && this.#isIdle(actor)) unused.push(actor);
+      if (!actor.isUsed && !wouldChange(actor) && this.#isIdle(actor)) unused.push(actor);
       actor.isUsed = false;
     }
     return unused;
@@ -66,12 +66,13 @@ export class Eviction {
     const { directory, settings } = this.#parts;
     const excess = directory.size - settings.inMemoryMax * (1 - FREED_FRACTION);
     const oldest: ManagedActor[] = [];
-    for (const actor of directory.all) {
-      if (oldest.length >= excess) break;
-      if (!this.#isIdle(actor)) continue;
-      actor.isUsed = false;
-      oldest.push(actor);
-    }
+    for (const isLastResort of [false, true])
+      for (const actor of directory.all) {
+        if (oldest.length >= excess) break;
+        if (wouldChange(actor) !== isLastResort || !this.#isIdle(actor)) continue;
+        actor.isUsed = false;
+        oldest.push(actor);
+      }
     this.#isCrowded = oldest.length < excess;
     return oldest;
   }
@@ -93,6 +94,11 @@ export class Eviction {
   #isIdle(actor: ManagedActor): boolean {
     return isIdle(actor) && !this.#parts.permits.isHeldBy(actor);
   }
+}
+
+/** Such an actor has caused a warning. It stays in memory for as long as `inMemoryMax` allows. */
+function wouldChange({ state, hasLosses }: ManagedActor): boolean {
+  return hasLosses && state === 'running';
 }
 
 function isIdle({ state, mailbox, record }: ManagedActor): boolean {

@@ -51,6 +51,8 @@ export class ManagedActor {
   crashes: { readonly count: number; readonly lastMs: number } | undefined;
   /** Whether the actor has been used since the last eviction sweep. */
   isUsed = true;
+  /** Whether the stored snapshot lacks values that the executor has, such as functions or class instances. */
+  hasLosses = false;
   /** Describes the auxiliary records that the journal holds for this actor. */
   #stored: { dueMs: number | undefined; watchers: number } & Pick<
     ActorRecord,

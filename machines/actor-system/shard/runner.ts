@@ -5,8 +5,10 @@ import {
   type ActorKey,
   isEvent,
   isForMachine,
+  isInput,
   isReadOnly,
   type Operation,
+  partiesOf,
   type Watcher,
 } from '../operations.ts';
 import { isInvocationPath, isResponse, noResponseTo } from '../responses.ts';
@@ -335,6 +337,7 @@ export class Runner {
       incarnation,
       snapshot,
       lastChild,
+      senders: sendersIn(actor),
       ...retryPartsOf(actor),
       previous,
       isObserved,
@@ -377,6 +380,13 @@ export class Runner {
     const [machine, id, path, isLink] = watcher;
     this.#parts.outgoing.push(isLink ? unwatchOf(watcher, key) : [kind, machine, id, data, path, key]);
   }
+}
+
+function sendersIn({ mailbox }: ManagedActor): number[] | undefined {
+  const senders = mailbox
+    .slice(0)
+    .flatMap(({ operation }) => (isInput(operation) && partiesOf(operation).sender) || []);
+  return senders.length === 0 ? undefined : senders;
 }
 
 function isStop(entry: Entry | undefined): boolean {

@@ -129,6 +129,9 @@ export class Supervisor {
     if (report[0] !== 'loaded') this.#parts.transaction.hurry();
     if (report[0] === 'loaded' || report[0] === 'stepped' || report[0] === 'fired') {
       this.#applyState(actor, report[2], report[0]);
+    } else if (report[0] === 'pinned') {
+      actor.record!.dueMs = 0;
+      this.#parts.directory.noteChanged(actor);
     } else if (report[0] === 'skipped') {
       releaseLink(this.#parts, actor, actor.mailbox.at(0)!.operation);
       runner.discard(actor, 'noActor');
@@ -163,7 +166,7 @@ export class Supervisor {
 
   #applyState(
     actor: ManagedActor,
-    [snapshot, nextMs, output, notifications, type, value, claims]: State,
+    [snapshot, nextMs, output, notifications, type, value, claims, hasLosses = false]: State,
     kind: 'loaded' | 'stepped' | 'fired',
   ): void {
     const { directory, streams, index, histories } = this.#parts;
@@ -173,6 +176,7 @@ export class Supervisor {
     const dueMs = this.#parts.permits.update(actor, claims, nextMs);
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
+    actor.hasLosses = hasLosses;
     if (snapshot !== undefined) record.snapshot = new Uint8Array(snapshot);
     const status = output === undefined ? 'active' : 'done';
     // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.

@@ -1,6 +1,10 @@
 import type { StateValue } from 'xstate';
 import type { DeadLetterNotice } from '../../../machines/actor-system/dead-letters.ts';
-import { addressNameOf, type SavedMachine } from '../../../machines/actor-system/executor/saved-machine.ts';
+import {
+  addressNameOf,
+  isRunning,
+  type SavedMachine,
+} from '../../../machines/actor-system/executor/saved-machine.ts';
 import type { Step } from '../../../machines/actor-system/history.ts';
 import type { ListedActor, PackedDescription } from '../../../machines/actor-system/inquiries.ts';
 import type { ActorKey } from '../../../machines/actor-system/operations.ts';
@@ -77,7 +81,7 @@ function* invocationsOf(
 ): IterableIterator<InvocationDescription> {
   for (const [id, child] of Object.entries(children)) {
     const { src, snapshot } = child;
-    if (snapshot.status !== 'active') continue;
+    if (!isRunning(child)) continue;
     const path = [...parent, addressNameOf(id, child)];
     const {
       attempt = 1,
@@ -85,7 +89,7 @@ function* invocationsOf(
       lastError,
     } = (snapshot as { retry?: RetryProgress }).retry ?? {};
     yield {
-      id,
+      id: child.unlistedId ?? id,
       path,
       src: typeof src === 'string' ? src : undefined,
       attempt,

@@ -1,9 +1,10 @@
 import { types } from 'node:util';
 import type { AnyActor, AnyActorRef, AnyActorScope, AnyStateMachine, InspectionEvent } from 'xstate';
-import { saysIdle } from '../../../machines/actor-system/executor/children.ts';
+import { inspectAsHost } from '../../../machines/actor-system/executor/actor-hooks.ts';
+import { isStopped } from '../../../machines/actor-system/executor/children.ts';
+import { saysIdle } from '../../../machines/actor-system/executor/logic-kinds.ts';
 import { isMachine } from '../../../machines/actor-system/gated-machine.ts';
 import { ATTEMPT_STARTED } from '../../../machines/actor-system/retry/attempt-host.ts';
-import { isStopped } from '../../../machines/actor-system/watched-children.ts';
 import { beginTask } from './machine-scope.ts';
 import type { Task } from './task.ts';
 
@@ -44,13 +45,13 @@ export class Activity {
   observe(name: string, machine: AnyStateMachine): void {
     const { getInitialSnapshot, restoreSnapshot } = machine;
     const inspect = (scope: AnyActorScope, kind: 'started' | 'resumed'): void => {
-      const { self, system } = scope;
+      const { self } = scope;
       if (self._parent !== undefined) return;
       const actor = `${name}/${self.id}`;
       this.#states.delete(actor);
       this.#listener({ actor, kind });
       this.#observeActions(actor, scope);
-      system.inspect((event) => this.#note(actor, self, event));
+      inspectAsHost(self, (event) => this.#note(actor, self, event));
     };
     machine.getInitialSnapshot = (scope, input) => {
       inspect(scope, 'started');

@@ -182,6 +182,7 @@ async function runBoth(
     const actions = recorded.ours.slice(calls).filter((text) => !text.startsWith(COMPUTED));
     if (isEarly && actions.length > 0) throw new Error(`${type} is not pure: ${actions}`);
     if (ours.held !== 'none') ours.startHeld(ours.held === 'others');
+    ours.postQueued();
   };
   const deliver = (next: Input) =>
     runStep(ours.hasActiveChildren ? undefined : ours.rootEventType(next), (isEarly) =>
@@ -233,6 +234,7 @@ async function runBoth(
       ours.release();
       generation += 1;
       ours = open({ saved });
+      ours.postQueued();
       restarted = 'restart, ';
       await settle();
     }

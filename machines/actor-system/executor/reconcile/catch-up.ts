@@ -1,8 +1,8 @@
 import {
+  type AnyActorLogic,
   type AnyActorRef,
   type AnyActorScope,
   type AnyMachineSnapshot,
-  type AnyStateMachine,
   type AnyStateNode,
   type EventObject,
   raise,
@@ -11,6 +11,7 @@ import {
 import { hook } from '../../entry-hooks.ts';
 import { withActors } from '../../references.ts';
 import type { Addresses } from '../addresses.ts';
+import { startWithParent } from '../restore.ts';
 import type { CatchUp, PendingInvocation } from './plan.ts';
 
 /** The event that actions and guards see during a catch-up. No transition in `on` receives it. */
@@ -18,7 +19,7 @@ const RECONCILE: EventObject = { type: 'synod.reconcile' };
 
 /** The private members of an XState actor that let it take a step before it starts. */
 interface Internals {
-  readonly logic: AnyStateMachine;
+  readonly logic: AnyActorLogic;
   readonly _actorScope: AnyActorScope;
   _snapshot: AnyMachineSnapshot;
 }
@@ -32,7 +33,8 @@ export function catchUp({ path, added, invocations, completed }: CatchUp, addres
   const actor = addresses.find(path);
   if (actor === undefined) return;
   const internals = actor as unknown as Internals;
-  const { logic: machine, _actorScope: scope } = internals;
+  const { logic, _actorScope: scope } = internals;
+  const { machine } = internals._snapshot;
   const starts = (isIncluded: (state: AnyStateNode) => boolean) =>
     invocations.filter(({ state }) => isIncluded(state)).flatMap((pending) => startOf(pending, addresses));
   const actions = [
@@ -52,13 +54,12 @@ export function catchUp({ path, added, invocations, completed }: CatchUp, addres
     ] as never;
   };
   try {
-    internals._snapshot = machine.transition(internals._snapshot, RECONCILE, scope);
+    internals._snapshot = logic.transition(internals._snapshot, RECONCILE, scope);
   } finally {
     Reflect.deleteProperty(machine, 'getTransitionData');
   }
   // A parent starts only its active children, and a child reports its end only once it is started.
-  if (internals._snapshot.status !== 'active')
-    (actor._parent as unknown as Internals | undefined)?._actorScope.defer(() => actor.start());
+  if (internals._snapshot.status !== 'active' && actor._parent !== undefined) startWithParent(actor);
 }
 
 function startOf({ state, index, alias, kept }: PendingInvocation, addresses: Addresses): unknown[] {
@@ -67,12 +68,7 @@ function startOf({ state, index, alias, kept }: PendingInvocation, addresses: Ad
   const options = { id, systemId, input: kept === undefined ? input : keptInput, syncSnapshot: !!onSnapshot };
   const start = spawnChild(src as never, options as never);
   if (alias === undefined) return [start];
-  return [
-    // A child machine may ask for its key while it is being created.
-    hook(({ self }) => void addresses.reserveAlias(self, id, alias)),
-    start,
-    hook((_, { children }) => void addresses.aliasOf(children[id] as AnyActorRef)),
-  ];
+  return [hook(() => void Object.assign(addresses, { nextAlias: alias })), start];
 }
 
 function completionOf(state: AnyStateNode): unknown {

@@ -7,8 +7,9 @@ import { providedLogicOf } from '../../provide/provided-children.ts';
 import type { StoredSnapshot } from '../../stored-snapshot.ts';
 import { describeThrown } from '../../thrown.ts';
 import type { DeployedVersions } from '../deployed-versions.ts';
+import { machineOf } from '../logic-kinds.ts';
 import type { LogicLocator } from '../logic-locator.ts';
-import { addressNameOf, isEmpty, type SavedChild, type SavedMachine } from '../saved-machine.ts';
+import { addressNameOf, isEmpty, isRunning, type SavedChild, type SavedMachine } from '../saved-machine.ts';
 import { declarationOf, declaredBy, hasOnDone, invokedLogicOf } from './declarations.ts';
 import { reconcileDelays } from './delays.ts';
 import { fitHistory } from './history.ts';
@@ -90,7 +91,7 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
     saved = applyMigration(saved, past, version, migrate);
     plan.note(path, `runs its migration from version ${version ?? 'none'}`);
   }
-  const isRunning = saved.status === 'active' && !subject.isAbandoned;
+  const isActive = saved.status === 'active' && !subject.isAbandoned;
   const { value, added } = fitValue(machine.root, saved.value);
   const states = activeStatesOf(machine.root, value);
   const isUnchanged =
@@ -105,14 +106,14 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
         past,
         states.filter((state) => !added.includes(state)),
       );
-  if (isRunning && !isEmpty(saved.historyValue)) {
+  if (isActive && !isEmpty(saved.historyValue)) {
     const historyValue = fitHistory(machine, saved.historyValue, olds);
     if (!isDeepStrictEqual(historyValue, saved.historyValue)) plan.note(path, 'updates its history');
     saved = { ...saved, historyValue };
   }
   if (!isUnchanged) {
     saved = { ...saved, value, children: markedChildrenOf(saved, past) };
-    if (isRunning) {
+    if (isActive) {
       options.beforeAdapting?.();
       saved = reconcileStates({ machine, path, past, saved, olds, states, added, isNewVersion }, plan);
     }
@@ -127,7 +128,7 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
   if (isEmpty(past.children) && isEmpty(saved.children)) return saved;
   return {
     ...saved,
-    children: reconcileChildren({ ...subject, saved, isAbandoned: !isRunning }, plan, options),
+    children: reconcileChildren({ ...subject, saved, isAbandoned: !isActive }, plan, options),
   };
 }
 
@@ -166,6 +167,8 @@ function reconcileChildren(
       const reconciled = reconcileChild(id, child, parent, plan, options);
       return reconciled === undefined ? [] : [[id, reconciled] as const];
     } catch (cause) {
+      // Such a child was kept only for the references to it.
+      if (child.unlistedId !== undefined && !isRunning(child)) return [];
       if (cause instanceof NewerVersionError) throw cause;
       const Reason = cause instanceof UnsafeEditError ? UnsafeEditError : Error;
       throw new Reason(`the child '${id}': ${describeThrown(cause)}`, { cause });
@@ -202,11 +205,13 @@ function reconcileChild(
   }
   if (options.logic.isUnnamed(child.src)) return child;
   const root = options.code.machines.get(options.name)!;
-  const logic = providedLogicOf(root, logicOf(child.src, parent.machine, options.logic));
+  const found = logicOf(child.src, parent.machine, options.logic);
   const saved = child.snapshot;
+  const wasMachine = saved.children !== undefined && 'value' in saved;
+  const logic = providedLogicOf(root, (wasMachine && machineOf(found)) || found);
   if (saved.status === 'error' && saved.children === undefined) return logic && child;
-  if (logic === undefined || isMachine(logic) !== (saved.children !== undefined && 'value' in saved)) {
-    if (saved.status !== 'active' || parent.isAbandoned) return undefined;
+  if (logic === undefined || isMachine(logic) !== wasMachine) {
+    if (!isRunning(child) || parent.isAbandoned) return undefined;
     const name = typeof child.src === 'string' ? ` '${child.src}'` : '';
     throw new Error(`its logic${name} ${logic ? 'is of a different kind now' : 'no longer exists'}`);
   }
@@ -221,7 +226,7 @@ function reconcileChild(
     isNewVersion: past.entered === undefined ? parent.isNewVersion : past.version !== logic.version,
     migrate,
     version: past.version,
-    isAbandoned: parent.isAbandoned === true,
+    isAbandoned: parent.isAbandoned === true || child.isStopped === true,
   };
   return { ...child, snapshot: { ...reconcileMachine(subject, plan, options), ...label } };
 }

@@ -163,10 +163,9 @@ export function legacyOf({
   ...saved
 }: SavedMachine): SavedMachine {
   if (saved.children === undefined) return saved;
-  const children = Object.entries(saved.children).map(([id, child]) => [
-    id,
-    { ...child, snapshot: legacyOf(child.snapshot) },
-  ]);
+  const children = Object.entries(saved.children)
+    .filter(([, child]) => child.unlistedId === undefined)
+    .map(([id, child]) => [id, { ...child, snapshot: legacyOf(child.snapshot) }]);
   return { ...saved, children: Object.fromEntries(children) };
 }
 

@@ -1,0 +1,123 @@
+import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot } from 'xstate';
+import { withActors } from '../references.ts';
+import type { Addresses } from './addresses.ts';
+import { adopt, listedIn, stop } from './children.ts';
+import { isMachineSnapshot } from './logic-kinds.ts';
+import { isEmpty, type SavedChild, type SavedMachine, statesOfParallel } from './saved-machine.ts';
+
+/** An actor that XState has restored, and what was saved of it. */
+export type Restored = readonly [actor: AnyActorRef, entry: SavedChild];
+
+/** The members of an XState actor that have no public API. */
+interface Internals {
+  id: string;
+  sessionId: string;
+  _snapshot: object;
+  readonly _actorScope: AnyActorScope;
+}
+
+/**
+ * Returns the snapshot to pass to XState. If there are no children, the context is omitted and
+ * {@link completeActors} adds it later, because XState searches a context for children recursively, including
+ * every byte of a buffer.
+ */
+export function restorable(saved: SavedMachine): unknown {
+  return isEmpty(saved.children) ? { ...saved, context: undefined } : persistedOf(saved);
+}
+
+function persistedOf(saved: SavedMachine): unknown {
+  if ('opaque' in saved) return saved.opaque;
+  if (saved.children === undefined) return saved;
+  const children = Object.entries(saved.children).map(([key, child]) => [
+    key,
+    { ...child, snapshot: persistedOf(child.snapshot) },
+  ]);
+  return { ...saved.wrapper, ...saved, children: Object.fromEntries(children) };
+}
+
+/**
+ * Restores the parts that XState does not: the children that a snapshot does not list, the order of the active
+ * states, and references to actors. Returns the root and its descendants, parents first.
+ *
+ * @param hasReferences False if `saved` is known to contain no reference, which saves a search of the contexts.
+ */
+export function completeActors(addresses: Addresses, saved: SavedMachine, hasReferences = true): Restored[] {
+  const family: Restored[] = [];
+  arrange(addresses.root!, { snapshot: saved }, addresses, family);
+  const resolve = (value: unknown): unknown =>
+    hasReferences ? withActors(value, (reference) => addresses.actorOf(reference)) : value;
+  for (const [actor, { snapshot: part }] of family) {
+    const snapshot: object = actor.getSnapshot();
+    if (!isMachineSnapshot(snapshot) || 'opaque' in part) {
+      resolve(snapshot);
+      continue;
+    }
+    if (part.wrapper !== undefined)
+      Object.assign(snapshot, { ...(resolve(part.wrapper) as object), ...snapshot });
+    snapshot.context = resolve(part.context);
+    snapshot.output = resolve(snapshot.output);
+    snapshot.error = resolve(snapshot.error);
+    if (part.order !== undefined) reorder(snapshot, part.order, part.value);
+  }
+  return family;
+}
+
+/** Gives the children of an actor their ids and their places in its snapshot. XState has used their stored keys. */
+function arrange(actor: AnyActorRef, entry: SavedChild, addresses: Addresses, family: Restored[]): void {
+  family.push([actor, entry]);
+  const { children } = entry.snapshot;
+  const snapshot = actor.getSnapshot();
+  if (isEmpty(children) || !isMachineSnapshot(snapshot)) return;
+  const listed: Record<string, AnyActorRef> = {};
+  for (const [key, child] of Object.entries(listedIn(snapshot)) as [string, AnyActorRef][]) {
+    const childEntry = children![key]!;
+    const { unlistedId, listedAs = key, alias } = childEntry;
+    adopt(child);
+    if (unlistedId === undefined) listed[listedAs] = child;
+    else setIds(child, { id: unlistedId });
+    if (alias !== undefined) addresses.setAlias(child, alias);
+    arrange(child, childEntry, addresses, family);
+  }
+  snapshot.children = listed;
+}
+
+/** Replaces the ids of an actor that has not started. */
+export function setIds(actor: AnyActorRef, ids: Partial<Pick<Internals, 'id' | 'sessionId'>>): void {
+  Object.assign(actor, ids);
+  Object.assign((actor as unknown as Internals)._actorScope, ids);
+}
+
+/** Starts a child together with its parent. XState does so only for the children that the snapshot lists. */
+export function startWithParent(child: AnyActorRef): void {
+  (child._parent as unknown as Internals)._actorScope.defer(() => child.start());
+}
+
+/** Stops a child that has already ended in an earlier run, and gives it the snapshot with which it ended. */
+export function endAgain(
+  child: AnyActorRef,
+  ending: Pick<SavedMachine, 'status' | 'output' | 'error'>,
+): void {
+  const snapshot = child.getSnapshot();
+  child.start = () => child;
+  stop(child);
+  if (snapshot.status === ending.status && snapshot.output === ending.output) return;
+  const { status, output, error } = ending;
+  const input = 'input' in snapshot && { input: undefined };
+  (child as unknown as Internals)._snapshot = { ...snapshot, status, output, error, ...input };
+}
+
+/** Restores the order in which the states were entered, unless the machine's states have changed. */
+function reorder(
+  snapshot: AnyMachineSnapshot,
+  order: NonNullable<SavedMachine['order']>,
+  value: unknown,
+): void {
+  const states = statesOfParallel(snapshot.machine);
+  if (states?.length !== order.of) return;
+  const entered = order.entered.flatMap((index) => states[index] ?? []);
+  if (entered.length !== snapshot._nodes.length) return;
+  if (!entered.every((state) => snapshot._nodes.includes(state))) return;
+  snapshot._nodes = entered;
+  // The saved state value lists the parallel regions in the same order.
+  snapshot.value = value as never;
+}
