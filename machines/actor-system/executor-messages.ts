@@ -37,8 +37,8 @@ export interface Load {
   readonly previous: number | undefined;
   readonly isObserved: boolean;
   readonly refusal?: Refusal | undefined;
-  /** Set if the actor had failed permanently. `input` is the failed operation, if it originated in the actor. */
-  readonly retry?: readonly [isSkipping: boolean, input: InputOperation | undefined];
+  /** Set if the actor had failed permanently. `input` is the failed operation, if it concerns a timer or a child. */
+  readonly retry?: readonly [isSkipping: boolean, input: MachineOperation | undefined];
   /** The trace of the retry. */
   readonly trace?: TraceContext | undefined;
 }
@@ -77,7 +77,9 @@ export type Task =
       origin: Origin,
       isObserved: boolean,
       /** The timers that were due before this time fire first. */
-      afterTimersMs?: number,
+      afterTimersMs?: number | undefined,
+      /** The children that these steps start get numbers above this one. */
+      childFloor?: number | undefined,
     ]
   | readonly [kind: 'stop' | 'unload', activation: number, sequence: number]
   /** Grants the permit for the {@link Claim} with this ticket. */

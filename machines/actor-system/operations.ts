@@ -15,15 +15,22 @@ export type ChildPath = readonly string[];
  * The address of an actor that has called `watch`, or of an invocation that is waiting for another actor.
  *
  * `isLink` marks the reverse entry, which is stored with the invocation's own actor. It names the other actor,
- * so that the watch can be removed there when the invocation's actor ends.
+ * so that the watch can be removed there when the invocation's actor ends. `isForOutput` marks the link of a
+ * `fromOutput`.
  */
-export type Watcher = readonly [machine: string, id: string, path: ChildPath, isLink?: true];
+export type Watcher = readonly [
+  machine: string,
+  id: string,
+  path: ChildPath,
+  isLink?: true,
+  isForOutput?: boolean,
+];
 
 /**
  * An event for an actor. The caller of `send` is notified when the event is stored, and the caller of `ask`
  * receives the resulting snapshot. A `post` has no waiting caller, so a rejected `post` always becomes a dead
  * letter. A `post` with a `requester` is a request: the requester is notified if the event is not processed,
- * and otherwise becomes a watcher.
+ * and otherwise becomes a watcher. A request that `isRepeated` is dropped if its requester is a watcher already.
  */
 export type EventOperation = readonly [
   kind: 'send' | 'ask' | 'post',
@@ -31,7 +38,8 @@ export type EventOperation = readonly [
   id: string,
   event: Uint8Array,
   path: ChildPath,
-  requester?: Watcher,
+  requester?: Watcher | undefined,
+  isRepeated?: true,
 ];
 
 /** The reason why an invocation receives neither a reply nor an output. */
@@ -47,6 +55,9 @@ export type EndOperation = readonly [
   watched: ActorKey,
   /** Set only for invocations. */
   reason?: NoResponse,
+  trace?: unknown,
+  /** The event of a rejected request, so that a retry of the requester can send it again. */
+  request?: Uint8Array | undefined,
 ];
 
 /**
@@ -117,6 +128,10 @@ export function isEvent(operation: Operation): operation is EventOperation | End
   return kind === 'send' || kind === 'ask' || kind === 'post' || kind === 'done' || kind === 'error';
 }
 
+export function isEnd(operation: Operation): operation is EndOperation {
+  return operation[0] === 'done' || operation[0] === 'error';
+}
+
 export function isInput(operation: Operation): operation is InputOperation {
   const [kind] = operation;
   return kind === 'outcome' || kind === 'input' || kind === 'timer';
@@ -139,15 +154,16 @@ export function uniqueName([machine, id]: ActorKey): string {
 const OVERHEAD_BYTES = 32;
 
 /** Returns the approximate packed size of an operation in bytes. */
-export function bytesOf([, machine, id, data]: Operation): number {
-  return OVERHEAD_BYTES + machine.length + id.length + (isBinary(data) ? data.byteLength : 0);
+export function bytesOf(operation: Operation): number {
+  const [, machine, id, data] = operation;
+  const requestBytes = (isEnd(operation) && operation[8]?.byteLength) || 0;
+  return OVERHEAD_BYTES + machine.length + id.length + (isBinary(data) ? data.byteLength : 0) + requestBytes;
 }
 
 /**
  * Returns the operation with its own copy of the data, because a view would keep the whole frame in memory.
  */
 export function detached<Op extends Operation>(operation: Op): Op {
-  const data = operation[3];
-  if (!isBinary(data)) return operation;
-  return (operation as readonly unknown[]).with(3, new Uint8Array(data)) as unknown as Op;
+  const fields: readonly unknown[] = operation;
+  return fields.map((field) => (isBinary(field) ? new Uint8Array(field) : field)) as unknown as Op;
 }

@@ -1,10 +1,10 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { checkOption, type Rule } from '../../actors/support/options.ts';
 import {
-  type ActorKey,
   type ChildPath,
   type EndOperation,
   isEvent,
+  keyOf,
   type NoResponse,
   type Operation,
   type Watcher,
@@ -76,6 +76,11 @@ export function isInvocationPath(path: ChildPath): boolean {
   return path.length === 1 && path[0]!.startsWith(INVOCATION);
 }
 
+/** Returns the number of the child that an {@link invocationPath} addresses. */
+export function invocationNumberOf([address]: ChildPath): number {
+  return Number.parseInt(address!.slice(INVOCATION.length), 10);
+}
+
 /** Returns the only segment of a child's {@link invocationPath} if the child is waiting for a response. */
 export function waitingAddressOf(child: AnyActorRef): string | undefined {
   return child.getSnapshot()[WAITING_AT];
@@ -90,14 +95,16 @@ export function requesterOf(operation: Operation): Watcher | undefined {
   return operation[0] === 'post' ? operation[5] : undefined;
 }
 
-/** Returns the operation that rejects an invocation on behalf of the actor `from`. */
-export function noResponseTo(
-  [machine, id, path]: Watcher,
-  from: ActorKey,
+/** Returns the operation that rejects a request, or undefined if the operation is not a request. */
+export function rejectionOf(
+  operation: Operation,
   reason: NoResponse,
   error?: Uint8Array,
-): EndOperation {
-  return ['error', machine, id, error, path, from, reason];
+): EndOperation | undefined {
+  const requester = requesterOf(operation);
+  if (requester === undefined) return undefined;
+  const [machine, id, path] = requester;
+  return ['error', machine, id, error, path, keyOf(operation), reason, undefined, operation[3] as Uint8Array];
 }
 
 /** Converts the notification of a watcher to a response. A stopped actor is `done` without an output. */

@@ -1,7 +1,7 @@
 import type { StateValue } from 'xstate';
 import { DataCodec } from './data/data-codec.ts';
 import type { SavedMachine } from './executor/saved-machine.ts';
-import { fromStored } from './stored-snapshot.ts';
+import { fromStored, type StoredSnapshot } from './stored-snapshot.ts';
 
 export const ACTOR_STATUSES = ['active', 'done', 'error'] as const;
 
@@ -85,13 +85,17 @@ export function matchesActor(filter: SummaryFilter, id: string, enteredAt: numbe
 const codec = new DataCodec(undefined, { isLenient: true });
 
 /** Decodes a stored snapshot without the user's codecs. Returns undefined if that fails. */
-export function savedMachineOf(snapshot: Uint8Array | undefined): SavedMachine | undefined {
+export function storedSnapshotOf(snapshot: Uint8Array | undefined): StoredSnapshot | undefined {
   try {
-    return snapshot && (fromStored(codec.unpack(snapshot)).snapshot as SavedMachine);
+    return snapshot && fromStored(codec.unpack(snapshot));
   } catch {
     // The executor reports the actor as unreadable when it is loaded.
     return undefined;
   }
+}
+
+export function savedMachineOf(snapshot: Uint8Array | undefined): SavedMachine | undefined {
+  return storedSnapshotOf(snapshot)?.snapshot as SavedMachine | undefined;
 }
 
 /**

@@ -3,7 +3,7 @@ import type { Operation } from './operations.ts';
 /** The W3C trace context of a span. It is stored with operations and snapshots. */
 export type TraceContext = readonly [traceId: string, spanId: string, flags: number, state?: string];
 
-/** The context follows the fields of the longest operation, where earlier releases ignore it. */
+/** The context has this position in every operation, where earlier releases ignore it. */
 const TRACE_INDEX = 7;
 
 /** Returns the context of the span that caused an operation, if the operation is part of a trace. */
@@ -15,5 +15,8 @@ export function traceOf(operation: Operation): TraceContext | undefined {
 export function withTrace<Op extends Operation>(operation: Op, trace: TraceContext | undefined): Op {
   if (trace === undefined) return operation;
   const fields: readonly unknown[] = operation;
-  return [...Array.from({ length: TRACE_INDEX }, (_, index) => fields[index]), trace] as unknown as Op;
+  const length = Math.max(fields.length, TRACE_INDEX + 1);
+  return Array.from({ length }, (_, index) =>
+    index === TRACE_INDEX ? trace : fields[index],
+  ) as unknown as Op;
 }

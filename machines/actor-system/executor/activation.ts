@@ -227,6 +227,10 @@ export class Activation implements InstanceOptions {
     return false;
   }
 
+  setChildFloor(floor: number): void {
+    this.#instance?.setChildFloor(floor);
+  }
+
   timersDueBefore(timeMs: number): Input[] {
     return this.#instance?.timersDueBefore(timeMs) ?? [];
   }

@@ -15,6 +15,8 @@ const NONE: readonly Reservation[] = [];
 export class ChildNumbers {
   /** The highest number assigned so far. */
   last: number;
+  /** New numbers are above this one. It belongs to the current input, so it is the same if a step is repeated. */
+  floor = 0;
   /** The reservations that the current step has not used, including those of other steps. */
   #reserved: readonly Reservation[];
   /** The input of the current step, or undefined between steps. */
@@ -49,11 +51,16 @@ export class ChildNumbers {
   }
 
   assign(child: AnyActorRef): number {
-    if (this.#cause === undefined) return ++this.last;
-    const number = this.#takeReserved(child) ?? ++this.last;
+    if (this.#cause === undefined) return this.#next();
+    const number = this.#takeReserved(child) ?? this.#next();
     this.#assigned ??= [];
     this.#assigned.push([child, number]);
     return number;
+  }
+
+  #next(): number {
+    this.last = Math.max(this.last, this.floor) + 1;
+    return this.last;
   }
 
   #takeReserved(child: AnyActorRef): number | undefined {

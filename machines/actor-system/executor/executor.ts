@@ -13,7 +13,7 @@ import { Totals } from '../measurements.ts';
 import type { ActorKey, ChildPath } from '../operations.ts';
 import { placeAmong } from '../placement.ts';
 import { Queue } from '../queue.ts';
-import { noResponseTo, requesterOf } from '../responses.ts';
+import { rejectionOf, requesterOf } from '../responses.ts';
 import { type TraceContext, traceOf, withTrace } from '../trace-context.ts';
 import { ExecutorTracing } from '../tracing/executor-tracing.ts';
 import { UserData } from '../user-data.ts';
@@ -269,6 +269,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const activation = this.#activations.get(number);
     if (activation === undefined) return true;
     if (task[0] === 'deliver') {
+      activation.setChildFloor(task[7] ?? 0);
       if (task[6] !== undefined && !this.#fireOverdue(activation, task[6], task)) return false;
       if (activation.isOver) return true;
       return this.#inStep(activation, sequence, this.#suspended?.sent ?? [], () =>
@@ -344,10 +345,9 @@ export class Executor implements WorkerProgram, ActivationHost {
       return this.#isDurableUpTo(sequence);
     }
     const mode = isEarly ? 'early' : origin === 'format4' ? 'format4' : 'normal';
-    const requester = requesterOf(operation);
-    const isUnhandled = requester !== undefined && activation.ignores(delivery);
+    const isUnhandled = requesterOf(operation) !== undefined && activation.ignores(delivery);
     if (!activation.step(delivery, mode, isObserved, traceOf(operation))) return true;
-    if (isUnhandled) this.#sentInStep!.push(['sent', noResponseTo(requester, activation.key, 'unhandled')]);
+    if (isUnhandled) this.#sentInStep!.push(['sent', rejectionOf(operation, 'unhandled')!]);
     const { held } = activation;
     if (held === 'others') {
       this.#suspended = { delivery, sent: this.#sentInStep! };

@@ -307,6 +307,11 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
     return this.#timers?.find(timer)?.dueMs;
   }
 
+  /** Makes the children of the next steps get numbers above `floor`. */
+  setChildFloor(floor: number): void {
+    this.#numbers.floor = floor;
+  }
+
   /** Notes that the last step will not be rolled back. */
   endStep(): void {
     this.#numbers.endStep();

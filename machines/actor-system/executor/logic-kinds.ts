@@ -72,6 +72,7 @@ const wrappedMachines = new WeakMap<object, AnyStateMachine | undefined>();
  */
 export function machineOf(logic: AnyActorLogic | undefined): AnyStateMachine | undefined {
   if (logic === undefined || isMachine(logic)) return logic;
+  if (typeof logic.config === 'function') return undefined;
   if (!wrappedMachines.has(logic)) {
     const snapshot = { status: 'active', value: {}, context: {}, children: {}, historyValue: {} };
     wrappedMachines.set(logic, createActor(logic, { snapshot } as never).getSnapshot()?.machine);

@@ -1,6 +1,7 @@
 import type { AnyStateMachine, EventObject } from 'xstate';
 import type { Load } from '../executor-messages.ts';
-import type { InputOperation } from '../operations.ts';
+import { type InputOperation, isInput } from '../operations.ts';
+import { invocationNumberOf } from '../responses.ts';
 import { type AttemptEnded, isLastResult } from '../retry/attempt.ts';
 import { isOutcome } from './child-events.ts';
 import { activeStatesOf } from './reconcile/state-tree.ts';
@@ -45,25 +46,20 @@ export function forRetry<Saved extends SavedInstance>(
   eventOf: (input: InputOperation) => EventObject,
 ): Saved {
   const base = isSkipping ? { ...saved, lastChild: (saved.lastChild ?? 0) + SKIPPED_CHILD_NUMBERS } : saved;
-  if (input === undefined) return base;
-  const [kind, , , bytes, path, source] = input;
-  if (kind === 'timer')
-    return isSkipping ? { ...base, timers: base.timers.filter(({ number }) => number !== source) } : base;
-  if (kind !== 'outcome' || bytes === undefined) return base;
-  const event = eventOf(input);
-  const isAttempt = isLastResult(event);
-  const child = isAttempt
-    ? path
-    : isOutcome(event) && base.children?.find(([, number]) => number === source)?.[0];
-  if (!child) return base;
+  if (input === undefined || input[0] === 'start') return base;
+  if (input[0] === 'timer')
+    return isSkipping ? { ...base, timers: base.timers.filter(({ number }) => number !== input[5]) } : base;
+  const event = input[0] === 'outcome' && input[3] !== undefined ? eventOf(input) : undefined;
+  const isAttempt = event !== undefined && isLastResult(event);
+  const source = !isInput(input) ? invocationNumberOf(input[4]) : event && isOutcome(event) && input[5];
+  const child = isAttempt ? input[4] : base.children?.find(([, number]) => number === source)?.[0];
+  if (child === undefined) return base;
   // `withRetry` receives its own result, so it has to stay active.
   const changes = isSkipping
     ? { status: 'done' }
     : { hasResult: true, ...(!isAttempt && { status: 'done' }) };
   const snapshot = withChanges(base.snapshot as SavedMachine, child, changes);
-  if (!isSkipping) return { ...base, snapshot };
-  // A promise that ran again after a crash may have a second outcome in the mailbox, which names it by number.
-  return { ...base, snapshot, children: base.children?.filter(([, number]) => number !== source) };
+  return { ...base, snapshot };
 }
 
 function withChanges(saved: SavedMachine, [name, ...rest]: readonly string[], changes: object): SavedMachine {

@@ -11,6 +11,7 @@ export type LifecycleEvent =
   /** The machine threw, and the actor will be restarted. */
   | 'backOff'
   | 'fail'
+  | 'foundFailed'
   | 'retry'
   | 'stop'
   | 'stopped'
@@ -28,6 +29,7 @@ export type LifecycleAction =
   | 'announceEnd'
   | 'remove';
 
+const FAIL = { target: 'failed', actions: 'announceEnd' } as const;
 const REMOVE = { target: 'absent', actions: 'remove' } as const;
 
 /**
@@ -51,7 +53,14 @@ export const actorLifecycle: Statechart<
     /** The actor is not loaded on any executor. */
     evicted: {
       entry: 'deactivate',
-      on: { missing: 'absent', load: 'loading', backOff: 'backingOff', fail: 'failed', stop: REMOVE },
+      on: {
+        missing: 'absent',
+        load: 'loading',
+        backOff: 'backingOff',
+        foundFailed: 'failed',
+        fail: FAIL,
+        stop: REMOVE,
+      },
     },
     /** An executor is resuming the actor from its snapshot, or initializing it. */
     loading: {
@@ -61,7 +70,7 @@ export const actorLifecycle: Statechart<
         unreadable: 'unreadable',
         finished: 'done',
         backOff: 'backingOff',
-        fail: 'failed',
+        fail: FAIL,
         executorEnded: 'evicted',
       },
     },
@@ -70,7 +79,7 @@ export const actorLifecycle: Statechart<
       on: {
         finished: 'done',
         backOff: 'backingOff',
-        fail: 'failed',
+        fail: FAIL,
         stop: 'stopping',
         executorEnded: 'evicted',
         evict: 'evicted',
@@ -85,7 +94,7 @@ export const actorLifecycle: Statechart<
     /** The executor is aborting the actor's promises and running its cleanups. */
     stopping: { entry: 'stopInstance', on: { stopped: REMOVE, executorEnded: REMOVE } },
     done: { entry: ['deactivate', 'announceEnd'], on: { stop: REMOVE } },
-    failed: { entry: ['deactivate', 'announceEnd'], on: { retry: 'loading', stop: REMOVE } },
+    failed: { entry: 'deactivate', on: { retry: 'loading', stop: REMOVE } },
     /**
      * The snapshot is incompatible with the machine. Stored events are kept until a compatible version is
      * deployed.

@@ -44,7 +44,7 @@ export function upgradeFromFormat4(journal: JournalView, nodes: readonly string[
 
   const mailbox = new MailboxEntries(journal);
   for (const operation of drainTable('inputs').flatMap(({ value }) => convert(value)))
-    mailbox.create(operation, undefined, '');
+    mailbox.create(operation, undefined, undefined, '');
   mailbox.collect(writes);
 
   const received = new Map(drainTable('client').map(({ key, value }) => [key[1], Number(value)]));

@@ -8,7 +8,6 @@ import {
   type Operation,
   uniqueName,
 } from '../operations.ts';
-import { isResponse } from '../responses.ts';
 import type { Caller } from './caller-map.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { fitsJournal } from './records.ts';
@@ -133,7 +132,7 @@ export class Intake {
     if (state === 'done') return this.#reject(operation, 'ended');
     if (waiting !== undefined && (state === 'failed' || state === 'unreadable'))
       return this.#reply(waiting, ['failed', record?.error ?? actor.result]);
-    if (state === 'failed' && isResponse(operation)) holdResponse(this.#parts, actor, detached(operation));
+    if (state === 'failed') holdResponse(this.#parts, actor, detached(operation));
     if (state === 'failed') return this.#reject(operation, 'failed', record?.error);
 
     const head = mailbox.at(0);
@@ -161,7 +160,7 @@ export class Intake {
     if (actor === undefined) streams.activate(subscription, ['absent']);
     else if (actor.state === 'unreadable' && actor.stops === 0)
       streams.activate(subscription, ['failed', actor.result!]);
-    else actor.push(Object.assign(entries.create(operation), { subscription }));
+    else actor.push(Object.assign(entries.create(operation, actor.record), { subscription }));
   }
 
   /** Returns the caller if the shard is in-memory, where a call resolves only after it has been processed. */
@@ -177,7 +176,7 @@ export class Intake {
   ): Result {
     const { entries, replies, transaction } = this.#parts;
     const afterTimersMs = isEvent(operation) ? this.#afterTimersMs(actor) : undefined;
-    actor.push(entries.create(detached(operation), caller, incarnation, afterTimersMs));
+    actor.push(entries.create(detached(operation), actor.record, caller, incarnation, afterTimersMs));
     transaction.require();
     if (caller !== undefined) replies.expect(caller);
     this.#runner.advance(actor);

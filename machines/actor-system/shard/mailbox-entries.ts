@@ -2,7 +2,7 @@ import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import type { Journal, JournalView } from '../../../actors/storage/journal.ts';
 import { type ActorKey, keyOf, type MachineOperation, type Operation, uniqueName } from '../operations.ts';
 import type { Caller } from './caller-map.ts';
-import { put, readTable, readValue, remove, TABLES, type Writes } from './records.ts';
+import { type ActorRecord, put, readTable, readValue, remove, TABLES, type Writes } from './records.ts';
 import type { Subscription } from './streams.ts';
 
 /** What a retry must remember until it has succeeded. */
@@ -28,6 +28,11 @@ export interface Entry {
    * missing from the mailbox, because the actor was not running when they became due.
    */
   readonly afterTimersMs?: number | undefined;
+  /**
+   * The children that the entry starts get numbers above this one. A backup does not know the numbers that were used
+   * after it was made, so without a floor a restored actor would repeat their idempotency keys.
+   */
+  childFloor?: number | undefined;
   /** Set once a `retry` has resumed the actor. `operation` is then the one that had failed, or a read. */
   retry?: Retry | undefined;
 
@@ -50,7 +55,18 @@ type StoredEntry = readonly [
   incarnation: string | undefined,
   afterTimersMs?: number | undefined,
   retry?: Entry['retry'],
+  childFloor?: number | undefined,
 ];
+
+/** Identifies one run of a shard. */
+export interface ShardRun {
+  /** Unique across all runs of all shards. The incarnations of the actors that the run starts begin with it. */
+  readonly nonce: string;
+  readonly startMs: number;
+}
+
+/** No actor starts this many children per millisecond, so the numbers of a run stay below the floor of the next. */
+const CHILDREN_PER_MS = 1000;
 
 /** The entries that an actor had in the journal at startup. Their operations are read on demand. */
 export interface RecoveredMailbox {
@@ -68,14 +84,16 @@ export class MailboxEntries {
   /** The mailboxes found at startup by the unique name of their actor, until that actor enters memory. */
   readonly recovered = new Map<string, RecoveredMailbox>();
   readonly #journal: JournalView & Pick<Partial<Journal>, 'settled'>;
+  readonly #run: ShardRun | undefined;
   readonly #unwritten = new Set<Entry>();
   #processed: number[] = [];
   #last = 0;
   #size = 0;
 
   /** @param expect Called with each caller that is waiting for a stored entry. */
-  constructor(journal: JournalView, expect?: (caller: Caller) => void) {
+  constructor(journal: JournalView, expect?: (caller: Caller) => void, run?: ShardRun) {
     this.#journal = journal;
+    this.#run = run;
     for (const [sequence, [operation, caller]] of readTable<StoredEntry>(journal, TABLES.mailbox)) {
       const [kind] = operation;
       const key = keyOf(operation);
@@ -97,10 +115,10 @@ export class MailboxEntries {
   /** Reads entries that are on disk. The default view has all of them, but may block. */
   read(sequences: readonly number[], journal: JournalView = this.#journal): Entry[] {
     return sequences.map((sequence) => {
-      const [operation, caller, incarnation, afterTimersMs, retry] = readValue<StoredEntry>(
+      const [operation, caller, incarnation, afterTimersMs, retry, childFloor] = readValue<StoredEntry>(
         journal.get([TABLES.mailbox, sequence]),
       )!;
-      return { sequence, operation, caller, incarnation, afterTimersMs, retry, isStored: true };
+      return { sequence, operation, caller, incarnation, afterTimersMs, retry, childFloor, isStored: true };
     });
   }
 
@@ -114,8 +132,21 @@ export class MailboxEntries {
     return this.#size;
   }
 
-  create(operation: Operation, caller?: Caller, incarnation?: string, afterTimersMs?: number): Entry {
-    const entry = { sequence: ++this.#last, operation, caller, incarnation, afterTimersMs, isStored: false };
+  /** @param record The record of the receiving actor, if it has one. */
+  create(
+    operation: Operation,
+    record: Pick<ActorRecord, 'incarnation'> | undefined,
+    caller?: Caller,
+    incarnation?: string,
+    afterTimersMs?: number,
+  ): Entry {
+    const run = this.#run;
+    // No other run has seen an incarnation that began in this one.
+    const needsFloor =
+      run !== undefined && operation[0] !== 'start' && !record?.incarnation.startsWith(run.nonce);
+    const childFloor = needsFloor ? Math.floor(run.startMs) * CHILDREN_PER_MS : undefined;
+    const sequence = ++this.#last;
+    const entry = { sequence, operation, caller, incarnation, afterTimersMs, childFloor, isStored: false };
     this.#size += 1;
     // Subscriptions do not survive a restart of the shard, so they are not stored.
     if (operation[0] !== 'subscribe') this.#unwritten.add(entry);
@@ -136,12 +167,12 @@ export class MailboxEntries {
   collect(writes: Writes): void {
     for (const sequence of this.#processed) writes?.push(remove([TABLES.mailbox, sequence]));
     for (const entry of this.#unwritten) {
-      const { sequence, operation, caller, incarnation, afterTimersMs, retry } = entry;
+      const { sequence, operation, caller, incarnation, afterTimersMs, retry, childFloor } = entry;
       entry.isStored = true;
       const stored: StoredEntry =
-        afterTimersMs === undefined && retry === undefined
+        (afterTimersMs ?? retry ?? childFloor) === undefined
           ? [operation, caller, incarnation]
-          : [operation, caller, incarnation, afterTimersMs, retry];
+          : [operation, caller, incarnation, afterTimersMs, retry, childFloor];
       writes?.push(put([TABLES.mailbox, sequence], stored));
     }
     this.#processed = [];

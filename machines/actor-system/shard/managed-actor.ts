@@ -2,6 +2,7 @@ import type { Cancel } from '../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { type ActorKey, isEvent, type Operation, uniqueName, type Watcher } from '../operations.ts';
 import { Queue } from '../queue.ts';
+import { isInvocationPath } from '../responses.ts';
 import type { Summary } from '../summary.ts';
 import type { LifecycleState } from './actor-lifecycle.ts';
 import type { Entry } from './mailbox-entries.ts';
@@ -103,12 +104,15 @@ export class ManagedActor {
     return this.record?.watchers.splice(0) ?? [];
   }
 
+  /** Returns whether the actor has the watcher of an invocation. */
+  hasWatcher(watcher: Watcher): boolean {
+    return isInvocationPath(watcher[2]) && this.#indexOf(watcher) >= 0;
+  }
+
   /** Removes the watcher or the link of an invocation. Returns false if there is none. */
-  removeWatcher([machine, id, [address], isLink]: Watcher): boolean {
+  removeWatcher(watcher: Watcher): boolean {
     const watchers = this.record?.watchers ?? [];
-    const index = watchers.findIndex(
-      (other) => other[2][0] === address && other[1] === id && other[0] === machine && other[3] === isLink,
-    );
+    const index = this.#indexOf(watcher);
     if (index < 0) return false;
     // Fill the gap with the last watcher, so that only one record has to be rewritten.
     watchers[index] = watchers.at(-1)!;
@@ -143,6 +147,12 @@ export class ManagedActor {
         writes.push(putOrRemove([TABLES.heldResponse, ...key, index], heldResponses?.[index]));
     this.#currentWatchers = watchers.length;
     this.#stored = { dueMs, watchers: watchers.length, failedOperation, heldResponses };
+  }
+
+  #indexOf([machine, id, [address], isLink]: Watcher): number {
+    return (this.record?.watchers ?? []).findIndex(
+      (other) => other[2][0] === address && other[1] === id && other[0] === machine && other[3] === isLink,
+    );
   }
 
   #count({ operation }: Entry, change: number): void {

@@ -118,6 +118,8 @@ export interface ActorRecord {
    */
   restarts: number;
   restartMs: number;
+  /** What has caused these restarts. See `noteFailure`. */
+  restartCauses?: readonly string[] | undefined;
   /** The highest child number used by a step that threw. */
   lastChild: number;
   reservations?: readonly Reservation[] | undefined;
@@ -162,11 +164,12 @@ type PackedRecord = readonly [
   reservations?: readonly Reservation[] | undefined,
   history?: readonly [end: number, chunks: History['chunks'], tail: History['tail']] | undefined,
   heldResponses?: number,
+  restartCauses?: readonly string[] | undefined,
 ];
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
-  const { reservations, history, heldResponses } = record;
+  const { reservations, history, heldResponses, restartCauses } = record;
   const fields: PackedRecord = [
     incarnation,
     snapshot,
@@ -180,6 +183,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
     reservations,
     history && [history.end, history.chunks, history.tail],
     heldResponses?.length ?? 0,
+    restartCauses,
   ];
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
@@ -229,7 +233,7 @@ export class ActorRecords {
     if (bytes[0] !== FORMAT_5) return { record: fromFormat4(new Uint8Array(bytes)), storedWatchers: 0 };
     const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, ...later] =
       readValue<PackedRecord>(bytes.subarray(1))!;
-    const [reservations, history, held] = later;
+    const [reservations, history, held, restartCauses] = later;
     const watchers = this.#list<Watcher>(TABLES.watcher, key, count);
     const record: ActorRecord = {
       incarnation,
@@ -243,6 +247,7 @@ export class ActorRecords {
       watchers,
     };
     if (reservations) record.reservations = reservations;
+    if (restartCauses) record.restartCauses = restartCauses;
     if (history) record.history = { end: history[0], chunks: history[1], tail: history[2] };
     if (held) record.heldResponses = this.#list(TABLES.heldResponse, key, held);
     if (error) record.failedOperation = readValue(this.#settled.get([TABLES.failedOperation, ...key]));

@@ -6,36 +6,63 @@ import type { Reply } from '../messages.ts';
 import {
   type EndOperation,
   type EventOperation,
-  isEvent,
+  isEnd,
   isInput,
   type MachineOperation,
   type Operation,
+  type Watcher,
 } from '../operations.ts';
-import { isResponse } from '../responses.ts';
+import { isInvocationPath, isResponse, requesterOf } from '../responses.ts';
 import { NO_STATE } from '../summary.ts';
 import { traceOf, withTrace } from '../trace-context.ts';
 import { recoverFormat4Failure } from './format-4-failures.ts';
 import type { Entry, Retry } from './mailbox-entries.ts';
 import type { ManagedActor } from './managed-actor.ts';
+import { linkOf, releaseLink } from './requests.ts';
 import type { ShardParts } from './shard-parts.ts';
 
 // The shard's part in `retry`, which resumes an actor that has failed permanently.
 
+type Response = EventOperation | EndOperation;
+
 /**
- * Keeps the response for an invocation of a failed actor. Its request is never sent again, so the invocation
- * would wait forever after a retry.
+ * Keeps an event for a failed actor if the actor was waiting for it: the response for an invocation, or the end of a
+ * watched actor. It is not sent again, so the actor would wait forever after a retry.
  */
-export function holdResponse(
-  { directory }: ShardParts,
-  actor: ManagedActor,
-  response: EventOperation | EndOperation,
-): void {
-  const record = actor.record!;
-  const [address] = response[4];
-  const isAwaited = record.watchers.some(([, , path, isLink]) => isLink && path[0] === address);
-  if (!isAwaited || record.heldResponses?.some((held) => held[4][0] === address)) return;
-  record.heldResponses = [...(record.heldResponses ?? []), response];
+export function holdResponse({ directory }: ShardParts, actor: ManagedActor, response: Response): void {
+  if (isResponse(response) ? linkOf(actor, response[4]) === undefined : !isEnd(response)) return;
+  const held = actor.record!.heldResponses ?? [];
+  const earlier = held.find((other) => isForSameInvocation(other, response));
+  if (earlier !== undefined && !isProvisional(actor, earlier)) return;
+  actor.record!.heldResponses = [...held.filter((other) => other !== earlier), response];
   directory.noteChanged(actor);
+}
+
+function isForSameInvocation(one: Operation, other: Operation): boolean {
+  return isResponse(one) && isResponse(other) && (one as Response)[4][0] === (other as Response)[4][0];
+}
+
+/**
+ * Returns whether an operation reports a state of another actor that may have changed since. A retry asks again
+ * instead of delivering such a report.
+ */
+function isProvisional(actor: ManagedActor, operation: Operation): operation is EndOperation {
+  if (!isEnd(operation)) return false;
+  const [kind, , , data, path, , reason = 'failed', , request] = operation;
+  // An actor that is started again under the same id has an output, but does not know an earlier request.
+  const isForOutput = isInvocationPath(path) && linkOf(actor, path)?.[4] === true;
+  if (kind === 'done') return isForOutput && data === undefined;
+  return isForOutput || reason === 'failed' || request !== undefined;
+}
+
+function waitAgain(
+  { outgoing }: ShardParts,
+  [, machine, id, , path, target, , , request]: EndOperation,
+): void {
+  const watcher: Watcher = [machine, id, path];
+  outgoing.push(
+    request === undefined ? ['watch', ...target, watcher] : ['post', ...target, request, [], watcher, true],
+  );
 }
 
 /**
@@ -49,7 +76,10 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
   if (actor.state === 'unreadable') return ['failed', actor.result];
   if (actor.state !== 'failed') return ['notFailed'];
   const record = actor.record!;
-  const { failedOperation: failed, heldResponses = [] } = record;
+  const { failedOperation, heldResponses = [] } = record;
+  const isReplaceable = failedOperation !== undefined && isProvisional(actor, failedOperation);
+  const later = heldResponses.find((held) => isReplaceable && isForSameInvocation(held, failedOperation));
+  const failed = later ?? failedOperation;
   if (record.snapshot === undefined && (isSkipping || failed === undefined))
     return [failed === undefined ? 'noInput' : 'noSnapshot'];
   if (!recoverFormat4Failure(record)) return ['noInput'];
@@ -59,14 +89,21 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
   const isRepeated =
     failed !== undefined &&
     !isSkipping &&
+    !isProvisional(actor, failed) &&
     !(failed[0] === 'outcome' && isRejection(eventOfOperation(failed)));
   entry.retry = { isSkipping, error: record.error!, unrepeated: isRepeated ? undefined : failed };
   // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
   const trace = traceOf(entry.operation) ?? (failed && traceOf(failed));
-  const repeated: Operation = isRepeated ? withoutSender(failed) : ['read', ...actor.key];
+  const repeated: Operation = isRepeated ? withoutCaller(failed) : ['read', ...actor.key];
   actor.replaceHead(withTrace(repeated, trace));
+  // The failed step has moved its floor into the record, so that the repetition produces the same keys.
+  entry.childFloor = undefined;
   entries.update(entry);
-  for (const response of heldResponses) queueResponse(parts, actor, response);
+  for (const response of heldResponses) {
+    if (response === later) continue;
+    if (isProvisional(actor, response)) waitAgain(parts, response);
+    else queueResponse(parts, actor, response);
+  }
   actor.processed = entry.sequence;
   actor.crashes = undefined;
   record.error = undefined;
@@ -80,10 +117,15 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
 }
 
 /** Completes a retry that has no operation to repeat, once the actor is loaded. */
-export function endRetry({ histories, directory }: ShardParts, actor: ManagedActor, retry: Retry): void {
-  if (!retry.isSkipping || retry.unrepeated === undefined) return;
-  histories.add(actor, SKIPPED, undefined);
-  directory.noteChanged(actor);
+export function endRetry(parts: ShardParts, actor: ManagedActor, { isSkipping, unrepeated }: Retry): void {
+  if (unrepeated === undefined) return;
+  if (isSkipping) {
+    releaseLink(parts, actor, unrepeated);
+    parts.histories.add(actor, SKIPPED, undefined);
+    parts.directory.noteChanged(actor);
+  } else if (isEnd(unrepeated)) {
+    waitAgain(parts, unrepeated);
+  }
 }
 
 /** Restores the failure of an actor that could not be loaded for the retry in its first mailbox entry. */
@@ -97,29 +139,28 @@ export function undoRetry({ directory, index }: ShardParts, actor: ManagedActor)
 }
 
 /** An invocation takes its first response, so a held one takes the place of a later one that is already queued. */
-function queueResponse(
-  { entries }: ShardParts,
-  actor: ManagedActor,
-  response: EventOperation | EndOperation,
-): void {
-  const later = actor.mailbox
-    .slice(1)
-    .find(
-      ({ operation }) => isEvent(operation) && isResponse(operation) && operation[4][0] === response[4][0],
-    );
+function queueResponse({ entries }: ShardParts, actor: ManagedActor, response: Response): void {
+  const later = actor.mailbox.slice(1).find(({ operation }) => isForSameInvocation(operation, response));
   if (later === undefined) {
-    actor.push(entries.create(response));
+    actor.push(entries.create(response, actor.record));
     return;
   }
   later.operation = response;
   entries.update(later);
 }
 
-/** The original caller or requester has already received the failure. */
-function withoutSender(operation: MachineOperation): MachineOperation {
+/** The original caller has already received the failure. So has a requester, but a retry can make it wait again. */
+function withoutCaller(operation: MachineOperation): MachineOperation {
   const [kind] = operation;
   if (kind !== 'send' && kind !== 'ask' && kind !== 'post') return operation;
-  return ['post', operation[1], operation[2], operation[3] as Uint8Array, operation[4]!];
+  return [
+    'post',
+    operation[1],
+    operation[2],
+    operation[3] as Uint8Array,
+    operation[4]!,
+    requesterOf(operation),
+  ];
 }
 
 /** Returns the operation that a retry repeats or drops. */
@@ -140,7 +181,10 @@ export function retryPartsOf({
   const failed = isRepeating || head.retry.isSkipping ? failedOperationOf(head) : undefined;
   return {
     reservations,
-    retry: [head.retry.isSkipping, failed && isInput(failed) ? failed : undefined],
+    retry: [
+      head.retry.isSkipping,
+      failed && (isInput(failed) || (head.retry.isSkipping && isResponse(failed))) ? failed : undefined,
+    ],
     trace: traceOf(head.operation),
   };
 }

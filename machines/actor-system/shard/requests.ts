@@ -1,12 +1,14 @@
 import {
   type ActorKey,
+  type ChildPath,
+  isEnd,
   isEvent,
   keyOf,
   type NoResponse,
   type Operation,
   type Watcher,
 } from '../operations.ts';
-import { isInvocationPath, noResponseTo, requesterOf } from '../responses.ts';
+import { isInvocationPath, rejectionOf, requesterOf } from '../responses.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import type { ShardParts } from './shard-parts.ts';
 
@@ -23,8 +25,8 @@ export function rejectRequest(
   reason: NoResponse,
   error: Uint8Array | undefined,
 ): void {
-  const requester = requesterOf(operation);
-  if (requester !== undefined) outgoing.push(noResponseTo(requester, keyOf(operation), reason, error));
+  const rejection = rejectionOf(operation, reason, error);
+  if (rejection !== undefined) outgoing.push(rejection);
 }
 
 /** Makes the sender of a processed request a watcher, because the reply may follow in a later step. */
@@ -39,15 +41,17 @@ export function watchForRequester(
   directory.noteChanged(actor);
 }
 
-/** Adds or removes the link of the invocation that has sent an operation, if any. */
+/** Updates the watchers of the actor that has sent an operation, if the operation begins or ends a wait. */
 export function updateLinks({ directory }: ShardParts, operation: Operation): void {
+  // The step that has ignored a request made its sender a watcher. A repetition of the request must not be dropped.
+  if (isEnd(operation)) directory.inMemory(operation[5])?.removeWatcher([...keyOf(operation), operation[4]]);
   const watcher =
     operation[0] === 'watch' || operation[0] === 'unwatch' ? operation[3] : requesterOf(operation);
   if (watcher === undefined || !isInvocationPath(watcher[2])) return;
   const [machine, id, path] = watcher;
   const caller = directory.inMemory([machine, id]);
   if (caller?.record === undefined) return;
-  const link: Watcher = [...keyOf(operation), path, true];
+  const link: Watcher = [...keyOf(operation), path, true, operation[0] === 'watch'];
   if (operation[0] === 'unwatch') caller.removeWatcher(link);
   else caller.record.watchers.push(link);
   directory.noteChanged(caller);
@@ -63,13 +67,16 @@ export function releaseLink(
   operation: Operation,
 ): void {
   if (!isEvent(operation) || !isInvocationPath(operation[4])) return;
-  const link = caller.record!.watchers.find(
-    ([, , [address], isLink]) => isLink && address === operation[4][0],
-  );
+  const link = linkOf(caller, operation[4]);
   if (link === undefined) return;
   caller.removeWatcher(link);
   directory.noteChanged(caller);
   outgoing.push(unwatchOf(link, caller.key));
+}
+
+/** Returns the link of the invocation with this path, if that invocation is waiting. */
+export function linkOf({ record }: ManagedActor, [address]: ChildPath): Watcher | undefined {
+  return record!.watchers.find(([, , path, isLink]) => isLink && path[0] === address);
 }
 
 /** Returns the operation that removes the watch to which a link of the actor `caller` refers. */

@@ -11,7 +11,7 @@ import {
   partiesOf,
   type Watcher,
 } from '../operations.ts';
-import { isInvocationPath, isResponse, noResponseTo } from '../responses.ts';
+import { isInvocationPath, requesterOf } from '../responses.ts';
 import { NO_STATE } from '../summary.ts';
 import { type LifecycleAction, type LifecycleEvent, stepLifecycle } from './actor-lifecycle.ts';
 import { LoadHazards } from './load-hazards.ts';
@@ -68,7 +68,7 @@ export class Runner {
     const { state, record } = actor;
     if (state !== 'evicted') return;
     if (record === undefined) this.change(actor, 'missing');
-    else if (record.error !== undefined) this.change(actor, 'fail');
+    else if (record.error !== undefined) this.change(actor, 'foundFailed');
     else if (record.restartMs > this.#parts.timeMs()) this.change(actor, 'backOff');
   }
 
@@ -118,8 +118,7 @@ export class Runner {
    */
   discard(actor: ManagedActor, reason: Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected'>): void {
     const { operation, retry } = actor.mailbox.at(0)!;
-    if (reason === 'failed' && isEvent(operation) && isResponse(operation))
-      holdResponse(this.#parts, actor, operation);
+    if (reason === 'failed' && isEvent(operation)) holdResponse(this.#parts, actor, operation);
     this.#parts.notices.deadLetter(operation, reason);
     rejectRequest(this.#parts, operation, reason, actor.record?.error);
     const rejection: Reply = reason === 'failed' ? [reason, actor.record?.error] : [reason];
@@ -157,7 +156,9 @@ export class Runner {
 
   /** Notifies a watcher that the watched actor does not exist. */
   notifyOfAbsence(key: ActorKey, watcher: Watcher): void {
-    if (isInvocationPath(watcher[2])) this.#parts.outgoing.push(noResponseTo(watcher, key, 'noActor'));
+    const [machine, id, path] = watcher;
+    if (isInvocationPath(path))
+      this.#parts.outgoing.push(['error', machine, id, undefined, path, key, 'noActor']);
     else this.#notify(key, watcher, 'error', new DataCodec().pack(new Error(`there is no ${key.join('/')}`)));
   }
 
@@ -185,7 +186,10 @@ export class Runner {
       if (state === 'running' && this.#mustWait(actor, head)) return false;
       this.#observe(actor, actor.shift());
     } else if (state === 'running') {
-      return false;
+      if (!isRepeatedRequest(operation)) return false;
+      // All earlier entries have been processed, so the watchers tell whether the first request was among them.
+      if (actor.hasWatcher(requesterOf(operation)!)) this.complete(actor, null);
+      else actor.replaceHead((operation as readonly unknown[]).with(6, undefined) as never);
     } else if (state === 'absent' && operation[0] === 'start') {
       actor.record = newRecord(head.incarnation!);
       this.#parts.index.update(actor, 'active', NO_STATE);
@@ -200,16 +204,11 @@ export class Runner {
   /** Handles a read, subscribe, watch or unwatch operation that was removed from the mailbox. */
   #observe(actor: ManagedActor, entry: Entry): void {
     const { operation, subscription } = entry;
-    const { record, key } = actor;
+    const { record } = actor;
     if (subscription !== undefined) this.#parts.streams.activate(subscription, this.#firstChange(actor));
     if (operation[0] === 'unwatch' && actor.removeWatcher(operation[3]))
       this.#parts.directory.noteChanged(actor);
-    if (operation[0] === 'watch') {
-      if (record === undefined) this.notifyOfAbsence(key, operation[3]);
-      else record.watchers.push(operation[3]);
-      if (record !== undefined) this.#parts.directory.noteChanged(actor);
-      if (actor.state === 'done' || actor.state === 'failed') this.#notifyWatchers(actor);
-    }
+    if (operation[0] === 'watch') this.#watch(actor, operation[3]);
     if (entry.retry !== undefined) endRetry(this.#parts, actor, entry.retry);
     if (entry.retry !== undefined) this.#finish(entry, null);
     else this.#finish(entry, this.read(actor) ?? ['snapshot', record?.snapshot, undefined]);
@@ -231,8 +230,8 @@ export class Runner {
   }
 
   /**
-   * Pipelines entries to the executor without waiting for earlier results. Stops at a `stop`, a `retry` or a
-   * poisoned entry.
+   * Pipelines entries to the executor without waiting for earlier results. Stops at a `stop`, a `retry`, a
+   * repeated request or a poisoned entry.
    */
   #dispatch(actor: ManagedActor): void {
     const { executors, streams } = this.#parts;
@@ -241,14 +240,18 @@ export class Runner {
     if (actor.parked !== undefined) return;
     for (; actor.dispatched < mailbox.length; actor.dispatched++) {
       const entry = mailbox.at(actor.dispatched)!;
-      const { sequence, operation, producer, poison, incarnation, afterTimersMs } = entry;
+      const { sequence, operation, producer, poison, incarnation, afterTimersMs, childFloor } = entry;
       if (operation[0] === 'stop' || operation[0] === 'retry' || poison !== undefined) return;
+      if (isRepeatedRequest(operation)) return;
       if (this.#mustWait(actor, entry)) return;
       if (!isForMachine(operation)) continue;
       const origin = producer === activation ? 'live' : incarnation === '' ? 'format4' : 'stored';
       const sent = origin === 'live' ? withoutData(operation) : operation;
       const task = ['deliver', activation, sequence, sent, origin, streams.isObserved(name)] as const;
-      executors.assign(key, afterTimersMs === undefined ? task : [...task, afterTimersMs]);
+      executors.assign(
+        key,
+        (afterTimersMs ?? childFloor) === undefined ? task : [...task, afterTimersMs, childFloor],
+      );
     }
   }
 
@@ -364,16 +367,31 @@ export class Runner {
     transaction.require();
   }
 
+  #watch(actor: ManagedActor, watcher: Watcher): void {
+    const { key, record, state } = actor;
+    if (record === undefined) this.notifyOfAbsence(key, watcher);
+    else if ((state === 'done' || state === 'failed') && !this.#notifyOfEnd(actor, watcher)) return;
+    else if (!actor.hasWatcher(watcher)) record.watchers.push(watcher);
+    if (record !== undefined) this.#parts.directory.noteChanged(actor);
+  }
+
   #notifyWatchers(actor: ManagedActor): void {
-    const { key, record, result } = actor;
-    if (record!.watchers.length === 0) return;
-    const { error } = record!;
-    for (const watcher of actor.takeWatchers()) {
-      // The invocations of a failed actor keep waiting, because the actor can be resumed.
-      if (error !== undefined && watcher[3]) record!.watchers.push(watcher);
-      else this.#notify(key, watcher, error === undefined ? 'done' : 'error', error ?? result);
-    }
+    const { watchers } = actor.record!;
+    if (watchers.length === 0) return;
+    for (const watcher of actor.takeWatchers()) if (this.#notifyOfEnd(actor, watcher)) watchers.push(watcher);
     this.#parts.directory.noteChanged(actor);
+  }
+
+  /**
+   * Tells a watcher that an actor has finished or failed, and returns whether to keep the watcher. A failed actor can
+   * be resumed, so its own invocations keep waiting, and those of other actors learn how it ends in the end.
+   */
+  #notifyOfEnd({ key, record, result }: ManagedActor, watcher: Watcher): boolean {
+    const { error } = record!;
+    const [, , path, isLink] = watcher;
+    if (error === undefined) this.#notify(key, watcher, 'done', result);
+    else if (!isLink) this.#notify(key, watcher, 'error', error);
+    return error !== undefined && isInvocationPath(path);
   }
 
   #notify(key: ActorKey, watcher: Watcher, kind: 'done' | 'error', data: Uint8Array | undefined): void {
@@ -387,6 +405,10 @@ function sendersIn({ mailbox }: ManagedActor): number[] | undefined {
     .slice(0)
     .flatMap(({ operation }) => (isInput(operation) && partiesOf(operation).sender) || []);
   return senders.length === 0 ? undefined : senders;
+}
+
+function isRepeatedRequest(operation: Operation): boolean {
+  return operation[0] === 'post' && operation[6] === true;
 }
 
 function isStop(entry: Entry | undefined): boolean {

@@ -111,7 +111,13 @@ export class Shard {
     const transaction = new Transaction();
     const records = new ActorRecords(journal);
     const replies = new Replies(journal, transaction, clock, timeMs);
-    const entries = new MailboxEntries(journal, (caller) => replies.expect(caller));
+    const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
+      .map((part) => Math.floor(part).toString(36))
+      .join('');
+    const entries = new MailboxEntries(journal, (caller) => replies.expect(caller), {
+      nonce,
+      startMs: timeMs(),
+    });
     this.#committed = entries.last;
     const listener = {
       reported: (reports: readonly Report[], link: ExecutorLink) => this.#handleReports(reports, link),
@@ -155,9 +161,6 @@ export class Shard {
     this.#parts = parts;
     const runner = new Runner(parts);
     this.#runner = runner;
-    const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
-      .map((part) => Math.floor(part).toString(36))
-      .join('');
     this.#intake = new Intake(parts, runner, { isReplicated, nonce });
     this.#senders = new Senders(parts, this.#intake, { nodes, journal, random });
     this.#views = new ActorViews(node, tracer ?? (() => undefined));

@@ -14,12 +14,11 @@ import type { ExecutorLink, Partition } from './executors.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { failedOperationOf, undoRetry } from './repairs.ts';
 import { rejectRequest, releaseLink, updateLinks, watchForRequester } from './requests.ts';
+import { noteFailure } from './restart-count.ts';
 import type { Runner } from './runner.ts';
 import type { ShardParts } from './shard-parts.ts';
 import type { StrandedActors } from './stranded-actors.ts';
 
-/** A failure more than this long after the last restart resets the count of consecutive restarts. */
-const STEADY_MS = 10_000;
 /**
  * Code that crashes its thread this many times is not run again. For hangs the limit is one, because each
  * hang delays the other actors.
@@ -234,15 +233,17 @@ export class Supervisor {
     const { restartsMax, backOffMs } = settings.supervision;
     const record = actor.record!;
     const nowMs = timeMs();
-    if (nowMs - record.restartMs > STEADY_MS) record.restarts = 0;
     const head = actor.mailbox.at(0);
     const kind = head?.operation[0];
     const isRetry = head?.retry !== undefined;
-    // A restart would drop a retried event, which the operator may want to try again after another fix.
-    const restarts = mayRestart && !isRetry && record.restarts < restartsMax;
     // Whatever the cause, a later retry needs the input of an actor that has no snapshot.
     const endsEntry = isCausedByEntry || isRetry || (kind === 'start' && record.snapshot === undefined);
     const failed = endsEntry ? failedOperationOf(head!) : timer;
+    noteFailure(record, failed, nowMs);
+    // A restart would drop a retried event, which the operator may want to try again after another fix.
+    const restarts = mayRestart && !isRetry && record.restarts < restartsMax;
+    if (endsEntry && record.snapshot !== undefined)
+      record.lastChild = Math.max(record.lastChild, head!.childFloor ?? 0);
     histories.add(actor, eventTypeOf(failed), failed, error);
     // Keep the `start` entry for a restart, because a machine that never initialized can only restart from
     // its input. Keep a response too, because its request is not sent again.
@@ -344,7 +345,7 @@ export class Supervisor {
     const actor = this.#runner.actorOf(activation) ?? directory.find(keyOf(operation));
     if (actor === undefined) return;
     if (actor.record?.incarnation === incarnation && actor.stops === 0) {
-      actor.push(Object.assign(entries.create(detached(operation)), { producer: activation }));
+      actor.push(Object.assign(entries.create(detached(operation), actor.record), { producer: activation }));
       transaction.require();
     }
     this.#runner.advance(actor);

@@ -1,6 +1,6 @@
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { isMachine } from '../../gated-machine.ts';
 import { providedLogicOf } from '../../provide/provided-children.ts';
+import { machineOf } from '../logic-kinds.ts';
 import { kindOf, type LogicKind, profileOf, signatureOf } from './signatures.ts';
 import { alwaysExits, isComplete, statesOf } from './state-tree.ts';
 
@@ -112,8 +112,10 @@ export function fingerprintOf(machine: AnyStateMachine): string {
   for (const { root, version, implementations } of machines) {
     const states = statesOf(root);
     const invoked = states.flatMap((state) => state.invoke.map((_, index) => invokedLogicOf(state, index)));
-    for (const logic of [...Object.values(implementations.actors), ...invoked])
-      if (isMachine(logic)) machines.add(providedLogicOf(machine, logic));
+    for (const logic of [...Object.values(implementations.actors), ...invoked]) {
+      const child = machineOf(logic as AnyActorLogic | undefined);
+      if (child !== undefined) machines.add(providedLogicOf(machine, child));
+    }
     parts.push(version);
     for (const state of states)
       parts.push(state.id, state.path, state.type, hasOnDone(state), encodedDeclarationOf(state, false));

@@ -80,7 +80,10 @@ export const order = setup({
       },
     },
     sleeping: { after: { 3600000: 'done' } },
-    paying: { invoke: { src: 'pay', input: ({ context }) => context.file } },
+    paying: {
+      invoke: { src: 'pay', input: ({ context }) => context.file },
+      on: { pay: { target: 'paying', reenter: true } },
+    },
     delegating: {
       invoke: { id: 'child', src: 'child', onDone: 'done' },
       on: {

@@ -1,5 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -39,6 +47,43 @@ async function factsOf(system: AnySystem): Promise<object> {
 
 describe('moving an actor system with a backup', () => {
   const newPath = temporaryPaths();
+
+  it('keeps the keys of running promises, and gives no later promise a key of any other restore', async () => {
+    const [keys, file, original] = [newPath(), newPath(), newPath()];
+    const [copy, first, second] = [newPath(), newPath(), newPath()];
+    /** Waits until the promise of the backup runs again, and then starts a new one. */
+    const payAgain = async (system: AnySystem, runs: number) => {
+      await until(() => linesOf(keys).length === runs + 1);
+      await system.get('order', 'o').send({ type: 'pay' }, PATIENT);
+      await until(() => linesOf(keys).length === runs + 2);
+    };
+    {
+      await using system = await createActorSystem<Machines>({
+        ...COMMON,
+        dataDir: original,
+        closeGraceMs: 0,
+      });
+      await (await system.start('order', { id: 'o', input: keys })).ask({ type: 'pay' });
+      await system.backUp(file);
+    }
+    cpSync(original, copy, { recursive: true });
+    await restoreBackup({ file: file, dataDir: first });
+    await restoreBackup({ file: file, dataDir: second, nodes: 1 });
+    for (const dataDir of [original, copy, first, second]) {
+      const runs = linesOf(keys).length;
+      const replicate = dataDir === second && { replicate: { protocol: 'raft', nodes: 1 } as const };
+      await using system = await createActorSystem<Machines>({
+        ...COMMON,
+        dataDir,
+        closeGraceMs: 0,
+        ...replicate,
+      });
+      await payAgain(system, runs);
+    }
+    const [inFlight, ...later] = linesOf(keys);
+    expect(later.filter((key) => key === inFlight)).to.have.length(4);
+    expect(new Set(later).size).to.equal(5);
+  });
 
   it('preserves all actors from three threads to a replicated system to one thread', async () => {
     const [keys, file, first, second, third] = [newPath(), newPath(), newPath(), newPath(), newPath()];
