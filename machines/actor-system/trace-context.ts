@@ -1,7 +1,18 @@
 import type { Operation } from './operations.ts';
 
-/** The W3C trace context of a span. It is stored with operations and snapshots. */
-export type TraceContext = readonly [traceId: string, spanId: string, flags: number, state?: string];
+/**
+ * The W3C trace context of a span. It is stored with operations and snapshots.
+ *
+ * `isRemote` marks a context that came from outside the application, with no span of the application in between.
+ * No sampler has seen it yet, so Synod's spans pass the mark on, and the sampler keeps or drops them together.
+ */
+export type TraceContext = readonly [
+  traceId: string,
+  spanId: string,
+  flags: number,
+  state?: string,
+  isRemote?: true,
+];
 
 /** The context has this position in every operation, where earlier releases ignore it. */
 const TRACE_INDEX = 7;

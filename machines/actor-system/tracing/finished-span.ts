@@ -1,4 +1,4 @@
-import type { Attributes, SpanKind, SpanStatus, TimeInput } from '@opentelemetry/api';
+import type { Attributes, Span, SpanKind, SpanStatus, TimeInput, TracerProvider } from '@opentelemetry/api';
 import type { TraceContext } from '../trace-context.ts';
 import { isRegistered, loadApi, toSpanContext } from './open-telemetry.ts';
 
@@ -17,6 +17,44 @@ export interface FinishedSpan {
   endTime?: TimeInput;
 }
 
+/** The parent of the span that probes a provider. It is sampled, because unrecorded spans may be of another class. */
+const PROBE: TraceContext = ['5'.repeat(32), '5'.repeat(16), 1];
+
+const probed = new WeakMap<TracerProvider, boolean>();
+
+/**
+ * Returns whether the SDK of this thread exports spans with the ids that Synod chooses. True if there is no SDK,
+ * because another process may then export the spans of the same trace.
+ */
+export function acceptsSpanIds(): boolean {
+  const api = isRegistered('trace') ? loadApi() : undefined;
+  if (api === undefined) return true;
+  const provider = api.trace.getTracerProvider();
+  if (!probed.has(provider)) {
+    const context = api.trace.setSpanContext(api.ROOT_CONTEXT, toSpanContext(PROBE));
+    try {
+      // The span never ends, so it is not exported.
+      probed.set(
+        provider,
+        setSpanId(provider.getTracer('synod').startSpan('probe', {}, context), '6'.repeat(16)),
+      );
+    } catch {
+      // A span processor that throws must not fail the system.
+      probed.set(provider, false);
+    }
+  }
+  return probed.get(provider)!;
+}
+
+/**
+ * The API has no way to choose the id of a span. OpenTelemetry's SDK exports the object that `spanContext` returns,
+ * but other providers return a copy or a read-only view. Returns whether the id has changed.
+ */
+function setSpanId(span: Span, spanId: string): boolean {
+  Reflect.set(span.spanContext(), 'spanId', spanId);
+  return span.spanContext().spanId === spanId;
+}
+
 /** Records a span with the SDK of this thread, if it has one. */
 export function exportSpan(finished: FinishedSpan): void {
   const api = isRegistered('trace') ? loadApi() : undefined;
@@ -26,12 +64,10 @@ export function exportSpan(finished: FinishedSpan): void {
     context: toSpanContext(target),
     attributes,
   }));
-  const context = api.trace.setSpanContext(api.ROOT_CONTEXT, { ...toSpanContext(parent), isRemote: true });
+  const context = api.trace.setSpanContext(api.ROOT_CONTEXT, toSpanContext(parent));
   const span = api.trace.getTracer(...scope).startSpan(name, { kind, startTime, attributes, links }, context);
   if (!span.isRecording()) return;
-  // Stored events and outgoing requests already refer to this id, and the API has no way to choose one. The SDK
-  // exports the object that `spanContext` returns.
-  Reflect.set(span.spanContext(), 'spanId', spanId);
+  setSpanId(span, spanId);
   for (const event of events) span.addEvent(...event);
   if (status !== undefined) span.setStatus(status);
   span.end(endTime);

@@ -15,7 +15,7 @@ import { describeThrown } from '../thrown.ts';
 import type { TraceContext } from '../trace-context.ts';
 import type { FinishedSpan } from './finished-span.ts';
 import { toSpanContext, toTraceContext } from './open-telemetry.ts';
-import { sendSpan } from './span-channel.ts';
+import { keepsSpanIds, sendSpan } from './span-channel.ts';
 import type { ActorSpan, SpanClock } from './types.ts';
 
 /** The values of `TraceFlags.SAMPLED` and `SpanStatusCode.ERROR`. */
@@ -26,7 +26,10 @@ const ITEMS_MAX = 128;
 
 /** A span that gets its id on an executor, and is sent to the application's SDK when it ends. */
 export class ForwardedSpan implements Span, ActorSpan {
-  /** The parent's context if the trace is not sampled, because nothing is recorded then. */
+  /**
+   * The context that children, stored events and outgoing requests refer to. It is the parent's if no span with this
+   * id will be exported: the trace is not sampled, or the SDK chooses its own ids.
+   */
   readonly context: TraceContext;
   readonly #clock: SpanClock['clock'];
   /** Converts the monotonic clock to the time of day. */
@@ -47,7 +50,7 @@ export class ForwardedSpan implements Span, ActorSpan {
     if ((parent[2] & SAMPLED) === 0) return;
     const spanId = freshId().replaceAll('-', '').slice(-16);
     const { kind = 0, attributes, links = [], startTime = this.#nowMs } = options;
-    this.context = parent.with(1, spanId) as unknown as TraceContext;
+    if (keepsSpanIds()) this.context = parent.with(1, spanId) as unknown as TraceContext;
     this.#data = {
       scope,
       parent,

@@ -33,12 +33,19 @@ export function activeTrace(): TraceContext | undefined {
   return span !== undefined && api!.isSpanContextValid(span) ? toTraceContext(span) : undefined;
 }
 
-export function toTraceContext({ traceId, spanId, traceFlags, traceState }: SpanContext): TraceContext {
-  const state = traceState?.serialize();
+export function toTraceContext({
+  traceId,
+  spanId,
+  traceFlags,
+  traceState,
+  isRemote,
+}: SpanContext): TraceContext {
+  const state = traceState?.serialize() ?? '';
+  if (isRemote) return [traceId, spanId, traceFlags, state, true];
   return state ? [traceId, spanId, traceFlags, state] : [traceId, spanId, traceFlags];
 }
 
-export function toSpanContext([traceId, spanId, traceFlags, state]: TraceContext): SpanContext {
-  const traceState = state === undefined ? undefined : loadApi()?.createTraceState(state);
-  return { traceId, spanId, traceFlags, ...(traceState && { traceState }) };
+export function toSpanContext([traceId, spanId, traceFlags, state, isRemote]: TraceContext): SpanContext {
+  const traceState = state ? loadApi()?.createTraceState(state) : undefined;
+  return { traceId, spanId, traceFlags, isRemote: isRemote === true, ...(traceState && { traceState }) };
 }

@@ -7,7 +7,7 @@ import {
 } from 'node:worker_threads';
 import { freshId } from '../../../actors/platform/real-time.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
-import { exportSpan, type FinishedSpan } from './finished-span.ts';
+import { acceptsSpanIds, exportSpan, type FinishedSpan } from './finished-span.ts';
 import { isRegistered } from './open-telemetry.ts';
 
 // An application usually registers its SDK only in the thread that creates the system, so executors send their spans
@@ -18,6 +18,7 @@ interface Exporter {
   readonly channel: string;
   readonly threadId: number;
   readonly hasSdk: boolean;
+  readonly acceptsSpanIds: boolean;
 }
 
 const EXPORTER = 'synod.spanExporter';
@@ -32,7 +33,12 @@ let sender: BroadcastChannel | undefined;
  */
 export function receiveSpans(): () => void {
   name ??= `synod.spans.${freshId()}`;
-  setEnvironmentData(EXPORTER, { channel: name, threadId, hasSdk: isRegistered('trace') } satisfies Exporter);
+  setEnvironmentData(EXPORTER, {
+    channel: name,
+    threadId,
+    hasSdk: isRegistered('trace'),
+    acceptsSpanIds: acceptsSpanIds(),
+  } satisfies Exporter);
   const record = isolatedCallback('a span processor', exportSpan);
   receiver ??= { channel: new BroadcastChannel(name).unref(), users: 0 };
   const shared = receiver;
@@ -51,6 +57,11 @@ export function receiveSpans(): () => void {
 export function remoteExporter(): Exporter | undefined {
   const exporter = getEnvironmentData(EXPORTER) as Exporter | undefined;
   return exporter?.threadId === threadId ? undefined : exporter;
+}
+
+/** Returns whether a span of this thread will be exported with its own id, so that other spans can refer to it. */
+export function keepsSpanIds(): boolean {
+  return remoteExporter()?.acceptsSpanIds ?? acceptsSpanIds();
 }
 
 export function sendSpan(span: FinishedSpan): void {

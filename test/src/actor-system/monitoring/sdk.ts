@@ -3,15 +3,27 @@ import {
   InMemorySpanExporter,
   NodeTracerProvider,
   type ReadableSpan,
+  type Sampler,
   SimpleSpanProcessor,
+  type SpanProcessor,
 } from '@opentelemetry/sdk-trace-node';
 
 /** Registers the OpenTelemetry SDK in this thread until it is disposed. */
 export class TestSdk implements Disposable {
   readonly #exporter = new InMemorySpanExporter();
 
-  constructor() {
-    new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(this.#exporter)] }).register();
+  /** @param copiesContexts Makes `spanContext()` return a copy, as some providers do. */
+  constructor({
+    sampler,
+    copiesContexts,
+  }: { readonly sampler?: Sampler; readonly copiesContexts?: boolean } = {}) {
+    const processor: SpanProcessor = new SimpleSpanProcessor(this.#exporter);
+    if (copiesContexts)
+      processor.onStart = (span) => {
+        const own = span.spanContext();
+        span.spanContext = () => ({ ...own });
+      };
+    new NodeTracerProvider({ spanProcessors: [processor], ...(sampler && { sampler }) }).register();
   }
 
   get spans(): ReadableSpan[] {

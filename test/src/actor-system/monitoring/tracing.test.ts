@@ -1,4 +1,5 @@
 import { context, ROOT_CONTEXT, SpanStatusCode, trace } from '@opentelemetry/api';
+import { AlwaysOffSampler, AlwaysOnSampler, ParentBasedSampler } from '@opentelemetry/sdk-trace-node';
 import { expect } from 'chai';
 import { describeEachSystem, errorOf } from '../operating/systems.ts';
 import * as machines from './machines.ts';
@@ -28,6 +29,38 @@ describeEachSystem('tracing', (open) => {
       'synod.event.type': 'wait',
       'synod.state': 'waiting',
     });
+  });
+
+  it('lets a sampler that distrusts remote parents drop only the traces that come from outside', async () => {
+    const sampler = new ParentBasedSampler({
+      root: new AlwaysOnSampler(),
+      remoteParentSampled: new AlwaysOffSampler(),
+    });
+    using sdk = new TestSdk({ sampler });
+    const { system, order } = await openOrder();
+    await using _ = system;
+    const outside = { traceId: 'a'.repeat(32), spanId: 'b'.repeat(16), traceFlags: 1, isRemote: true };
+    await context.with(trace.setSpanContext(ROOT_CONTEXT, outside), () =>
+      order.ask({ type: 'wait', card: '' }),
+    );
+    await system.crash();
+    await system.advance(60_000);
+    expect(sdk.paths).to.deep.equal([]);
+    const other = await system.start('order', { id: 'other' });
+    await sdk.inSpan('call', () => other.ask({ type: 'restock' }));
+    await system.advance(100);
+    expect(sdk.paths).to.include('call > order restock > stock xstate.init');
+  });
+
+  it("makes all spans children of the caller's span if the provider chooses its own ids", async () => {
+    using sdk = new TestSdk({ copiesContexts: true });
+    const { system, order } = await openOrder();
+    await using _ = system;
+    await sdk.inSpan('call', () => order.ask({ type: 'wait', card: '' }));
+    await system.crash();
+    await system.advance(60_000);
+    expect(sdk.paths).to.include.members(['call > order wait', 'call > order invoke charge', 'call > POST']);
+    expect(sdk.paths.filter((path) => !path.startsWith('call'))).to.deep.equal([]);
   });
 
   it('follows starts, requests, replies, events and outputs between actors', async () => {
