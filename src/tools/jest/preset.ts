@@ -9,11 +9,11 @@ interface Preset {
 
 /**
  * Matches the compiled files of this package, wherever the package manager has put them. On Windows, Jest
- * converts the slashes.
+ * converts the slashes, and keeps the backslashes that escape these characters.
  */
 const OWN_FILES = fileURLToPath(new URL('../../../', import.meta.url))
   .replaceAll(sep, '/')
-  .replace(/[$()*+.?[{|}]/g, '[$&]');
+  .replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 
 /**
  * Lets Jest load Synod in its default (CommonJS) mode. Other files are transformed as without the preset.
