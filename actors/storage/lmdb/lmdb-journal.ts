@@ -274,7 +274,12 @@ export class LmdbJournal implements Journal {
     for (;;) {
       const update = receiveMessageOnPort(this.#disk)?.message as DiskUpdate | undefined;
       if (update === undefined)
-        return new StorageFailedError(this.#folder, new Error('committed transactions cannot be read'));
+        return new StorageFailedError(
+          this.#folder,
+          new Error(
+            `the disk thread did not respond for ${SETTLE_MS_MAX} ms; check whether the disk has stalled`,
+          ),
+        );
       if (!('landed' in update)) return unpackError(update);
     }
   }
