@@ -160,6 +160,8 @@ export type Report =
       reservations: readonly Reservation[] | undefined,
       /** The overdue timer that was firing. It has no mailbox entry. */
       timer: InputOperation | undefined,
+      /** The state before the first event, if the actor has failed there. Matters only if it has no snapshot yet. */
+      failedStart: Uint8Array | undefined,
     ]
   | readonly [kind: 'unreadable', activation: number, error: Uint8Array]
   | readonly [kind: 'arrived', activation: number, incarnation: string, operation: InputOperation]

@@ -8,7 +8,7 @@ import type { ActorKey } from './operations.ts';
 import { executorOf, shardProgram } from './program.ts';
 import { type ActorSettings, actorSettings } from './settings.ts';
 import { stopFrame } from './shard/executors.ts';
-import { ActorRecords, fitsJournal } from './shard/records.ts';
+import { ActorRecords, fitsJournal, readableSnapshotOf } from './shard/records.ts';
 import type { ShardSettings } from './shard/shard-parts.ts';
 
 /** A query that reads an actor from a single replica, which may lag behind the leader. */
@@ -51,9 +51,11 @@ export function replicatedActors({
     graceMs: settings.closeGraceMs,
     program: (context) => shardProgram(context, settings),
     query([, actor]: ActorQuery, journal): Reply {
-      const { snapshot, error } =
-        (fitsJournal(actor, true) && new ActorRecords(journal).actor(actor)?.record) || {};
-      return snapshot === undefined && error === undefined ? ['noActor'] : ['snapshot', snapshot, error];
+      const record = fitsJournal(actor, true) ? new ActorRecords(journal).actor(actor)?.record : undefined;
+      const snapshot = record && readableSnapshotOf(record);
+      return snapshot === undefined && record?.error === undefined
+        ? ['noActor']
+        : ['snapshot', snapshot, record?.error];
     },
   });
 }

@@ -275,11 +275,12 @@ export class Activation implements InstanceOptions {
     const reservations = this.#instance?.reservations;
     const bytes = this.#host.data.packThrown(error);
     const timer = this.#firing && withTrace(this.#operationOf(this.#firing), this.stepTrace);
+    const failedStart = this.#eventType === INIT ? this.#packFailedStart() : undefined;
     this.#monitor.end();
     this.#tracer.failStep(error);
     this.#inspector?.end({ status: 'error', error });
     this.stop();
-    this.#host.report([kind, this.number, bytes, lastChild, reservations, timer]);
+    this.#host.report([kind, this.number, bytes, lastChild, reservations, timer, failedStart]);
   }
 
   /** Aborts the actor's promises and runs its cleanups. Any resulting state changes are not saved. */
@@ -593,6 +594,19 @@ export class Activation implements InstanceOptions {
     });
     if (isLast) this.#unpacked = hasLosses ? { ...saved, version } : undefined;
     return bytes;
+  }
+
+  /** Packs the initial state of a machine whose entry action has thrown. A context factory that throws leaves none. */
+  #packFailedStart(): Uint8Array | undefined {
+    const instance = this.#instance;
+    if (instance?.snapshot.value === undefined) return undefined;
+    try {
+      // The error is stored separately, and may be impossible to store with the snapshot.
+      return this.#packSnapshot(instance.save({ ...instance.snapshot, error: undefined }), false);
+    } catch {
+      // The actor fails either way, and its own error is the one to report.
+      return undefined;
+    }
   }
 
   #packObservations(instance: Instance): State[3] {

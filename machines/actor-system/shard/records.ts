@@ -124,6 +124,11 @@ export interface ActorRecord {
   lastChild: number;
   reservations?: readonly Reservation[] | undefined;
   history?: History | undefined;
+  /**
+   * The state in which initialization has failed. Callers read it with the error, as under `createActor`. The
+   * actor never resumes from it.
+   */
+  failedStart?: Uint8Array | undefined;
 
   // The remaining fields are stored as separate records.
 
@@ -147,6 +152,11 @@ export function newRecord(incarnation: string): ActorRecord {
   };
 }
 
+/** Returns the snapshot that a read of the actor yields. */
+export function readableSnapshotOf({ snapshot, error, failedStart }: ActorRecord): Uint8Array | undefined {
+  return snapshot ?? (error && failedStart);
+}
+
 /** MessagePack never uses this byte, so no format 4 record starts with it. */
 const FORMAT_5 = 0xc1;
 
@@ -165,6 +175,7 @@ type PackedRecord = readonly [
   history?: readonly [end: number, chunks: History['chunks'], tail: History['tail']] | undefined,
   heldResponses?: number,
   restartCauses?: readonly string[] | undefined,
+  failedStart?: Uint8Array | undefined,
 ];
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
@@ -184,6 +195,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
     history && [history.end, history.chunks, history.tail],
     heldResponses?.length ?? 0,
     restartCauses,
+    error && record.failedStart,
   ];
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
@@ -233,7 +245,7 @@ export class ActorRecords {
     if (bytes[0] !== FORMAT_5) return { record: fromFormat4(new Uint8Array(bytes)), storedWatchers: 0 };
     const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, ...later] =
       readValue<PackedRecord>(bytes.subarray(1))!;
-    const [reservations, history, held, restartCauses] = later;
+    const [reservations, history, held, restartCauses, failedStart] = later;
     const watchers = this.#list<Watcher>(TABLES.watcher, key, count);
     const record: ActorRecord = {
       incarnation,
@@ -249,6 +261,7 @@ export class ActorRecords {
     if (reservations) record.reservations = reservations;
     if (restartCauses) record.restartCauses = restartCauses;
     if (history) record.history = { end: history[0], chunks: history[1], tail: history[2] };
+    if (failedStart) record.failedStart = failedStart;
     if (held) record.heldResponses = this.#list(TABLES.heldResponse, key, held);
     if (error) record.failedOperation = readValue(this.#settled.get([TABLES.failedOperation, ...key]));
     return { record, storedWatchers: count };

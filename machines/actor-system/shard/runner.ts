@@ -19,7 +19,7 @@ import { Loads } from './loads.ts';
 import type { Entry } from './mailbox-entries.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { Parking } from './parking.ts';
-import { newRecord } from './records.ts';
+import { newRecord, readableSnapshotOf } from './records.ts';
 import { beginRetry, endRetry, holdResponse, retryPartsOf } from './repairs.ts';
 import { rejectRequest, unwatchOf } from './requests.ts';
 import type { ShardParts } from './shard-parts.ts';
@@ -151,7 +151,7 @@ export class Runner {
     if (state === 'absent') return ['noActor'];
     if (state === 'unreadable') return ['failed', result];
     const isKnown = state === 'running' || state === 'done' || state === 'failed';
-    return isKnown ? ['snapshot', record!.snapshot, record!.error] : undefined;
+    return isKnown ? ['snapshot', readableSnapshotOf(record!), record!.error] : undefined;
   }
 
   /** Notifies a watcher that the watched actor does not exist. */

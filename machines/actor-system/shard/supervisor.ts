@@ -138,6 +138,7 @@ export class Supervisor {
       const record = actor.record!;
       // Only a repetition of the failed step may reuse the idempotency keys of the children that it started.
       if (record.snapshot !== undefined) record.lastChild = Math.max(record.lastChild, report[3]);
+      else record.failedStart = report[6] && new Uint8Array(report[6]);
       if (report[4] !== undefined) record.reservations = report[4].length > 0 ? report[4] : undefined;
       this.#fail(
         actor,
