@@ -35,9 +35,13 @@ const aSkippedEventHasNoEffect: ActorInvariant<Tickets> = {
 const aReplySurvivesAFailure: ActorInvariant<Tickets> = {
   name: 'A reply survives a failure',
   *violations(tickets) {
-    for (const [{ tasks }, entry] of missingEntries(tickets))
-      if (entry.endsWith(END) && tasks.get(entry.slice(0, -END.length))?.kind === 'request')
+    for (const [{ id, tasks }, entry] of missingEntries(tickets)) {
+      const task = entry.slice(0, -END.length);
+      // A ticket that has lost the event that starts the task has sent no request.
+      const hasAsked = tasks.get(task)?.kind === 'request' && tickets.logs.get(id)!.includes(task);
+      if (entry.endsWith(END) && hasAsked)
         yield `${entry} is missing, so the ticket has not received its reply`;
+    }
   },
 };
 
