@@ -6,7 +6,7 @@ import type { ExecutorTracing } from '../tracing/executor-tracing.ts';
 import type { ActorSpan } from '../tracing/types.ts';
 import { subscribeAsHost } from './actor-hooks.ts';
 import { isOutcome } from './child-events.ts';
-import type { Input } from './instance.ts';
+import type { Input } from './family.ts';
 import type { SavedInstance } from './saved-machine.ts';
 
 interface Invocation {

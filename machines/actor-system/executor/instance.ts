@@ -8,52 +8,32 @@ import type {
   InspectionEvent,
 } from 'xstate';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
-import { hasReferences } from '../data/data-codec.ts';
 import type { Claim, Reservation } from '../executor-messages.ts';
-import { createGated, type EventGate, gateMachine, isMachine } from '../gated-machine.ts';
-import type { ActorKey, ChildPath } from '../operations.ts';
+import { createGated, type EventGate } from '../gated-machine.ts';
+import type { ChildPath } from '../operations.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../remote-actor.ts';
-import { invocationPath, waitingAddressOf } from '../responses.ts';
-import { isLastResult } from '../retry/attempt.ts';
-import { ActorHooks, type HookHandlers, listenAsHost, subscribeAsHost } from './actor-hooks.ts';
-import { Addresses } from './addresses.ts';
-import {
-  endingOf,
-  isOutcome,
-  isOwnProgress,
-  isSnapshotOfChild,
-  withActorId,
-  withSnapshotId,
-} from './child-events.ts';
-import { ChildNumbers, outcomeCause, timerCause } from './child-numbers.ts';
-import { ChildTable } from './child-table.ts';
+import { invocationPath } from '../responses.ts';
+import { listenAsHost, subscribeAsHost } from './actor-hooks.ts';
+import type { Addresses } from './addresses.ts';
+import { timerCause } from './child-numbers.ts';
 import {
   childrenOf,
   descendantsOf,
-  forgetUnreachable,
   hasEnded,
-  isStopped,
   someRunning,
   staticPathOf,
   stopDescendantsOf,
 } from './children.ts';
+import { Family, type FamilyOptions, type FamilyStart, type Input, type StepMode } from './family.ts';
 import { InstanceAttempts, type InstanceAttemptsOptions } from './instance-attempts.ts';
 import { type CurrentTimer, InstanceTimers, type ScheduledEvent } from './instance-timers.ts';
-import {
-  isIdle,
-  isMachineSnapshot,
-  isPendingPromise,
-  isPromise,
-  isTask,
-  runsOnStart,
-} from './logic-kinds.ts';
+import { isIdle, isMachineSnapshot, isPendingPromise } from './logic-kinds.ts';
 import type { LogicLocator } from './logic-locator.ts';
 import { catchUp } from './reconcile/catch-up.ts';
 import type { CatchUp } from './reconcile/plan.ts';
-import { completeActors, endAgain, restorable, setIds, startWithParent } from './restore.ts';
+import { restorable } from './restore.ts';
 import {
   type ChildAlias,
-  isRunning,
   type KnownChildren,
   type SavedInstance,
   type SavedMachine,
@@ -62,77 +42,26 @@ import {
 } from './saved-machine.ts';
 import { type SavedEntries, StateEntries } from './state-entries.ts';
 
-/** An event or a due timer for one of the machines of an instance. */
-export type Input = {
-  readonly path: ChildPath;
-  /** The sending and receiving XState actors. Present only if the input was not restored from packed data. */
-  readonly between?: { readonly sender?: AnyActorRef | undefined; readonly receiver: AnyActorRef };
-} & (
-  | {
-      readonly event: EventObject;
-      /** The number of the child that sent the event. */
-      readonly child?: number | undefined;
-      /** The number of the receiving child, if the sender is unknown. A later child may have the same path. */
-      readonly receiver?: number | undefined;
-    }
-  | {
-      readonly timer: number;
-      /** The delayed event. Used only for reporting, because the timer delivers the event itself. */
-      readonly delayed?: EventObject;
-    }
-);
-
-export interface InstanceOptions extends Pick<InstanceAttemptsOptions, 'traceAttempt'> {
-  readonly key: ActorKey;
-  /**
-   * Distinguishes successive actors with the same id. Empty for actors started in format 4, whose idempotency
-   * keys must not change.
-   */
-  readonly incarnation: string;
+export interface InstanceOptions extends FamilyOptions, Pick<InstanceAttemptsOptions, 'traceAttempt'> {
   readonly machine: AnyStateMachine;
   readonly logic: LogicLocator;
-  readonly outgoing: Outgoing;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
   /** Receives XState's inspection events, starting with the creation of the root actor. */
   readonly inspect?: ((event: InspectionEvent) => void) | undefined;
   /** Returns the name under which the machines module exports a child's machine. */
   exportNameOf?(machine: AnyStateMachine): string | undefined;
-  /**
-   * Called with an input that occurs between steps. The instance ignores the input until it is passed to
-   * `deliver`.
-   */
-  arrived(input: Input): void;
-  /** Called before a new or restored child starts. */
-  noteChild?(child: AnyActorRef, number: number): void;
   /** Called during a step with each snapshot that an XState subscriber would receive. */
   observed(snapshot: AnyMachineSnapshot): void;
   /** Called if the machine fails between steps because one of its children sent a malformed event. */
   failed(error: unknown): void;
-  /** Called if asynchronous code adds a listener, which cannot be saved. */
-  listenerAdded?(): void;
   emitted(event: EventObject): void;
   logged(values: readonly unknown[]): void;
 }
 
-/**
- * How a step treats the children that it creates.
- *
- * - `normal`: children start immediately, as in XState.
- * - `early`: the input is not on disk yet, so children wait for {@link Instance.startHeld}.
- * - `format4`: children are numbered when they first request their idempotency key, as they were before the
- *   upgrade from format 4.
- */
-export type StepMode = 'normal' | 'early' | 'format4';
-
 export type InstanceStart =
   | { readonly input: unknown }
-  | {
-      readonly saved: SavedInstance & { readonly catchUps?: readonly CatchUp[] };
-      readonly reservations?: readonly Reservation[] | undefined;
-      /** The number of the sending child for each event that is in the mailbox. */
-      readonly senders?: readonly number[] | undefined;
-    };
+  | (FamilyStart & { readonly saved: { readonly catchUps?: readonly CatchUp[] } });
 
 /** A part of an actor that a restart would lose, and the name of the XState actor that it belongs to. */
 export interface Unsaved {
@@ -144,31 +73,17 @@ export interface Unsaved {
  * A running user machine and all its descendants, wrapped so that it changes only in steps. A step consists
  * of one input and everything that follows from it synchronously.
  */
-export class Instance implements EventGate, HookHandlers, KnownChildren {
+export class Instance implements EventGate, KnownChildren {
   readonly #options: InstanceOptions;
   readonly #root: AnyActor;
-  readonly #addresses: Addresses;
-  readonly #hooks = new ActorHooks(this);
+  readonly #family: Family;
   // Most actors have neither timers nor children, so these are created on demand.
   #timers: InstanceTimers | undefined;
-  #childTable: ChildTable | undefined;
   #attempts: InstanceAttempts | undefined;
   #childEntries: WeakMap<AnyActorRef, StateEntries> | undefined;
   readonly #rootEntries: StateEntries;
   readonly #lastTimer: number;
-  readonly #numbers: ChildNumbers;
-  #held: (readonly [child: AnyActorRef, start: AnyActorRef['start']])[] | undefined;
-  /** The children that are being resumed, with their stored snapshots. Their parents have already seen these. */
-  #resuming: Map<AnyActorRef, object> | undefined;
-  /** The inputs that the current step has put behind the mailbox. */
-  #queuedInStep: Input[] | undefined;
   #unsaved: Unsaved | undefined;
-  #isRestoring: boolean;
-  /** Whether new children get their numbers only when they need them. See {@link StepMode}. */
-  #numbersLazily: boolean;
-  #mode: StepMode;
-  #isInStep = false;
-  #hasChanged = false;
 
   /**
    * Starts a machine, or resumes a saved one that `reconcile` has fitted to the machine.
@@ -176,21 +91,15 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
    */
   constructor(options: InstanceOptions, source: InstanceStart, mode: StepMode = 'normal') {
     this.#options = options;
-    this.#mode = mode;
-    this.#numbersLazily = mode === 'format4';
-    this.#isRestoring = 'saved' in source;
-    this.#isInStep = true;
-    const { key, machine, logic, outgoing } = options;
+    const { key, machine, logic } = options;
     const saved = 'saved' in source ? source.saved : undefined;
     const stored = saved?.snapshot as SavedMachine | undefined;
     const start =
       'saved' in source ? { snapshot: stored && restorable(logic.toLogic(stored)) } : { input: source.input };
-    this.#numbers = new ChildNumbers(saved, 'saved' in source ? source.reservations : undefined);
-    if ('senders' in source && source.senders)
-      this.#childTable = new ChildTable(this.#numbers, source.senders);
     this.#lastTimer = saved?.lastTimer ?? 0;
     this.#rootEntries = new StateEntries(options.timeMs());
-    this.#addresses = new Addresses(key, outgoing);
+    const family = new Family(options, mode, 'saved' in source ? source : undefined);
+    this.#family = family;
     this.#root = createGated(this, machine, {
       id: key[1],
       ...start,
@@ -201,9 +110,11 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
         clearTimeout: (cancel: Cancel) => cancel(),
       },
     });
-    this.#hooks.acting = undefined;
-    if (stored !== undefined) this.#restore(stored, saved?.children ?? []);
-    this.#isRestoring = false;
+    for (const [actor, { snapshot: part }] of family.complete(saved)) {
+      const snapshot = actor.getSnapshot();
+      if (part.entered !== undefined && isMachineSnapshot(snapshot))
+        this.#entriesOf(actor, snapshot.machine).restore(snapshot, part);
+    }
     const timers = saved?.timers ?? [];
     // XState calls this first when it starts, so the deferred actions of a catch-up can cancel resumed timers.
     if (timers.length > 0)
@@ -211,16 +122,16 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
     listenAsHost(this.#root, (event) => options.emitted(event));
     subscribeAsHost<AnyMachineSnapshot>(this.#root, {
       next: (snapshot) => {
-        if (this.#isInStep && (this.#hasChanged || saved === undefined)) options.observed(snapshot);
+        if (this.#family.isInStep && (this.#family.hasChanged || saved === undefined))
+          options.observed(snapshot);
       },
       // This handler also stops XState from rethrowing the error from a timer. An error during a step is read
       // from the snapshot afterwards.
-      error: (error) => this.#isInStep || options.failed(error),
+      error: (error) => this.#family.isInStep || options.failed(error),
     });
     this.#step(mode, () => {
       for (const step of saved?.catchUps ?? []) catchUp(step, this.#addresses);
       this.#root.start();
-      this.#resuming = undefined;
     });
   }
 
@@ -229,12 +140,12 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
   }
 
   get isInStep(): boolean {
-    return this.#isInStep;
+    return this.#family.isInStep;
   }
 
   /** Returns the number of a child without assigning one, which would change the keys of later children. */
   knownNumberOf(child: AnyActorRef): number | undefined {
-    return this.#childTable?.knownNumberOf(child);
+    return this.#family.knownNumberOf(child);
   }
 
   get snapshot(): AnyMachineSnapshot {
@@ -249,7 +160,7 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
   /** What the last saved state lacks, if anything. Evicting the actor would lose it. */
   get unsaved(): Unsaved | undefined {
     // A promise or a callback adds its listeners again when it restarts.
-    const listener = this.#hooks.listeners?.current.find(({ isLost }) => isLost || this.isIdle);
+    const listener = this.#family.listeners.find(({ isLost }) => isLost || this.isIdle);
     return this.#unsaved ?? (listener && { kind: 'listener', name: this.#nameOf(listener.target) });
   }
 
@@ -263,25 +174,16 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
 
   /** Whether any machine has processed an event since the instance was created. */
   get hasChanged(): boolean {
-    return this.#hasChanged;
+    return this.#family.hasChanged;
   }
 
   get lastChild(): number {
-    return this.#numbers.last;
+    return this.#family.numbers.last;
   }
 
   /** The reservations to store if the current step is rolled back. */
   get reservations(): readonly Reservation[] {
-    return this.#numbers.reservations;
-  }
-
-  /**
-   * The kind of children that an early step has held back. Unlike promises, other logic can affect its parent
-   * synchronously when it starts.
-   */
-  get held(): 'none' | 'promises' | 'others' {
-    if (this.#held === undefined) return 'none';
-    return this.#held.every(([child]) => isPromise(child) || isStopped(child)) ? 'promises' : 'others';
+    return this.#family.numbers.reservations;
   }
 
   /**
@@ -307,21 +209,24 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
     return this.#timers?.find(timer)?.dueMs;
   }
 
+  /** See {@link Family.held}. */
+  get held(): Family['held'] {
+    return this.#family.held;
+  }
+
+  /** See {@link Family.postQueued}. */
+  postQueued(): void {
+    this.#family.postQueued();
+  }
+
   /** Makes the children of the next steps get numbers above `floor`. */
   setChildFloor(floor: number): void {
-    this.#numbers.floor = floor;
+    this.#family.numbers.floor = floor;
   }
 
   /** Notes that the last step will not be rolled back. */
   endStep(): void {
-    this.#numbers.endStep();
-  }
-
-  /** Reports the inputs that the last step has queued. Call it only if the step is not rolled back. */
-  postQueued(): void {
-    const inputs = this.#queuedInStep;
-    this.#queuedInStep = undefined;
-    for (const input of inputs ?? []) this.#options.arrived(input);
+    this.#family.numbers.endStep();
   }
 
   /** Returns the inputs that fire the timers that were due before a time, earliest first. */
@@ -338,31 +243,13 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
     if ('timer' in input) {
       const timer = this.#timers?.find(input.timer);
       if (timer === undefined || hasEnded(this.#root)) return false;
-      this.#numbers.beginStep(timerCause(input.timer));
+      this.#family.numbers.beginStep(timerCause(input.timer));
       this.#step(mode, timer.fire);
       return true;
     }
-    if (input.child !== undefined) this.#children.countQueued(input.child, -1);
-    const receiver = input.between?.receiver ?? this.#addresses.receiverAt(input.path);
-    if (receiver === undefined || hasEnded(receiver)) return false;
-    if (input.receiver !== undefined && input.receiver !== this.knownNumberOf(receiver)) return false;
-    const sender = input.between?.sender ?? this.#childNumbered(receiver, input.child);
-    if (sender === undefined ? input.child !== undefined : isStopped(sender)) return false;
-    let event = hasReferences(input.event) ? this.#addresses.withActors(input.event) : input.event;
-    let ending = receiver !== this.#root && isEndedBy(receiver, event) ? receiver : undefined;
-    if (isOutcome(event) && !('actor' in event)) {
-      const child = sender ?? this.#addresses.childNamed(receiver, String(event.actorId));
-      if (child === undefined || this.#children.isSettled(child)) return false;
-      this.#children.noteOutcome(child, 'delivered');
-      event = withActorId(event, child.id);
-      ending = child;
-      // The child has run again after a restart, or its outcome is being retried.
-      if (child !== input.between?.sender) endAgain(child, endingOf(event));
-    } else if (sender?._parent === receiver && isSnapshotOfChild(event)) {
-      event = withSnapshotId(event, sender.id);
-    }
-    this.#numbers.beginStep(ending && outcomeCause(this.#children.numberOf(ending)));
-    this.#step(mode, () => receiver.send(event));
+    const accepted = this.#family.accept(input);
+    if (accepted === undefined) return false;
+    this.#step(mode, () => accepted.receiver.send(accepted.event));
     return true;
   }
 
@@ -371,14 +258,7 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
    * yet.
    */
   startHeld(isPartOfStep: boolean): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
-    const start = () => {
-      for (const [child, original] of held) {
-        child.start = original;
-        if (!isStopped(child)) child.start();
-      }
-    };
+    const start = () => this.#family.startHeld();
     if (isPartOfStep) this.#step('normal', start);
     else start();
   }
@@ -399,7 +279,7 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
     if (childrenOf(this.#root).size === 0) return saved;
     const numbers = Array.from(
       descendantsOf(this.#root),
-      (child) => [this.#addresses.pathOf(child), this.#children.numberOf(child)] as const,
+      (child) => [this.#addresses.pathOf(child), this.#family.numberOf(child)] as const,
     );
     return Object.assign(saved, { children: numbers });
   }
@@ -408,7 +288,6 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
    * Stops the machine and its descendants, which aborts promises and runs the cleanup functions of callbacks.
    */
   stop(): void {
-    this.#held = undefined;
     this.#step('normal', () => {
       this.#root.stop();
       stopDescendantsOf(this.#root);
@@ -430,7 +309,7 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
 
   uniqueAddressOf(child: AnyActorRef): RemoteActor {
     const { key, incarnation, outgoing } = this.#options;
-    return new RemoteActor(...key, invocationPath(this.#children.numberOf(child), incarnation), outgoing);
+    return new RemoteActor(...key, invocationPath(this.#family.numberOf(child), incarnation), outgoing);
   }
 
   referenceTo(machine: string, id: string): RemoteActor {
@@ -444,7 +323,7 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
   childKey(child: AnyActorRef): string {
     const { key, incarnation } = this.#options;
     const number =
-      child._parent === undefined ? 0 : (this.aliasOf(child)?.keyNumber ?? this.#children.numberOf(child));
+      child._parent === undefined ? 0 : (this.aliasOf(child)?.keyNumber ?? this.#family.numberOf(child));
     if (incarnation === '') return `${key.join('/')}/${this.#addresses.pathOf(child).join('/')}#${number}`;
     const path = staticPathOf(child, (member) => this.aliasOf(member)?.keyName);
     return `${key.join('/')}/${path.join('/')}#${number}@${incarnation}`;
@@ -452,8 +331,8 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
 
   get attempts(): InstanceAttempts {
     this.#attempts ??= new InstanceAttempts(this.#options, {
-      numberOf: (child) => this.#children.numberOf(child),
-      post: (receiver, event) => this.#options.arrived(this.#inputOfEvent(receiver, event, undefined)),
+      numberOf: (child) => this.#family.numberOf(child),
+      post: (receiver, event) => this.#options.arrived(this.#family.inputOf(receiver, event, undefined)),
     });
     return this.#attempts;
   }
@@ -463,7 +342,7 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
   }
 
   numberOf(child: AnyActorRef): number {
-    return this.#children.numberOf(child);
+    return this.#family.numberOf(child);
   }
 
   noteHidden(child: AnyActorRef): void {
@@ -483,99 +362,15 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
   }
 
   unsettledState(child: AnyActorRef): SavedMachine | undefined {
-    return this.#children.unsettledState(child);
+    return this.#family.unsettledState(child);
   }
 
   attach(root: AnyActorRef): void {
-    this.#addresses.root = root;
-    setIds(root, { sessionId: this.#sessionIdOf(0) });
-    this.#hooks.attach(root);
-  }
-
-  created(child: AnyActorRef): void {
-    const { logic, id, sessionId } = child as AnyActor;
-    if (isMachine(logic)) gateMachine(logic);
-    if (this.#isRestoring) return;
-    // XState takes both ids from a counter of the thread, so they would change when a step is repeated.
-    if (id === sessionId) setIds(child, { id: this.#sessionIdOf(this.numberOf(child)) });
-    this.#addresses.name(child, (renamed) => this.numberOf(renamed));
-    if (this.#numbersLazily) return;
-    this.#identify(child);
-    if (this.#mode !== 'early' || child._parent !== this.#addresses.root) return;
-    this.#held ??= [];
-    this.#held.push([child, child.start]);
-    child.start = () => child;
-  }
-
-  starting(child: AnyActorRef): void {
-    const snapshot = child.getSnapshot();
-    if (isMachineSnapshot(snapshot)) gateMachine(snapshot.machine);
-    this.#children.noteStart(child);
-  }
-
-  admits(receiver: AnyActorRef, event: EventObject, sender: AnyActorRef | undefined): boolean {
-    if (isSnapshotOfChild(event) && sender && this.#resuming?.get(sender) === event.snapshot) return false;
-    const isDue = this.#isInStep && !this.#wouldOvertake(receiver, sender);
-    if (isDue) this.#hasChanged = true;
-    // No saved state depends on the remaining events.
-    if (isDue || hasEnded(receiver) || isTask(receiver) || (sender === receiver && isOwnProgress(event)))
-      return true;
-    const input = this.#inputOfEvent(receiver, event, sender);
-    if (this.#isInStep) this.#queuedInStep = [...(this.#queuedInStep ?? []), input];
-    else this.#options.arrived(input);
-    return false;
-  }
-
-  isGone(reference: RemoteActor): boolean {
-    return this.#addresses.isOwn(reference);
-  }
-
-  listenerAdded(): void {
-    if (!this.#isInStep) this.#options.listenerAdded?.();
-  }
-
-  /** Returns whether an event within a step must wait behind earlier events of the same child or of its last run. */
-  #wouldOvertake(receiver: AnyActorRef, sender: AnyActorRef | undefined): boolean {
-    const { acting } = this.#hooks;
-    if (acting !== undefined && acting !== receiver && this.#resuming?.has(acting) && runsOnStart(acting))
-      return true;
-    return sender?._parent === receiver && this.#children.hasQueuedEvents(sender);
-  }
-
-  #inputOfEvent(receiver: AnyActorRef, event: EventObject, sender: AnyActorRef | undefined): Input {
-    const path = this.#addresses.pathOf(receiver);
-    const between = { sender, receiver };
-    if (sender?._parent !== receiver)
-      return {
-        path,
-        event,
-        between,
-        receiver: receiver === this.#root ? undefined : this.numberOf(receiver),
-      };
-    const child = this.numberOf(sender);
-    this.#children.countQueued(child, 1);
-    if (!isOutcome(event)) return { path, event, between, child };
-    this.#children.noteOutcome(sender, 'queued');
-    return { path, event: withActorId(event, this.#addresses.nameOf(sender)), between, child };
-  }
-
-  #identify(child: AnyActorRef): void {
-    const number = this.numberOf(child);
-    setIds(child, { sessionId: this.#sessionIdOf(number) });
-    if (this.#mode !== 'format4') this.#options.noteChild?.(child, number);
-  }
-
-  #sessionIdOf(number: number): string {
-    return `x:${number}.${this.#options.incarnation}`;
+    this.#family.attach(root);
   }
 
   #nameOf(actor: AnyActorRef, ...below: string[]): string {
     return [...this.#options.key, ...this.#addresses.pathOf(actor), ...below].join('/');
-  }
-
-  get #children(): ChildTable {
-    this.#childTable ??= new ChildTable(this.#numbers);
-    return this.#childTable;
   }
 
   get #ownTimers(): InstanceTimers {
@@ -610,58 +405,11 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
   }
 
   #step(mode: StepMode, run: () => void): void {
-    this.#mode = mode;
-    if (!this.#isInStep) this.#numbersLazily = mode === 'format4' && childrenOf(this.#root).size === 0;
-    this.#isInStep = true;
-    try {
-      run();
-    } finally {
-      this.#isInStep = false;
-    }
-    if (childrenOf(this.#root).size === 0) return;
-    forgetUnreachable(
-      this.#root,
-      (child) => this.#children.isAwaited(child),
-      () => [this.#timers?.current, this.#queuedInStep],
-    );
-    if (this.#numbersLazily) for (const child of descendantsOf(this.#root)) this.numberOf(child);
+    this.#family.step(mode, run, () => this.#timers?.current);
   }
 
-  #restore(stored: SavedMachine, numbers: NonNullable<SavedInstance['children']>): void {
-    const family = completeActors(this.#addresses, stored);
-    for (const [actor, { snapshot: saved }] of family) {
-      const snapshot = actor.getSnapshot();
-      if (snapshot.status === 'error' && saved.status !== 'error') throw snapshot.error;
-      if (saved.entered !== undefined && isMachineSnapshot(snapshot))
-        this.#entriesOf(actor, snapshot.machine).restore(snapshot, saved);
-    }
-    if (family.length === 1) return;
-    for (const [path, number] of numbers) {
-      const child = this.#addresses.find(path);
-      if (child !== undefined) this.#children.restoreNumber(child, number);
-    }
-    this.#resuming = new Map();
-    for (const child of descendantsOf(this.#root)) {
-      this.#identify(child);
-      this.#resuming.set(child, child.getSnapshot());
-    }
-    for (const [child, entry] of family.slice(1)) {
-      const { snapshot: saved, unlistedId } = entry;
-      if (isRunning(entry)) {
-        if (unlistedId !== undefined) startWithParent(child);
-      } else if (saved.hasResult) {
-        child.start = () => child;
-      } else {
-        this.#children.noteOutcome(child, 'delivered');
-        endAgain(child, saved);
-      }
-    }
-  }
-
-  #childNumbered(parent: AnyActorRef, number: number | undefined): AnyActorRef | undefined {
-    if (number === undefined) return undefined;
-    for (const child of childrenOf(parent)) if (this.knownNumberOf(child) === number) return child;
-    return undefined;
+  get #addresses(): Addresses {
+    return this.#family.addresses;
   }
 
   #saveTimer({ scheduled, ...timer }: CurrentTimer): SavedTimer {
@@ -677,9 +425,4 @@ export class Instance implements EventGate, HookHandlers, KnownChildren {
     this.#root.system.scheduler.schedule(from, to, this.#addresses.withActors(event), delayMs, id);
     return from;
   }
-}
-
-/** Returns whether an event carries the outcome of the child that receives it. */
-function isEndedBy(child: AnyActorRef, event: EventObject): boolean {
-  return isLastResult(event) || waitingAddressOf(child) !== undefined;
 }

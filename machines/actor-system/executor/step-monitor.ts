@@ -3,7 +3,8 @@ import type { Totals } from '../measurements.ts';
 import type { ActorKey } from '../operations.ts';
 import { isLastResult } from '../retry/attempt.ts';
 import { ATTEMPT_ENDED } from '../retry/attempt-host.ts';
-import type { Input, Instance } from './instance.ts';
+import type { Input } from './family.ts';
+import type { Instance } from './instance.ts';
 
 export interface MonitorHost {
   readonly clock: Pick<Clock, 'now'>;

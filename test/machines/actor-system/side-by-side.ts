@@ -5,11 +5,8 @@ import { type Clock, type Random, seededRandom } from '../../../actors/core/worl
 import { VirtualClock } from '../../../actors/hosts/simulated/virtual-clock.ts';
 import { DataCodec } from '../../../machines/actor-system/data/data-codec.ts';
 import { DeployedVersions } from '../../../machines/actor-system/executor/deployed-versions.ts';
-import {
-  type Input,
-  Instance,
-  type InstanceStart,
-} from '../../../machines/actor-system/executor/instance.ts';
+import type { Input } from '../../../machines/actor-system/executor/family.ts';
+import { Instance, type InstanceStart } from '../../../machines/actor-system/executor/instance.ts';
 import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
 import { INIT, PureEvents } from '../../../machines/actor-system/executor/pure-events.ts';
 import { reconcile } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';

@@ -2,11 +2,8 @@ import { type AnyActorRef, type AnyStateMachine, type EventObject, fromPromise }
 import { VirtualClock } from '../../../../actors/hosts/simulated/virtual-clock.ts';
 import { DataCodec } from '../../../../machines/actor-system/data/data-codec.ts';
 import { DeployedVersions } from '../../../../machines/actor-system/executor/deployed-versions.ts';
-import {
-  type Input,
-  Instance,
-  type InstanceStart,
-} from '../../../../machines/actor-system/executor/instance.ts';
+import type { Input } from '../../../../machines/actor-system/executor/family.ts';
+import { Instance, type InstanceStart } from '../../../../machines/actor-system/executor/instance.ts';
 import { LogicLocator } from '../../../../machines/actor-system/executor/logic-locator.ts';
 import {
   type Reconciled,
