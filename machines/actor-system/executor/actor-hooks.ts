@@ -35,6 +35,7 @@ type HookedSystem = AnyActorRef['system'] & {
   [HOOKS]: ActorHooks;
   [INSPECT]?: AnyActorRef['system']['inspect'];
   _sendInspectionEvent(event: InspectionEvent): void;
+  _unregister(actor: AnyActorRef): void;
 };
 
 export interface HookHandlers {
@@ -166,6 +167,11 @@ const METHODS = {
   _stop(this: Hooked): unknown {
     if (this._parent !== undefined) markStopped(this);
     else if (!hooksOf(this).handlers.admits(this, { type: 'xstate.stop' }, undefined)) return this;
+    if (this._parent !== undefined && this._processingStatus === 0) {
+      // Stopping an actor that has not started notifies no observer, and does not release its `systemId`.
+      (this.system as HookedSystem)._unregister(this);
+      stopDescendantsOf(this);
+    }
     return actAs(this, originalsOf(this)._stop);
   },
 

@@ -56,15 +56,18 @@ async function runSteps(seed: number, world: OutsideWorld, subject: Subject): Pr
 /** The one intended difference: Synod stops the descendants that XState leaves running when a machine ends. */
 function stopDescendantsAtEnd(): (event: InspectionEvent) => void {
   const actors: AnyActorRef[] = [];
+  const stopChildrenOf = (parent: AnyActorRef): void => {
+    for (const child of actors.filter(({ _parent }) => _parent === parent)) {
+      (child as unknown as { _stop(): void })._stop();
+      (child.system as unknown as { _unregister(actor: AnyActorRef): void })._unregister(child);
+      stopChildrenOf(child);
+    }
+  };
   return ({ type, actorRef }) => {
     if (type !== '@xstate.actor') return;
     const actor = actorRef as AnyActorRef;
-    const stop = () => {
-      for (const child of actors)
-        if (child._parent === actor) (child as unknown as { _stop(): void })._stop();
-    };
     actors.push(actor);
-    actor.subscribe({ complete: stop, error: stop });
+    actor.subscribe({ complete: () => stopChildrenOf(actor), error: () => stopChildrenOf(actor) });
   };
 }
 

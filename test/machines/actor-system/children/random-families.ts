@@ -67,6 +67,10 @@ export function viewOf(actor: AnyActorRef | undefined): unknown {
   return [actor.id, ...state, Object.keys(children)];
 }
 
+function fail(): never {
+  throw new Error('a bug in a child');
+}
+
 function childrenOf(actor: AnyActorRef): AnyActorRef[] {
   return Object.values(actor.getSnapshot().children ?? {});
 }
@@ -192,6 +196,9 @@ export class RandomFamily {
       ),
       (_, enqueue) => enqueue.cancel('timer'),
     ];
+    if (this.#chance(0.02))
+      return ({ self }, enqueue) =>
+        self._parent && enqueue(slot === 0 ? fail : (assign(fail as never) as never));
     if (names.length === 0) return this.#one(sends);
     const spawn: Action = (args, enqueue) =>
       enqueue.assign(({ spawn }) => keep(args.context, spawn(src as never, optionsOf(args) as never)));
@@ -213,6 +220,8 @@ export class RandomFamily {
     return this.#one<Action>([
       ...sends,
       ...sends.slice(0, 3),
+      ({ context }, enqueue) => enqueue.raise({ ...event, kept: context.kept[slot] }, timer as never),
+      ({ context, event }, enqueue) => event.kept && enqueue.assign({ kept: [event.kept, context.kept[0]] }),
       spawn,
       spawn,
       spawnChild,
