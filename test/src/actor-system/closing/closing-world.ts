@@ -148,7 +148,9 @@ export class ClosingWorld implements AsyncDisposable {
             onDone: 'second',
           },
         },
-        second: { invoke: { src: 'single', input: ({ context }) => context, onDone: 'done' } },
+        second: {
+          invoke: { src: 'single', input: ({ context }: { context: Job }) => context, onDone: 'done' },
+        },
         done: { type: 'final' },
       },
       output: 'complete',
@@ -174,7 +176,7 @@ function invoking(logic: unknown): AnyStateMachine {
       working: {
         invoke: {
           src: 'logic',
-          input: ({ context }) => context.job,
+          input: ({ context }: { context: { job: Job } }) => context.job,
           onDone: finish as never,
           onError: finish as never,
         },
