@@ -1,6 +1,8 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { expect } from 'chai';
-import { createCluster, kv, type SynodError } from 'synod';
-import { moduleBeside } from '../../files.ts';
+import { createCluster, type SynodError } from 'synod';
+import { moduleBeside, nodeArguments } from '../../files.ts';
 
 const options = { protocol: 'raft', nodes: 3, journal: 'memory' } as const;
 
@@ -36,9 +38,11 @@ describe('createCluster when no node can load its program', () => {
   }
 
   it('reports the cause if the heap is too small to start a thread', async () => {
-    const error = await errorOf(createCluster({ ...options, application: kv, memoryMbMax: 1 }));
-    expect(error).to.have.property('code', 'SYNOD_NODE_DIED');
-    expect(error.message).to.match(/memory.*Raise memoryMbMax/);
+    // The V8 of Node.js 26 can abort the process if one of its background threads finds a heap full ("Check failed:
+    // GetTimerForCollectionRequest(kind).IsStarted()"). So this test has its own process, without those threads.
+    const script = nodeArguments(moduleBeside('./programs/tiny-heap', import.meta.url));
+    const { stdout } = await promisify(execFile)(process.execPath, ['--single-threaded', ...script]);
+    expect(stdout).to.match(/^SYNOD_NODE_DIED: .*memory.*Raise memoryMbMax/);
   });
 
   it('suggests a fix if the module starts a cluster on import', async () => {
