@@ -21,6 +21,7 @@ import {
   type MachineOperation,
   partiesOf,
   sourceOf,
+  uniqueName,
 } from '../operations.ts';
 import type { Outgoing } from '../remote-actor.ts';
 import { isInvocationPath } from '../responses.ts';
@@ -44,6 +45,7 @@ import { type Reconciled, reconcile } from './reconcile/reconcile.ts';
 import { forRetry, hasInvocations, withoutError } from './resumption.ts';
 import type { SavedInstance } from './saved-machine.ts';
 import { type MonitorHost, StepMonitor } from './step-monitor.ts';
+import type { Successors } from './successors.ts';
 
 /**
  * The size limit for snapshots of in-memory actors. They are not stored, but must fit into a frame to reach
@@ -67,6 +69,7 @@ export interface ActivationHost extends Outgoing, MonitorHost {
   readonly logic: LogicLocator;
   readonly data: UserData;
   readonly versions: DeployedVersions;
+  readonly successors: Successors;
   readonly tracing: ExecutorTracing;
   readonly inspection: InspectionSender | undefined;
   readonly isDurable: boolean;
@@ -310,6 +313,7 @@ export class Activation implements InstanceOptions {
     if (this.#instance?.isIdle === false) this.stop();
     this.#wasEvicted = this.#instance !== undefined;
     this.#instance?.release();
+    if (this.#instance !== undefined) this.#host.successors.noteEvicted(this.#name, this.#instance);
     this.#tracer.release();
     this.#instance = undefined;
     this.#isOver = true;
@@ -390,6 +394,10 @@ export class Activation implements InstanceOptions {
 
   logged(values: readonly unknown[]): void {
     console.log(`${this.key.join('/')}:`, ...values);
+  }
+
+  get #name(): string {
+    return `${uniqueName(this.key)}@${this.incarnation}`;
   }
 
   /** Starts reporting to the system's observers, if there are any. Returns whether this call has started it. */
@@ -481,6 +489,7 @@ export class Activation implements InstanceOptions {
       if (this.#inspector !== undefined) this.#inspector.isResuming = true;
       this.#tracer.beginStep('synod.retry', trace);
       this.#instance = this.#tracer.inStep(() => new Instance(this, { saved, reservations, senders }));
+      this.#host.successors.noteLoaded(this.#name, this.#instance);
       for (const type of lostDelays) this.#warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
       if (isChanged && this.#instance.snapshot.status === 'active')
         releaseAbandonedWatches(this.key, stored.snapshot, this.#instance.save().snapshot, this.#host);

@@ -22,6 +22,7 @@ import { DeployedVersions } from './deployed-versions.ts';
 import { LogicLocator } from './logic-locator.ts';
 import { PureEvents } from './pure-events.ts';
 import { checkActorKey, reportOfSent } from './sent-events.ts';
+import { Successors } from './successors.ts';
 
 /**
  * The time slice. When it is used up, the executor posts its reports and yields so that promises and timers
@@ -62,6 +63,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly logic: LogicLocator;
   readonly data: UserData;
   readonly versions: DeployedVersions;
+  readonly successors: Successors = new Successors();
   readonly totals: Totals = new Totals();
   readonly tracing: ExecutorTracing;
   readonly inspection: InspectionSender | undefined;

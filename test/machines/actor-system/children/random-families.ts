@@ -8,6 +8,7 @@ import {
   setup,
 } from 'xstate';
 import type { Random } from '../../../../actors/core/world.ts';
+import { rootOf } from '../../../../machines/actor-system/local-actors.ts';
 import { isRepeatable, LEAF_KINDS, leafLogic, WRAPPERS, wrapped } from './child-logic.ts';
 import type { OutsideWorld } from './outside-world.ts';
 
@@ -126,8 +127,10 @@ export class RandomFamily {
     const wrapper = this.#chance(0.6) ? 'none' : this.#one(WRAPPERS);
     if (this.#chance(0.4)) return wrapped(wrapper, this.machine(wrapper === 'boxing' ? 0 : depth));
     const kind = this.#one(LEAF_KINDS);
-    // `withRetry` is itself a wrapper.
-    return wrapped(kind === 'retried' ? 'none' : wrapper, leafLogic(kind, this.#world));
+    // `withRetry` is itself a wrapper. Logic that starts from the beginning after a restart keeps no count.
+    const isUnsuitable =
+      kind === 'retried' || (wrapper === 'counting' && kind !== 'reducer' && kind !== 'custom');
+    return wrapped(isUnsuitable ? 'none' : wrapper, leafLogic(kind, this.#world));
   }
 
   #invocation(actors: Record<string, AnyActorLogic>): object {
@@ -191,9 +194,14 @@ export class RandomFamily {
     const sends: Action[] = [
       withTarget((target, _, enqueue) => enqueue.sendTo(target, event)),
       withTarget((target, _, enqueue) => enqueue.sendTo(target, event, timer as never)),
-      withTarget((target, { context }, enqueue) =>
-        enqueue(() => world.waiting.set(`action ${context.label} ${context.fuel}`, () => target.send(event))),
-      ),
+      withTarget((target, { context, self, system }, enqueue) => {
+        const afterAwait = () => {
+          const views = [rootOf(self), ...SYSTEM_IDS.map((id) => system.get(id))].map(viewOf);
+          world.trace.push(withoutGeneratedIds(JSON.stringify(views)));
+          target.send(event);
+        };
+        enqueue(() => world.waiting.set(`action ${context.label} ${context.fuel}`, afterAwait));
+      }),
       (_, enqueue) => enqueue.cancel('timer'),
     ];
     if (this.#chance(0.02))
