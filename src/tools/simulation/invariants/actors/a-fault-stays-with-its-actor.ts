@@ -3,7 +3,7 @@ import type { Call, CallError, Failure } from '../../protocols/actors/history.ts
 import { isThrowing, parseThrown } from '../../protocols/actors/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
-/** An actor's failure count is reset after the actor has run this long since a restart. */
+/** A failure on a caller's event counts until the actor has run this long since a restart. */
 const STEADY_MS = 10_000;
 /** The maximum rate of a node's clock relative to the callers' clock. */
 const DRIFT = 1.2;
@@ -83,7 +83,10 @@ function* supervision({ history, failures, calls }: Evidence): Iterable<string> 
     if (finalFailures > 0 && restarts < restartsMax)
       yield `${description} before it failed permanently; restartsMax is ${restartsMax}`;
     const spanMs = reported.at(-1)!.atMs - (calls.get(incarnation)?.called.ms ?? 0);
-    if (restarts > restartsMax && (restartsMax === 0 || spanMs < STEADY_MS / DRIFT))
+    // A delay or a promise fails only once here, and its success resets the count unless an event has failed too.
+    const first = reported.findIndex(({ error }) => calls.has(parseThrown(error.message)?.entry ?? ''));
+    const counted = first < 0 ? 0 : reported.slice(first).filter((failure) => failure.restarts).length;
+    if (restartsMax === 0 ? restarts > 0 : counted > restartsMax && spanMs < STEADY_MS / DRIFT)
       yield `${description} within ${spanMs} ms; restartsMax is ${restartsMax}`;
   }
   for (const [actor, final] of history.finals) {
