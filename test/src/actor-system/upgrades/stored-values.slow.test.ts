@@ -45,7 +45,12 @@ describeModes('values in actors', MODES, { idleMs: 10, hasElections: true }, ({ 
   const interruptions: Record<string, () => Promise<void>> = {
     'while the actor is in memory': async () => {},
     ...(mode !== 'in-memory' && {
-      'after an eviction': () => harness().allEvicted(),
+      async 'after an eviction'() {
+        // The actors of other tests have lossy values, which keep them in memory.
+        for await (const { id } of harness().system.list())
+          if (!id.endsWith('after an eviction')) await harness().system.get('vault', id).stop(PATIENT);
+        await harness().allEvicted();
+      },
       'after a crash': () => harness().crashAndRestart(),
     }),
   };
