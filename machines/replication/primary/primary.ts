@@ -1,6 +1,6 @@
 import { setup } from 'xstate';
 import type { Address, Received } from '../../../actors/core/address.ts';
-import { type Effect, send } from '../../../actors/core/effects.ts';
+import { type Effect, type PersistedEvent, send } from '../../../actors/core/effects.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { Leadership, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
@@ -15,6 +15,8 @@ interface PrimaryContext {
   run: ProgramRun | undefined;
   /** The clients to notify when the program starts or stops on this node, least recently active first. */
   readonly clients: Set<Address>;
+  /** The last token with which a run has waited for the node's journal. */
+  lastToken: number;
 }
 
 /** Signals that the program has pending work. */
@@ -25,7 +27,7 @@ interface Wake {
 interface Arguments {
   readonly context: PrimaryContext;
   readonly event: Received<
-    Leadership | Reply | ReadConfirmed | ToProgram | WorkerOffered | LeaseMessage | Wake
+    Leadership | Reply | ReadConfirmed | ToProgram | WorkerOffered | LeaseMessage | Wake | PersistedEvent
   >;
 }
 type OnlyContext = Pick<Arguments, 'context'>;
@@ -62,7 +64,7 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
     },
 
     begin({ context }: OnlyContext): Effect[] {
-      context.run = new ProgramRun(context.options);
+      context.run = new ProgramRun(context.options, () => ++context.lastToken);
       return context.run.sendAgain();
     },
 
@@ -78,6 +80,8 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
           return run.duringTurn(() => run.receive(event));
         case 'reply':
           return run.duringTurn(() => run.settle(event));
+        case 'persisted':
+          return run.duringTurn(() => run.noteFlushed(event));
         case 'readConfirmed':
           return run.duringTurn(() => run.confirm(event));
         case 'workerOffered':
@@ -108,7 +112,7 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
   delays: { retryMs: () => RETRY_MS, renewMs: () => RENEW_MS },
 }).createMachine({
   id: 'primary',
-  context: ({ input }) => ({ options: input, run: undefined, clients: new Set() }),
+  context: ({ input }) => ({ options: input, run: undefined, clients: new Set(), lastToken: 0 }),
   initial: 'waiting',
   states: {
     /** Another node is the leader, or no leader is known. */
@@ -166,6 +170,7 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
         ],
         toProgram: { actions: 'handle' },
         reply: { actions: 'handle' },
+        persisted: { actions: 'handle' },
         readConfirmed: { actions: 'handle' },
         wake: { actions: 'handle' },
         workerOffered: { actions: 'handle' },

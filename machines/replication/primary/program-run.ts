@@ -1,6 +1,6 @@
 import type { Address, Received } from '../../../actors/core/address.ts';
 import { addressOf } from '../../../actors/core/address.ts';
-import { type Effect, send } from '../../../actors/core/effects.ts';
+import { awaitDurable, type Effect, type PersistedEvent, send } from '../../../actors/core/effects.ts';
 import type { Program, ProgramContext } from '../../../actors/core/program.ts';
 import type { NodeWorker } from '../../../actors/core/worker.ts';
 import type { ReadableState } from '../application/application.ts';
@@ -59,6 +59,10 @@ export class ProgramRun {
   #isAwake = false;
   /** Set while the role handles a message. See {@link duringTurn}. */
   #wakes: Effect[] | undefined;
+  readonly #nextToken: () => number;
+  /** What to do with the results of operations once this node has flushed them, by token. See {@link #afterFlush}. */
+  readonly #unflushed = new Map<number, () => void>();
+  readonly #flushRequests: Effect[] = [];
   /** The `durable` callbacks of committed transactions that have not been called yet. */
   readonly #written: (() => void)[] = [];
   readonly #reads = new Map<string, { readonly frame: Uint8Array; readonly from: Address }>();
@@ -66,16 +70,20 @@ export class ProgramRun {
   readonly #lastReads = new Map<Address, string>();
   #tickets = 0;
 
-  constructor(options: ProgramRunOptions) {
+  /** @param nextToken Returns a number that no earlier run on this node has used. */
+  constructor(options: ProgramRunOptions, nextToken: () => number) {
     const { node, role, application, services, leases } = options;
     const { random, timeMs } = services;
     this.#options = options;
+    this.#nextToken = nextToken;
     this.#leased = leases && new LeasedWorkers(node, leases);
     const nonce = `${node}/${role}.${timeMs()}.${random.integer(0, 2 ** 31 - 1)}`;
     this.#proposals = new Proposals(addressOf(node, 'replica'), nonce);
-    this.#proposals.add([application, ['begin'] satisfies JournalOperation], (run) => {
-      this.#run = run as number;
-    });
+    this.#proposals.add([application, ['begin'] satisfies JournalOperation], (run) =>
+      this.#afterFlush(() => {
+        this.#run = run as number;
+      }),
+    );
   }
 
   /** Whether previous runs are fenced off and all their writes have been applied on this node. */
@@ -160,7 +168,13 @@ export class ProgramRun {
   settle({ outcome }: Reply): Effect[] {
     const effects = this.#proposals.receive(outcome);
     if (effects === undefined) this.#isSuperseded = true;
-    return [...(effects ?? []), ...this.#takeEffects()];
+    return [...(effects ?? []), ...this.#flushRequests.splice(0), ...this.#takeEffects()];
+  }
+
+  noteFlushed({ token }: PersistedEvent): Effect[] {
+    this.#unflushed.get(token)?.();
+    this.#unflushed.delete(token);
+    return [];
   }
 
   /**
@@ -225,11 +239,22 @@ export class ProgramRun {
     for (const [index, operation] of operations.entries())
       this.#proposals.add([this.#options.application, operation], (result) => {
         if (result !== true) this.#isSuperseded = true;
-        else if (index === last) {
-          this.#written.push(durable);
-          this.#wake();
-        }
+        else if (index === last)
+          this.#afterFlush(() => {
+            this.#written.push(durable);
+            this.#wake();
+          });
       });
+  }
+
+  /**
+   * A leader counts its own log towards a quorum before it has flushed that log, because the node holds back its
+   * messages until then. Frames for local workers are not held back, so the program has to wait instead.
+   */
+  #afterFlush(run: () => void): void {
+    const token = this.#nextToken();
+    this.#unflushed.set(token, run);
+    this.#flushRequests.push(awaitDurable(token));
   }
 
   #takeEffects(): Effect[] {

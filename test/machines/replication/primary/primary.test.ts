@@ -70,9 +70,11 @@ class PrimaryDriver {
     return effects;
   }
 
-  /** Delivers a message, and queues the messages that the role sends to itself. */
+  /** Delivers a message, and queues the messages that the role sends to itself. Flushes take no time. */
   #deliver(message: Message, from: `${string}/${string}`): Effect[] {
     return this.#driver.receive(message, from).filter((effect) => {
+      if (effect.effect === 'awaitDurable')
+        this.#injected.push({ type: 'persisted', token: effect.token } as Message);
       if (effect.effect !== 'send' || effect.to !== ROLE) return true;
       this.#injected.push(effect.message);
       return false;
