@@ -16,14 +16,16 @@ export type ChildPath = readonly string[];
  *
  * `isLink` marks the reverse entry, which is stored with the invocation's own actor. It names the other actor,
  * so that the watch can be removed there when the invocation's actor ends. `isForOutput` marks the link of a
- * `fromOutput`.
+ * `fromOutput`. `isTold` marks a watcher that was told of a failure, and learns of no other until it asks again.
+ * Otherwise, a second report could still be in transit when its actor is retried.
  */
 export type Watcher = readonly [
   machine: string,
   id: string,
   path: ChildPath,
-  isLink?: true,
-  isForOutput?: boolean,
+  isLink?: true | undefined,
+  isForOutput?: boolean | undefined,
+  isTold?: true,
 ];
 
 /**

@@ -37,8 +37,14 @@ export function watchForRequester(
 ): void {
   const requester = requesterOf(operation);
   if (requester === undefined) return;
-  actor.record!.watchers.push(requester);
+  // A retried request was rejected when it first failed.
+  actor.record!.watchers.push(actor.mailbox.at(0)!.retry === undefined ? requester : told(requester));
   directory.noteChanged(actor);
+}
+
+/** Returns a watcher that has been told of a failure. */
+export function told([machine, id, path]: Watcher): Watcher {
+  return [machine, id, path, undefined, undefined, true];
 }
 
 /** Updates the watchers of the actor that has sent an operation, if the operation begins or ends a wait. */

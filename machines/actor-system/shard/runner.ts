@@ -21,7 +21,7 @@ import type { ManagedActor } from './managed-actor.ts';
 import { Parking } from './parking.ts';
 import { newRecord, readableSnapshotOf } from './records.ts';
 import { beginRetry, endRetry, holdResponse, retryPartsOf } from './repairs.ts';
-import { rejectRequest, unwatchOf } from './requests.ts';
+import { rejectRequest, told, unwatchOf } from './requests.ts';
 import type { ShardParts } from './shard-parts.ts';
 
 const RESUME_INTERVAL_MS = 100;
@@ -188,8 +188,12 @@ export class Runner {
     } else if (state === 'running') {
       if (!isRepeatedRequest(operation)) return false;
       // All earlier entries have been processed, so the watchers tell whether the first request was among them.
-      if (actor.hasWatcher(requesterOf(operation)!)) this.complete(actor, null);
-      else actor.replaceHead((operation as readonly unknown[]).with(6, undefined) as never);
+      if (actor.hasWatcher(requesterOf(operation)!)) {
+        this.#watch(actor, requesterOf(operation)!);
+        this.complete(actor, null);
+      } else {
+        actor.replaceHead((operation as readonly unknown[]).with(6, undefined) as never);
+      }
     } else if (state === 'absent' && operation[0] === 'start') {
       actor.record = newRecord(head.incarnation!);
       this.#parts.index.update(actor, 'active', NO_STATE);
@@ -369,29 +373,38 @@ export class Runner {
 
   #watch(actor: ManagedActor, watcher: Watcher): void {
     const { key, record, state } = actor;
-    if (record === undefined) this.notifyOfAbsence(key, watcher);
-    else if ((state === 'done' || state === 'failed') && !this.#notifyOfEnd(actor, watcher)) return;
-    else if (!actor.hasWatcher(watcher)) record.watchers.push(watcher);
-    if (record !== undefined) this.#parts.directory.noteChanged(actor);
+    if (record === undefined) {
+      this.notifyOfAbsence(key, watcher);
+      return;
+    }
+    const kept = state === 'done' || state === 'failed' ? this.#notifyOfEnd(actor, watcher) : watcher;
+    if (kept === undefined) return;
+    if (actor.hasWatcher(watcher)) actor.removeWatcher(watcher);
+    record.watchers.push(kept);
+    this.#parts.directory.noteChanged(actor);
   }
 
   #notifyWatchers(actor: ManagedActor): void {
     const { watchers } = actor.record!;
     if (watchers.length === 0) return;
-    for (const watcher of actor.takeWatchers()) if (this.#notifyOfEnd(actor, watcher)) watchers.push(watcher);
+    for (const watcher of actor.takeWatchers()) {
+      const kept = this.#notifyOfEnd(actor, watcher);
+      if (kept !== undefined) watchers.push(kept);
+    }
     this.#parts.directory.noteChanged(actor);
   }
 
   /**
-   * Tells a watcher that an actor has finished or failed, and returns whether to keep the watcher. A failed actor can
+   * Tells a watcher that an actor has finished or failed, and returns the watcher to keep, if any. A failed actor can
    * be resumed, so its own invocations keep waiting, and those of other actors learn how it ends in the end.
    */
-  #notifyOfEnd({ key, record, result }: ManagedActor, watcher: Watcher): boolean {
+  #notifyOfEnd({ key, record, result }: ManagedActor, watcher: Watcher): Watcher | undefined {
     const { error } = record!;
-    const [, , path, isLink] = watcher;
+    const [, , path, isLink, , isTold] = watcher;
     if (error === undefined) this.#notify(key, watcher, 'done', result);
-    else if (!isLink) this.#notify(key, watcher, 'error', error);
-    return error !== undefined && isInvocationPath(path);
+    else if (!isLink && !isTold) this.#notify(key, watcher, 'error', error);
+    if (error === undefined || !isInvocationPath(path)) return undefined;
+    return isLink ? watcher : told(watcher);
   }
 
   #notify(key: ActorKey, watcher: Watcher, kind: 'done' | 'error', data: Uint8Array | undefined): void {

@@ -255,7 +255,8 @@ export class Supervisor {
       );
       // A restart reruns timers and invocations, so their events are not dead letters.
       if (!(restarts && (kind === 'timer' || kind === 'outcome'))) notices.deadLetter(operation, 'threw');
-      rejectRequest(this.#parts, operation, 'failed', error);
+      // A retried request was rejected when it first failed.
+      if (!isRetry) rejectRequest(this.#parts, operation, 'failed', error);
     }
     this.#parts.metrics.noteFailure(actor.key[0], restarts);
     notices.add(['failed', actor.key, error, restarts]);
