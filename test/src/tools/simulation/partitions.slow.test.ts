@@ -11,7 +11,7 @@ import { PARTITION_BUGS, type PartitionBug } from './support/partition-bugs.ts';
 const CLEAN_SEEDS = { min: isLong ? 400 : 20, max: 400 };
 const SEEDS_MAX = 20;
 const NO_FAULTS = Object.fromEntries(FAULT_NAMES.map((name) => [name, 0]));
-const NO_WORKLOADS = { addressing: false, retries: false, deploys: false, operator: false };
+const NO_WORKLOADS = { addressing: false, retries: false, deploys: false, operator: false, chains: false };
 
 function optionsFor({ fault }: PartitionBug, seed: number): ExperimentOptions {
   const settings = { ...NO_WORKLOADS, mode: 'raft', threads: 1, partitions: 6, mailboxMax: 100 };

@@ -1,6 +1,6 @@
 import { pause, type Random } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
-import type { Injector, WeightedStrikes } from '../../faults/fault.ts';
+import type { Injector, Strike, WeightedStrikes } from '../../faults/fault.ts';
 import { delaysEndWhenDue } from '../../invariants/actors/delays-end-when-due.ts';
 import { watchForConfig } from '../../invariants/actors/deploys.ts';
 import type { System, SystemOptions } from '../../system.ts';
@@ -10,6 +10,7 @@ import { raftLog } from '../raft/raft.ts';
 import { WatchedSystem } from '../watched-world.ts';
 import { type ActorWorld, OWNER } from './actor-world.ts';
 import { type AddressingClient, AddressingWorkload } from './addressing-workload.ts';
+import { type ChainClient, ChainWorkload } from './chains/chain-workload.ts';
 import { checkWhenSettled, type SettleLimits } from './check-history.ts';
 import { countSituations } from './count-situations.ts';
 import { type DeployClient, DeployWorkload } from './deploys/deploy-workload.ts';
@@ -23,6 +24,7 @@ import { Mover } from './partitions/mover.ts';
 import { type ProbeClient, ProbeWorkload } from './partitions/probe-workload.ts';
 import { DELAYS_MS, timerOf } from './recorder-machine.ts';
 import { ReplicatedWorld } from './replicated-world.ts';
+import { RestoreWorkload } from './restores/restore-workload.ts';
 import { type RetryClient, RetryWorkload } from './retry-workload.ts';
 import { type ActorClient, Sender } from './sender.ts';
 import type { SenderLink } from './sender-link.ts';
@@ -86,6 +88,10 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   #deploys: DeployWorkload | undefined;
   #operator: OperatorWorkload | undefined;
   #ticketsSettled: Promise<void> = Promise.resolve();
+  #chains: ChainWorkload | undefined;
+  #chainsRepaired: Promise<void> = Promise.resolve();
+  #restores: RestoreWorkload | undefined;
+  #restored: Promise<void> = Promise.resolve();
   #probes: ProbeWorkload | undefined;
   #mover: Mover | undefined;
   #lastSleep: Call | undefined;
@@ -110,9 +116,10 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#rollout = rollout;
     if (rollout !== undefined) watchForConfig(this.host, this.violations);
     this.#random = derivedRandom(seed, 'system');
-    const length = settings.retention
-      ? 0
-      : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
+    const length =
+      settings.retention || settings.restores
+        ? 0
+        : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
     this.#actors = Array.from({ length }, (_, index) => `actor-${index}`);
     this.#workload = new Workload({
       history: this.world.history,
@@ -134,6 +141,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       ...this.#retries?.counts,
       ...this.#deploys?.counts,
       ...this.#operator?.counts,
+      ...this.#chains?.counts,
+      ...this.#restores?.counts,
       ...leases?.counts,
       ...this.#mover?.counts,
       evicted: this.#evicted,
@@ -146,10 +155,12 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   }
 
   get strikes(): NonNullable<System['strikes']> {
-    const linkOf = ({ random }: Injector): SenderLink => {
-      const links = [...this.world.links.values()];
-      return links[random.integer(0, links.length - 1)]!;
-    };
+    const onLink =
+      (draw: typeof drawDelay): Strike =>
+      async ({ random }) => {
+        const links = [...this.world.links.values()];
+        if (links.length > 0) draw(links[random.integer(0, links.length - 1)]!, random);
+      };
     const crashExecutor = async (injector: Injector): Promise<void> =>
       this.world.crashExecutor(injector.randomNode(), injector.random.integer(0, this.world.executors - 1));
     const crashes = this.options.faults.crash ?? 0;
@@ -160,14 +171,15 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       ? [[2 * crashes, async (injector) => this.#mover!.restartGracefully(injector.randomNode())]]
       : [];
     return {
-      delay: [[0.5, async (injector) => drawDelay(linkOf(injector), injector.random)]],
-      'client-loss': [[0.5, async (injector) => drawLoss(linkOf(injector), injector.random)]],
+      delay: [[0.5, onLink(drawDelay)]],
+      'client-loss': [[0.5, onLink(drawLoss)]],
       crash: [[2 * crashes, crashExecutor], ...deploys, ...closes],
     };
   }
 
   async start(): Promise<void> {
-    this.#clients.set(OWNER, await this.world.start());
+    await this.world.start();
+    this.#clients.set(OWNER, this.world.owner);
   }
 
   crash(node: string): Promise<void> {
@@ -190,17 +202,22 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   async work(): Promise<void> {
     const { history, leases } = this.world;
     const { clock } = this.host;
-    this.#run = openRun(
-      this.options.seed,
+    this.#run = openRun(this.options.seed, {
       clock,
-      (effect) => {
+      record: (effect) => {
         history.effects.push({ ...effect, atMs: clock.now() });
         if (effect.kind === 'action') leases?.noteAction(effect.entry);
       },
-      (request) => this.#retries!.pay(request),
-      () => this.#operator!,
-      leases,
-    );
+      pay: (request) => this.#retries!.pay(request),
+      tickets: () => this.#operator!,
+      links: () => this.#chains!,
+      wallets: () => this.#restores!,
+      probes: leases,
+    });
+    if (this.#settings.restores) {
+      this.#restored = this.violations.watch(this.#runRestores());
+      return pause(clock, PROLOGUE_MS);
+    }
     const early = this.#settings.partitioned ? PARTITIONED.earlySenders : EARLY_SENDERS;
     for (const name of early) this.#clients.set(name, await this.world.connect(name));
     // A system receives reports only after it has connected to the nodes.
@@ -212,6 +229,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (this.#settings.addressing) this.#startAddressing();
     if (this.#settings.retries) this.#startRetries();
     if (this.#settings.operator) this.#startOperator();
+    if (this.#settings.chains) this.#startChains();
     if (this.#rollout !== undefined) await this.#startDeploys(this.#rollout);
     await pause(clock, PROLOGUE_MS);
     if (leases !== undefined) await this.#movePartitions(this.world as ReplicatedWorld);
@@ -224,12 +242,15 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#addressing?.stop();
     this.#retries?.stop();
     this.#operator?.stop();
+    this.#chains?.stop();
     await this.#probes?.stop();
     await this.#lateSender;
     await this.#workload.stop();
     if (this.#addressing !== undefined) await this.#jobsStarted;
     if (this.#retries !== undefined) await this.#payersStarted;
     if (this.#operator !== undefined) await this.#ticketsSettled;
+    if (this.#chains !== undefined) await this.#chainsRepaired;
+    if (this.#restores !== undefined) await this.#restored;
     await this.recovered();
   }
 
@@ -253,6 +274,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       await this.#operator.check();
       await checkInquiries(this.#operatorClient, this.world);
     }
+    if (this.#chains !== undefined) await this.#chains.check();
+    if (this.#restores !== undefined) await this.#restores.check();
     const reads = await Promise.all(this.#actors.map((actor) => this.#owner.getSnapshot(actor)));
     return reads
       .map(({ snapshot, error }) => (snapshot === undefined ? error?.code : serialize(snapshot)))
@@ -356,6 +379,28 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       retention,
     );
     this.#ticketsSettled = this.violations.watch(this.#operator.run());
+  }
+
+  #startChains(): void {
+    const client = this.#clients.get(OWNER) as unknown as ChainClient;
+    const random = derivedRandom(this.options.seed, 'chains');
+    const { mode, restartsMax } = this.#settings;
+    this.#chains = new ChainWorkload(client, this.world.history, random, this.#run!.name);
+    // Replicas would exchange heartbeats throughout a slow failure, which takes long to simulate.
+    this.#chainsRepaired = this.violations.watch(this.#chains.run(mode === 'durable' && restartsMax > 0));
+  }
+
+  /** Adds the only sender after the last restore, because a client does not survive one. */
+  async #runRestores(): Promise<void> {
+    const { world } = this;
+    this.#restores = new RestoreWorkload(
+      world,
+      derivedRandom(this.options.seed, 'restores'),
+      this.#run!.name,
+    );
+    await this.#restores.run();
+    this.#clients.set(OWNER, world.owner);
+    this.#addSender(OWNER, world.owner);
   }
 
   #startDeploys(rollout: Rollout): Promise<void> {

@@ -1,6 +1,7 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Envelope } from '../../../../../actors/core/address.ts';
 import type { ProgramReference } from '../../../../../actors/core/program.ts';
+import { pause } from '../../../../../actors/core/world.ts';
 import { type LifeEvent, SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import { machinesOf } from '../../../../../machines/actor-system/machines-module.ts';
@@ -16,6 +17,7 @@ import type { NodeCode } from './deploys/rollout.ts';
 import { groupBy } from './evidence.ts';
 import { History, type Observed } from './history.ts';
 import type { LeaseWatch } from './partitions/lease-watch.ts';
+import { link, RECOVERY_MACHINES_URL, wallet } from './recovery-machines.ts';
 import type { ActorClient } from './sender.ts';
 import { SenderLink } from './sender-link.ts';
 import { type ActorExperimentSettings, retentionOf } from './settings.ts';
@@ -23,12 +25,12 @@ import { shortenPages } from './short-pages.ts';
 import { MACHINES_URL } from './simulated-machines.ts';
 import { type StoredActor, type StoredShard, storedShardOn } from './stored-shard.ts';
 
-export const MACHINES: Record<string, AnyStateMachine> = machinesOf(lastRelease);
+export const MACHINES: Record<string, AnyStateMachine> = machinesOf({ ...lastRelease, link, wallet });
 
 /** Returns the program options shared by durable and replicated systems. */
 export function programOptions(
   settings: ActorExperimentSettings,
-  code: NodeCode = { machines: MACHINES_URL },
+  code: NodeCode = { machines: settings.chains || settings.restores ? RECOVERY_MACHINES_URL : MACHINES_URL },
 ): ReturnType<typeof actorSettings> & NodeCode {
   const { restartsMax, backOffMs, idleMs, inMemoryMax, mailboxMax, eventsMax } = settings;
   const supervision = { restartsMax, backOffMs };
@@ -47,6 +49,16 @@ export function programOptions(
 
 /** The name of the process that runs the nodes. */
 export const OWNER = 'owner';
+/** The name of the process that takes a backup. */
+export const BACKUP_TOOL = 'backup-tool';
+/** Limits each wait of the backup tool, which then starts again. */
+export const BACKUP_WAIT_MS = 1000;
+export const BACKUP_PAUSE_MS = 50;
+/** `loseLate` spares the frames that arrive within 100 ms. */
+const DRAIN_MS = 101;
+
+/** Writes a backup to the empty disks of all nodes, as `restoreBackup` writes it to a new folder. */
+export type Backup = () => Promise<void>;
 
 /**
  * A simulated actor system, together with the process that runs its nodes and the other processes that
@@ -61,6 +73,8 @@ export abstract class ActorWorld extends WatchedWorld {
   /** The number of executors on each node. */
   abstract readonly executors: number;
   readonly eventsMax: number;
+  /** The client of the owner process. A restore replaces it. */
+  abstract readonly owner: ActorClient;
   crashes = 0;
   failovers = 0;
   executorCrashes = 0;
@@ -74,6 +88,7 @@ export abstract class ActorWorld extends WatchedWorld {
   readonly #seed: number;
   readonly #isReplicated: boolean;
   readonly #program: Disposable;
+  #restoring: Promise<void> | undefined;
 
   constructor(
     { seed, nodes, world }: SystemOptions,
@@ -104,8 +119,11 @@ export abstract class ActorWorld extends WatchedWorld {
     if (settings.operator) shortenPages(this.host);
   }
 
-  /** Starts the nodes and returns the client of the owner process. */
-  abstract start(): Promise<ActorClient>;
+  /** Starts the nodes and connects the owner process. */
+  abstract start(): Promise<void>;
+
+  /** Reads a backup into memory, and tries again until it succeeds. */
+  abstract backUp(): Promise<Backup>;
 
   /** Connects another process. */
   abstract connect(name: string): Promise<ActorClient>;
@@ -142,7 +160,18 @@ export abstract class ActorWorld extends WatchedWorld {
   }
 
   restart(node: string): Promise<void> {
-    return this.group.restart(Number(node));
+    const restart = (): Promise<void> => this.group.restart(Number(node));
+    return this.#restoring?.then(restart) ?? restart();
+  }
+
+  /**
+   * Replaces the system with one that starts from a backup, on the same network and with the same wall clock.
+   * @param onWritten Called before the nodes start.
+   */
+  async restore(backup: Backup, onWritten: () => void): Promise<void> {
+    this.#restoring = this.#replaceDisks(backup).then(onWritten);
+    await Promise.all(this.nodes.map((node) => this.restart(node)));
+    await this.openOwner();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -150,6 +179,10 @@ export abstract class ActorWorld extends WatchedWorld {
     await this.group[Symbol.asyncDispose]();
     this.#program[Symbol.dispose]();
   }
+
+  protected abstract openOwner(): Promise<void>;
+
+  protected abstract closeOwner(): Promise<void>;
 
   protected addLink(name: string, clientRole: string): SenderLink {
     const link = new SenderLink(this.host, clientRole, derivedRandom(this.#seed, 'link', name));
@@ -165,6 +198,8 @@ export abstract class ActorWorld extends WatchedWorld {
     const { host, links } = this;
     const processOf = ({ to }: Envelope): string => {
       const [, name = ''] = to.split('/');
+      // Each attempt of a backup joins its gateway under a name of its own.
+      if (name.startsWith('backup-')) return BACKUP_TOOL;
       return links.has(name) ? name : OWNER;
     };
     const attach = host.attach.bind(host);
@@ -176,6 +211,17 @@ export abstract class ActorWorld extends WatchedWorld {
             (links.get(name) ?? handlers).receive(own, node);
         },
       });
+  }
+
+  async #replaceDisks(backup: Backup): Promise<void> {
+    const { host, nodes, group } = this;
+    await Promise.all(nodes.map((node) => group.crash(Number(node))));
+    await this.closeOwner();
+    // A real system has other threads or another cluster id after a restore, so no earlier frame reaches it.
+    host.loseLate();
+    await pause(host.clock, DRAIN_MS);
+    for (const node of nodes) for (const disk of [host.diskOf(node), host.storeDiskOf(node)]) disk.erase();
+    await backup();
   }
 
   #storedOn(node: string): StoredShard | undefined {

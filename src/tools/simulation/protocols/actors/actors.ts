@@ -30,6 +30,15 @@ export const actors: SimulatedProtocol = {
   recoveryMsMax: 30_000,
   sizes: (_faults, run) => (run && settingsOf(run.seed, run.settings).partitioned ? HOSTS : [2, 3, 3, 3]),
   settings: ACTOR_EXPERIMENT_RULE,
-  workloads: ['addressing', 'retries', 'deploys', 'operator', 'retention', 'partitioned'],
+  workloads: [
+    'addressing',
+    'retries',
+    'deploys',
+    'operator',
+    'retention',
+    'partitioned',
+    'chains',
+    'restores',
+  ],
   create: (options) => new ActorExperiment(options),
 };

@@ -1,12 +1,27 @@
+import { pause } from '../../../../../actors/core/world.ts';
 import { SHARD } from '../../../../../machines/actor-system/messages.ts';
 import { actorSystemProgram } from '../../../../../machines/actor-system/program.ts';
 import { ActorSystem } from '../../../../actor-system/actor-system.ts';
 import { Actors } from '../../../../actor-system/actors.ts';
+import { readThreads } from '../../../../actor-system/backup/read-threads.ts';
+import type { ThreadPage } from '../../../../cluster/backup/backup-file.ts';
+import { threadsToThreads } from '../../../../cluster/backup/restore-actors.ts';
 import { CallScope } from '../../../../cluster/call-scope.ts';
+import { GivenUpError, TimeoutError } from '../../../../errors.ts';
 import type { SystemOptions } from '../../system.ts';
-import { ActorWorld, MACHINES, OWNER, programOptions } from './actor-world.ts';
+import {
+  ActorWorld,
+  BACKUP_PAUSE_MS,
+  BACKUP_TOOL,
+  BACKUP_WAIT_MS,
+  type Backup,
+  MACHINES,
+  OWNER,
+  programOptions,
+} from './actor-world.ts';
 import type { Rollout } from './deploys/rollout.ts';
 import type { RecorderModule } from './recorder-machine.ts';
+import { collect } from './restores/collect.ts';
 import type { ActorClient } from './sender.ts';
 import type { ActorExperimentSettings } from './settings.ts';
 
@@ -23,9 +38,29 @@ export class DurableWorld extends ActorWorld {
     this.group = new ActorSystem<RecorderModule>(this.host, MACHINES, OWNER, events);
   }
 
-  async start(): Promise<ActorClient> {
-    await this.group.startThreads();
+  get owner(): ActorClient {
     return this.group;
+  }
+
+  start(): Promise<void> {
+    return this.openOwner();
+  }
+
+  async backUp(): Promise<Backup> {
+    const { host, nodes } = this;
+    const link = { gateway: this.addLink(BACKUP_TOOL, SHARD).gateway, calls: new CallScope() };
+    for (; ; await pause(host.clock, BACKUP_PAUSE_MS)) {
+      try {
+        const pages = await readThreads(link, { timeoutMs: BACKUP_WAIT_MS }, collect<ThreadPage>);
+        return async () => {
+          for await (const batch of threadsToThreads(pages, nodes.length, nodes.length))
+            for (const [thread, writes] of batch.entries())
+              for (const write of writes) host.diskOf(nodes[thread]!).write(write);
+        };
+      } catch (error) {
+        if (!(error instanceof TimeoutError || error instanceof GivenUpError)) throw error;
+      }
+    }
   }
 
   async connect(name: string): Promise<ActorClient> {
@@ -50,5 +85,13 @@ export class DurableWorld extends ActorWorld {
     const wasUp = this.group.isUp(Number(node));
     await super.restart(node);
     if (!wasUp) for (const { gateway } of this.links.values()) gateway.nodeStarted(node);
+  }
+
+  protected openOwner(): Promise<void> {
+    return this.group.startThreads();
+  }
+
+  protected async closeOwner(): Promise<void> {
+    ActorSystem.actorsOf(this.group as unknown as ActorSystem).close();
   }
 }

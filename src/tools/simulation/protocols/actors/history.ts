@@ -80,6 +80,8 @@ export interface Reports {
   readonly isComplete: boolean;
   readonly deadLetters: DeadLetter[];
   readonly failures: Failure[];
+  /** The failures of the actors of other machines. */
+  readonly otherFailures: Failure[];
 }
 
 interface ReportedActor {
@@ -144,7 +146,12 @@ export class History {
 
   /** Returns the callbacks for one system. */
   listener(name: string): Listener {
-    const reports: Reports = { isComplete: this.calls.length === 0, deadLetters: [], failures: [] };
+    const reports: Reports = {
+      isComplete: this.calls.length === 0,
+      deadLetters: [],
+      failures: [],
+      otherFailures: [],
+    };
     this.reports.set(name, reports);
     return {
       onDeadLetter: ({ id: actor, machine = RECORDER }, event, reason = 'unknown') => {
@@ -153,8 +160,8 @@ export class History {
         else if (reason === 'full') this.overflows.add(entry);
       },
       onActorFailed: ({ id: actor, machine = RECORDER }, error, restarts) => {
-        if (machine === RECORDER)
-          reports.failures.push({ actor, error: callError(error), restarts, atMs: this.clock.now() });
+        const failures = machine === RECORDER ? reports.failures : reports.otherFailures;
+        failures.push({ actor, error: callError(error), restarts, atMs: this.clock.now() });
       },
     };
   }

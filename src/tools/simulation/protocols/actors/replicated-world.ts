@@ -1,8 +1,11 @@
+import { pause } from '../../../../../actors/core/world.ts';
 import type { ExecutorStatus } from '../../../../../machines/actor-system/messages.ts';
 import { ACTORS, replicatedSystem } from '../../../../../machines/actor-system/replicated.ts';
 import { ReplicatedActorSystem } from '../../../../actor-system/replicated-actor-system.ts';
 import { connectActors } from '../../../../actor-system/replicated-actors.ts';
 import { Client } from '../../../../client/client.ts';
+import { NodeSilentError, readSnapshot } from '../../../../cluster/backup/read-snapshot.ts';
+import { restoredWrites } from '../../../../cluster/backup/restore-backup.ts';
 import { Cluster } from '../../../../cluster/cluster.ts';
 import { settingsBetweenHosts } from '../../../../cluster/network/multi-host-settings.ts';
 import { PROTOCOLS, type ProtocolName, type ProtocolSettings } from '../../../../cluster/protocols.ts';
@@ -10,11 +13,21 @@ import { TimeoutError } from '../../../../errors.ts';
 import type { SystemOptions } from '../../system.ts';
 import { LONG_TIMEOUT_MS, until } from '../experiment-defaults.ts';
 import type { Leadership, LogProtocol } from '../replicated-log/log-protocol.ts';
-import { ActorWorld, MACHINES, OWNER, programOptions } from './actor-world.ts';
+import {
+  ActorWorld,
+  BACKUP_PAUSE_MS,
+  BACKUP_TOOL,
+  BACKUP_WAIT_MS,
+  type Backup,
+  MACHINES,
+  OWNER,
+  programOptions,
+} from './actor-world.ts';
 import type { Rollout } from './deploys/rollout.ts';
 import { type Observed, observed } from './history.ts';
 import { LeaseWatch } from './partitions/lease-watch.ts';
 import type { RecorderModule } from './recorder-machine.ts';
+import { collect } from './restores/collect.ts';
 import type { ActorClient } from './sender.ts';
 import type { ActorExperimentSettings } from './settings.ts';
 
@@ -33,6 +46,7 @@ export class ReplicatedWorld extends ActorWorld {
   readonly executors: number;
   readonly #leaderships: readonly Leadership[];
   #owner: ReplicatedActorSystem<RecorderModule> | undefined;
+  #ownerClient: Client | undefined;
   #leadershipsSeen: number | undefined;
 
   constructor(
@@ -46,11 +60,13 @@ export class ReplicatedWorld extends ActorWorld {
     const timeouts = partitioned
       ? { settings: settingsBetweenHosts(protocol.name, SLOW_TIMES[protocol.name]) }
       : {};
+    // A replica serves a backup only after it has written its store, by which time the faults would be over.
+    const writes = settings.restores ? { settings: { writeBehindMs: 20 } } : {};
     const programOf = (node: string) => {
       const applications = [
         replicatedSystem({ ...programOptions(settings, rollout?.codeOf(node)), threads, partitions }),
       ];
-      return PROTOCOLS[protocol.name].program({ nodes: options.nodes, applications, ...timeouts });
+      return PROTOCOLS[protocol.name].program({ nodes: options.nodes, applications, ...timeouts, ...writes });
     };
     const roles = protocol.roles();
     const onTurn = (node: string): void => {
@@ -69,13 +85,37 @@ export class ReplicatedWorld extends ActorWorld {
     this.group = new Cluster(protocol.name, this.host, this.groupOptions);
   }
 
-  async start(): Promise<ActorClient> {
+  get owner(): ActorClient {
+    return this.#owner!;
+  }
+
+  async start(): Promise<void> {
     await this.group.start();
     this.#leadershipsSeen = this.#leaderships.length;
-    const client = await this.group.client({ timeoutMs: LONG_TIMEOUT_MS });
-    const { onActorFailed, onDeadLetter } = this.history.listener(OWNER);
-    this.#owner = new ReplicatedActorSystem(this.group, client, MACHINES, OWNER, onActorFailed, onDeadLetter);
-    return this.#owner;
+    await this.openOwner();
+  }
+
+  async backUp(): Promise<Backup> {
+    const { host, nodes } = this;
+    const { clientRole, beginAfter } = PROTOCOLS[this.group.protocol];
+    const { gateway } = this.addLink(BACKUP_TOOL, clientRole);
+    for (let attempt = 0; ; attempt++) {
+      try {
+        const chunks = await collect(
+          readSnapshot(gateway, nodes[attempt % nodes.length]!, undefined, BACKUP_WAIT_MS),
+        );
+        const position = chunks[0]!.index;
+        const { anchor, journal } = beginAfter(position, nodes);
+        return async () => {
+          for await (const writes of restoredWrites(chunks, position, anchor))
+            for (const node of nodes) for (const write of writes) host.storeDiskOf(node).write(write);
+          for (const node of nodes) for (const write of journal) host.diskOf(node).write(write);
+        };
+      } catch (error) {
+        if (!(error instanceof NodeSilentError)) throw error;
+        await pause(host.clock, BACKUP_PAUSE_MS);
+      }
+    }
   }
 
   async connect(name: string): Promise<ActorClient> {
@@ -112,6 +152,17 @@ export class ReplicatedWorld extends ActorWorld {
     const reference = this.#owner!.get('recorder', actor);
     const snapshots = this.group.nodes.map((node) => reference.getSnapshot({ consistency: 'stale', node }));
     return (await Promise.all(snapshots)).map(observed);
+  }
+
+  protected async openOwner(): Promise<void> {
+    const client = await this.group.client({ timeoutMs: LONG_TIMEOUT_MS });
+    const { onActorFailed, onDeadLetter } = this.history.listener(OWNER);
+    this.#ownerClient = client;
+    this.#owner = new ReplicatedActorSystem(this.group, client, MACHINES, OWNER, onActorFailed, onDeadLetter);
+  }
+
+  protected closeOwner(): Promise<void> {
+    return this.#ownerClient![Symbol.asyncDispose]();
   }
 
   #noteFailovers(): void {

@@ -14,6 +14,15 @@ import { BadOptionError } from '../../../../errors.ts';
 import type { Limits } from './history.ts';
 
 const MODES = ['durable', 'raft', 'paxos'] as const;
+const NO_WORKLOADS = {
+  addressing: false,
+  retries: false,
+  deploys: false,
+  operator: false,
+  retention: false,
+  chains: false,
+  restores: false,
+};
 
 /** The settings of an actor system experiment. */
 export interface ActorExperimentSettings extends Limits {
@@ -42,6 +51,10 @@ export interface ActorExperimentSettings extends Limits {
   /** Whether the executors of all replicas share the actors. Setting it, or `partitions`, rules out `durable`. */
   readonly partitioned: boolean;
   readonly partitions: number;
+  /** Whether further actors wait for each other, fail one after the other, and are repaired. */
+  readonly chains: boolean;
+  /** Whether a backup is restored. That workload runs alone, because a restore would undo the calls of the others. */
+  readonly restores: boolean;
 }
 
 export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
@@ -62,10 +75,15 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   eventsMax: whole(1, 10_000),
   partitioned: flag,
   partitions: PARTITIONS_RULE,
+  chains: flag,
+  restores: flag,
 });
 
-/** Draws random settings. The limits are often small enough for a short run to reach them. */
-function drawSettings(random: Random): ActorExperimentSettings {
+/**
+ * Draws random settings. The limits are often small enough for a short run to reach them.
+ * @param later The source for new settings, so that a seed keeps its earlier ones.
+ */
+function drawSettings(random: Random, later: Random): ActorExperimentSettings {
   const sometimes = (probability: number, small: number, large: number): number =>
     random.next() < probability ? small : large;
   return {
@@ -76,7 +94,6 @@ function drawSettings(random: Random): ActorExperimentSettings {
     mailboxMax: sometimes(0.4, random.integer(1, 5), 10_000),
     restartsMax: sometimes(0.65, random.integer(1, 4), 0),
     backOffMs: random.integer(1, 80),
-    // Add new settings at the end, so that a seed keeps its earlier ones.
     addressing: random.next() < 0.5,
     retries: random.next() < 0.5,
     deploys: random.next() < 1 / 3,
@@ -87,6 +104,8 @@ function drawSettings(random: Random): ActorExperimentSettings {
     eventsMax: sometimes(0.7, random.integer(1, 20), 50),
     partitioned: random.next() < 0.25,
     partitions: sometimes(0.3, random.integer(1, 4), random.integer(5, 32)),
+    chains: later.next() < 0.4,
+    restores: later.next() < 0.15,
   };
 }
 
@@ -102,21 +121,34 @@ function partitionedFrom(drawn: ActorExperimentSettings, random: Random): ActorE
     deploys: workload === 2 || workload === 4,
     operator: workload === 3,
     retention: workload === 3 && drawn.retention,
+    chains: workload === 5,
+    restores: false,
   };
 }
 
-/** Draws the settings that are not given. A drawn `retention` does not override a given choice of workloads. */
+/** Draws the settings that are not given. A drawn `retention` or `restores` does not override a given workload. */
 export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>): ActorExperimentSettings {
   const random = derivedRandom(seed, 'settings');
-  const drawn = drawSettings(random);
+  const drawn = drawSettings(random, derivedRandom(seed, 'later settings'));
   const isRequested = given.partitioned ?? (given.partitions === undefined ? undefined : true);
   if (isRequested && given.mode === 'durable')
     throw new BadOptionError('settings.mode', given.mode, "'raft' or 'paxos' for a run with partitions");
-  const partitioned = isRequested ?? (drawn.partitioned && (given.mode ?? drawn.mode) !== 'durable');
+  // A restored log repeats the epochs by which the checks of partitions identify leases.
+  if (isRequested && given.restores)
+    throw new BadOptionError('settings.restores', given.restores, 'false for a run with partitions');
+  const partitioned =
+    isRequested ?? (drawn.partitioned && !given.restores && (given.mode ?? drawn.mode) !== 'durable');
   const settings = { ...(partitioned ? partitionedFrom(drawn, random) : drawn), ...given, partitioned };
-  const hasChosen = given.addressing || given.retries || given.deploys || given.operator === false;
-  if (!(given.retention ?? (settings.retention && !hasChosen))) return { ...settings, retention: false };
-  return { ...settings, operator: true, addressing: false, retries: false, deploys: false };
+  const hasChosen = given.addressing || given.retries || given.deploys || given.chains;
+  if (given.restores ?? (settings.restores && !(hasChosen || given.operator || given.retention)))
+    return { ...settings, ...NO_WORKLOADS, restores: true };
+  if (given.retention ?? (settings.retention && !hasChosen && given.operator !== false))
+    return { ...settings, ...NO_WORKLOADS, operator: true, retention: true };
+  // The releases of a deploy do not have the machine of the chains.
+  if (given.chains && given.deploys)
+    throw new BadOptionError('settings.chains', given.chains, 'false for a run with deploys');
+  const deploys = settings.deploys && !given.chains;
+  return { ...settings, deploys, chains: settings.chains && !deploys, retention: false, restores: false };
 }
 
 export function retentionOf({ retention, doneMs, failedMs }: ActorExperimentSettings): RetentionSettings {

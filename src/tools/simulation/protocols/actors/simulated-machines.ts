@@ -2,10 +2,12 @@
 import { type Clock, pause } from '../../../../../actors/core/world.ts';
 import { isError } from '../../../../../actors/support/realms.ts';
 import { type Codec, idempotencyKey } from '../../../../../machines/actor-system/index.ts';
+import type { LinkEnvironment } from './chains/link-machine.ts';
 import { createTicket, type Ticket, type TicketEnvironment } from './operator/ticket-machine.ts';
 import { createProbe, type Probe, type ProbeEnvironment } from './partitions/probe-machine.ts';
 import { createPayer, type Payer, type PaymentService } from './payer-machine.ts';
 import { createRecorder, type Recorder, type SideEffect } from './recorder-machine.ts';
+import type { WalletEnvironment } from './restores/wallet-machine.ts';
 
 export { helper, job, teller } from './addressing-machines.ts';
 
@@ -26,12 +28,18 @@ const stackRemover: Codec = {
 
 export const codecs: Readonly<Record<string, Codec>> = { stackRemover };
 
-interface Run {
+/** The environments of the machines in one experiment. */
+interface Environments {
   readonly clock: Clock;
   readonly record: (effect: SideEffect) => void;
   readonly pay: PaymentService;
   readonly tickets: () => TicketEnvironment;
+  readonly links: () => LinkEnvironment;
+  readonly wallets: () => WalletEnvironment;
   readonly probes: ProbeEnvironment | undefined;
+}
+
+interface Run extends Environments {
   readonly attempted: Set<string>;
 }
 
@@ -48,18 +56,15 @@ const runs: Map<string, Run> = globals[RUNS];
  * Connects actors to an experiment's clock and history. The run's name appears in frames and therefore in
  * traces, so it depends only on the seed, unless the same seed is already running in this thread.
  */
-export function openRun(
-  seed: number,
-  clock: Clock,
-  record: (effect: SideEffect) => void,
-  pay: PaymentService,
-  tickets: () => TicketEnvironment,
-  probes?: ProbeEnvironment,
-): { readonly name: string } & Disposable {
+export function openRun(seed: number, environments: Environments): { readonly name: string } & Disposable {
   let name = String(seed);
   while (runs.has(name)) name += '+';
-  runs.set(name, { clock, record, pay, tickets, probes, attempted: new Set() });
+  runs.set(name, { ...environments, attempted: new Set() });
   return { name, [Symbol.dispose]: () => void runs.delete(name) };
+}
+
+export function environmentsOf(run: string): Environments {
+  return runs.get(run)!;
 }
 
 export function clockOf(run: string): Clock {

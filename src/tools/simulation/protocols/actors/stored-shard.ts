@@ -5,11 +5,12 @@ import type { MemoryDisk } from '../../../../../actors/storage/memory-journal.ts
 import { DataCodec } from '../../../../../machines/actor-system/data/data-codec.ts';
 import type { SavedMachine } from '../../../../../machines/actor-system/executor/saved-machine.ts';
 import { chunksOf, type Step } from '../../../../../machines/actor-system/history.ts';
-import type { ActorKey } from '../../../../../machines/actor-system/operations.ts';
+import { type ActorKey, keyOf, type Operation } from '../../../../../machines/actor-system/operations.ts';
 import { ACTORS } from '../../../../../machines/actor-system/replicated.ts';
 import {
   type ActorRecord,
   ActorRecords,
+  readTable,
   readValue,
   TABLES,
 } from '../../../../../machines/actor-system/shard/records.ts';
@@ -33,6 +34,8 @@ export interface StoredActor {
   readonly state: StateText;
   readonly context: unknown;
   readonly summary: Summary | undefined;
+  /** Whether the actor's mailbox has an entry. */
+  readonly hasMail: boolean;
   /** The steps in the chunks that the record refers to, followed by those in the record. */
   readonly steps: readonly Step[];
 }
@@ -57,6 +60,9 @@ export function storedShardOn(
   if (disk.isDamaged) return undefined;
   const journal = isReplica ? replicatedIn(viewOf(disk)) : viewOf(disk);
   const records = new ActorRecords(journal);
+  const receivers = Array.from(readTable<readonly [Operation]>(journal, TABLES.mailbox), ([, [operation]]) =>
+    keyOf(operation).join('/'),
+  );
   const actors = Array.from(records.keys(), (key): StoredActor => {
     const { record } = records.actor(key)!;
     const { snapshot, error, history } = record;
@@ -73,6 +79,7 @@ export function storedShardOn(
       state: stateTextOf(saved?.value),
       context: saved?.context,
       summary: records.summary(key),
+      hasMail: receivers.includes(key.join('/')),
       steps: [...chunks.flat(), ...(history?.tail ?? [])],
     };
   });

@@ -5,11 +5,12 @@ import { Violation } from '../../../../../src/tools/simulation/violation.ts';
 import { ACTOR_BUGS, type ActorBug } from '../support/actor-bugs.ts';
 import { DEPLOY_BUGS } from '../support/deploy-bugs.ts';
 import { OPERATOR_BUGS } from '../support/operator-bugs.ts';
+import { RECOVERY_BUGS } from '../support/recovery-bugs.ts';
 import { RETRY_BUGS } from '../support/retry-bugs.ts';
 
 const SEEDS_MAX = 100;
 /** These workloads run only for the bugs that select them. */
-const WITHOUT = { deploys: false, operator: false, partitioned: false };
+const WITHOUT = { deploys: false, operator: false, partitioned: false, chains: false, restores: false };
 
 /** Runs consecutive seeds with the bug planted, and returns the first that violates an invariant. */
 async function firstViolation(bug: ActorBug): Promise<{ seed: number; violation: Violation }> {
@@ -28,7 +29,7 @@ async function firstViolation(bug: ActorBug): Promise<{ seed: number; violation:
 describe('unguided simulation of actors finds the planted bug:', function () {
   this.timeout(300_000);
 
-  for (const bug of [...ACTOR_BUGS, ...RETRY_BUGS, ...DEPLOY_BUGS, ...OPERATOR_BUGS]) {
+  for (const bug of [...ACTOR_BUGS, ...RETRY_BUGS, ...DEPLOY_BUGS, ...OPERATOR_BUGS, ...RECOVERY_BUGS]) {
     it(bug.what, async () => {
       const { seed, violation } = await firstViolation(bug);
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);

@@ -13,7 +13,7 @@ import { prototypeOf } from './retry-bugs.ts';
 const settings = { operator: true, addressing: false, retries: false, restartsMax: 0 };
 
 /** Returns a bug that replaces methods of a class, given the original methods. */
-function bugIn<Class extends object>(
+export function bugIn<Class extends object>(
   [path, name]: readonly [string, string],
   what: string,
   invariant: string,
@@ -41,7 +41,7 @@ function loadBug(what: string, invariant: string, change: (load: Load) => Partia
 
 const INDEX = ['shard/index/actor-index', 'ActorIndex'] as const;
 const HISTORIES = ['shard/histories', 'Histories'] as const;
-const RUNNER = ['shard/runner', 'Runner'] as const;
+export const RUNNER = ['shard/runner', 'Runner'] as const;
 
 export const OPERATOR_BUGS: readonly ActorBug[] = [
   bugIn<ActorIndex>(
