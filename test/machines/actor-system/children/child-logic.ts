@@ -135,7 +135,8 @@ export function wrapped(wrapper: (typeof WRAPPERS)[number], logic: AnyActorLogic
       return {
         getInitialSnapshot: (...values) => box(logic.getInitialSnapshot(...values)),
         transition: ({ inner }, event, scope) => box(logic.transition(inner, event, scope)),
-        getPersistedSnapshot: ({ inner }, options) => box(logic.getPersistedSnapshot(inner, options)),
+        getPersistedSnapshot: ({ inner }, options) =>
+          box(logic.getPersistedSnapshot(inner, options)) as never,
         restoreSnapshot: (saved, scope) =>
           box(restore((saved as ReturnType<typeof box>).inner as never, scope)),
         start: ({ inner }, scope) => logic.start?.(inner, scope),

@@ -13,6 +13,7 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
+import type { SynodError } from '../../../../actors/support/errors.ts';
 import { RemoteActor } from '../../../../machines/actor-system/remote-actor.ts';
 import { TestWorld } from '../../../../src/tools/testing/test-world.ts';
 import type { TestSystem } from '../../../../src/tools/testing/types.ts';
@@ -24,7 +25,7 @@ async function run(machine: AnyStateMachine, options: object = {}) {
   const world = new TestWorld({
     machines: { machine },
     idleMs: 1,
-    onWarning: ({ code }) => warnings.push(code),
+    onWarning: (warning) => warnings.push((warning as SynodError).code),
     ...options,
   });
   let loads = 0;

@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { type AnyActorRef, type AnyMachineSnapshot, createActor, type InspectionEvent } from 'xstate';
 import { seededRandom } from '../../../../actors/core/world.ts';
 import { VirtualClock } from '../../../../actors/hosts/simulated/virtual-clock.ts';
+import type { SynodError } from '../../../../actors/support/errors.ts';
 import { TestWorld } from '../../../../src/tools/testing/test-world.ts';
 import type { TestSystem } from '../../../../src/tools/testing/types.ts';
 import { isLong } from '../../../long.ts';
@@ -103,7 +104,7 @@ async function underSynod(seed: number): Promise<readonly string[]> {
     idleMs: 1,
     seed,
     onActorFailed: () => {},
-    onWarning: ({ code }) => warnings.add(code),
+    onWarning: (warning) => warnings.add((warning as SynodError).code),
   });
   await using system = (await test.open()) as TestSystem;
   const actor = await system.start('root', { id: 'actor', input: INPUT });

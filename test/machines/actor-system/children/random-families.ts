@@ -120,7 +120,7 @@ export class RandomFamily {
         '*': { actions: enqueueActions((args) => this.#observeOther(args as never, args.enqueue as never)) },
       },
       output: ({ context }: Args) => context.label,
-    } as never);
+    } as never) as never;
   }
 
   #logic(depth: number): AnyActorLogic {
@@ -228,7 +228,8 @@ export class RandomFamily {
     return this.#one<Action>([
       ...sends,
       ...sends.slice(0, 3),
-      ({ context }, enqueue) => enqueue.raise({ ...event, kept: context.kept[slot] }, timer as never),
+      ({ context }, enqueue) =>
+        enqueue.raise({ ...event, kept: context.kept[slot] } as never, timer as never),
       ({ context, event }, enqueue) => event.kept && enqueue.assign({ kept: [event.kept, context.kept[0]] }),
       spawn,
       spawn,

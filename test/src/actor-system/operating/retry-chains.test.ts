@@ -57,7 +57,7 @@ async function openShop(open: Open) {
       complete: { type: 'final' },
     },
   } as never);
-  const system = await open({ machines: { order, invoice }, idleMs: 100 });
+  const system = await open({ machines: { order, invoice } as never, idleMs: 100 });
   const actors = { order: await system.start('order', { id: 'o' }), invoice: system.get('invoice', 'i') };
   return {
     world,

@@ -5,7 +5,11 @@ import { isLong } from '../../../long.ts';
 
 /** An action rarely runs twice, so the run begins with a seed in which one does. */
 const REPEATS_AN_ACTION = 67;
-const SEEDS = [...new Set([REPEATS_AN_ACTION, ...Array.from({ length: 500 }, (_, index) => index + 1)])];
+/** In this seed, a failure could be reported twice, and the second report reached an actor after its retry. */
+const DELAYS_A_FAILURE = 88;
+const SEEDS = [
+  ...new Set([REPEATS_AN_ACTION, DELAYS_A_FAILURE, ...Array.from({ length: 500 }, (_, index) => index + 1)]),
+];
 /** The run continues past this number of seeds until it has reached every situation. */
 const SEEDS_MIN = isLong ? SEEDS.length : 31;
 
