@@ -14,8 +14,8 @@ export type ChildPath = readonly string[];
 /**
  * The address of an actor that has called `watch`, or of an invocation that is waiting for another actor.
  *
- * `isLink` marks the reverse entry, which is stored with the invocation's own actor. It names the other actor,
- * so that the watch can be removed there when the invocation's actor ends. `isForOutput` marks the link of a
+ * `isLink` marks the reverse entry, which is stored with the waiting actor. It names the other actor,
+ * so that the watch can be removed there when the waiting actor ends. `isForOutput` marks the link of a
  * `fromOutput`. `isTold` marks a watcher that was told of a failure, and learns of no other until it asks again.
  * Otherwise, a second report could still be in transit when its actor is retried.
  */

@@ -109,7 +109,7 @@ export class ManagedActor {
     return isInvocationPath(watcher[2]) && this.#indexOf(watcher) >= 0;
   }
 
-  /** Removes the watcher or the link of an invocation. Returns false if there is none. */
+  /** Removes a watcher or a link. Returns false if there is none. */
   removeWatcher(watcher: Watcher): boolean {
     const watchers = this.record?.watchers ?? [];
     const index = this.#indexOf(watcher);

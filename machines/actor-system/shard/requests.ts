@@ -13,7 +13,7 @@ import type { ManagedActor } from './managed-actor.ts';
 import type { ShardParts } from './shard-parts.ts';
 
 /*
- * The shard's part in `fromRequest` and `fromOutput`. A waiting invocation is a watcher of its target, so it is
+ * The shard's part in `fromRequest`, `fromOutput` and `watch`. A waiting invocation is a watcher of its target, so it is
  * notified when the target ends. The watch is removed when the invocation ends, or through a link (see
  * `Watcher`) when the invocation's actor ends. The link is needed because that actor may not be loaded then.
  */
@@ -53,7 +53,7 @@ export function updateLinks({ directory }: ShardParts, operation: Operation): vo
   if (isEnd(operation)) directory.inMemory(operation[5])?.removeWatcher([...keyOf(operation), operation[4]]);
   const watcher =
     operation[0] === 'watch' || operation[0] === 'unwatch' ? operation[3] : requesterOf(operation);
-  if (watcher === undefined || !isInvocationPath(watcher[2])) return;
+  if (watcher === undefined) return;
   const [machine, id, path] = watcher;
   const caller = directory.inMemory([machine, id]);
   if (caller?.record === undefined) return;
@@ -61,6 +61,12 @@ export function updateLinks({ directory }: ShardParts, operation: Operation): vo
   if (operation[0] === 'unwatch') caller.removeWatcher(link);
   else caller.record.watchers.push(link);
   directory.noteChanged(caller);
+}
+
+/** Removes the link of a `watch` once its actor has processed the end of the watched actor. */
+export function endWatch(actor: ManagedActor, operation: Operation): void {
+  if (isEnd(operation) && !isInvocationPath(operation[4]))
+    actor.removeWatcher([...operation[5], operation[4], true]);
 }
 
 /**

@@ -403,7 +403,7 @@ export class Runner {
     const [, , path, isLink, , isTold] = watcher;
     if (error === undefined) this.#notify(key, watcher, 'done', result);
     else if (!isLink && !isTold) this.#notify(key, watcher, 'error', error);
-    if (error === undefined || !isInvocationPath(path)) return undefined;
+    if (error === undefined || !(isLink || isInvocationPath(path))) return undefined;
     return isLink ? watcher : told(watcher);
   }
 

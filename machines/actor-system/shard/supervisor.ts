@@ -5,7 +5,7 @@ import { ExecutorEndedError, PoisonousEventError, UncaughtError } from '../error
 import { eventTypeOf } from '../event-type.ts';
 import { ADAPTING, EVENT_CAUSE, type Report, type State } from '../executor-messages.ts';
 import type { Notification } from '../messages.ts';
-import { detached, type InputOperation, keyOf, type MachineOperation } from '../operations.ts';
+import { detached, type InputOperation, isEnd, keyOf, type MachineOperation } from '../operations.ts';
 import { isResponse } from '../responses.ts';
 import { NO_STATE, summaryOfStored } from '../summary.ts';
 import { traceOf, withTrace } from '../trace-context.ts';
@@ -13,7 +13,7 @@ import type { ActorViews } from './actor-views.ts';
 import type { ExecutorLink, Partition } from './executors.ts';
 import type { ManagedActor } from './managed-actor.ts';
 import { failedOperationOf, undoRetry } from './repairs.ts';
-import { rejectRequest, releaseLink, updateLinks, watchForRequester } from './requests.ts';
+import { endWatch, rejectRequest, releaseLink, updateLinks, watchForRequester } from './requests.ts';
 import { noteFailure } from './restart-count.ts';
 import type { Runner } from './runner.ts';
 import type { ShardParts } from './shard-parts.ts';
@@ -205,6 +205,7 @@ export class Supervisor {
     if (operation !== undefined) {
       const isAsk = operation[0] === 'ask';
       watchForRequester(this.#parts, actor, operation);
+      endWatch(actor, operation);
       actor.processed = this.#runner.complete(
         actor,
         isAsk ? ['snapshot', record.snapshot, undefined] : null,
@@ -247,8 +248,11 @@ export class Supervisor {
       record.lastChild = Math.max(record.lastChild, head!.childFloor ?? 0);
     histories.add(actor, eventTypeOf(failed), failed, error);
     // Keep the `start` entry for a restart, because a machine that never initialized can only restart from
-    // its input. Keep a response too, because its request is not sent again.
-    if (endsEntry && !(restarts && (kind === 'start' || isResponse(head!.operation)))) {
+    // its input. Keep a response and the end of a watched actor too, because they are not sent again.
+    if (
+      endsEntry &&
+      !(restarts && (kind === 'start' || isResponse(head!.operation) || isEnd(head!.operation)))
+    ) {
       const { operation } = this.#runner.complete(
         actor,
         kind === 'ask' || isRetry ? ['failed', error] : null,

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { assign, setup } from 'xstate';
 import { actorOf, fromOutput, fromRequest, reply, watch } from '../../../../machines/actor-system/index.ts';
-import { describeEachSystem, type Open } from './systems.ts';
+import { all, describeEachSystem, type Open } from './systems.ts';
 
 const WAITS = ['output', 'request', 'watch'] as const;
 
 /** An order waits for an invoice, in the way that its input names. The invoice has a bug until `isFixed` is set. */
-async function openShop(open: Open) {
+async function openShop(open: Open, options: object = {}) {
   const world = { isFixed: false };
   const bug = () => {
     if (!world.isFixed) throw new Error('bug');
@@ -57,7 +57,7 @@ async function openShop(open: Open) {
       complete: { type: 'final' },
     },
   } as never);
-  const system = await open({ machines: { order, invoice } as never, idleMs: 100 });
+  const system = await open({ machines: { order, invoice } as never, idleMs: 100, ...options });
   const actors = { order: await system.start('order', { id: 'o' }), invoice: system.get('invoice', 'i') };
   return {
     world,
@@ -136,6 +136,29 @@ describeEachSystem('retry of an actor that waits for another', (open) => {
       expect(await t.status()).to.equal('done');
       expect(await t.requests()).to.equal(1);
     });
+
+  it('escalates a failure to a supervised watcher, which can then be retried', async () => {
+    await using t = await openShop(open, { supervision: { restartsMax: 1, backOffMs: 0 } });
+    await t.startInvoice();
+    await t.order.send({ type: 'watch' });
+    for (let failures = 0; failures < 2; failures++) await t.invoice.send({ type: 'fail' });
+    expect(await t.status()).to.equal('error');
+    await t.invoice.retry({ skip: true });
+    await t.order.retry();
+    await t.invoice.send({ type: 'pay' });
+    expect(await t.status()).to.equal('done');
+  });
+
+  it('sends nothing to a watcher that was stopped', async () => {
+    await using t = await openShop(open);
+    await t.startInvoice();
+    await t.order.ask({ type: 'watch' });
+    await t.order.stop();
+    await t.system.advance(1000);
+    await t.invoice.send({ type: 'pay' });
+    await t.system.advance(1000);
+    expect(await all(t.system.deadLetters())).to.deep.equal([]);
+  });
 
   it('sends a request again that the receiver had no transition for', async () => {
     await using t = await openShop(open);
