@@ -21,7 +21,7 @@ import { ChildTable } from './child-table.ts';
 import { childrenOf, descendantsOf, forgetUnreachable, hasEnded, isStopped } from './children.ts';
 import type { Listeners } from './listeners.ts';
 import { isMachineSnapshot, isPromise, isTask, runsOnStart } from './logic-kinds.ts';
-import { completeActors, endAgain, type Restored, setIds, startWithParent } from './restore.ts';
+import { completeActors, endAgain, type Restored, setIds, startInOrder } from './restore.ts';
 import { isRunning, type SavedInstance, type SavedMachine } from './saved-machine.ts';
 
 /** An event or a due timer for one of the machines of an instance. */
@@ -327,11 +327,12 @@ export class Family implements HookHandlers {
       this.#identify(child);
       this.#resuming.set(child, child.getSnapshot());
     }
+    const running = children.filter(([, entry]) => isRunning(entry)).map(([child]) => child);
+    startInOrder(running.sort((one, other) => this.numberOf(one) - this.numberOf(other)));
     for (const [child, entry] of children) {
-      const { snapshot, unlistedId } = entry;
-      if (isRunning(entry)) {
-        if (unlistedId !== undefined) startWithParent(child);
-      } else if (snapshot.hasResult) {
+      const { snapshot } = entry;
+      if (isRunning(entry)) continue;
+      if (snapshot.hasResult) {
         child.start = () => child;
       } else {
         this.#children.noteOutcome(child, 'delivered');

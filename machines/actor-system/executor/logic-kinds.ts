@@ -33,12 +33,14 @@ export function isTask(child: AnyActorRef): boolean {
 }
 
 /**
- * Returns whether an active child cannot act without receiving an event. Apart from machines, only
- * `fromTransition` reducers, invocations that wait for another actor, and logic whose `isIdle` method says so
- * are idle.
+ * Returns whether an active child cannot act without receiving an event, and can be restored without running code of
+ * its own. That holds for machines, unless a wrapper has its own `start`, for logic without a `start`, for invocations
+ * that wait for another actor, and for logic whose `isIdle` method says so.
  */
 export function isIdle(child: AnyActorRef): boolean {
-  return !runsOnStart(child) || waitingAddressOf(child) !== undefined || saysIdle(child);
+  const { start } = logicOf(child);
+  if (start === undefined || start === child.getSnapshot().machine?.start) return true;
+  return waitingAddressOf(child) !== undefined || saysIdle(child);
 }
 
 export function saysIdle(child: AnyActorRef): boolean {

@@ -29,14 +29,14 @@ export class LogicLocator {
   }
 
   /**
-   * Replaces the logic in a saved machine with its location, in place. Returns the id of an active child
-   * whose logic could not be located, if any.
+   * Replaces the logic in a saved machine with its location, in place. Returns the id of a child whose logic could
+   * not be located, if the child needs it: to continue, or for the methods of a machine's snapshot.
    */
   toLocations({ children = {} }: SavedMachine): string | undefined {
     let unnamed: string | undefined;
     for (const [id, child] of Object.entries(children)) {
       if (isLogic(child.src)) child.src = this.locationOf(child.src);
-      if (isLocation(child.src) && child.src.place === '' && isRunning(child)) unnamed = id;
+      if (this.isUnnamed(child.src) && (isRunning(child) || 'entered' in child.snapshot)) unnamed = id;
       unnamed = this.toLocations(child.snapshot) ?? unnamed;
     }
     return unnamed;

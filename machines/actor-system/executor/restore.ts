@@ -1,8 +1,9 @@
 import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot } from 'xstate';
 import { withActors } from '../references.ts';
 import type { Addresses } from './addresses.ts';
-import { adopt, listedIn, stop } from './children.ts';
+import { adopt, isStopped, listedIn, stop } from './children.ts';
 import { isMachineSnapshot } from './logic-kinds.ts';
+import { statesOf } from './reconcile/state-tree.ts';
 import { isEmpty, type SavedChild, type SavedMachine, statesOfParallel } from './saved-machine.ts';
 
 /** An actor that XState has restored, and what was saved of it. */
@@ -22,7 +23,7 @@ interface Internals {
  * every byte of a buffer.
  */
 export function restorable(saved: SavedMachine): unknown {
-  return isEmpty(saved.children) ? { ...saved, context: undefined } : persistedOf(saved);
+  return isEmpty(saved.children) ? { ...saved, context: undefined, historyValue: {} } : persistedOf(saved);
 }
 
 function persistedOf(saved: SavedMachine): unknown {
@@ -32,12 +33,12 @@ function persistedOf(saved: SavedMachine): unknown {
     key,
     { ...child, snapshot: persistedOf(child.snapshot) },
   ]);
-  return { ...saved.wrapper, ...saved, children: Object.fromEntries(children) };
+  return { ...saved.wrapper, ...saved, children: Object.fromEntries(children), historyValue: {} };
 }
 
 /**
  * Restores the parts that XState does not: the children that a snapshot does not list, the order of the active
- * states, and references to actors. Returns the root and its descendants, parents first.
+ * states, history, and references to actors. Returns the root and its descendants, parents first.
  *
  * @param hasReferences False if `saved` is known to contain no reference, which saves a search of the contexts.
  */
@@ -57,6 +58,7 @@ export function completeActors(addresses: Addresses, saved: SavedMachine, hasRef
     snapshot.context = resolve(part.context);
     snapshot.output = resolve(snapshot.output);
     snapshot.error = resolve(snapshot.error);
+    if (!isEmpty(part.historyValue)) snapshot.historyValue = historyOf(snapshot, part.historyValue);
     if (part.order !== undefined) reorder(snapshot, part.order, part.value);
   }
   return family;
@@ -87,9 +89,28 @@ export function setIds(actor: AnyActorRef, ids: Partial<Pick<Internals, 'id' | '
   Object.assign((actor as unknown as Internals)._actorScope, ids);
 }
 
-/** Starts a child together with its parent. XState does so only for the children that the snapshot lists. */
-export function startWithParent(child: AnyActorRef): void {
-  (child._parent as unknown as Internals)._actorScope.defer(() => child.start());
+/**
+ * Starts restored children with their parents, in the given order. XState would start only those that a snapshot
+ * lists, in the order of their ids, and would omit one that a catch-up has finished, although it has yet to report that.
+ */
+export function startInOrder(children: readonly AnyActorRef[]): void {
+  for (const child of children) {
+    const { start } = child;
+    child.start = () => child;
+    (child._parent as unknown as Internals)._actorScope.defer(() => {
+      child.start = start;
+      if (!isStopped(child)) child.start();
+    });
+  }
+}
+
+/** XState would parse the id of each remembered state as a path, and so forget those whose machine has a dot in its id. */
+function historyOf({ machine }: AnyMachineSnapshot, saved: unknown): AnyMachineSnapshot['historyValue'] {
+  const byId = new Map(statesOf(machine.root).map((state) => [state.id, state]));
+  const entries = Object.entries(saved as Record<string, readonly { readonly id: string }[]>)
+    .map(([history, states]) => [history, states.flatMap(({ id }) => byId.get(id) ?? [])] as const)
+    .filter(([, states]) => states.length > 0);
+  return Object.fromEntries(entries);
 }
 
 /** Stops a child that has already ended in an earlier run, and gives it the snapshot with which it ended. */

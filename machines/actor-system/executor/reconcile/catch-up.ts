@@ -11,7 +11,6 @@ import {
 import { hook } from '../../entry-hooks.ts';
 import { withActors } from '../../references.ts';
 import type { Addresses } from '../addresses.ts';
-import { startWithParent } from '../restore.ts';
 import type { CatchUp, PendingInvocation } from './plan.ts';
 
 /** The event that actions and guards see during a catch-up. No transition in `on` receives it. */
@@ -58,8 +57,6 @@ export function catchUp({ path, added, invocations, completed }: CatchUp, addres
   } finally {
     Reflect.deleteProperty(machine, 'getTransitionData');
   }
-  // A parent starts only its active children, and a child reports its end only once it is started.
-  if (internals._snapshot.status !== 'active' && actor._parent !== undefined) startWithParent(actor);
 }
 
 function startOf({ state, index, alias, kept }: PendingInvocation, addresses: Addresses): unknown[] {

@@ -163,6 +163,43 @@ describe('children across evictions and restarts', () => {
       expect((await t.context()).notes).to.deep.equal(['first', 'second']);
     });
 
+  it('remembers history states if the id of the machine contains a dot', async () => {
+    const machine = createMachine({
+      id: 'shop.order',
+      initial: 'open',
+      states: {
+        open: {
+          initial: 'unpaid',
+          states: { unpaid: { on: { pay: 'paid' } }, paid: {}, last: { type: 'history' } },
+          on: { pause: 'paused' },
+        },
+        paused: { on: { resume: 'open.last' } },
+      },
+    });
+    await using t = await run(machine);
+    for (const type of ['pay', 'pause']) await t.actor.send({ type });
+    expect(await t.isEvicted()).to.equal(true);
+    expect((await t.actor.ask({ type: 'resume' })).value).to.deep.equal({ open: 'paid' });
+  });
+
+  it('restarts children in the order in which they were spawned, whatever their ids', async () => {
+    const started: string[] = [];
+    const job = fromCallback(({ self }) => void started.push(self.id));
+    const actions = ['b', '2', 'b', '1'].map((id) => spawnChild('job', { id }));
+    await using t = await run(
+      setup({ actors: { job } }).createMachine({ on: { go: { actions: actions as never } } }),
+    );
+    await t.actor.send({ type: 'go' });
+    await t.system.crash();
+    await t.actor.getSnapshot();
+    expect(started.join(' ')).to.equal('b 2 b 1 b 2 b 1');
+  });
+
+  it('does not evict a machine whose wrapper would start again', async () => {
+    await using t = await run(createMachine({ invoke: { src: wrapped('delegating', createMachine({})) } }));
+    expect(await t.isEvicted()).to.equal(false);
+  });
+
   it('stores that asynchronous code has stopped the actor', async () => {
     const stopLater = async ({ self }: { self: AnyActorRef }) => (await self).stop();
     await using t = await run(createMachine({ on: { go: { actions: stopLater } } }));
@@ -232,6 +269,21 @@ describe('parts of an actor that cannot be saved', () => {
     await using t = await run(setup({ actors: { child } }).createMachine({ invoke: { src: 'child' } }));
     expect(await t.isEvicted()).to.equal(false);
     expect(t.warnings).to.deep.equal(['SYNOD_CHILD_LOST']);
+  });
+
+  it('keeps the actor in memory while it refers to a stopped machine whose logic has no name', async () => {
+    const machine = createMachine({
+      context: ({ spawn }) => ({ child: spawn(createMachine({})) }),
+      on: {
+        stop: { actions: stopChild(({ context }) => context.child) },
+        drop: { actions: assign({ child: undefined }) },
+      },
+    });
+    await using t = await run(machine);
+    await t.actor.send({ type: 'stop' });
+    expect(await t.isEvicted()).to.equal(false);
+    await t.actor.send({ type: 'drop' });
+    expect(await t.isEvicted()).to.equal(true);
   });
 
   it('keeps a context with a function in memory, until `inMemoryMax` is exceeded', async () => {
