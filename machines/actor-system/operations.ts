@@ -16,7 +16,7 @@ export type ChildPath = readonly string[];
  *
  * `isLink` marks the reverse entry, which is stored with the waiting actor. It names the other actor,
  * so that the watch can be removed there when the waiting actor ends. `isForOutput` marks the link of a
- * `fromOutput`. `isTold` marks a watcher that was told of a failure, and learns of no other until it asks again.
+ * `fromOutput`. `isNotified` marks a watcher that was notified of a failure, and learns of no other until it asks again.
  * Otherwise, a second report could still be in transit when its actor is retried.
  */
 export type Watcher = readonly [
@@ -25,7 +25,7 @@ export type Watcher = readonly [
   path: ChildPath,
   isLink?: true | undefined,
   isForOutput?: boolean | undefined,
-  isTold?: true,
+  isNotified?: true,
 ];
 
 /**

@@ -38,12 +38,12 @@ export function watchForRequester(
   const requester = requesterOf(operation);
   if (requester === undefined) return;
   // A retried request was rejected when it first failed.
-  actor.record!.watchers.push(actor.mailbox.at(0)!.retry === undefined ? requester : told(requester));
+  actor.record!.watchers.push(actor.mailbox.at(0)!.retry === undefined ? requester : asNotified(requester));
   directory.noteChanged(actor);
 }
 
-/** Returns a watcher that has been told of a failure. */
-export function told([machine, id, path]: Watcher): Watcher {
+/** Returns a watcher that has been notified of a failure. */
+export function asNotified([machine, id, path]: Watcher): Watcher {
   return [machine, id, path, undefined, undefined, true];
 }
 

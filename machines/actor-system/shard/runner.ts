@@ -21,7 +21,7 @@ import type { ManagedActor } from './managed-actor.ts';
 import { Parking } from './parking.ts';
 import { newRecord, readableSnapshotOf } from './records.ts';
 import { beginRetry, endRetry, holdResponse, retryPartsOf } from './repairs.ts';
-import { rejectRequest, told, unwatchOf } from './requests.ts';
+import { asNotified, rejectRequest, unwatchOf } from './requests.ts';
 import type { ShardParts } from './shard-parts.ts';
 
 const RESUME_INTERVAL_MS = 100;
@@ -395,16 +395,16 @@ export class Runner {
   }
 
   /**
-   * Tells a watcher that an actor has finished or failed, and returns the watcher to keep, if any. A failed actor can
-   * be resumed, so its own invocations keep waiting, and those of other actors learn how it ends in the end.
+   * Notifies a watcher that an actor has finished or failed, and returns the watcher to keep, if any. A failed actor can
+   * be resumed, so its own invocations keep waiting, and those of other actors still receive its output.
    */
   #notifyOfEnd({ key, record, result }: ManagedActor, watcher: Watcher): Watcher | undefined {
     const { error } = record!;
-    const [, , path, isLink, , isTold] = watcher;
+    const [, , path, isLink, , isNotified] = watcher;
     if (error === undefined) this.#notify(key, watcher, 'done', result);
-    else if (!isLink && !isTold) this.#notify(key, watcher, 'error', error);
+    else if (!isLink && !isNotified) this.#notify(key, watcher, 'error', error);
     if (error === undefined || !(isLink || isInvocationPath(path))) return undefined;
-    return isLink ? watcher : told(watcher);
+    return isLink ? watcher : asNotified(watcher);
   }
 
   #notify(key: ActorKey, watcher: Watcher, kind: 'done' | 'error', data: Uint8Array | undefined): void {

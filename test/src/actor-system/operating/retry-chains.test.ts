@@ -64,7 +64,7 @@ async function openShop(open: Open, options: object = {}) {
     system,
     ...actors,
     startInvoice: () => system.start('invoice', { id: 'i' }),
-    /** Returns the status of the order, after everything has come to rest and restarted. */
+    /** Returns the status of the order, after everything has settled and restarted. */
     async status() {
       await system.advance(1000);
       await system.crash();
