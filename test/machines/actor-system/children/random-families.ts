@@ -15,6 +15,8 @@ import type { OutsideWorld } from './outside-world.ts';
 export const EVENTS = ['e0', 'e1', 'e2', 'e3'];
 const STATES = ['a', 'b', 'c'];
 const IDS = [undefined, undefined, 'first', 'second'];
+const IDLE_KINDS = ['reducer', 'custom'] as const;
+const IDLE_WRAPPERS = ['spread', 'counting'] as const;
 const SYSTEM_IDS = ['left', 'right'];
 /** No delay ends at the moment of an event, because those are whole seconds apart. */
 const DELAYS_MS = [0, 1301, 2717];
@@ -80,10 +82,17 @@ function childrenOf(actor: AnyActorRef): AnyActorRef[] {
 export class RandomFamily {
   readonly #random: Random;
   readonly #world: OutsideWorld;
+  /** Whether no child runs code of its own. Only such a family is idle, and so evicted, between all its steps. */
+  readonly #isIdle: boolean;
+  readonly #listenRate: number;
 
   constructor(random: Random, world: OutsideWorld) {
     this.#random = random;
     this.#world = world;
+    // The first numbers of the generator are almost the same for all small seeds.
+    for (let draws = 0; draws < 20; draws++) random.next();
+    this.#isIdle = this.#chance(0.4);
+    this.#listenRate = this.#isIdle && this.#chance(0.3) ? 0.2 : 0;
   }
 
   /** @param depth The number of generations below the machine. A machine of depth 0 keeps no references. */
@@ -124,9 +133,9 @@ export class RandomFamily {
   }
 
   #logic(depth: number): AnyActorLogic {
-    const wrapper = this.#chance(0.6) ? 'none' : this.#one(WRAPPERS);
+    const wrapper = this.#chance(0.6) ? 'none' : this.#one(this.#isIdle ? IDLE_WRAPPERS : WRAPPERS);
     if (this.#chance(0.4)) return wrapped(wrapper, this.machine(wrapper === 'boxing' ? 0 : depth));
-    const kind = this.#one(LEAF_KINDS);
+    const kind = this.#one(this.#isIdle ? IDLE_KINDS : LEAF_KINDS);
     // `withRetry` is itself a wrapper. Logic that starts from the beginning after a restart keeps no count.
     const isUnsuitable =
       kind === 'retried' || (wrapper === 'counting' && kind !== 'reducer' && kind !== 'custom');
@@ -212,10 +221,10 @@ export class RandomFamily {
       enqueue.assign(({ spawn }) => keep(args.context, spawn(src as never, optionsOf(args) as never)));
     const spawnChild: Action = (args, enqueue) => enqueue.spawnChild(src as never, optionsOf(args) as never);
     const listen = withTarget((target, { context }, enqueue) => {
-      const note = () => void world.trace.push(`${context.label} heard`);
+      const note = () => void world.trace.push(`${context.label} listener`);
       const listeners = [
         () => target.on('rang', note),
-        () => target.subscribe({ complete: note, error: note }),
+        () => target.subscribe({ next: note, complete: note, error: note }),
       ];
       if (target.getSnapshot().status === 'active')
         enqueue(() => {
@@ -223,7 +232,7 @@ export class RandomFamily {
           listeners[slot]!();
         });
     });
-    if (this.#chance(0.01))
+    if (this.#chance(this.#listenRate))
       return (args, enqueue) => EVENTS.includes(args.event.type) && listen(args, enqueue);
     return this.#one<Action>([
       ...sends,
@@ -265,8 +274,10 @@ export class RandomFamily {
   #observeOther({ context, event }: Args, enqueue: Enqueue): void {
     if (isRepeatable(event)) {
       const snapshot = JSON.stringify([event.snapshot.value, event.snapshot.context?.count]);
-      if (context.snapshots[event.type] === snapshot) return;
-      enqueue.assign({ snapshots: { ...context.snapshots, [event.type]: snapshot } });
+      // Two running children can have the same id.
+      const child = `${event.type} ${event.snapshot.context?.label}`;
+      if (context.snapshots[child] === snapshot) return;
+      enqueue.assign({ snapshots: { ...context.snapshots, [child]: snapshot } });
     }
     enqueue(this.#observe as never);
   }
