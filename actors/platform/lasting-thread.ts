@@ -54,7 +54,10 @@ export class LastingThread {
   /** Runs a task. Rejects if the task throws, or if the thread exits first. */
   async run(task: unknown, { signal, ...options }: TaskOptions = {}): Promise<void> {
     signal?.addEventListener('abort', () => void this.end(), { once: true });
-    const running = this.#pool.run(task, options);
+    // A pool that is destroyed rejects its tasks without the cause.
+    const running = this.#pool
+      .run(task, options)
+      .catch((error: Error) => Promise.reject(this.#failure ?? error));
     const [worker] = this.#pool.threads;
     if (worker !== undefined && worker !== this.#worker) this.#track(worker);
     // The pool reports nothing if the thread exits before it accepts the task.
