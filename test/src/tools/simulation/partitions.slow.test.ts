@@ -7,8 +7,9 @@ import { Violation } from '../../../../src/tools/simulation/violation.ts';
 import { isLong } from '../../../long.ts';
 import { PARTITION_BUGS, type PartitionBug } from './support/partition-bugs.ts';
 
-/** The search for violations continues past its minimum of seeds until it has reached every situation. */
-const CLEAN_SEEDS = { min: isLong ? 400 : 20, max: 400 };
+const CLEAN_SEEDS = isLong ? 400 : 35;
+/** The test without partitions covers the situations of the workloads, and a planted bug those of a stalled node. */
+const SITUATIONS = ['moves', 'lostLeases', 'handovers', 'checkedResults', 'memberChanges'];
 const SEEDS_MAX = 20;
 const NO_FAULTS = Object.fromEntries(FAULT_NAMES.map((name) => [name, 0]));
 const NO_WORKLOADS = { addressing: false, retries: false, deploys: false, operator: false, chains: false };
@@ -44,21 +45,19 @@ describe('the simulation of partitions', function () {
       expect(counts.checkedResults).to.be.above(0);
     });
 
-  it('violates no invariant, and reaches every counted situation', async () => {
+  it('violates no invariant, and reaches every cluster size and every way in which partitions move', async () => {
     const totals: Record<string, number> = {};
     const sizes = new Set<number>();
-    const unreached = () => Object.keys(totals).filter((name) => totals[name] === 0);
-    for (let seed = 1; seed <= CLEAN_SEEDS.max; seed++) {
+    for (let seed = 1; seed <= CLEAN_SEEDS; seed++) {
       const running = experiment({ protocol: actors, seed, settings: { partitioned: true } });
       const { nodes, counts } = await running.catch((cause: unknown) => {
         throw new Error(`seed ${seed}: ${cause}`, { cause });
       });
       sizes.add(nodes);
       for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
-      if (seed >= CLEAN_SEEDS.min && sizes.size === 9 && unreached().length === 0) break;
     }
     expect([...sizes]).to.have.members([1, 2, 3, 4, 5, 6, 7, 8, 9]);
-    expect(unreached()).to.deep.equal([]);
+    expect(SITUATIONS.filter((name) => !totals[name])).to.deep.equal([]);
   });
 
   it('rejects partitions in a durable system', async () => {

@@ -125,9 +125,13 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
       },
     }),
   ),
-  loadBug('a skipped delay or promise runs again', 'A skipped event has no effect', ({ retry }) =>
-    retry![0] ? { retry: [true, undefined] } : {},
-  ),
+  {
+    ...loadBug('a skipped delay or promise runs again', '', ({ retry }) =>
+      retry![0] ? { retry: [true, undefined] } : {},
+    ),
+    // A promise may be caught running again before its result has any effect.
+    invariants: ['A skipped event has no effect', 'A stored result is not computed again'],
+  },
   loadBug(
     'a retry runs a promise whose result is stored',
     'A stored result is not computed again',
