@@ -12,7 +12,7 @@ const RECIPES: readonly Recipe[] = [...Object.keys({ ...PLAIN, ...NOT_PLAIN, ...
   (recipe) => recipe !== BOMB,
 );
 /** A timeout would fail the test, so allow enough time for a loaded machine. */
-const LONG_TIMEOUT = { timeoutMs: 60_000 };
+const LONG_TIMEOUT = { timeoutMs: 180_000 };
 const REJECTIONS = /^SYNOD_(BAD_OPERATION|(OPERATION|QUERY)_FAILED|(OPERATION|RESULT|VALUE)_TOO_LARGE)$/;
 
 /**
@@ -61,7 +61,9 @@ async function useEverywhere(client: Client, recipe: Recipe): Promise<void> {
   );
 }
 
-describe('unusual values', () => {
+describe('unusual values', function () {
+  // The largest values take a minute on an idle machine.
+  this.timeout(900_000);
   const folder = useTemporaryFolder();
   const failures: unknown[] = [];
   const events = {

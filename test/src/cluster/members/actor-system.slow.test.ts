@@ -19,7 +19,8 @@ describe('an actor system with one process per node', function () {
     counter.subscribe(({ context }) => counts.push(context.count));
     await counter.send({ type: 'add' });
     const job = await system.start('job', { id: 'a', input: { ms: 1 } });
-    await worker.waitFor((snapshot) => snapshot.matches('second'));
+    // On a busy machine, the second promise may have finished too.
+    await worker.waitFor((snapshot) => !snapshot.matches('first'));
 
     const leader = (await system.status()).leader!;
     await processes.end(leader, 'SIGKILL');
@@ -28,9 +29,10 @@ describe('an actor system with one process per node', function () {
     const { context } = await worker.waitFor(({ status }) => status === 'done', longTimeout);
     // The keys show a single run of each promise, regardless of which node ran it.
     const [, incarnation] = context.keys[0]!.split('@');
-    expect(context.keys).to.deep.equal([
+    // The number of the second depends on whether the leader has changed before it started.
+    expect(context.keys.map((key) => key.replace(/second#\d+/, 'second#N'))).to.deep.equal([
       `worker/a/0.(machine).first#1@${incarnation}`,
-      `worker/a/0.(machine).second#2@${incarnation}`,
+      `worker/a/0.(machine).second#N@${incarnation}`,
     ]);
     const { context: done } = await job.waitFor(({ status }) => status === 'done', longTimeout);
     expect(done.results).to.deep.equal([1, 2]);
