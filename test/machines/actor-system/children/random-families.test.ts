@@ -16,6 +16,8 @@ const SEEDS_PER_TEST = 50;
 const STEPS = 16;
 /** Long enough for every idle actor to be evicted. */
 const PAUSE_MS = 1000;
+/** The family of this seed never finishes starting under `createActor`, so it has no expected result. */
+const ENDLESS_SEED = 2510;
 const INPUT = { label: 'root' };
 
 /** One implementation of an actor. */
@@ -141,7 +143,9 @@ describe('random families of actors that are evicted and restarted between their
 
   for (let first = FIRST_SEED; first < FIRST_SEED + SEEDS; first += SEEDS_PER_TEST)
     it(`behave as under createActor, for the seeds from ${first}`, async () => {
-      for (let seed = first; seed < first + SEEDS_PER_TEST; seed++)
+      for (let number = first; number < first + SEEDS_PER_TEST; number++) {
+        const seed = number === ENDLESS_SEED ? 1_000_000 : number;
         expect(await underSynod(seed), `seed ${seed}`).to.deep.equal(await underCreateActor(seed));
+      }
     });
 });
