@@ -56,19 +56,33 @@ async function runSteps(seed: number, world: OutsideWorld, subject: Subject): Pr
   }
 }
 
+type Internals = AnyActorRef & {
+  _stop(): void;
+  readonly _processingStatus: number;
+  readonly system: { _unregister(actor: AnyActorRef): void };
+};
+
 /** The one intended difference: Synod stops the descendants that XState leaves running when a machine ends. */
 function stopDescendantsAtEnd(): (event: InspectionEvent) => void {
   const actors: AnyActorRef[] = [];
   const stopChildrenOf = (parent: AnyActorRef): void => {
     for (const child of actors.filter(({ _parent }) => _parent === parent)) {
-      (child as unknown as { _stop(): void })._stop();
-      (child.system as unknown as { _unregister(actor: AnyActorRef): void })._unregister(child);
+      (child as Internals)._stop();
       stopChildrenOf(child);
     }
   };
   return ({ type, actorRef }) => {
     if (type !== '@xstate.actor') return;
-    const actor = actorRef as AnyActorRef;
+    const actor = actorRef as Internals;
+    const stop = actor._stop.bind(actor);
+    actor._stop = () => {
+      // XState notifies no observer, and releases no `systemId`, if an actor is stopped before it starts.
+      if (actor._processingStatus === 0) {
+        actor.system._unregister(actor);
+        stopChildrenOf(actor);
+      }
+      stop();
+    };
     actors.push(actor);
     actor.subscribe({ complete: () => stopChildrenOf(actor), error: () => stopChildrenOf(actor) });
   };
