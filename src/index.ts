@@ -31,38 +31,43 @@
 
 export type { InspectionEvent } from '../actors/core/inspection/inspection.ts';
 export { SynodError } from '../actors/support/errors.ts';
-export type { Codec, Codecs } from '../machines/actor-system/data/data-codec.ts';
-export type { DeadLetterReason } from '../machines/actor-system/dead-letters.ts';
-export {
-  type FromMachineOptions,
-  fromMachine,
-  type MachineApplication,
-} from '../machines/actor-system/from-machine.ts';
-export type { ExecutorStatus } from '../machines/actor-system/messages.ts';
-export { GuardUnavailableError } from '../machines/actor-system/provide/errors.ts';
 export type {
   ConfigOf,
   Implementations,
   Provide,
   ProvideContext,
   Provided,
-} from '../machines/actor-system/provide/types.ts';
+} from '../machines/actor-system/api/provide.ts';
+export {
+  type FromMachineOptions,
+  fromMachine,
+  type MachineApplication,
+} from '../machines/actor-system/backends/from-machine.ts';
+export type { Codec, Codecs } from '../machines/actor-system/data/codec/data-codec.ts';
+export { GuardUnavailableError } from '../machines/actor-system/executor/module/errors.ts';
+export type { ExecutorStatus } from '../machines/actor-system/messages/client-messages.ts';
+export type { DeadLetterReason } from '../machines/actor-system/messages/dead-letters.ts';
 export type {
   Application,
   ApplicationState,
   ReadableState,
 } from '../machines/replication/application/application.ts';
-export type { ActorReference } from './actor-system/actor-reference.ts';
 export type { ActorSystem } from './actor-system/actor-system.ts';
-export type { ActorBackup, BackUpOptions, Backups } from './actor-system/backup/back-up.ts';
+export type { ActorBackup, BackUpOptions, Backups } from './actor-system/backends/back-up.ts';
+export type { ReplicateMemberOptions, ReplicateOptions } from './actor-system/backends/start-replicated.ts';
+export * from './actor-system/client/errors.ts';
+export type {
+  SnapshotObserver,
+  SnapshotOptions,
+  StartOptions,
+  WaitOptions,
+} from './actor-system/client/types.ts';
 export type { ConnectActorSystemOptions } from './actor-system/connect-actor-system.ts';
 export {
   type CreateActorSystemOptions,
   type CreateReplicatedActorSystemOptions,
   createActorSystem,
 } from './actor-system/create-actor-system.ts';
-export * from './actor-system/errors.ts';
-export { fromReference } from './actor-system/from-reference.ts';
 export type { Inspect, InspectionObserver } from './actor-system/inspection/observer.ts';
 export type {
   ActorMetrics,
@@ -72,12 +77,12 @@ export type {
 } from './actor-system/monitoring/types.ts';
 export { type MachineActors, type OpenActorsOptions, openActors } from './actor-system/open-actors.ts';
 export type * from './actor-system/operating/types.ts';
+export type { ActorReference } from './actor-system/references/actor-reference.ts';
+export { fromReference } from './actor-system/references/from-reference.ts';
 export type {
   ReplicatedActorSystem,
   ReplicatedActorSystemStatus,
 } from './actor-system/replicated-actor-system.ts';
-export type { ReplicateMemberOptions, ReplicateOptions } from './actor-system/start-replicated.ts';
-export type { SnapshotObserver, SnapshotOptions, StartOptions, WaitOptions } from './actor-system/types.ts';
 export { chatService } from './applications/chat-service/application.ts';
 export { ChatStatus } from './applications/chat-service/chat-status.ts';
 export {

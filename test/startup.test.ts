@@ -30,7 +30,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   'actors/storage/disk/disk-thread': ['msgpackr'],
   'actors/hosts/threads/nodes/node-thread': ['msgpackr', 'pure-rand'],
   'actors/hosts/threads/workers/worker-thread': [],
-  'machines/actor-system/program': ['msgpackr', 'xstate'],
+  'machines/actor-system/backends/local': ['msgpackr', 'xstate'],
   'machines/actor-system/executor/worker': ['msgpackr', 'xstate'],
 };
 const FILES_MAX = 60;

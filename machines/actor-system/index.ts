@@ -2,21 +2,21 @@
  * The `synod/actor` entry point, for modules that define machines: `import { referenceOf } from
  * 'synod/actor'`.
  */
-export { actorOf, referenceOf, type StartActorOptions, startActor } from './addressing.ts';
-export type { Codec, Codecs } from './data/data-codec.ts';
-export { fromMachine } from './from-machine.ts';
-export { idempotencyKey } from './gated-machine.ts';
-export type { Migrate } from './machines-module.ts';
-export type { Implementations, Provide, ProvideContext, Provided } from './provide/types.ts';
-export type { RemoteActor } from './remote-actor.ts';
-export { fromOutput, fromRequest, type OutputLogic, type RequestLogic } from './remote-invocation.ts';
-export { reply, replyWithError } from './responses.ts';
-export type { RetryOptions } from './retry/policy.ts';
+export { actorOf, referenceOf, type StartActorOptions, startActor } from './api/addressing.ts';
+export { idempotencyKey } from './api/gated-machine.ts';
+export type { Implementations, Provide, ProvideContext, Provided } from './api/provide.ts';
+export type { RemoteActor } from './api/remote-actor.ts';
+export { fromOutput, fromRequest, type OutputLogic, type RequestLogic } from './api/remote-invocation.ts';
+export { reply, replyWithError } from './api/responses.ts';
+export type { RetryOptions } from './api/retry/policy.ts';
 export {
   attemptOf,
   type RetryActorLogic,
   type RetryProgress,
   type RetrySnapshot,
   withRetry,
-} from './retry/with-retry.ts';
-export { watch } from './watch.ts';
+} from './api/retry/with-retry.ts';
+export { watch } from './api/watch.ts';
+export { fromMachine } from './backends/from-machine.ts';
+export type { Codec, Codecs } from './data/codec/data-codec.ts';
+export type { Migrate } from './executor/module/machines-module.ts';

@@ -1,10 +1,10 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Host } from '../../actors/core/host.ts';
-import { SHARD, SYSTEM_NAME } from '../../machines/actor-system/messages.ts';
+import { SHARD, SYSTEM_NAME } from '../../machines/actor-system/messages/client-messages.ts';
 import { NodeGroup, type NodeGroupOptions } from '../cluster/node-group.ts';
-import type { ActorFailedHandler, ClientSettings, DeadLetterHandler } from './actor-client.ts';
-import { Actors, type Reference } from './actors.ts';
-import { type ActorBackup, type BackUpOptions, type Backups, backUpThreads } from './backup/back-up.ts';
+import { type ActorBackup, type BackUpOptions, type Backups, backUpThreads } from './backends/back-up.ts';
+import type { ActorFailedHandler, ClientSettings, DeadLetterHandler } from './client/actor-client.ts';
+import type { MachineName, MachineOf, StartOptions, WaitOptions } from './client/types.ts';
 import { SystemMetrics } from './monitoring/system-metrics.ts';
 import type { ActorMetrics, MetricsRegistry, RegisterMetricsOptions } from './monitoring/types.ts';
 import type {
@@ -17,7 +17,7 @@ import type {
   RetryAllOptions,
   RetryCounts,
 } from './operating/types.ts';
-import type { MachineName, MachineOf, StartOptions, WaitOptions } from './types.ts';
+import { Actors, type Reference } from './references/actors.ts';
 
 const STATUS_MS = 1000;
 

@@ -1,5 +1,5 @@
 import { callback, checkOptions, flag, optionsOf, required } from '../../actors/support/options.ts';
-import type { ActorSettings } from '../../machines/actor-system/settings.ts';
+import type { ActorSettings } from '../../machines/actor-system/shard/settings.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import {
   assertProtocol,
@@ -8,11 +8,11 @@ import {
   connectRules,
 } from '../cluster/connect-cluster.ts';
 import type { ActorSystemEvents } from './actor-system.ts';
+import { openSystem } from './backends/start-replicated.ts';
 import { loadMachines, URL_RULE } from './machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
 import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
-import { openSystem } from './start-replicated.ts';
 
 /** Options for {@link connectActorSystem}. */
 export interface ConnectActorSystemOptions

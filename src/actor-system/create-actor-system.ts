@@ -13,20 +13,24 @@ import {
   whole,
 } from '../../actors/support/options.ts';
 import { shallowCopyOf } from '../../actors/support/shallow-copy.ts';
-import { actorSystemProgram, executorOf } from '../../machines/actor-system/program.ts';
-import { packConfig } from '../../machines/actor-system/provide/config.ts';
-import type { ConfigOf } from '../../machines/actor-system/provide/types.ts';
-import { ACTOR_RULES, type ActorSettings, actorSettings } from '../../machines/actor-system/settings.ts';
+import type { ConfigOf } from '../../machines/actor-system/api/provide.ts';
+import { actorSystemProgram, executorOf } from '../../machines/actor-system/backends/local.ts';
+import { packConfig } from '../../machines/actor-system/executor/module/config.ts';
+import {
+  ACTOR_RULES,
+  type ActorSettings,
+  actorSettings,
+} from '../../machines/actor-system/shard/settings.ts';
 import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
 import { startOnThreads, THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
 import { ActorSystem, type ActorSystemEvents } from './actor-system.ts';
+import type { ReplicateMemberOptions, ReplicateOptions } from './backends/start-replicated.ts';
 import { INSPECT_RULE, type Inspect, ObserverAdapter } from './inspection/observer.ts';
 import { InspectionReceiver } from './inspection/receiver.ts';
 import { loadMachines, type MachinesModule, URL_RULE } from './machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
 import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
-import type { ReplicateMemberOptions, ReplicateOptions } from './start-replicated.ts';
 
 /** Options for {@link createActorSystem}. */
 export interface CreateActorSystemOptions<Config = never>
@@ -64,7 +68,7 @@ export interface CreateReplicatedActorSystemOptions<Config = never> extends Crea
 }
 
 /** Only a system with `replicate` loads the replication protocols. */
-const loadReplication = () => import('./start-replicated.ts');
+const loadReplication = () => import('./backends/start-replicated.ts');
 
 const optionsRule = (replicate: Rule): Rule =>
   required(

@@ -8,14 +8,14 @@ import {
   optionsOf,
   required,
 } from '../../actors/support/options.ts';
-import type { DeadLetterReason } from '../../machines/actor-system/dead-letters.ts';
-import type { MachineApplication } from '../../machines/actor-system/from-machine.ts';
+import type { MachineApplication } from '../../machines/actor-system/backends/from-machine.ts';
+import type { DeadLetterReason } from '../../machines/actor-system/messages/dead-letters.ts';
 import type { Client } from '../client/client.ts';
 import { CLIENT } from '../client/client-options.ts';
-import type { ActorReference } from './actor-reference.ts';
+import { connectActors } from './backends/replicated-actors.ts';
+import type { StartOptions, WaitOptions } from './client/types.ts';
 import type { ActorFilter, ActorOperations } from './operating/types.ts';
-import { connectActors } from './replicated-actors.ts';
-import type { StartOptions, WaitOptions } from './types.ts';
+import type { ActorReference } from './references/actor-reference.ts';
 
 /**
  * A client for the actors of a machine that runs as a cluster application. Returned by {@link openActors}.

@@ -4,7 +4,7 @@ import { loadProgram, type ProgramContext } from '../../actors/core/program.ts';
 import { seededRandom } from '../../actors/core/world.ts';
 import { VirtualClock } from '../../actors/hosts/simulated/virtual-clock.ts';
 import { MemoryJournal } from '../../actors/storage/memory-journal.ts';
-import { shardProgram } from '../../machines/actor-system/program.ts';
+import { shardProgram } from '../../machines/actor-system/backends/local.ts';
 import * as machines from '../../machines/index.ts';
 import { lessor } from '../../machines/replication/primary/leases/lessor.ts';
 import { primary } from '../../machines/replication/primary/primary.ts';

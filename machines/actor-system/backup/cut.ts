@@ -1,7 +1,7 @@
 import type { JournalView } from '../../../actors/storage/journal.ts';
-import { readValue, TABLES } from '../shard/records.ts';
-import { peerSessionOf, Sessions } from '../shard/sessions.ts';
-import type { Exchange } from './backup-messages.ts';
+import { readValue, TABLES } from '../data/records.ts';
+import type { Exchange } from '../messages/backup-messages.ts';
+import { peerSessionOf, Sessions } from '../shard/delivery/sessions.ts';
 
 /** Returns a shard's exchange with each of `nodes`. */
 export function exchangesOf(journal: JournalView, nodes: readonly string[]): Exchange[] {

@@ -1,5 +1,7 @@
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
-import type { ActorKey } from '../operations.ts';
+import { put, TABLES } from '../data/records.ts';
+import type { ActorKey } from '../messages/operations.ts';
+import type { Summary } from '../messages/summary.ts';
 import {
   type Group,
   groupWrite,
@@ -7,9 +9,7 @@ import {
   memberWrite,
   newGroup,
   summaryWrite,
-} from '../shard/index/index-records.ts';
-import { put, TABLES } from '../shard/records.ts';
-import type { Summary } from '../summary.ts';
+} from '../shard/state/index-records.ts';
 
 /** The index progress of a shard that was backed up, and the last run of that shard. */
 export type SourceIndex = readonly [progress: IndexProgress | undefined, run: number];

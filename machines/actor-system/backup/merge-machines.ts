@@ -1,5 +1,5 @@
-import type { MachineRecord } from '../shard/machine-records.ts';
-import { type VersionHistory, withDeployed } from '../versions.ts';
+import { type VersionHistory, withDeployed } from '../messages/versions.ts';
+import type { MachineRecord } from '../shard/storage/machine-records.ts';
 
 /** Merges what several shards remember about each machine. */
 export function mergeMachines(

@@ -1,20 +1,20 @@
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
-import type { Notice } from '../messages.ts';
-import { type ActorKey, keyOf, type Operation } from '../operations.ts';
-import { placeActor } from '../placement.ts';
-import { upgradeFromFormat4 } from '../shard/format-4.ts';
-import type { IndexProgress } from '../shard/index/index-records.ts';
-import { readMachineRecords } from '../shard/machine-records.ts';
-import { fitsJournal, put, readTable, readValue, TABLES } from '../shard/records.ts';
-import type { Summary } from '../summary.ts';
+import type { StoredRecord } from '../data/backup-pages.ts';
+import { KEPT_TABLES } from '../data/backup-tables.ts';
+import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
+import { upgradeFromFormat4 } from '../legacy/format-4.ts';
+import type { Notice } from '../messages/client-messages.ts';
+import { type ActorKey, keyOf, type Operation } from '../messages/operations.ts';
+import { placeActor } from '../messages/placement.ts';
+import type { Summary } from '../messages/summary.ts';
+import { RESTORED } from '../shard/delivery/restored-operations.ts';
+import type { IndexProgress } from '../shard/state/index-records.ts';
+import { readMachineRecords } from '../shard/storage/machine-records.ts';
 import { exchangesOf } from './cut.ts';
 import { IndexBuilder } from './index-builder.ts';
 import { mergeMachines } from './merge-machines.ts';
-import type { StoredRecord } from './pages.ts';
-import { RESTORED } from './restored-operations.ts';
-import { KEPT_TABLES } from './tables.ts';
 
 const NAMED_IDS_MAX = 10;
 

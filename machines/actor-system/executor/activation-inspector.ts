@@ -5,11 +5,11 @@ import type {
   InspectedSnapshot,
   InspectionEvent,
 } from '../../../actors/core/inspection/inspection.ts';
-import { isMachine } from '../gated-machine.ts';
-import type { InspectionBatch, InspectionSender } from '../inspection/channel.ts';
-import { DataCopier } from '../inspection/data-copier.ts';
+import { isMachine } from '../api/gated-machine.ts';
+import type { InspectionBatch, InspectionSender } from '../messages/inspection-channel.ts';
 import { inspectAsHost } from './actor-hooks.ts';
 import { descendantsOf, isStopped } from './children.ts';
+import { DataCopier } from './data-copier.ts';
 import type { Instance } from './instance.ts';
 import { isTask } from './logic-kinds.ts';
 import { INIT } from './pure-events.ts';

@@ -1,13 +1,13 @@
 import type { AnyActorRef, StateValue } from 'xstate';
-import type { ActorKey } from '../operations.ts';
-import { ATTEMPT_ENDED, type AttemptTrace } from '../retry/attempt-host.ts';
-import type { TraceContext } from '../trace-context.ts';
-import type { ExecutorTracing } from '../tracing/executor-tracing.ts';
-import type { ActorSpan } from '../tracing/types.ts';
+import { ATTEMPT_ENDED, type AttemptTrace } from '../api/retry/attempt-host.ts';
+import { isOutcome } from '../messages/child-events.ts';
+import type { ActorKey } from '../messages/operations.ts';
+import type { TraceContext } from '../messages/trace-context.ts';
 import { subscribeAsHost } from './actor-hooks.ts';
-import { isOutcome } from './child-events.ts';
 import type { Input } from './family.ts';
-import type { SavedInstance } from './saved-machine.ts';
+import type { SavedInstance } from './save-actor.ts';
+import type { ExecutorTracing } from './tracing/executor-tracing.ts';
+import type { ActorSpan } from './tracing/types.ts';
 
 interface Invocation {
   /** The step that created the child. Unlike the child's own span, its span is not lost in a crash. */

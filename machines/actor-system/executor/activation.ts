@@ -1,7 +1,7 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Alarm } from '../../../actors/core/world.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
-import { CannotRetryError } from '../actor-errors.ts';
+import { CannotRetryError } from '../api/actor-errors.ts';
 import {
   ChildLostError,
   DelayLostError,
@@ -10,10 +10,16 @@ import {
   RefusedLoadError,
   UncaughtError,
   UnreadableActorError,
-} from '../errors.ts';
-import type { Load, Origin, Report, State } from '../executor-messages.ts';
-import { type InspectionSender, inspectedActorOf } from '../inspection/channel.ts';
-import type { UserCode } from '../machines-module.ts';
+} from '../api/errors.ts';
+import type { Outgoing } from '../api/remote-actor.ts';
+import { isInvocationPath } from '../api/responses.ts';
+import type { AttemptTrace } from '../api/retry/attempt-host.ts';
+import { ATTEMPT_ENDED } from '../api/retry/attempt-host.ts';
+import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../data/stored-snapshot.ts';
+import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../data/user-data.ts';
+import { isOutcome, isSnapshotOfChild } from '../messages/child-events.ts';
+import type { Load, Origin, Report, State } from '../messages/executor-messages.ts';
+import { type InspectionSender, inspectedActorOf } from '../messages/inspection-channel.ts';
 import {
   type ActorKey,
   type InputOperation,
@@ -22,30 +28,24 @@ import {
   partiesOf,
   sourceOf,
   uniqueName,
-} from '../operations.ts';
-import type { Outgoing } from '../remote-actor.ts';
-import { isInvocationPath } from '../responses.ts';
-import type { AttemptTrace } from '../retry/attempt-host.ts';
-import { ATTEMPT_ENDED } from '../retry/attempt-host.ts';
-import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../stored-snapshot.ts';
-import { stateTextOf } from '../summary.ts';
-import { type TraceContext, withTrace } from '../trace-context.ts';
-import type { ExecutorTracing } from '../tracing/executor-tracing.ts';
-import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../user-data.ts';
+} from '../messages/operations.ts';
+import { stateTextOf } from '../messages/summary.ts';
+import { type TraceContext, withTrace } from '../messages/trace-context.ts';
 import { ActivationInspector } from './activation-inspector.ts';
 import { ActivationTracer } from './activation-tracer.ts';
-import { isOutcome, isSnapshotOfChild } from './child-events.ts';
 import type { DeployedVersions } from './deployed-versions.ts';
 import type { Input, StepMode } from './family.ts';
 import { Instance, type InstanceOptions } from './instance.ts';
 import type { LogicLocator } from './logic-locator.ts';
+import type { UserCode } from './module/machines-module.ts';
 import { INIT, type PureEvents } from './pure-events.ts';
 import { releaseAbandonedWatches } from './reconcile/abandoned-watches.ts';
 import { type Reconciled, reconcile } from './reconcile/reconcile.ts';
 import { forRetry, hasInvocations, withoutError } from './resumption.ts';
-import type { SavedInstance } from './saved-machine.ts';
+import type { SavedInstance } from './save-actor.ts';
 import { type MonitorHost, StepMonitor } from './step-monitor.ts';
 import type { Successors } from './successors.ts';
+import type { ExecutorTracing } from './tracing/executor-tracing.ts';
 
 /**
  * The size limit for snapshots of in-memory actors. They are not stored, but must fit into a frame to reach

@@ -7,7 +7,7 @@ import type {
   Observer,
   Subscription,
 } from 'xstate';
-import { RemoteActor } from '../remote-actor.ts';
+import { RemoteActor } from '../api/remote-actor.ts';
 import { adopt, markStopped, stopDescendantsOf } from './children.ts';
 import { Listeners } from './listeners.ts';
 import { runsOnStart } from './logic-kinds.ts';

@@ -1,10 +1,10 @@
 import type { AnyActorRef, EventObject } from 'xstate';
-import type { ActorKey } from '../operations.ts';
-import { addressOfActor, withActors } from '../references.ts';
-import { type Outgoing, RemoteActor, referenceTo } from '../remote-actor.ts';
-import { isInvocationPath, waitingAddressOf } from '../responses.ts';
+import { addressOfActor, withActors } from '../api/references.ts';
+import { type Outgoing, RemoteActor, referenceTo } from '../api/remote-actor.ts';
+import { isInvocationPath, waitingAddressOf } from '../api/responses.ts';
+import type { ActorKey } from '../messages/operations.ts';
 import { childrenOf, descendantsOf, hasEnded, listedIn } from './children.ts';
-import type { ChildAlias } from './saved-machine.ts';
+import type { ChildAlias } from './save-actor.ts';
 
 /** Maps an actor and its descendants to addresses that are stable across restarts. */
 export class Addresses {

@@ -1,7 +1,7 @@
 import type { AnyActorRef } from 'xstate';
-import { EVENT_CAUSE, type Reservation } from '../executor-messages.ts';
+import { EVENT_CAUSE, type Reservation } from '../messages/executor-messages.ts';
 import { staticPathOf } from './children.ts';
-import type { SavedInstance } from './saved-machine.ts';
+import type { SavedInstance } from './save-actor.ts';
 
 const NONE: readonly Reservation[] = [];
 

@@ -2,7 +2,7 @@ import type { AnyActorRef } from 'xstate';
 import type { ChildNumbers } from './child-numbers.ts';
 import { isStopped } from './children.ts';
 import { runsOnStart } from './logic-kinds.ts';
-import { persist, type SavedMachine } from './saved-machine.ts';
+import { persist, type SavedMachine } from './save-actor.ts';
 
 interface Child {
   number?: number;

@@ -1,5 +1,5 @@
 import type { AnyActorRef, AnyStateMachine, AnyStateNode } from 'xstate';
-import { isActor, objectsIn } from '../references.ts';
+import { isActor, objectsIn } from '../api/references.ts';
 import { isMachineSnapshot } from './logic-kinds.ts';
 
 /*

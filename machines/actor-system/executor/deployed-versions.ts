@@ -1,7 +1,13 @@
 import type { AnyStateMachine } from 'xstate';
-import type { MachineSummary } from '../executor-messages.ts';
-import type { UserCode } from '../machines-module.ts';
-import { ageOf, type SnapshotAge, type VersionHistory, withDeployed, withEarlier } from '../versions.ts';
+import type { MachineSummary } from '../messages/executor-messages.ts';
+import {
+  ageOf,
+  type SnapshotAge,
+  type VersionHistory,
+  withDeployed,
+  withEarlier,
+} from '../messages/versions.ts';
+import type { UserCode } from './module/machines-module.ts';
 import { fingerprintOf } from './reconcile/declarations.ts';
 
 type EarlierListener = (machine: string, version: string | undefined) => void;

@@ -4,25 +4,31 @@ import type { WorkerContext, WorkerProgram } from '../../../actors/core/worker.t
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
-import { checkMigrations } from '../check-migrations.ts';
-import { UncaughtError } from '../errors.ts';
-import { ADAPTING, type Report, type ReportFrame, type Task, type TaskFrame } from '../executor-messages.ts';
-import { type InspectionChannel, InspectionSender } from '../inspection/channel.ts';
-import type { UserCode } from '../machines-module.ts';
-import { Totals } from '../measurements.ts';
-import type { ActorKey, ChildPath } from '../operations.ts';
-import { placeAmong } from '../placement.ts';
-import { Queue } from '../queue.ts';
-import { rejectionOf, requesterOf } from '../responses.ts';
-import { type TraceContext, traceOf, withTrace } from '../trace-context.ts';
-import { ExecutorTracing } from '../tracing/executor-tracing.ts';
-import { UserData } from '../user-data.ts';
+import { Queue } from '../../shared/queue.ts';
+import { UncaughtError } from '../api/errors.ts';
+import { rejectionOf, requesterOf } from '../api/responses.ts';
+import { UserData } from '../data/user-data.ts';
+import {
+  ADAPTING,
+  type Report,
+  type ReportFrame,
+  type Task,
+  type TaskFrame,
+} from '../messages/executor-messages.ts';
+import { type InspectionChannel, InspectionSender } from '../messages/inspection-channel.ts';
+import { Totals } from '../messages/measurements.ts';
+import type { ActorKey, ChildPath } from '../messages/operations.ts';
+import { placeAmong } from '../messages/placement.ts';
+import { type TraceContext, traceOf, withTrace } from '../messages/trace-context.ts';
 import { Activation, type ActivationHost, type Delivery, type MachineEntry } from './activation.ts';
 import { DeployedVersions } from './deployed-versions.ts';
 import { LogicLocator } from './logic-locator.ts';
+import { checkMigrations } from './module/check-migrations.ts';
+import type { UserCode } from './module/machines-module.ts';
 import { PureEvents } from './pure-events.ts';
 import { checkActorKey, reportOfSent } from './sent-events.ts';
 import { Successors } from './successors.ts';
+import { ExecutorTracing } from './tracing/executor-tracing.ts';
 
 /**
  * The time slice. When it is used up, the executor posts its reports and yields so that promises and timers

@@ -1,13 +1,9 @@
 import type { AnyActor, AnyActorRef, EventObject } from 'xstate';
-import { hasReferences } from '../data/data-codec.ts';
-import type { Reservation } from '../executor-messages.ts';
-import { gateMachine, isMachine } from '../gated-machine.ts';
-import type { ActorKey, ChildPath } from '../operations.ts';
-import type { Outgoing, RemoteActor } from '../remote-actor.ts';
-import { waitingAddressOf } from '../responses.ts';
-import { isLastResult } from '../retry/attempt.ts';
-import { ActorHooks, type HookHandlers } from './actor-hooks.ts';
-import { Addresses } from './addresses.ts';
+import { gateMachine, isMachine } from '../api/gated-machine.ts';
+import type { Outgoing, RemoteActor } from '../api/remote-actor.ts';
+import { waitingAddressOf } from '../api/responses.ts';
+import { isLastResult } from '../api/retry/attempt.ts';
+import { hasReferences } from '../data/codec/data-codec.ts';
 import {
   endingOf,
   isOutcome,
@@ -15,14 +11,18 @@ import {
   isSnapshotOfChild,
   withActorId,
   withSnapshotId,
-} from './child-events.ts';
+} from '../messages/child-events.ts';
+import type { Reservation } from '../messages/executor-messages.ts';
+import type { ActorKey, ChildPath } from '../messages/operations.ts';
+import { ActorHooks, type HookHandlers } from './actor-hooks.ts';
+import { Addresses } from './addresses.ts';
 import { ChildNumbers, outcomeCause } from './child-numbers.ts';
 import { ChildTable } from './child-table.ts';
 import { childrenOf, descendantsOf, forgetUnreachable, hasEnded, isStopped } from './children.ts';
 import type { Listeners } from './listeners.ts';
 import { isMachineSnapshot, isPromise, isTask, runsOnStart } from './logic-kinds.ts';
 import { completeActors, endAgain, type Restored, setIds, startInOrder } from './restore.ts';
-import { isRunning, type SavedInstance, type SavedMachine } from './saved-machine.ts';
+import { isRunning, type SavedInstance, type SavedMachine } from './save-actor.ts';
 
 /** An event or a due timer for one of the machines of an instance. */
 export type Input = {

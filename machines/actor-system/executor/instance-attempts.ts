@@ -1,8 +1,8 @@
 import type { AnyActor, AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
-import type { Claim } from '../executor-messages.ts';
-import type { ActorKey } from '../operations.ts';
-import type { AttemptHost, AttemptTrace } from '../retry/attempt-host.ts';
+import type { AttemptHost, AttemptTrace } from '../api/retry/attempt-host.ts';
+import type { Claim } from '../messages/executor-messages.ts';
+import type { ActorKey } from '../messages/operations.ts';
 import { staticPathOf } from './children.ts';
 import type { LogicLocator } from './logic-locator.ts';
 

@@ -1,6 +1,6 @@
 import type { AnyActor } from 'xstate';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
-import { BadDelayError } from '../errors.ts';
+import { BadDelayError } from '../api/errors.ts';
 
 /** A delayed event in XState's scheduler. */
 export type ScheduledEvent = ReturnType<AnyActor['system']['getSnapshot']>['_scheduledEvents'][string];

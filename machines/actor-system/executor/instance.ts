@@ -8,11 +8,11 @@ import type {
   InspectionEvent,
 } from 'xstate';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
-import type { Claim, Reservation } from '../executor-messages.ts';
-import { createGated, type EventGate } from '../gated-machine.ts';
-import type { ChildPath } from '../operations.ts';
-import { type Outgoing, RemoteActor, referenceTo } from '../remote-actor.ts';
-import { invocationPath } from '../responses.ts';
+import { createGated, type EventGate } from '../api/gated-machine.ts';
+import { type Outgoing, RemoteActor, referenceTo } from '../api/remote-actor.ts';
+import { invocationPath } from '../api/responses.ts';
+import type { Claim, Reservation } from '../messages/executor-messages.ts';
+import type { ChildPath } from '../messages/operations.ts';
 import { listenAsHost, subscribeAsHost } from './actor-hooks.ts';
 import type { Addresses } from './addresses.ts';
 import { timerCause } from './child-numbers.ts';
@@ -39,7 +39,7 @@ import {
   type SavedMachine,
   type SavedTimer,
   saveActor,
-} from './saved-machine.ts';
+} from './save-actor.ts';
 import { type SavedEntries, StateEntries } from './state-entries.ts';
 
 export interface InstanceOptions extends FamilyOptions, Pick<InstanceAttemptsOptions, 'traceAttempt'> {

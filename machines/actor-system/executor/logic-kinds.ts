@@ -6,8 +6,8 @@ import {
   createActor,
   fromPromise,
 } from 'xstate';
-import { isMachine } from '../gated-machine.ts';
-import { waitingAddressOf } from '../responses.ts';
+import { isMachine } from '../api/gated-machine.ts';
+import { waitingAddressOf } from '../api/responses.ts';
 
 // XState does not label its kinds of logic, so these functions infer them.
 

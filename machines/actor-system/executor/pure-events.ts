@@ -1,5 +1,5 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { HOOK } from '../entry-hooks.ts';
+import { HOOK } from '../api/entry-hooks.ts';
 
 export const INIT = 'xstate.init';
 

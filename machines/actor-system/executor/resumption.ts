@@ -1,11 +1,11 @@
 import type { AnyStateMachine, EventObject } from 'xstate';
-import type { Load } from '../executor-messages.ts';
-import { type InputOperation, isInput } from '../operations.ts';
-import { invocationNumberOf } from '../responses.ts';
-import { type AttemptEnded, isLastResult } from '../retry/attempt.ts';
-import { isOutcome } from './child-events.ts';
+import { invocationNumberOf } from '../api/responses.ts';
+import { type AttemptEnded, isLastResult } from '../api/retry/attempt.ts';
+import { isOutcome } from '../messages/child-events.ts';
+import type { Load } from '../messages/executor-messages.ts';
+import { type InputOperation, isInput } from '../messages/operations.ts';
 import { activeStatesOf } from './reconcile/state-tree.ts';
-import { addressNameOf, type SavedInstance, type SavedMachine } from './saved-machine.ts';
+import { addressNameOf, type SavedInstance, type SavedMachine } from './save-actor.ts';
 
 /**
  * The number of child numbers that a skip leaves unused. A step that has crashed its thread could not report

@@ -1,12 +1,12 @@
 import type { EventObject } from 'xstate';
 import { BadOptionError, isSynodError, type SynodError } from '../../../actors/support/errors.ts';
-import { type Command, isCommand } from '../commands.ts';
-import { DataLossError } from '../errors.ts';
-import type { ActorKey, ChildPath, Operation, Watcher } from '../operations.ts';
-import { isInvocationPath, REPLY_TO, RESPONSE, type Response } from '../responses.ts';
-import { fitsJournal } from '../shard/records.ts';
-import { describeThrown } from '../thrown.ts';
-import { EVENT, type PackOptions, type UserData } from '../user-data.ts';
+import { type Command, isCommand } from '../api/commands.ts';
+import { DataLossError } from '../api/errors.ts';
+import { isInvocationPath, REPLY_TO, RESPONSE, type Response } from '../api/responses.ts';
+import { describeThrown } from '../api/thrown.ts';
+import { fitsJournal } from '../data/records.ts';
+import { EVENT, type PackOptions, type UserData } from '../data/user-data.ts';
+import type { ActorKey, ChildPath, Operation, Watcher } from '../messages/operations.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
 

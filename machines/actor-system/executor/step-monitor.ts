@@ -1,8 +1,8 @@
 import type { Clock } from '../../../actors/core/world.ts';
-import type { Totals } from '../measurements.ts';
-import type { ActorKey } from '../operations.ts';
-import { isLastResult } from '../retry/attempt.ts';
-import { ATTEMPT_ENDED } from '../retry/attempt-host.ts';
+import { isLastResult } from '../api/retry/attempt.ts';
+import { ATTEMPT_ENDED } from '../api/retry/attempt-host.ts';
+import type { Totals } from '../messages/measurements.ts';
+import type { ActorKey } from '../messages/operations.ts';
 import type { Input } from './family.ts';
 import type { Instance } from './instance.ts';
 

@@ -4,11 +4,11 @@ import {
   type ApplicationReference,
   loadApplications,
 } from '../../replication/application/load-applications.ts';
-import { type UserCode, userCodeOf } from '../machines-module.ts';
-import { unpackConfig } from '../provide/config.ts';
-import { provideCode } from '../provide/provide-code.ts';
-import { prepareThreadSdk } from '../tracing/thread-sdk.ts';
 import { Executor, type ExecutorSettings } from './executor.ts';
+import { unpackConfig } from './module/config.ts';
+import { type UserCode, userCodeOf } from './module/machines-module.ts';
+import { provideCode } from './module/provide-code.ts';
+import { prepareThreadSdk } from './tracing/thread-sdk.ts';
 
 /** The URL of a machines module, or an application whose `code` property holds the machines. */
 export type MachinesSource = string | ApplicationReference;

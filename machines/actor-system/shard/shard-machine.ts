@@ -3,8 +3,8 @@ import { addressOf, type Received } from '../../../actors/core/address.ts';
 import { awaitDurable, type Effect, type PersistedEvent, send } from '../../../actors/core/effects.ts';
 import type { ReadyToStop } from '../../../actors/core/program.ts';
 import type { Statechart } from '../../shared/statechart.ts';
-import { SHARD, type ToShard } from '../messages.ts';
-import { upgradeFromFormat4 } from './format-4.ts';
+import { upgradeFromFormat4 } from '../legacy/format-4.ts';
+import { SHARD, type ToShard } from '../messages/client-messages.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 
 /** State shared between the shard statechart and the program that runs it. */

@@ -1,20 +1,20 @@
 import type { Alarm, Clock } from '../../../actors/core/world.ts';
-import type { InspectionChannel } from '../inspection/channel.ts';
-import type { Operation } from '../operations.ts';
-import type { Queue } from '../queue.ts';
-import type { ResolvedSettings } from '../settings.ts';
-import type { Directory } from './directory.ts';
-import type { Executors } from './executors.ts';
-import type { Histories } from './histories.ts';
-import type { ActorIndex } from './index/actor-index.ts';
-import type { InspectedEnds } from './inspected-ends.ts';
-import type { MailboxEntries } from './mailbox-entries.ts';
-import type { Notices } from './notices.ts';
-import type { Permits } from './permits/permits.ts';
-import type { Replies } from './replies.ts';
-import type { ShardMetrics } from './shard-metrics.ts';
-import type { Streams } from './streams.ts';
-import type { Transaction } from './transaction.ts';
+import type { Queue } from '../../shared/queue.ts';
+import type { InspectionChannel } from '../messages/inspection-channel.ts';
+import type { Operation } from '../messages/operations.ts';
+import type { Executors } from './executors/executors.ts';
+import type { Permits } from './executors/permits.ts';
+import type { InspectedEnds } from './lifecycle/inspected-ends.ts';
+import type { ShardMetrics } from './lifecycle/shard-metrics.ts';
+import type { Notices } from './responses/notices.ts';
+import type { Replies } from './responses/replies.ts';
+import type { Streams } from './responses/streams.ts';
+import type { ResolvedSettings } from './settings.ts';
+import type { ActorIndex } from './state/actor-index.ts';
+import type { Directory } from './state/directory.ts';
+import type { Histories } from './state/histories.ts';
+import type { MailboxEntries } from './state/mailbox-entries.ts';
+import type { Transaction } from './storage/transaction.ts';
 
 export interface ShardSettings extends ResolvedSettings {
   /** False for an in-memory shard, which neither writes to the journal nor evicts actors. */

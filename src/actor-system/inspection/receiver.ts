@@ -9,7 +9,7 @@ import {
   CELLS,
   type InspectionBatch,
   type InspectionChannel,
-} from '../../../machines/actor-system/inspection/channel.ts';
+} from '../../../machines/actor-system/messages/inspection-channel.ts';
 
 type Listener = (event: InspectionEvent) => void;
 

@@ -6,8 +6,8 @@ import {
   RETRY_KINDS,
   type TotalName,
   type Totals,
-} from '../../../machines/actor-system/measurements.ts';
-import { stateValueOf } from '../../../machines/actor-system/summary.ts';
+} from '../../../machines/actor-system/messages/measurements.ts';
+import { stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
 import { flushesOf, histogramValues } from '../../cluster/metrics/histograms.ts';
 import type { Labels, MetricValue, MetricValues } from '../../cluster/metrics/prometheus.ts';
 import { leafPathsOf } from '../operating/counts.ts';

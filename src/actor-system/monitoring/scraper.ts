@@ -1,5 +1,9 @@
-import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/dead-letters.ts';
-import { type Measurement, RETRY_KINDS, Totals } from '../../../machines/actor-system/measurements.ts';
+import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/messages/dead-letters.ts';
+import {
+  type Measurement,
+  RETRY_KINDS,
+  Totals,
+} from '../../../machines/actor-system/messages/measurements.ts';
 import type { Monitoring } from '../../cluster/metrics/monitoring.ts';
 import type { Scrape } from './metric-families.ts';
 

@@ -9,7 +9,7 @@ import {
 import { MetricsServer, parseMetricsAddress } from '../../cluster/metrics/metrics-server.ts';
 import type { Monitoring } from '../../cluster/metrics/monitoring.ts';
 import { loadPrometheus, processMetricsOf } from '../../cluster/metrics/prometheus.ts';
-import type { Actors } from '../actors.ts';
+import type { Actors } from '../references/actors.ts';
 import { FAMILIES } from './metric-families.ts';
 import { register } from './registration.ts';
 import { Scraper } from './scraper.ts';

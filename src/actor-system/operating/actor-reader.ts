@@ -1,22 +1,22 @@
 import type { AnyStateMachine } from 'xstate';
-import type { DeadLetterNotice } from '../../../machines/actor-system/dead-letters.ts';
+import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
+import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type {
   Inquiries,
   InquiryKind,
   InquiryResult,
   ListCursor,
   ListedActor,
-} from '../../../machines/actor-system/inquiries.ts';
-import type { Revision } from '../../../machines/actor-system/operations.ts';
-import { type ActorKey, uniqueName } from '../../../machines/actor-system/operations.ts';
-import { placeActor } from '../../../machines/actor-system/placement.ts';
-import type { GroupCount, SummaryFilter } from '../../../machines/actor-system/summary.ts';
-import type { UserData } from '../../../machines/actor-system/user-data.ts';
+} from '../../../machines/actor-system/messages/inquiries.ts';
+import type { Revision } from '../../../machines/actor-system/messages/operations.ts';
+import { type ActorKey, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
+import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
+import type { GroupCount, SummaryFilter } from '../../../machines/actor-system/messages/summary.ts';
 import { BadOptionError } from '../../errors.ts';
-import { type CallLimits, limitsOf } from '../call-limits.ts';
-import { NoSuchActorError } from '../errors.ts';
-import { describeActor } from '../outcomes.ts';
-import type { WaitOptions } from '../types.ts';
+import { type CallLimits, limitsOf } from '../client/call-limits.ts';
+import { NoSuchActorError } from '../client/errors.ts';
+import { describeActor } from '../client/outcomes.ts';
+import type { WaitOptions } from '../client/types.ts';
 import { countsOf } from './counts.ts';
 import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf } from './decoding.ts';
 import { checkFilter, DEAD_LETTER_FILTER, declaresStates, summaryFilterOf } from './filters.ts';

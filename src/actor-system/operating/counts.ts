@@ -1,5 +1,5 @@
 import type { StateValue } from 'xstate';
-import { type GroupCount, stateValueOf } from '../../../machines/actor-system/summary.ts';
+import { type GroupCount, stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
 import type { ActorCounts } from './types.ts';
 
 /** Adds up the counts of groups. */

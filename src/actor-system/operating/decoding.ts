@@ -1,17 +1,17 @@
 import type { StateValue } from 'xstate';
-import type { DeadLetterNotice } from '../../../machines/actor-system/dead-letters.ts';
+import type { RetryProgress } from '../../../machines/actor-system/api/retry/with-retry.ts';
+import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
+import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import {
   addressNameOf,
   isRunning,
   type SavedMachine,
-} from '../../../machines/actor-system/executor/saved-machine.ts';
-import type { Step } from '../../../machines/actor-system/history.ts';
-import type { ListedActor, PackedDescription } from '../../../machines/actor-system/inquiries.ts';
-import type { ActorKey } from '../../../machines/actor-system/operations.ts';
-import type { RetryProgress } from '../../../machines/actor-system/retry/with-retry.ts';
-import { fromStored } from '../../../machines/actor-system/stored-snapshot.ts';
-import { stateValueOf } from '../../../machines/actor-system/summary.ts';
-import type { UserData } from '../../../machines/actor-system/user-data.ts';
+} from '../../../machines/actor-system/executor/save-actor.ts';
+import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
+import type { Step } from '../../../machines/actor-system/messages/history.ts';
+import type { ListedActor, PackedDescription } from '../../../machines/actor-system/messages/inquiries.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
+import { stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
 import type {
   ActorDescription,
   ActorSummary,

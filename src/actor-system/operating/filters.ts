@@ -1,14 +1,14 @@
 import { types } from 'node:util';
 import type { AnyStateNode, StateValue } from 'xstate';
 import { checkOption, countMax, oneOf, optionsOf, type Rule, text } from '../../../actors/support/options.ts';
-import { ACTOR_ID } from '../../../machines/actor-system/actor-id.ts';
-import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/dead-letters.ts';
+import { ACTOR_ID } from '../../../machines/actor-system/api/actor-id.ts';
+import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/messages/dead-letters.ts';
 import {
   ACTOR_STATUSES,
   hasStates,
   type SummaryFilter,
   stateTextOf,
-} from '../../../machines/actor-system/summary.ts';
+} from '../../../machines/actor-system/messages/summary.ts';
 import type { ActorFilter, DeadLetterFilter } from './types.ts';
 
 const STATE_DEPTH_MAX = 100;

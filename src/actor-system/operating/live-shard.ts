@@ -1,3 +1,4 @@
+import type { Counted } from '../../../machines/actor-system/messages/client-messages.ts';
 import type {
   Inquire,
   Inquired,
@@ -6,14 +7,13 @@ import type {
   InquiryKind,
   InquiryResult,
   Measured,
-} from '../../../machines/actor-system/inquiries.ts';
-import type { Counted } from '../../../machines/actor-system/messages.ts';
+} from '../../../machines/actor-system/messages/inquiries.ts';
 import type { Gateway } from '../../client/gateway.ts';
 import type { Requests } from '../../client/requests.ts';
 import type { CallScope } from '../../cluster/call-scope.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';
-import type { CallLimits } from '../call-limits.ts';
-import type { ShardSession } from '../shard-session.ts';
+import type { CallLimits } from '../client/call-limits.ts';
+import type { ShardSession } from '../client/shard-session.ts';
 import type { InquiredShard } from './actor-reader.ts';
 
 const NAMES: Readonly<Record<InquiryKind, string>> = {

@@ -8,10 +8,10 @@ import {
   optionsOf,
   required,
 } from '../../../actors/support/options.ts';
-import type { Reply } from '../../../machines/actor-system/messages.ts';
-import type { ActorKey, Operation } from '../../../machines/actor-system/operations.ts';
-import type { ActorClient } from '../actor-client.ts';
-import { limitsOf, WAIT_RULES } from '../call-limits.ts';
+import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { ActorKey, Operation } from '../../../machines/actor-system/messages/operations.ts';
+import type { ActorClient } from '../client/actor-client.ts';
+import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
 import type { ActorReader } from './actor-reader.ts';
 import { forEachActor } from './for-each-actor.ts';
 import type { ActorFilter, RetryActorOptions, RetryAllOptions, RetryCounts } from './types.ts';

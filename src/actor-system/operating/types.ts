@@ -1,8 +1,8 @@
 import type { EventObject, StateValue } from 'xstate';
-import type { DeadLetterReason } from '../../../machines/actor-system/dead-letters.ts';
-import type { AttemptError } from '../../../machines/actor-system/retry/attempt.ts';
-import type { ActorStatus } from '../../../machines/actor-system/summary.ts';
-import type { WaitOptions } from '../types.ts';
+import type { AttemptError } from '../../../machines/actor-system/api/retry/attempt.ts';
+import type { DeadLetterReason } from '../../../machines/actor-system/messages/dead-letters.ts';
+import type { ActorStatus } from '../../../machines/actor-system/messages/summary.ts';
+import type { WaitOptions } from '../client/types.ts';
 
 // All times in this file are milliseconds since the Unix epoch, as from `Date.now()`.
 

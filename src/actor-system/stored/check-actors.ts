@@ -1,21 +1,21 @@
 import { nextTurn, realClock } from '../../../actors/platform/real-time.ts';
-import { NotExportedError } from '../../../machines/actor-system/errors.ts';
-import { DeployedVersions } from '../../../machines/actor-system/executor/deployed-versions.ts';
-import { dryRun } from '../../../machines/actor-system/executor/dry-run.ts';
-import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
-import { reconcile } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
-import type { SavedMachine } from '../../../machines/actor-system/executor/saved-machine.ts';
-import type { UserCode } from '../../../machines/actor-system/machines-module.ts';
-import type { ActorKey } from '../../../machines/actor-system/operations.ts';
-import type { ActorRecord } from '../../../machines/actor-system/shard/records.ts';
+import { NotExportedError } from '../../../machines/actor-system/api/errors.ts';
+import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
+import type { ActorRecord } from '../../../machines/actor-system/data/records.ts';
 import {
   fromStored,
   type StoredSnapshot,
   snapshotPath,
   toStored,
-} from '../../../machines/actor-system/stored-snapshot.ts';
-import { describeThrown } from '../../../machines/actor-system/thrown.ts';
-import { UserData } from '../../../machines/actor-system/user-data.ts';
+} from '../../../machines/actor-system/data/stored-snapshot.ts';
+import { UserData } from '../../../machines/actor-system/data/user-data.ts';
+import { DeployedVersions } from '../../../machines/actor-system/executor/deployed-versions.ts';
+import { dryRun } from '../../../machines/actor-system/executor/dry-run.ts';
+import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
+import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import { reconcile } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
+import type { SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import { type ActorGroup, ActorGroups } from './actor-groups.ts';
 import type { StoredShard } from './stored-actors.ts';
 

@@ -1,20 +1,5 @@
 import { nextTurn } from '../../../actors/platform/real-time.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
-import type {
-  DeadLetterPage,
-  Inquiries,
-  InquiryKind,
-  InquiryResult,
-  ListCursor,
-} from '../../../machines/actor-system/inquiries.ts';
-import type { Notice } from '../../../machines/actor-system/messages.ts';
-import { type ActorKey, uniqueName } from '../../../machines/actor-system/operations.ts';
-import { describeRecord } from '../../../machines/actor-system/shard/descriptions.ts';
-import { mailboxDepthInFormat4 } from '../../../machines/actor-system/shard/format-4.ts';
-import { readHistory } from '../../../machines/actor-system/shard/histories.ts';
-import { type IndexProgress, newGroup } from '../../../machines/actor-system/shard/index/index-records.ts';
-import { pageOf, readPage, type Scanned } from '../../../machines/actor-system/shard/index/index-scans.ts';
-import { MailboxEntries } from '../../../machines/actor-system/shard/mailbox-entries.ts';
 import {
   type ActorRecord,
   ActorRecords,
@@ -22,15 +7,30 @@ import {
   readTable,
   readValue,
   TABLES,
-} from '../../../machines/actor-system/shard/records.ts';
+} from '../../../machines/actor-system/data/records.ts';
+import { mailboxDepthInFormat4 } from '../../../machines/actor-system/legacy/format-4.ts';
+import type { Notice } from '../../../machines/actor-system/messages/client-messages.ts';
+import type {
+  DeadLetterPage,
+  Inquiries,
+  InquiryKind,
+  InquiryResult,
+  ListCursor,
+} from '../../../machines/actor-system/messages/inquiries.ts';
+import { type ActorKey, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
 import {
   type GroupCount,
   groupMatcher,
   type Summary,
   type SummaryFilter,
   summaryOfStored,
-} from '../../../machines/actor-system/summary.ts';
-import type { CallLimits } from '../call-limits.ts';
+} from '../../../machines/actor-system/messages/summary.ts';
+import { describeRecord } from '../../../machines/actor-system/shard/queries/descriptions.ts';
+import { readHistory } from '../../../machines/actor-system/shard/state/histories.ts';
+import { type IndexProgress, newGroup } from '../../../machines/actor-system/shard/state/index-records.ts';
+import { pageOf, readPage, type Scanned } from '../../../machines/actor-system/shard/state/index-scans.ts';
+import { MailboxEntries } from '../../../machines/actor-system/shard/state/mailbox-entries.ts';
+import type { CallLimits } from '../client/call-limits.ts';
 import type { InquiredShard } from '../operating/actor-reader.ts';
 import type { ReplicatedJournal } from './replicated-journals.ts';
 

@@ -1,9 +1,9 @@
 import { isSynodError } from '../../../actors/support/errors.ts';
-import { uniqueName } from '../../../machines/actor-system/operations.ts';
-import type { ActorStatus } from '../../../machines/actor-system/summary.ts';
+import { uniqueName } from '../../../machines/actor-system/messages/operations.ts';
+import type { ActorStatus } from '../../../machines/actor-system/messages/summary.ts';
+import { describeActor } from '../../actor-system/client/outcomes.ts';
 import { forEachActor } from '../../actor-system/operating/for-each-actor.ts';
 import type { ActorFilter } from '../../actor-system/operating/types.ts';
-import { describeActor } from '../../actor-system/outcomes.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import type { ActorName, Operator } from '../../tools/inspector/api/operator.ts';
 import { type ApiError, apiErrorOf } from '../../tools/inspector/api/routes.ts';

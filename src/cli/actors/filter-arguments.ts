@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import type { StateValue } from 'xstate';
-import { ACTOR_STATUSES, type ActorStatus } from '../../../machines/actor-system/summary.ts';
+import { ACTOR_STATUSES, type ActorStatus } from '../../../machines/actor-system/messages/summary.ts';
 import type { ActorFilter } from '../../actor-system/operating/types.ts';
 import { BadOptionError } from '../../errors.ts';
 import { isIsoDate } from '../../tools/inspector/api/json-values.ts';

@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander';
-import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/dead-letters.ts';
+import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { ActorFilter, DeadLetterFilter } from '../../actor-system/operating/types.ts';
 import { EXIT_OK } from '../../support/exit-status.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';

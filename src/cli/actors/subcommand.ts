@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { isSynodError } from '../../../actors/support/errors.ts';
-import { describeThrown } from '../../../machines/actor-system/thrown.ts';
+import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, interruptible, UsageError } from '../../support/exit-status.ts';
 import type { Operator } from '../../tools/inspector/api/operator.ts';
 import { untilOutputCloses } from '../closed-output.ts';

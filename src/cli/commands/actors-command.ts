@@ -3,11 +3,14 @@ import { Command } from 'commander';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
-import { checkMigrations } from '../../../machines/actor-system/check-migrations.ts';
-import type { MachineApplication } from '../../../machines/actor-system/from-machine.ts';
-import { type UserCode, userCodeOf } from '../../../machines/actor-system/machines-module.ts';
-import { type ProvidedCode, provideCode } from '../../../machines/actor-system/provide/provide-code.ts';
-import { ACTORS } from '../../../machines/actor-system/replicated.ts';
+import type { MachineApplication } from '../../../machines/actor-system/backends/from-machine.ts';
+import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
+import { checkMigrations } from '../../../machines/actor-system/executor/module/check-migrations.ts';
+import { type UserCode, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import {
+  type ProvidedCode,
+  provideCode,
+} from '../../../machines/actor-system/executor/module/provide-code.ts';
 import { type ActorsReport, checkActors } from '../../actor-system/stored/check-actors.ts';
 import { openStoredActors } from '../../actor-system/stored/stored-actors.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';

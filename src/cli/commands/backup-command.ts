@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { backUpFolder } from '../../actor-system/backup/back-up-folder.ts';
+import { backUpFolder } from '../../actor-system/stored/back-up-folder.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';

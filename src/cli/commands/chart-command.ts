@@ -2,7 +2,7 @@ import { Command, Option } from 'commander';
 import { type Chart, chartOf } from '../../../actors/core/inspection/chart.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import { moduleExists, moduleUrlOf } from '../../../actors/support/module-files.ts';
-import { machinesOf } from '../../../machines/actor-system/machines-module.ts';
+import { machinesOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import { chartsOf } from '../../tools/inspector/protocol-charts.ts';
 import { loadProtocol, SIMULATED_PROTOCOL_NAMES } from '../../tools/simulation/protocols/index.ts';

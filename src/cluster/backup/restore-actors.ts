@@ -1,13 +1,13 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
-import { openPage, type StoredRecord } from '../../../machines/actor-system/backup/pages.ts';
+import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
 import {
   type Layout,
   Repartition,
   type ShardWrites,
 } from '../../../machines/actor-system/backup/repartition.ts';
-import { ACTORS } from '../../../machines/actor-system/replicated.ts';
+import { openPage, type StoredRecord } from '../../../machines/actor-system/data/backup-pages.ts';
 import { RUN, type RunRecord } from '../../../machines/replication/primary/journal-operations.ts';
 import { isRecordKey, journalKeyOf, recordKeyOf } from '../../../machines/replication/primary/record-keys.ts';
 import { openChunk, type SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';

@@ -23,7 +23,7 @@ import {
   text,
   whole,
 } from '../../../actors/support/options.ts';
-import { ACTORS } from '../../../machines/actor-system/replicated.ts';
+import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
 import { openChunk, type SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { SnapshotInstall } from '../../../machines/replication/snapshots/snapshot-install.ts';
 import {

@@ -1,6 +1,6 @@
 /** The inspector: a web page that animates the statecharts of a running system and lets you inject faults. */
 import { ActorSystem } from '../../actor-system/actor-system.ts';
-import type { Actors } from '../../actor-system/actors.ts';
+import type { Actors } from '../../actor-system/references/actors.ts';
 import { ReplicatedActorSystem } from '../../actor-system/replicated-actor-system.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';

@@ -1,4 +1,4 @@
-import type { Actors } from '../../actor-system/actors.ts';
+import type { Actors } from '../../actor-system/references/actors.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';

@@ -1,7 +1,7 @@
 import type { TraceRecord } from '../../../actors/core/inspection/trace.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
 import { isSynodError } from '../../../actors/support/errors.ts';
-import type { Actors } from '../../actor-system/actors.ts';
+import type { Actors } from '../../actor-system/references/actors.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
 import type { Prompt } from '../shell/page-prompt.ts';
 import { isShown } from './events.ts';

@@ -1,10 +1,10 @@
 import { types } from 'node:util';
 import type { AnyActor, AnyActorRef, AnyActorScope, AnyStateMachine, InspectionEvent } from 'xstate';
+import { isMachine } from '../../../machines/actor-system/api/gated-machine.ts';
+import { ATTEMPT_STARTED } from '../../../machines/actor-system/api/retry/attempt-host.ts';
 import { inspectAsHost } from '../../../machines/actor-system/executor/actor-hooks.ts';
 import { isStopped } from '../../../machines/actor-system/executor/children.ts';
 import { saysIdle } from '../../../machines/actor-system/executor/logic-kinds.ts';
-import { isMachine } from '../../../machines/actor-system/gated-machine.ts';
-import { ATTEMPT_STARTED } from '../../../machines/actor-system/retry/attempt-host.ts';
 import { beginTask } from './machine-scope.ts';
 import type { Task } from './task.ts';
 

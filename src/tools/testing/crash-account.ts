@@ -1,4 +1,4 @@
-import { describeThrown } from '../../../machines/actor-system/thrown.ts';
+import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { type Deed, isEffect } from './activity.ts';
 import type { CrashPoint, Entry, RunRecord } from './crash-run.ts';
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TraceRecord } from '../../../actors/core/inspection/trace.ts';
 import { realClock } from '../../../actors/platform/real-time.ts';
-import { emitFailureWarning } from '../../actor-system/actor-client.ts';
+import { emitFailureWarning } from '../../actor-system/client/actor-client.ts';
 import { TimeoutError } from '../../errors.ts';
 import { type Deed, isEffect } from './activity.ts';
 import type { Task } from './task.ts';

@@ -1,8 +1,11 @@
 import type { AnyStateMachine } from 'xstate';
-import type { Codec } from '../../../machines/actor-system/data/data-codec.ts';
-import { type UserCode, userCodeOf } from '../../../machines/actor-system/machines-module.ts';
-import { packConfig, unpackConfig } from '../../../machines/actor-system/provide/config.ts';
-import { type ProvidedCode, provideCode } from '../../../machines/actor-system/provide/provide-code.ts';
+import type { Codec } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import { packConfig, unpackConfig } from '../../../machines/actor-system/executor/module/config.ts';
+import { type UserCode, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import {
+  type ProvidedCode,
+  provideCode,
+} from '../../../machines/actor-system/executor/module/provide-code.ts';
 import type { TestCode } from './types.ts';
 
 /** One version of the user's code. */

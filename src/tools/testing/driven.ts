@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { ActorReference } from '../../actor-system/actor-reference.ts';
+import { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { NodeGroup } from '../../cluster/node-group.ts';
 
 /** Runs the host for a call on `target`, and returns a promise with the outcome of that call. */

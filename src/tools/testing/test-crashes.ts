@@ -9,7 +9,7 @@ import {
   required,
   whole,
 } from '../../../actors/support/options.ts';
-import { describeThrown } from '../../../machines/actor-system/thrown.ts';
+import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { accountOfCrash, accountWithoutCrash } from './crash-account.ts';
 import { damageOf } from './crash-damage.ts';
 import { type AnyTest, CrashRun, type RunRecord } from './crash-run.ts';

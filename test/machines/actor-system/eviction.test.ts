@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Submitted } from '../../../machines/actor-system/messages.ts';
+import type { Submitted } from '../../../machines/actor-system/messages/client-messages.ts';
 import { type CodedError, rejectionOf } from '../../src/actor-system/harness.ts';
 import { ShardWorld } from './shard-world.ts';
 

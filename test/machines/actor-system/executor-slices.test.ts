@@ -2,8 +2,12 @@ import { expect } from 'chai';
 import type { WorkerContext } from '../../../actors/core/worker.ts';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { Executor } from '../../../machines/actor-system/executor/executor.ts';
-import type { ReportFrame, Task, TaskFrame } from '../../../machines/actor-system/executor-messages.ts';
-import { userCodeOf } from '../../../machines/actor-system/machines-module.ts';
+import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import type {
+  ReportFrame,
+  Task,
+  TaskFrame,
+} from '../../../machines/actor-system/messages/executor-messages.ts';
 import * as machines from './shard-machines.ts';
 
 describe('Executor', () => {

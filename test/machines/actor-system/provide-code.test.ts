@@ -11,10 +11,10 @@ import {
   raise,
   spawnChild,
 } from 'xstate';
-import { userCodeOf } from '../../../machines/actor-system/machines-module.ts';
-import { packConfig, unpackConfig } from '../../../machines/actor-system/provide/config.ts';
-import { provideCode } from '../../../machines/actor-system/provide/provide-code.ts';
-import type { AnyProvide } from '../../../machines/actor-system/provide/types.ts';
+import type { AnyProvide } from '../../../machines/actor-system/api/provide.ts';
+import { packConfig, unpackConfig } from '../../../machines/actor-system/executor/module/config.ts';
+import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import { provideCode } from '../../../machines/actor-system/executor/module/provide-code.ts';
 import { rejectionOf } from '../../src/actor-system/harness.ts';
 
 const SECRET = 'hunter2/secret';

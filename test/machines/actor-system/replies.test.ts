@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { bytesOfReply, type Replies } from '../../../machines/actor-system/messages.ts';
+import { bytesOfReply, type Replies } from '../../../machines/actor-system/messages/client-messages.ts';
 import { ShardWorld } from './shard-world.ts';
 
 const MIB = 2 ** 20;

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import type { ActorKey } from '../../../machines/actor-system/operations.ts';
-import { Retention, type RetentionParts } from '../../../machines/actor-system/shard/retention.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
+import { Retention, type RetentionParts } from '../../../machines/actor-system/shard/timers/retention.ts';
 
 describe('Retention', () => {
   it('keeps up if many actors end between two sweeps', () => {

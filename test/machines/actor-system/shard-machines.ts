@@ -1,5 +1,5 @@
 import { assign, createMachine, fromCallback, fromPromise, setup, spawnChild } from 'xstate';
-import { idempotencyKey } from '../../../machines/actor-system/gated-machine.ts';
+import { idempotencyKey } from '../../../machines/actor-system/api/gated-machine.ts';
 
 /**
  * A hook for observing side effects when the machines run in the test's thread. It is global because a host

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { unpack } from 'msgpackr/unpack';
 import { getShortestPaths } from 'xstate/graph';
-import { actorLifecycle, stepLifecycle } from '../../../machines/actor-system/shard/actor-lifecycle.ts';
-import { fitsJournal } from '../../../machines/actor-system/shard/records.ts';
+import { fitsJournal } from '../../../machines/actor-system/data/records.ts';
+import { actorLifecycle, stepLifecycle } from '../../../machines/actor-system/shard/state/actor-lifecycle.ts';
 import { effects } from './shard-machines.ts';
 import { ShardWorld } from './shard-world.ts';
 

@@ -3,17 +3,17 @@ import { diffLines } from 'diff';
 import { type AnyActorRef, type AnyStateMachine, createActor, type EventObject } from 'xstate';
 import { type Clock, type Random, seededRandom } from '../../../actors/core/world.ts';
 import { VirtualClock } from '../../../actors/hosts/simulated/virtual-clock.ts';
-import { DataCodec } from '../../../machines/actor-system/data/data-codec.ts';
+import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
+import { DataCodec } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import { fromStored, toStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { DeployedVersions } from '../../../machines/actor-system/executor/deployed-versions.ts';
 import type { Input } from '../../../machines/actor-system/executor/family.ts';
 import { Instance, type InstanceStart } from '../../../machines/actor-system/executor/instance.ts';
 import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
+import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { INIT, PureEvents } from '../../../machines/actor-system/executor/pure-events.ts';
 import { reconcile } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
-import type { SavedMachine } from '../../../machines/actor-system/executor/saved-machine.ts';
-import { userCodeOf } from '../../../machines/actor-system/machines-module.ts';
-import { RemoteActor } from '../../../machines/actor-system/remote-actor.ts';
-import { fromStored, toStored } from '../../../machines/actor-system/stored-snapshot.ts';
+import type { SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
 import { legacyOf } from './reconcile/deployed-actor.ts';
 
 /** A test machine and the events to send to it. */

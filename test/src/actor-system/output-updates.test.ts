@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Updates } from '../../../machines/actor-system/messages.ts';
+import type { Updates } from '../../../machines/actor-system/messages/client-messages.ts';
 import { ShardWorld } from '../../machines/actor-system/shard-world.ts';
 
 describe('the updates for output()', () => {

@@ -9,8 +9,8 @@ import {
   setup,
   spawnChild,
 } from 'xstate';
-import type { SavedMachine } from '../../../machines/actor-system/executor/saved-machine.ts';
-import { reviveSnapshot } from '../../../src/actor-system/snapshots.ts';
+import type { SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
+import { reviveSnapshot } from '../../../src/actor-system/client/snapshots.ts';
 
 /** Returns what a caller with one machine sees of an actor that runs another. */
 function seenBy(caller: AnyStateMachine, running: AnyStateMachine) {

@@ -1,8 +1,8 @@
-import { sendCommand } from '../../commands.ts';
-import type { ActorKey } from '../../operations.ts';
-import { type Outgoing, RemoteActor } from '../../remote-actor.ts';
-import { WAITING_AT } from '../../responses.ts';
-import type { SavedMachine } from '../saved-machine.ts';
+import { sendCommand } from '../../api/commands.ts';
+import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
+import { WAITING_AT } from '../../api/responses.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import type { SavedMachine } from '../save-actor.ts';
 
 /**
  * Removes the watches of the `fromRequest` and `fromOutput` invocations that were waiting before an actor was

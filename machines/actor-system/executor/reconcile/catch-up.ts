@@ -8,8 +8,8 @@ import {
   raise,
   spawnChild,
 } from 'xstate';
-import { hook } from '../../entry-hooks.ts';
-import { withActors } from '../../references.ts';
+import { hook } from '../../api/entry-hooks.ts';
+import { withActors } from '../../api/references.ts';
 import type { Addresses } from '../addresses.ts';
 import type { CatchUp, PendingInvocation } from './plan.ts';
 

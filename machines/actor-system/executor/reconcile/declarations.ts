@@ -1,6 +1,6 @@
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { providedLogicOf } from '../../provide/provided-children.ts';
 import { machineOf } from '../logic-kinds.ts';
+import { providedLogicOf } from '../module/provided-children.ts';
 import { kindOf, type LogicKind, profileOf, signatureOf } from './signatures.ts';
 import { alwaysExits, isComplete, statesOf } from './state-tree.ts';
 

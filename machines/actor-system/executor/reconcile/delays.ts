@@ -1,6 +1,6 @@
 import type { AnyStateNode } from 'xstate';
-import { UnsafeEditError } from '../../errors.ts';
-import type { SavedTimer } from '../saved-machine.ts';
+import { UnsafeEditError } from '../../api/errors.ts';
+import type { SavedTimer } from '../save-actor.ts';
 import { durationOf } from './declarations.ts';
 import { type NewDelay, type OldDelay, pairDelays } from './delay-pairs.ts';
 import { asOf, evaluate, type Failure, notComputable, withoutProperties } from './evaluate.ts';

@@ -1,7 +1,7 @@
 import { isObject } from '../../../../actors/support/realms.ts';
 import { virtualDate } from '../../../../actors/support/virtual-date.ts';
-import { UnsafeEditError } from '../../errors.ts';
-import { describeThrown } from '../../thrown.ts';
+import { UnsafeEditError } from '../../api/errors.ts';
+import { describeThrown } from '../../api/thrown.ts';
 
 export interface Failure {
   readonly problem: string;

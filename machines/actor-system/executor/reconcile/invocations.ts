@@ -1,6 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
-import { UnsafeEditError } from '../../errors.ts';
-import { addressNameOf, type ChildAlias, type SavedChild } from '../saved-machine.ts';
+import { UnsafeEditError } from '../../api/errors.ts';
+import { addressNameOf, type ChildAlias, type SavedChild } from '../save-actor.ts';
 import { invokedLogicOf } from './declarations.ts';
 import { evaluate, notComputable } from './evaluate.ts';
 import {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { AnyActorLogic } from 'xstate';
 import { isObjectLiteral } from '../../../../actors/support/realms.ts';
-import { isMachine } from '../../gated-machine.ts';
+import { isMachine } from '../../api/gated-machine.ts';
 
 /** Bounds the description of a value, which may be circular. */
 const DEPTH_MAX = 7;

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ProcessHost } from '../../../../actors/hosts/processes/process-host.ts';
-import { replicatedSystem } from '../../../../machines/actor-system/replicated.ts';
+import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
+import { openSystem } from '../../../actor-system/backends/start-replicated.ts';
 import { loadMachines } from '../../../actor-system/machines-module.ts';
 import type { ReplicatedActorSystem } from '../../../actor-system/replicated-actor-system.ts';
-import { openSystem } from '../../../actor-system/start-replicated.ts';
 import { Cluster } from '../../../cluster/cluster.ts';
 import { settingsBetweenHosts } from '../../../cluster/network/multi-host-settings.ts';
 import { PROTOCOLS } from '../../../cluster/protocols.ts';

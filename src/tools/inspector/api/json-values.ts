@@ -1,7 +1,7 @@
 /* The JSON form of user data, as documented in docs/http-api.md. */
 import { types } from 'node:util';
 import { classNameOf, isError, isObjectLiteral } from '../../../../actors/support/realms.ts';
-import { RemoteActor } from '../../../../machines/actor-system/remote-actor.ts';
+import { RemoteActor } from '../../../../machines/actor-system/api/remote-actor.ts';
 import { BadOptionError } from '../../../errors.ts';
 
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;

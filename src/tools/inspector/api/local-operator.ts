@@ -10,12 +10,14 @@ import {
   text,
   whole,
 } from '../../../../actors/support/options.ts';
-import { ACTOR_ID } from '../../../../machines/actor-system/actor-id.ts';
-import type { ActorKey, Operation } from '../../../../machines/actor-system/operations.ts';
-import { type GroupCount, stateValueOf } from '../../../../machines/actor-system/summary.ts';
-import type { ActorClient } from '../../../actor-system/actor-client.ts';
-import { limitsOf } from '../../../actor-system/call-limits.ts';
-import { ActorFailedError } from '../../../actor-system/errors.ts';
+import { ACTOR_ID } from '../../../../machines/actor-system/api/actor-id.ts';
+import type { ActorKey, Operation } from '../../../../machines/actor-system/messages/operations.ts';
+import { type GroupCount, stateValueOf } from '../../../../machines/actor-system/messages/summary.ts';
+import type { ActorClient } from '../../../actor-system/client/actor-client.ts';
+import { limitsOf } from '../../../actor-system/client/call-limits.ts';
+import { ActorFailedError } from '../../../actor-system/client/errors.ts';
+import { describeActor } from '../../../actor-system/client/outcomes.ts';
+import type { WaitOptions } from '../../../actor-system/client/types.ts';
 import type { ActorReader } from '../../../actor-system/operating/actor-reader.ts';
 import { countsOf } from '../../../actor-system/operating/counts.ts';
 import type {
@@ -24,8 +26,6 @@ import type {
   DeadLetterFilter,
   RecordedEvent,
 } from '../../../actor-system/operating/types.ts';
-import { describeActor } from '../../../actor-system/outcomes.ts';
-import type { WaitOptions } from '../../../actor-system/types.ts';
 import { ReadOnlyError } from './errors.ts';
 import { fromJson, type Json, type JsonObject, toJson } from './json-values.ts';
 import type {

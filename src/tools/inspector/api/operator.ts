@@ -1,5 +1,5 @@
 import type { StateValue } from 'xstate';
-import type { ActorStatus } from '../../../../machines/actor-system/summary.ts';
+import type { ActorStatus } from '../../../../machines/actor-system/messages/summary.ts';
 import type {
   ActorCounts,
   ActorDescription,

@@ -9,7 +9,7 @@ import {
   type Observer,
   type Subscribable,
 } from 'xstate';
-import { withRetry } from '../../../../machines/actor-system/retry/with-retry.ts';
+import { withRetry } from '../../../../machines/actor-system/api/retry/with-retry.ts';
 import type { OutsideWorld } from './outside-world.ts';
 
 export const LEAF_KINDS = [

@@ -14,7 +14,7 @@ import {
   stopChild,
 } from 'xstate';
 import type { SynodError } from '../../../../actors/support/errors.ts';
-import { RemoteActor } from '../../../../machines/actor-system/remote-actor.ts';
+import { RemoteActor } from '../../../../machines/actor-system/api/remote-actor.ts';
 import { TestWorld } from '../../../../src/tools/testing/test-world.ts';
 import type { TestSystem } from '../../../../src/tools/testing/types.ts';
 import { wrapped } from './child-logic.ts';

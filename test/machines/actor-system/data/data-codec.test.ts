@@ -4,6 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { createActor, createMachine } from 'xstate';
 import { ClosedError, SynodError } from '../../../../actors/support/errors.ts';
 import { checkOption } from '../../../../actors/support/options.ts';
+import { RemoteActor } from '../../../../machines/actor-system/api/remote-actor.ts';
 import {
   CODECS_RULE,
   type Codec,
@@ -11,8 +12,7 @@ import {
   type DataLoss,
   formatPath,
   hasReferences,
-} from '../../../../machines/actor-system/data/data-codec.ts';
-import { RemoteActor } from '../../../../machines/actor-system/remote-actor.ts';
+} from '../../../../machines/actor-system/data/codec/data-codec.ts';
 
 class Amount {
   readonly cents: unknown;

@@ -1,7 +1,7 @@
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import { SynodError } from '../../../../actors/support/errors.ts';
-import { DataCodec, hasReferences } from '../../../../machines/actor-system/data/data-codec.ts';
-import { RemoteActor } from '../../../../machines/actor-system/remote-actor.ts';
+import { RemoteActor } from '../../../../machines/actor-system/api/remote-actor.ts';
+import { DataCodec, hasReferences } from '../../../../machines/actor-system/data/codec/data-codec.ts';
 
 const codec = new DataCodec();
 const cycle: Record<string, unknown> = { n: 1 };

@@ -1,7 +1,7 @@
 import { deepStrictEqual, strictEqual } from 'node:assert/strict';
 import { inspect } from 'node:util';
 import fc from 'fast-check';
-import { DataCodec, type DataLoss } from '../../../../machines/actor-system/data/data-codec.ts';
+import { DataCodec, type DataLoss } from '../../../../machines/actor-system/data/codec/data-codec.ts';
 
 /** A value, the expected result of unpacking it, and the paths at which losses are expected. */
 interface Sample {

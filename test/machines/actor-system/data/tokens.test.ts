@@ -1,7 +1,7 @@
 import { deepStrictEqual, strictEqual, throws } from 'node:assert/strict';
 import { Packr } from 'msgpackr/pack';
-import { DataCodec } from '../../../../machines/actor-system/data/data-codec.ts';
-import { ARRAY, BINARY, FORMAT_BYTE } from '../../../../machines/actor-system/data/tags.ts';
+import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
+import { ARRAY, BINARY, FORMAT_BYTE } from '../../../../machines/actor-system/data/codec/tags.ts';
 
 const codec = new DataCodec();
 const packr = new Packr({ useRecords: false, encodeUndefinedAsNil: false });

@@ -1,9 +1,9 @@
 import { type AnyStateMachine, createMachine } from 'xstate';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { importModule } from '../../../../actors/support/import-module.ts';
-import { actorSystemProgram } from '../../../../machines/actor-system/program.ts';
-import { replicatedSystem } from '../../../../machines/actor-system/replicated.ts';
-import type { ActorSettings } from '../../../../machines/actor-system/settings.ts';
+import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
+import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
+import type { ActorSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import { ActorSystem } from '../../../../src/actor-system/actor-system.ts';
 import { ReplicatedActorSystem } from '../../../../src/actor-system/replicated-actor-system.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';

@@ -1,5 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
-import type { Migrate } from '../../../../machines/actor-system/machines-module.ts';
+import type { Migrate } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 
 /** The exports of a machines module. */
 export interface Release {

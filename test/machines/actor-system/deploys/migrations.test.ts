@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { createTestSystem } from 'synod/testing';
 import { assign, createMachine, sendTo, setup } from 'xstate';
-import { checkMigrations } from '../../../../machines/actor-system/check-migrations.ts';
-import { userCodeOf } from '../../../../machines/actor-system/machines-module.ts';
+import { checkMigrations } from '../../../../machines/actor-system/executor/module/check-migrations.ts';
+import { userCodeOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import { rejectionOf } from '../../../src/actor-system/harness.ts';
 
 function machinesOf(version: string | undefined) {

@@ -1,6 +1,6 @@
 import { type AnyStateMachine, assign, createMachine } from 'xstate';
+import type { Migrate } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import { watch } from '../../../../machines/actor-system/index.ts';
-import type { Migrate } from '../../../../machines/actor-system/machines-module.ts';
 import type { Release } from './deployed-machines.ts';
 
 export interface AccountContext {

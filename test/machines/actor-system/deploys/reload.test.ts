@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { type AnyStateMachine, createMachine, setup } from 'xstate';
 import type { Instance } from '../../../../machines/actor-system/executor/instance.ts';
-import type { SavedMachine } from '../../../../machines/actor-system/executor/saved-machine.ts';
+import type { SavedMachine } from '../../../../machines/actor-system/executor/save-actor.ts';
 import { actorOf, fromOutput, fromRequest } from '../../../../machines/actor-system/index.ts';
-import type { MachineRecords } from '../../../../machines/actor-system/shard/machine-records.ts';
+import type { MachineRecords } from '../../../../machines/actor-system/shard/storage/machine-records.ts';
 import { patch } from '../../../src/tools/simulation/support/actor-bugs.ts';
 import { prototypeOf } from '../../../src/tools/simulation/support/retry-bugs.ts';
 import { legacyOf } from '../reconcile/deployed-actor.ts';
@@ -69,7 +69,7 @@ describe('the reload after a deploy', () => {
         return { ...saved, snapshot: legacyOf(saved.snapshot as SavedMachine) };
       },
     });
-    const records = await prototypeOf<MachineRecords>('shard/machine-records', 'MachineRecords');
+    const records = await prototypeOf<MachineRecords>('shard/storage/machine-records', 'MachineRecords');
     const withoutRecords = patch(records, { collect() {} });
     await using world = await (async () => {
       using _entries = withoutEntries;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { ageOf, type VersionHistory } from '../../../../machines/actor-system/versions.ts';
+import { ageOf, type VersionHistory } from '../../../../machines/actor-system/messages/versions.ts';
 import type { Cluster } from '../../../../src/cluster/cluster.ts';
 import { rejectionOf } from '../../../src/actor-system/harness.ts';
 import { DeployWorld } from './deploy-world.ts';

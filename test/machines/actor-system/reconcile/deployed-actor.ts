@@ -1,18 +1,18 @@
 import { type AnyActorRef, type AnyStateMachine, type EventObject, fromPromise } from 'xstate';
 import { VirtualClock } from '../../../../actors/hosts/simulated/virtual-clock.ts';
-import { DataCodec } from '../../../../machines/actor-system/data/data-codec.ts';
+import { idempotencyKey } from '../../../../machines/actor-system/api/gated-machine.ts';
+import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
+import { fromStored, toStored } from '../../../../machines/actor-system/data/stored-snapshot.ts';
 import { DeployedVersions } from '../../../../machines/actor-system/executor/deployed-versions.ts';
 import type { Input } from '../../../../machines/actor-system/executor/family.ts';
 import { Instance, type InstanceStart } from '../../../../machines/actor-system/executor/instance.ts';
 import { LogicLocator } from '../../../../machines/actor-system/executor/logic-locator.ts';
+import { userCodeOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import {
   type Reconciled,
   reconcile,
 } from '../../../../machines/actor-system/executor/reconcile/reconcile.ts';
-import type { SavedMachine } from '../../../../machines/actor-system/executor/saved-machine.ts';
-import { idempotencyKey } from '../../../../machines/actor-system/gated-machine.ts';
-import { userCodeOf } from '../../../../machines/actor-system/machines-module.ts';
-import { fromStored, toStored } from '../../../../machines/actor-system/stored-snapshot.ts';
+import type { SavedMachine } from '../../../../machines/actor-system/executor/save-actor.ts';
 
 /** A machines module whose actor runs the export `main`. */
 export type Module = { readonly main: AnyStateMachine } & Readonly<Record<string, unknown>>;

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
-import { machinesOf } from '../../../../machines/actor-system/machines-module.ts';
-import { actorSystemProgram } from '../../../../machines/actor-system/program.ts';
-import type { ActorSettings } from '../../../../machines/actor-system/settings.ts';
+import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
+import { machinesOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
+import type { ActorSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import { ActorSystem } from '../../../../src/actor-system/actor-system.ts';
 import { moduleBeside } from '../../../files.ts';
 import * as machines from './retry-machines.ts';

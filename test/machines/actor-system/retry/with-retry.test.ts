@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import { assign, createActor, createMachine, fromCallback, fromPromise, SimulatedClock, setup } from 'xstate';
 import { nextTurn } from '../../../../actors/platform/real-time.ts';
+import { backOffAfter, retryPolicy } from '../../../../machines/actor-system/api/retry/policy.ts';
 import {
   attemptOf,
   idempotencyKey,
   type RetryOptions,
   withRetry,
 } from '../../../../machines/actor-system/index.ts';
-import { backOffAfter, retryPolicy } from '../../../../machines/actor-system/retry/policy.ts';
 
 /** Runs wrapped logic under `createActor` until it ends, and returns its last snapshot. */
 async function run(create: Parameters<typeof fromPromise>[0], options?: RetryOptions) {

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { Clock } from '../../../../actors/core/world.ts';
-import type { Updates } from '../../../../machines/actor-system/messages.ts';
-import { Streams } from '../../../../machines/actor-system/shard/streams.ts';
-import { Transaction } from '../../../../machines/actor-system/shard/transaction.ts';
+import type { Updates } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { Streams } from '../../../../machines/actor-system/shard/responses/streams.ts';
+import { Transaction } from '../../../../machines/actor-system/shard/storage/transaction.ts';
 
 const BYTES = Uint8Array.of(1);
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import { planMoves } from '../../../../machines/actor-system/shard/partitions/plan.ts';
+import { planMoves } from '../../../../machines/actor-system/shard/executors/partition-plan.ts';
 
 const EXECUTORS = Array.from({ length: 10 }, (_, number) => ({ number }));
 type Owner = (typeof EXECUTORS)[number] | 'free' | 'releasing';

@@ -2,15 +2,15 @@ import { expect } from 'chai';
 import { pause } from '../../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import { PAUSE_MS_MAX } from '../../../../machines/actor-system/backup/backup-messages.ts';
+import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
+import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import { mergeMachines } from '../../../../machines/actor-system/backup/merge-machines.ts';
-import { actorSystemProgram } from '../../../../machines/actor-system/program.ts';
-import { replicatedSystem } from '../../../../machines/actor-system/replicated.ts';
-import { actorSettings } from '../../../../machines/actor-system/settings.ts';
-import type { VersionHistory } from '../../../../machines/actor-system/versions.ts';
+import { PAUSE_MS_MAX } from '../../../../machines/actor-system/messages/backup-messages.ts';
+import type { VersionHistory } from '../../../../machines/actor-system/messages/versions.ts';
+import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import { ActorSystem } from '../../../../src/actor-system/actor-system.ts';
-import { readThreads } from '../../../../src/actor-system/backup/read-threads.ts';
-import { openSystem, settingsInProcess } from '../../../../src/actor-system/start-replicated.ts';
+import { readThreads } from '../../../../src/actor-system/backends/read-threads.ts';
+import { openSystem, settingsInProcess } from '../../../../src/actor-system/backends/start-replicated.ts';
 import type { ThreadPage } from '../../../../src/cluster/backup/backup-file.ts';
 import {
   FIRST_POSITION,

@@ -19,7 +19,7 @@ import {
   openKeyValueStore,
   restoreBackup,
 } from 'synod';
-import { backUpFolder } from '../../../../src/actor-system/backup/back-up-folder.ts';
+import { backUpFolder } from '../../../../src/actor-system/stored/back-up-folder.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { codeOf, linesOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
 import { all } from '../operating/systems.ts';

@@ -1,14 +1,14 @@
 import { type AnyStateMachine, assign, createMachine, fromCallback, fromPromise, setup } from 'xstate';
 import { type Clock, pause } from '../../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host.ts';
+import { withRetry } from '../../../../machines/actor-system/api/retry/with-retry.ts';
+import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
+import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import { Executor, type ExecutorSettings } from '../../../../machines/actor-system/executor/executor.ts';
-import { userCodeOf } from '../../../../machines/actor-system/machines-module.ts';
-import { actorSystemProgram } from '../../../../machines/actor-system/program.ts';
-import { replicatedSystem } from '../../../../machines/actor-system/replicated.ts';
-import { withRetry } from '../../../../machines/actor-system/retry/with-retry.ts';
+import { userCodeOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import { ActorSystem } from '../../../../src/actor-system/actor-system.ts';
+import { openSystem, settingsInProcess } from '../../../../src/actor-system/backends/start-replicated.ts';
 import type { ReplicatedActorSystem } from '../../../../src/actor-system/replicated-actor-system.ts';
-import { openSystem, settingsInProcess } from '../../../../src/actor-system/start-replicated.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 

@@ -3,9 +3,12 @@ import { expect } from 'chai';
 import { type AnyStateMachine, createActor, createMachine } from 'xstate';
 import { type Chart, type ChartState, chartOf } from '../../../../actors/core/inspection/chart.ts';
 import type { InspectionEvent } from '../../../../actors/core/inspection/inspection.ts';
-import { isMachine } from '../../../../machines/actor-system/gated-machine.ts';
-import { InspectionSender, inspectedActorOf } from '../../../../machines/actor-system/inspection/channel.ts';
-import { DataCopier } from '../../../../machines/actor-system/inspection/data-copier.ts';
+import { isMachine } from '../../../../machines/actor-system/api/gated-machine.ts';
+import { DataCopier } from '../../../../machines/actor-system/executor/data-copier.ts';
+import {
+  InspectionSender,
+  inspectedActorOf,
+} from '../../../../machines/actor-system/messages/inspection-channel.ts';
 import * as roles from '../../../../machines/index.ts';
 import { server } from '../../../../machines/raft/server.ts';
 import { ObserverAdapter } from '../../../../src/actor-system/inspection/observer.ts';

@@ -2,10 +2,10 @@ import { expect } from 'chai';
 import { createMachine } from 'xstate';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { type MemoryDisk, MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import { ActorIndex } from '../../../../machines/actor-system/shard/index/actor-index.ts';
-import { IndexRepair } from '../../../../machines/actor-system/shard/index/index-repair.ts';
-import { ActorRecords, TABLES } from '../../../../machines/actor-system/shard/records.ts';
-import { Transaction } from '../../../../machines/actor-system/shard/transaction.ts';
+import { ActorRecords, TABLES } from '../../../../machines/actor-system/data/records.ts';
+import { ActorIndex } from '../../../../machines/actor-system/shard/state/actor-index.ts';
+import { IndexRepair } from '../../../../machines/actor-system/shard/state/index-repair.ts';
+import { Transaction } from '../../../../machines/actor-system/shard/storage/transaction.ts';
 import { openWithDisk, tableSizesOf } from './disks.ts';
 import { all, idsOf } from './systems.ts';
 

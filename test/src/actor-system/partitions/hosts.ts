@@ -1,12 +1,12 @@
 import { type AnyStateMachine, assign, fromCallback, sendTo, setup } from 'xstate';
 import { pause } from '../../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host.ts';
+import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import { Executor, type ExecutorSettings } from '../../../../machines/actor-system/executor/executor.ts';
+import { userCodeOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import { actorOf } from '../../../../machines/actor-system/index.ts';
-import { userCodeOf } from '../../../../machines/actor-system/machines-module.ts';
-import { replicatedSystem } from '../../../../machines/actor-system/replicated.ts';
+import { openSystem, settingsInProcess } from '../../../../src/actor-system/backends/start-replicated.ts';
 import type { ReplicatedActorSystem } from '../../../../src/actor-system/replicated-actor-system.ts';
-import { openSystem, settingsInProcess } from '../../../../src/actor-system/start-replicated.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 

@@ -4,7 +4,7 @@ import {
   ActorFailedError,
   CannotRetryError,
   NoSuchActorError,
-} from '../../../../src/actor-system/errors.ts';
+} from '../../../../src/actor-system/client/errors.ts';
 import { descriptionLines } from '../../../../src/cli/actors/description.ts';
 import { withCommands } from '../../../../src/cli/actors/remedies.ts';
 import { aligned } from '../../../../src/cli/actors/table.ts';

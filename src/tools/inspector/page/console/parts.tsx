@@ -1,7 +1,7 @@
 /* Small components that the console's views share. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ActorStatus } from '../../../../../machines/actor-system/summary.ts';
+import type { ActorStatus } from '../../../../../machines/actor-system/messages/summary.ts';
 import type { ApiFailure } from './api.ts';
 
 export const STATUS_NAMES: Readonly<Record<ActorStatus, string>> = {

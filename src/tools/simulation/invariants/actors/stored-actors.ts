@@ -1,8 +1,8 @@
+import { readTable, TABLES } from '../../../../../machines/actor-system/data/records.ts';
 import { INIT } from '../../../../../machines/actor-system/executor/pure-events.ts';
-import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/history.ts';
-import { idOfMember, newGroup } from '../../../../../machines/actor-system/shard/index/index-records.ts';
-import { readTable, TABLES } from '../../../../../machines/actor-system/shard/records.ts';
-import type { GroupCount } from '../../../../../machines/actor-system/summary.ts';
+import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages/history.ts';
+import type { GroupCount } from '../../../../../machines/actor-system/messages/summary.ts';
+import { idOfMember, newGroup } from '../../../../../machines/actor-system/shard/state/index-records.ts';
 import { groupBy } from '../../protocols/actors/evidence.ts';
 import { END, START, type TicketContext, WORK } from '../../protocols/actors/operator/ticket-machine.ts';
 import type { StoredActor, StoredShard } from '../../protocols/actors/stored-shard.ts';

@@ -1,5 +1,5 @@
 import { type Clock, pause, type Random } from '../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../actor-system/actors.ts';
+import type { Actors } from '../../../../actor-system/references/actors.ts';
 import { ADDRESSING_INVARIANTS, type AddressingEvidence } from '../../invariants/actors/addressing.ts';
 import { Violation } from '../../violation.ts';
 import type { AddressingModule, JobPlan } from './addressing-machines.ts';

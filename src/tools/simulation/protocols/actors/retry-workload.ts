@@ -1,5 +1,5 @@
 import { pause, type Random } from '../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../actor-system/actors.ts';
+import type { Actors } from '../../../../actor-system/references/actors.ts';
 import { assertInvariants } from '../../invariants/actors/invariant.ts';
 import { RETRY_INVARIANTS } from '../../invariants/actors/retries.ts';
 import { callError, type History } from './history.ts';

@@ -9,7 +9,10 @@ import {
   type Rule,
   whole,
 } from '../../../../../actors/support/options.ts';
-import { PARTITIONS_RULE, type RetentionSettings } from '../../../../../machines/actor-system/settings.ts';
+import {
+  PARTITIONS_RULE,
+  type RetentionSettings,
+} from '../../../../../machines/actor-system/shard/settings.ts';
 import { BadOptionError } from '../../../../errors.ts';
 import type { Limits } from './history.ts';
 

@@ -1,11 +1,11 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
+import { invocationPath } from '../../../../../machines/actor-system/api/responses.ts';
 import type { Executor } from '../../../../../machines/actor-system/executor/executor.ts';
 import type { Instance } from '../../../../../machines/actor-system/executor/instance.ts';
-import type { Update } from '../../../../../machines/actor-system/messages.ts';
-import { invocationPath } from '../../../../../machines/actor-system/responses.ts';
-import type { Sessions } from '../../../../../machines/actor-system/shard/sessions.ts';
-import { ActorReference } from '../../../../../src/actor-system/actor-reference.ts';
-import { Subscriptions } from '../../../../../src/actor-system/subscriptions.ts';
+import type { Update } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import type { Sessions } from '../../../../../machines/actor-system/shard/delivery/sessions.ts';
+import { Subscriptions } from '../../../../../src/actor-system/client/subscriptions.ts';
+import { ActorReference } from '../../../../../src/actor-system/references/actor-reference.ts';
 import { moduleBeside } from '../../../../files.ts';
 
 /**
@@ -154,7 +154,7 @@ function importExecutorModule(name: string): ReturnType<typeof importModule> {
  * copy.
  */
 async function sessionsPrototype(): Promise<Sessions> {
-  const url = moduleBeside('../../../../../machines/actor-system/shard/sessions', import.meta.url);
+  const url = moduleBeside('../../../../../machines/actor-system/shard/delivery/sessions', import.meta.url);
   return ((await importModule(url.href)).Sessions as typeof Sessions).prototype;
 }
 

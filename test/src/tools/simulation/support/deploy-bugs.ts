@@ -1,7 +1,7 @@
 import type { DeployedVersions } from '../../../../../machines/actor-system/executor/deployed-versions.ts';
 import type { Executor } from '../../../../../machines/actor-system/executor/executor.ts';
 import type { Plan } from '../../../../../machines/actor-system/executor/reconcile/plan.ts';
-import type { Runner } from '../../../../../machines/actor-system/shard/runner.ts';
+import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
 import {
   CHANGED_DELAY_MS,
   CONFIG,
@@ -25,7 +25,7 @@ export const DEPLOY_BUGS: readonly ActorBug[] = [
     invariants: ['Stranded actors lose nothing'],
     settings: { ...settings, idleMs: 1, inMemoryMax: 1 },
     async plant() {
-      const prototype = await prototypeOf<Runner>('shard/runner', 'Runner');
+      const prototype = await prototypeOf<Runner>('shard/lifecycle/runner', 'Runner');
       const { rejectWaiting } = prototype;
       return patch(prototype, {
         rejectWaiting(this: Runner, actor) {

@@ -1,12 +1,12 @@
+import { TABLES } from '../../../../../machines/actor-system/data/records.ts';
 import type { Activation } from '../../../../../machines/actor-system/executor/activation.ts';
-import type { Load } from '../../../../../machines/actor-system/executor-messages.ts';
-import type { Histories } from '../../../../../machines/actor-system/shard/histories.ts';
-import type { ActorIndex } from '../../../../../machines/actor-system/shard/index/actor-index.ts';
-import type { Lists } from '../../../../../machines/actor-system/shard/index/lists.ts';
-import type { ManagedActor } from '../../../../../machines/actor-system/shard/managed-actor.ts';
-import { TABLES } from '../../../../../machines/actor-system/shard/records.ts';
-import type { Retention } from '../../../../../machines/actor-system/shard/retention.ts';
-import type { Runner } from '../../../../../machines/actor-system/shard/runner.ts';
+import type { Load } from '../../../../../machines/actor-system/messages/executor-messages.ts';
+import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
+import type { Lists } from '../../../../../machines/actor-system/shard/queries/lists.ts';
+import type { ActorIndex } from '../../../../../machines/actor-system/shard/state/actor-index.ts';
+import type { Histories } from '../../../../../machines/actor-system/shard/state/histories.ts';
+import type { ManagedActor } from '../../../../../machines/actor-system/shard/state/managed-actor.ts';
+import type { Retention } from '../../../../../machines/actor-system/shard/timers/retention.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 import { prototypeOf } from './retry-bugs.ts';
 
@@ -39,9 +39,9 @@ function loadBug(what: string, invariant: string, change: (load: Load) => Partia
   }));
 }
 
-const INDEX = ['shard/index/actor-index', 'ActorIndex'] as const;
-const HISTORIES = ['shard/histories', 'Histories'] as const;
-export const RUNNER = ['shard/runner', 'Runner'] as const;
+const INDEX = ['shard/state/actor-index', 'ActorIndex'] as const;
+const HISTORIES = ['shard/state/histories', 'Histories'] as const;
+export const RUNNER = ['shard/lifecycle/runner', 'Runner'] as const;
 
 export const OPERATOR_BUGS: readonly ActorBug[] = [
   bugIn<ActorIndex>(
@@ -88,7 +88,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
     }),
   ),
   bugIn<Lists>(
-    ['shard/index/lists', 'Lists'],
+    ['shard/queries/lists', 'Lists'],
     'a listing loses an actor between pages',
     'A listing yields each actor once',
     (original) => ({
@@ -115,7 +115,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
     }),
   ),
   bugIn<ManagedActor>(
-    ['shard/managed-actor', 'ManagedActor'],
+    ['shard/state/managed-actor', 'ManagedActor'],
     'a failed actor forgets its replies',
     'A reply survives a failure',
     (original) => ({
@@ -141,7 +141,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
     reservations: [],
   })),
   bugIn<Retention>(
-    ['shard/retention', 'Retention'],
+    ['shard/timers/retention', 'Retention'],
     'retention misses the actors that end while it runs',
     'Retention removes only expired actors',
     () => ({ note() {} }),

@@ -1,7 +1,7 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
-import type { Executors } from '../../../../../machines/actor-system/shard/executors.ts';
-import type { Balancer } from '../../../../../machines/actor-system/shard/partitions/balancer.ts';
-import type { Transaction } from '../../../../../machines/actor-system/shard/transaction.ts';
+import type { Balancer } from '../../../../../machines/actor-system/shard/executors/balancer.ts';
+import type { Executors } from '../../../../../machines/actor-system/shard/executors/executors.ts';
+import type { Transaction } from '../../../../../machines/actor-system/shard/storage/transaction.ts';
 import type { LeaseStream } from '../../../../../machines/replication/primary/leases/lease-stream.ts';
 import type { LeasedWorkers } from '../../../../../machines/replication/primary/leases/leased-workers.ts';
 import type { FaultName } from '../../../../../src/tools/simulation/faults/index.ts';
@@ -30,7 +30,7 @@ export const PARTITION_BUGS: readonly PartitionBug[] = [
         'replication/primary/leases/leased-workers',
         'LeasedWorkers',
       );
-      const executors = await prototypeOf<Executors>('actor-system/shard/executors', 'Executors');
+      const executors = await prototypeOf<Executors>('actor-system/shard/executors/executors', 'Executors');
       const { receive } = workers;
       const ended = new Map<number, OpenLease>();
       let owner: LeasedWorkers | undefined;
@@ -79,8 +79,8 @@ export const PARTITION_BUGS: readonly PartitionBug[] = [
     fault: 'crash',
     invariants: [ASSIGNED],
     async plant() {
-      const balancer = await prototypeOf<Balancer>('actor-system/shard/partitions/balancer', 'Balancer');
-      const transaction = await prototypeOf<Transaction>('actor-system/shard/transaction', 'Transaction');
+      const balancer = await prototypeOf<Balancer>('actor-system/shard/executors/balancer', 'Balancer');
+      const transaction = await prototypeOf<Transaction>('actor-system/shard/storage/transaction', 'Transaction');
       const { advance } = balancer;
       return patch(balancer, {
         advance(this: Balancer) {

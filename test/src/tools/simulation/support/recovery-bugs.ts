@@ -1,15 +1,18 @@
 import type { Repartition } from '../../../../../machines/actor-system/backup/repartition.ts';
 import type { Activation } from '../../../../../machines/actor-system/executor/activation.ts';
-import type { Entry, MailboxEntries } from '../../../../../machines/actor-system/shard/mailbox-entries.ts';
-import type { ManagedActor } from '../../../../../machines/actor-system/shard/managed-actor.ts';
-import type { Runner } from '../../../../../machines/actor-system/shard/runner.ts';
-import { ActorReference } from '../../../../../src/actor-system/actor-reference.ts';
+import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
+import type {
+  Entry,
+  MailboxEntries,
+} from '../../../../../machines/actor-system/shard/state/mailbox-entries.ts';
+import type { ManagedActor } from '../../../../../machines/actor-system/shard/state/managed-actor.ts';
+import { ActorReference } from '../../../../../src/actor-system/references/actor-reference.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 import { bugIn, RUNNER } from './operator-bugs.ts';
 
 const RESTORES = { operator: false, restores: true, mode: 'durable' };
 const CHAINS = { operator: false, chains: true, mode: 'durable' };
-const MAILBOX = ['shard/mailbox-entries', 'MailboxEntries'] as const;
+const MAILBOX = ['shard/state/mailbox-entries', 'MailboxEntries'] as const;
 
 /** Returns a bug that changes the retry of an actor that has failed on the failure or absence of another. */
 function retryBug(
@@ -102,7 +105,7 @@ export const RECOVERY_BUGS: readonly ActorBug[] = [
     },
   },
   bugIn<ManagedActor>(
-    ['shard/managed-actor', 'ManagedActor'],
+    ['shard/state/managed-actor', 'ManagedActor'],
     'a retry repeats a request that its receiver has processed',
     'A repair repeats no request',
     () => ({ hasWatcher: () => false }),

@@ -1,10 +1,10 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
 import type { Instance } from '../../../../../machines/actor-system/executor/instance.ts';
 import type { InstanceTimers } from '../../../../../machines/actor-system/executor/instance-timers.ts';
-import type { SavedMachine } from '../../../../../machines/actor-system/executor/saved-machine.ts';
+import type { SavedMachine } from '../../../../../machines/actor-system/executor/save-actor.ts';
 import { attemptOf } from '../../../../../machines/actor-system/index.ts';
-import type { PermitLedger } from '../../../../../machines/actor-system/shard/permits/permit-ledger.ts';
-import type { Permits } from '../../../../../machines/actor-system/shard/permits/permits.ts';
+import type { PermitLedger } from '../../../../../machines/actor-system/shard/executors/permit-ledger.ts';
+import type { Permits } from '../../../../../machines/actor-system/shard/executors/permits.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 
@@ -64,7 +64,7 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Concurrency is limited'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<PermitLedger>('shard/permits/permit-ledger', 'PermitLedger');
+      const prototype = await prototypeOf<PermitLedger>('shard/executors/permit-ledger', 'PermitLedger');
       const { note } = prototype;
       return patch(prototype, {
         note(this: PermitLedger, node, demand) {
@@ -78,7 +78,7 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Retries finish'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<Permits>('shard/permits/permits', 'Permits');
+      const prototype = await prototypeOf<Permits>('shard/executors/permits', 'Permits');
       const { noteState } = prototype;
       return patch(prototype, {
         noteState(this: Permits, actor) {

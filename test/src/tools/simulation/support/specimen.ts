@@ -1,5 +1,5 @@
-import { userCodeOf } from '../../../../../machines/actor-system/machines-module.ts';
-import { replicatedActors } from '../../../../../machines/actor-system/replicated.ts';
+import { replicatedActors } from '../../../../../machines/actor-system/backends/replicated.ts';
+import { userCodeOf } from '../../../../../machines/actor-system/executor/module/machines-module.ts';
 import type { LoadApplication } from '../../../../../machines/replication/application/load-applications.ts';
 import { SPECIMENS } from '../../../../machines/actor-system/specimens/index.ts';
 

@@ -1,7 +1,7 @@
 import { type Clock, pause, type Random } from '../../../../../../actors/core/world.ts';
-import type { ActorReference } from '../../../../../actor-system/actor-reference.ts';
-import type { Actors } from '../../../../../actor-system/actors.ts';
 import type { ActorDescription } from '../../../../../actor-system/operating/types.ts';
+import type { ActorReference } from '../../../../../actor-system/references/actor-reference.ts';
+import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import {
   A_RETRY_REFLECTS_THE_PRESENT,
   CHAIN_INVARIANTS,

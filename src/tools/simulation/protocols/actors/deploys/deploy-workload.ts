@@ -1,6 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import { pause, type Random } from '../../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../../actor-system/actors.ts';
+import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import {
   DEPLOY_INVARIANTS,
   type DeployEvidence,

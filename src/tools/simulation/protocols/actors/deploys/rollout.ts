@@ -1,6 +1,6 @@
 import { extname } from 'node:path';
 import type { Random } from '../../../../../../actors/core/world.ts';
-import { packConfig } from '../../../../../../machines/actor-system/provide/config.ts';
+import { packConfig } from '../../../../../../machines/actor-system/executor/module/config.ts';
 import type { System } from '../../../system.ts';
 import { CONFIG, provide } from './member-machine.ts';
 

@@ -1,5 +1,5 @@
 import { pause } from '../../../../../../actors/core/world.ts';
-import { stateTextOf } from '../../../../../../machines/actor-system/summary.ts';
+import { stateTextOf } from '../../../../../../machines/actor-system/messages/summary.ts';
 import { type ActorInvariant, assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   countsMatchTheActors,

@@ -1,5 +1,5 @@
 import { type Clock, pause, type Random } from '../../../../../../actors/core/world.ts';
-import type { RetentionSettings } from '../../../../../../machines/actor-system/settings.ts';
+import type { RetentionSettings } from '../../../../../../machines/actor-system/shard/settings.ts';
 import type { ActorFilter } from '../../../../../actor-system/operating/types.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {

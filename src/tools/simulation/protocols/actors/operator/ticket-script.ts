@@ -1,7 +1,7 @@
 import { type Clock, pause, type Random } from '../../../../../../actors/core/world.ts';
-import type { ActorReference } from '../../../../../actor-system/actor-reference.ts';
-import type { Actors } from '../../../../../actor-system/actors.ts';
 import type { ActorDescription, ActorOperations } from '../../../../../actor-system/operating/types.ts';
+import type { ActorReference } from '../../../../../actor-system/references/actor-reference.ts';
+import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import type { teller } from '../addressing-machines.ts';
 import { callError } from '../history.ts';
 import { END, entryOfBug, SLOW_KINDS, START, type Task, type Ticket, WORK } from './ticket-machine.ts';

@@ -3,11 +3,11 @@ import type { LeasedWorker, WorkerPool } from '../../../../../../actors/core/wor
 import { unpack } from '../../../../../../actors/encoding/codec.ts';
 import type { SimulatedHostOptions } from '../../../../../../actors/hosts/simulated/index.ts';
 import type { Journal, JournalWrite } from '../../../../../../actors/storage/journal.ts';
-import type { TaskFrame } from '../../../../../../machines/actor-system/executor-messages.ts';
-import type { ActorKey } from '../../../../../../machines/actor-system/operations.ts';
-import { placeAmong } from '../../../../../../machines/actor-system/placement.ts';
-import { ACTORS } from '../../../../../../machines/actor-system/replicated.ts';
-import { readValue, TABLES } from '../../../../../../machines/actor-system/shard/records.ts';
+import { ACTORS } from '../../../../../../machines/actor-system/backends/replicated.ts';
+import { readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
+import type { TaskFrame } from '../../../../../../machines/actor-system/messages/executor-messages.ts';
+import type { ActorKey } from '../../../../../../machines/actor-system/messages/operations.ts';
+import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
 import type { ProgramRunOptions } from '../../../../../../machines/replication/primary/program-run.ts';
 import { programRoleOf } from '../../../../../../machines/replication/primary/replicated-program.ts';
 import {

@@ -1,5 +1,5 @@
 import { pause, type Random } from '../../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../../actor-system/actors.ts';
+import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { eventsAreProcessedExactlyOnce } from '../../../invariants/actors/events-are-processed-exactly-once.ts';
 import { BALANCED, imbalanceOf } from '../../../invariants/actors/partitions.ts';
 import { Violation } from '../../../violation.ts';

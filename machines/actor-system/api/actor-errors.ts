@@ -1,0 +1,65 @@
+import { SynodError } from '../../../actors/support/errors.ts';
+import type { RetryRejection } from '../messages/client-messages.ts';
+import { describeFailure, stackOf } from './thrown.ts';
+
+// The errors that both callers and machines receive from an actor.
+
+/** The actor does not exist: it was never started, or it was stopped. */
+export class NoSuchActorError extends SynodError {
+  constructor(actor: string, remedy = 'start it with `system.start`') {
+    super('SYNOD_NO_SUCH_ACTOR', `${actor} does not exist: ${remedy}`);
+  }
+}
+
+/** The actor has reached a final state, or was stopped. */
+export class ActorEndedError extends SynodError {
+  constructor(actor: string, wasStopped = false) {
+    super(
+      'SYNOD_ACTOR_ENDED',
+      wasStopped
+        ? `${actor} was stopped and its data was removed; \`system.start\` starts a new actor with this id`
+        : `${actor} has ended; \`output()\` returns its output, and \`stop()\` removes it`,
+    );
+  }
+}
+
+/** The actor's machine threw. `cause` is the thrown value. */
+export class ActorFailedError extends SynodError {
+  /** The stack trace of `cause`. Node.js prints this property below the message of a process warning. */
+  readonly detail: string | undefined;
+
+  constructor(actor: string, cause: unknown) {
+    super(
+      'SYNOD_ACTOR_FAILED',
+      `${actor} has failed: ${describeFailure(cause)}. Fix the machine, and call retry() unless \`supervision\` restarts the actor`,
+      { cause },
+    );
+    this.detail = stackOf(cause);
+  }
+}
+
+/** The receiver of a request has no transition for the event in its current state, so it will never reply. */
+export class UnhandledRequestError extends SynodError {
+  constructor(actor: string) {
+    super(
+      'SYNOD_UNHANDLED_REQUEST',
+      `${actor} has no transition for the request in its current state: add one that calls \`reply\`, or send the request again later`,
+    );
+  }
+}
+
+const WHY_NO_RETRY: Readonly<Record<RetryRejection, string>> = {
+  notFailed: 'has not failed, so there is nothing to retry. Use describe() to see what it is waiting for',
+  restarting: 'is waiting for a supervised restart, which resumes it without a retry',
+  noSnapshot:
+    'failed while it initialized, so it has no state from which to continue. Retry it without skip, or stop it',
+  noInput:
+    'failed under a release that did not store what a safe retry needs, such as its input or the idempotency keys of its children. Read its state with describe(), stop it, and start it again',
+};
+
+/** `retry` was rejected, and the actor is unchanged. */
+export class CannotRetryError extends SynodError {
+  constructor(actor: string, reason: RetryRejection) {
+    super('SYNOD_CANNOT_RETRY', `${actor} ${WHY_NO_RETRY[reason]}`);
+  }
+}

@@ -1,0 +1,104 @@
+import type { AnyActorLogic, AnyActorRef, InputFrom } from 'xstate';
+import {
+  anything,
+  checkOption,
+  checkOptions,
+  optionsOf,
+  required,
+  text,
+} from '../../../actors/support/options.ts';
+import { ACTOR_ID } from './actor-id.ts';
+import { sendCommand } from './commands.ts';
+import { gates } from './gated-machine.ts';
+import { localMachineName, localReference, rootOf } from './local-actors.ts';
+import { isActor } from './references.ts';
+import type { RemoteActor } from './remote-actor.ts';
+
+type InputOf<Target> = [Target] extends [AnyActorLogic] ? InputFrom<Target> : unknown;
+
+/** Options for {@link startActor}. `input` is required if the machine declares an input. */
+export type StartActorOptions<Target = unknown> = {
+  /** The actor's id: 1 to 512 bytes in UTF-8. */
+  readonly id: string;
+} & (undefined extends InputOf<Target>
+  ? { readonly input?: InputOf<Target> }
+  : { readonly input: InputOf<Target> });
+
+const SELF = required({
+  expected: 'the `self` argument of an action or of invoked logic',
+  accepts: (value) => typeof value === 'object' && value !== null && isActor(value),
+});
+const MACHINE_NAME = required(text);
+const START_OPTIONS = required(optionsOf<StartActorOptions>({ id: ACTOR_ID, input: anything }));
+
+/**
+ * Returns a reference to an actor of the system, without checking that the actor exists.
+ *
+ * Under plain `createActor`, the reference sends to the XState actor with the `systemId` `MACHINE/ID`. If there
+ * is none, it drops the event.
+ *
+ * @typeParam Target The actor's machine or a union of its events, to type-check the events.
+ * @param machine The name under which the machines module exports the machine.
+ * @throws BadOptionError if the machine is unknown or the id is invalid.
+ *
+ * @example
+ * entry: sendTo(({ self, context }) => actorOf<typeof account>(self, 'account', context.accountId), { type: 'close' })
+ */
+export function actorOf<Target = unknown>(
+  self: AnyActorRef,
+  machine: string,
+  id: string,
+): RemoteActor<Target> {
+  checkOption(SELF, self, 'self');
+  checkOption(MACHINE_NAME, machine, 'machine');
+  checkOption(ACTOR_ID, id, 'id');
+  const gate = gates.get(self.system);
+  gate?.outgoing.checkKey?.([machine, id]);
+  const reference = gate?.referenceTo(machine, id) ?? localReference(self, machine, id);
+  return reference as RemoteActor<Target>;
+}
+
+/**
+ * Starts an independent actor unless the id already exists, and returns a reference to it. Events that the
+ * caller sends afterwards arrive after the start.
+ *
+ * In an action or in `assign`, the start is stored together with the step. It therefore happens exactly once,
+ * and not at all if the step throws. A promise or a callback may run again after a crash, and then finds that
+ * the id exists. Under plain `createActor`, nothing is started, and the result is that of {@link actorOf}.
+ *
+ * @typeParam Target The actor's machine, to type-check the input and the events.
+ * @throws BadOptionError if the machine is unknown or the id is missing or invalid.
+ * @throws DataLossError if the input cannot be stored.
+ *
+ * @example
+ * entry: ({ self, context }) => {
+ *   startActor<typeof invoice>(self, 'invoice', { id: `${self.id}-${context.month}`, input: { cents: 900 } });
+ * }
+ */
+export function startActor<Target = unknown>(
+  self: AnyActorRef,
+  machine: string,
+  options: StartActorOptions<Target>,
+): RemoteActor<Target> {
+  checkOptions(START_OPTIONS, options);
+  const reference = actorOf(self, machine, options.id);
+  const by = gates.get(self.system)?.addressOf(self);
+  if (by !== undefined) sendCommand(reference, { type: 'synod.start', by, input: options.input });
+  return reference as RemoteActor<Target>;
+}
+
+/**
+ * Returns a reference to the top-level actor that `self` belongs to, even if `self` is one of its children.
+ * The reference can be sent to other actors in events, and stays valid across restarts. Under plain
+ * `createActor`, it sends to the root actor.
+ *
+ * @example
+ * entry: ({ self, context }) => context.stock.send({ type: 'reserve', replyTo: referenceOf(self) })
+ */
+export function referenceOf<Target = unknown>(self: AnyActorRef): RemoteActor<Target> {
+  checkOption(SELF, self, 'self');
+  const root = rootOf(self);
+  const reference =
+    gates.get(self.system)?.addressOf(root) ?? localReference(self, localMachineName(root), root.id);
+  return reference as RemoteActor<Target>;
+}

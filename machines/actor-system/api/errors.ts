@@ -1,0 +1,241 @@
+import type { WorkerEnd } from '../../../actors/core/worker.ts';
+import { SynodError } from '../../../actors/support/errors.ts';
+import { describeValue } from '../../../actors/support/wording.ts';
+import { redact } from './redact.ts';
+import { describeFailure, describeThrown } from './thrown.ts';
+
+interface Saved {
+  readonly snapshot: unknown;
+  readonly version: string | undefined;
+}
+
+/**
+ * An actor's stored snapshot is incompatible with the current version of its machine. The stored snapshot is
+ * left unchanged.
+ */
+export class UnreadableActorError extends SynodError {
+  constructor(actor: string, { snapshot, version }: Saved, now: string | undefined, cause: unknown) {
+    const state = JSON.stringify((snapshot as { readonly value?: unknown } | undefined)?.value);
+    const saved = `was saved in state ${state} by version ${version ?? 'none'} of its machine`;
+    const problem =
+      cause instanceof UndecodableError ||
+      cause instanceof RefusedLoadError ||
+      (cause instanceof NotExportedError && snapshot === undefined)
+        ? `cannot be loaded: ${cause.message}`
+        : cause instanceof NewerVersionError || cause instanceof NotExportedError
+          ? `${saved}, but ${cause.message} (docs/versioning.md)`
+          : `${saved}, and version ${now ?? 'none'} cannot continue from there${explain(cause)}`;
+    super('SYNOD_ACTOR_UNREADABLE', `${actor} ${problem}; the stored data is unchanged`, { cause });
+  }
+}
+
+function explain(cause: unknown): string {
+  return cause instanceof UnsafeEditError
+    ? `: ${cause.message} (docs/versioning.md)`
+    : ` (${describeThrown(cause)}). Export a migration for it (docs/versioning.md), or restore the previous machine`;
+}
+
+/** The reason why an actor is unreadable if an edit to its machine has a specific remedy, which the message names. */
+export class UnsafeEditError extends Error {}
+
+/** The reason why an actor is unreadable if its machine is missing. */
+export class NotExportedError extends Error {
+  constructor(machine: string) {
+    super(`the module exports no machine '${machine}'. Export a machine under that name`);
+  }
+}
+
+/** The reason why an actor is unreadable if a later version of its machine has saved it. */
+export class NewerVersionError extends Error {
+  constructor(stored: string | undefined, current: string | undefined) {
+    super(
+      `version ${stored ?? 'none'} is newer than version ${current ?? 'none'}, and a migration lies between them. ` +
+        `Finish the deploy, or roll back under a new version with a migration from version ${stored ?? 'none'}`,
+    );
+  }
+}
+
+/** Warns that more actors of a machine are unreadable than have been reported one by one. */
+export class ManyUnreadableError extends SynodError {
+  constructor(machine: string, count: number, thread: string | undefined) {
+    super(
+      'SYNOD_ACTOR_UNREADABLE',
+      `${describeActors(machine, count, thread)} could not be loaded so far; their data is unchanged. ` +
+        '`synod actors check` lists the causes (docs/versioning.md)',
+    );
+  }
+}
+
+/** Warns that a data folder has actors of a machine that the machines module does not export. */
+export class MachineMissingError extends SynodError {
+  constructor(machine: string, count: number, thread: string | undefined) {
+    super(
+      'SYNOD_MACHINE_MISSING',
+      `${describeActors(machine, count, thread)} cannot run, because the machines module no longer exports that name. ` +
+        `No data is lost. Export the machine again, or after a rename add \`export { newName as ${machine} }\` (docs/versioning.md)`,
+    );
+  }
+}
+
+/** Warns that an executor gets no partitions, because its machines are not those of the leader. */
+export class MachinesDifferError extends SynodError {
+  constructor(node: string, machines: readonly string[]) {
+    super(
+      'SYNOD_MACHINES_DIFFER',
+      `node ${node} runs no actors, because these machines differ from those of the leader: ${machines.join(', ')}. ` +
+        'This is expected during a rolling deploy. Otherwise, give all nodes the same build, and the same delays from `provide` (docs/versioning.md)',
+    );
+  }
+}
+
+function describeActors(machine: string, count: number, thread: string | undefined): string {
+  const where = thread === undefined ? '' : ` on thread ${thread}`;
+  return `${count} ${count === 1 ? 'actor' : 'actors'} of the machine '${machine}'${where}`;
+}
+
+const SYMPTOMS: Readonly<Record<WorkerEnd['reason'], readonly [what: string, remedy: string]>> = {
+  hung: ['blocked its thread for longer than hungMs', 'Look for an endless loop, or raise hungMs'],
+  exited: ['terminated its thread', 'Look for a call to process.exit'],
+  outOfMemory: ['ran out of memory', 'Look for data that grows without bound, or raise memoryMbMax'],
+};
+
+/** The reason why an actor is unreadable if loading it would probably end its thread. */
+export class RefusedLoadError extends Error {
+  constructor({ reason, isCulprit }: { readonly reason: WorkerEnd['reason']; readonly isCulprit: boolean }) {
+    const [what, remedy] = SYMPTOMS[reason];
+    const whose = isCulprit ? 'this actor' : 'several other actors of its machine';
+    super(`a migration, a codec or other code ${what} while loading ${whose}. ${remedy}, and deploy again`);
+  }
+}
+
+/** An actor's code hung its thread or crashed it repeatedly. The actor fails permanently with this error. */
+export class PoisonousEventError extends SynodError {
+  /**
+   * @param event Describes the event that the actor was processing. Undefined for asynchronous code, such as
+   * a promise.
+   */
+  constructor(actor: string, event: string | undefined, reason: WorkerEnd['reason']) {
+    const [what, remedy] = SYMPTOMS[reason];
+    const when = event === undefined ? 'in a promise or a callback' : `while processing ${event}`;
+    super('SYNOD_POISONOUS_EVENT', `${actor} ${what} ${when}. ${remedy}`);
+  }
+}
+
+/**
+ * Warns that an executor thread hung or crashed and was replaced. Its actors resume from their last
+ * snapshots.
+ */
+export class ExecutorEndedError extends SynodError {
+  constructor(actor: string | undefined, reason: WorkerEnd['reason']) {
+    const [what, remedy] = SYMPTOMS[reason];
+    super(
+      'SYNOD_EXECUTOR_ENDED',
+      `${actor ?? 'code that belongs to no running actor'} ${what}. The thread was replaced, and its other actors ` +
+        `continue from their last snapshots. ${remedy}`,
+    );
+  }
+}
+
+/** Warns of an uncaught exception or unhandled rejection that cannot be attributed to a running actor. */
+export class UncaughtError extends SynodError {
+  /** @param config The values to remove from the message. */
+  constructor(thrown: unknown, config?: unknown) {
+    super(
+      'SYNOD_UNCAUGHT',
+      `uncaught error in code that belongs to no running actor: ${redact(describeFailure(thrown), config)}. Await or catch it`,
+    );
+  }
+}
+
+/** A value cannot be stored unchanged. Depending on `strictData`, this is a warning or an error. */
+export class DataLossError extends SynodError {
+  constructor(owner: string, path: string, problem: string) {
+    super(
+      'SYNOD_DATA_LOSS',
+      `${owner}: ${path} ${problem}. Use plain data, or export a codec for the class (docs/actors.md#codecs)`,
+    );
+  }
+}
+
+/** Stored data cannot be decoded, because a required codec is missing or threw. */
+export class UndecodableError extends SynodError {
+  constructor(cause: unknown) {
+    super(
+      'SYNOD_UNDECODABLE',
+      `a value cannot be decoded: ${describeFailure(cause)}. Check the \`codecs\` of the machines module`,
+      { cause },
+    );
+  }
+}
+
+/** An attempt of `withRetry` ran for longer than `timeoutMs`. The attempt counts as failed. */
+export class AttemptTimeoutError extends SynodError {
+  constructor(child: string, attempt: number, timeoutMs: number) {
+    super(
+      'SYNOD_ATTEMPT_TIMEOUT',
+      `attempt ${attempt} of '${child}' was aborted after ${timeoutMs} ms, and may still take effect. ` +
+        'Check the service that it calls, or raise timeoutMs',
+    );
+  }
+}
+
+/** A delay is not a number. The actor fails with this error. */
+export class BadDelayError extends SynodError {
+  constructor(event: string, delay: unknown) {
+    super(
+      'SYNOD_BAD_DELAY',
+      `the delay of ${event} is ${describeValue(delay)}: a delay must be a number of milliseconds`,
+    );
+  }
+}
+
+/** Warns that a pending delay cannot be matched to any delay in the current version of the machine. */
+export class DelayLostError extends SynodError {
+  constructor(actor: string, type: string) {
+    super(
+      'SYNOD_DELAY_LOST',
+      `${actor} is waiting for the delay '${type}', which its machine no longer defines, so that delay will have no effect. ` +
+        'Keep the delay in the machine, or handle its event in `on`, until no actor is waiting for it',
+    );
+  }
+}
+
+/** Warns that dead letters and failures were discarded before any connected system received them. */
+export class NoticesDroppedError extends SynodError {
+  constructor() {
+    super(
+      'SYNOD_NOTICES_DROPPED',
+      'too many dead letters and failures are waiting to be reported, so the oldest are being discarded. Connect a system to receive them',
+    );
+  }
+}
+
+const CHILD_LOSSES = {
+  unnamedLogic:
+    'cannot continue after a restart: its logic has no name. Name it in `setup({ actors })`, or export it from the ' +
+    'machines module',
+  hiddenActors:
+    'may lose its own children and references in a restart: its logic persists them in a form of its own. Let the ' +
+    "logic pass on the machine's snapshot with unchanged `value`, `context` and `children`",
+};
+
+/**
+ * A child cannot be restored as it is. Emitted as a warning when the child is saved. If its logic has no name, also
+ * raised as the child's error when it is restored.
+ */
+export class ChildLostError extends SynodError {
+  constructor(child: string, reason: keyof typeof CHILD_LOSSES = 'unnamedLogic') {
+    super('SYNOD_CHILD_LOST', `the child '${child}' ${CHILD_LOSSES[reason]}`);
+  }
+}
+
+/** A warning that a machine has added a listener to one of its XState actors, which a restart will not restore. */
+export class ListenerLostError extends SynodError {
+  constructor(actor: string) {
+    super(
+      'SYNOD_LISTENER_LOST',
+      `a listener on '${actor}' cannot be saved, so the actor stays in memory and a restart loses the listener. ` +
+        'Add it in an invoked `fromCallback`, which starts again, or use `onSnapshot` or `sendParent`',
+    );
+  }
+}

@@ -1,0 +1,111 @@
+import type { AnyActorLogic, AnyEventObject, EventFromLogic, EventObject } from 'xstate';
+import type { ActorKey, ChildPath } from '../messages/operations.ts';
+import { SendTarget } from './send-target.ts';
+
+/** Delivers events to the actors of a system, or to their children. */
+export interface Outgoing {
+  sent(to: ActorKey, event: EventObject, path: ChildPath): void;
+  /** Throws if the system cannot have an actor with this machine name and id. */
+  checkKey?(key: ActorKey): void;
+}
+
+/** The events that an actor accepts, given its machine or a union of events. Any event if it is unknown. */
+export type EventOf<Target> = unknown extends Target
+  ? AnyEventObject
+  : Target extends AnyActorLogic
+    ? EventFromLogic<Target>
+    : Extract<Target, EventObject>;
+
+let current: Outgoing | undefined;
+
+/**
+ * Calls `run`, and binds any references that it unpacks to `outgoing`, through which they send their events.
+ */
+export function withOutgoing<Result>(outgoing: Outgoing, run: () => Result): Result {
+  const previous = current;
+  current = outgoing;
+  try {
+    return run();
+  } finally {
+    current = previous;
+  }
+}
+
+/**
+ * A reference through which a machine sends events to another actor of the system. It can be included in
+ * events and contexts, and stays valid across restarts. Within a machine, two references to the same actor
+ * are the same object.
+ *
+ * Sending does not wait for a result. The event is stored together with the sender's step, and is then either
+ * processed exactly once or reported as a dead letter.
+ *
+ * @typeParam Target The actor's machine, as in `RemoteActor<typeof account>`, or a union of its events. Use
+ * events if two machines refer to each other, because TypeScript cannot infer their types from each other.
+ * @typeParam Event Derived from `Target`, so that references are compared by their events. Do not set it.
+ *
+ * @example
+ * actions: sendTo(({ context }) => context.warehouse, { type: 'reserve' })
+ * // Equivalent:
+ * actions: ({ context }) => context.warehouse.send({ type: 'reserve' })
+ */
+export class RemoteActor<Target = unknown, Event extends EventObject = EventOf<Target>> extends SendTarget {
+  /** The name of the actor's machine. */
+  readonly machine: string;
+  readonly id: string;
+  /** The ids that lead to a descendant of the actor. Empty if the reference points to the actor itself. */
+  readonly path: readonly string[];
+  readonly #outgoing: Outgoing | undefined;
+
+  constructor(machine: string, id: string, path: readonly string[] = [], outgoing = current) {
+    super();
+    this.machine = machine;
+    this.id = id;
+    this.path = path;
+    this.#outgoing = outgoing;
+  }
+
+  /**
+   * Sends an event without waiting for it. If the event is not processed, it is reported as a dead letter.
+   */
+  send(event: Event): void {
+    this.#outgoing?.sent([this.machine, this.id], event, this.path);
+  }
+
+  /** Called by XState to implement `sendTo`. */
+  _send(event: EventObject): void {
+    this.send(event as Event);
+  }
+}
+
+/** The references that are in use, by address. */
+const references = new WeakMap<Outgoing, Map<string, WeakRef<RemoteActor>>>();
+const finalizers = new FinalizationRegistry<() => void>((finalize) => finalize());
+
+/**
+ * Returns the same object for the same address, so that machines can compare references with `===` and keep
+ * them in sets.
+ */
+export function referenceTo(
+  machine: string,
+  id: string,
+  path: readonly string[] = [],
+  outgoing = current,
+): RemoteActor {
+  if (outgoing === undefined) return new RemoteActor(machine, id, path);
+  const byAddress = references.get(outgoing) ?? new Map<string, WeakRef<RemoteActor>>();
+  references.set(outgoing, byAddress);
+  const address = JSON.stringify([machine, id, path]);
+  const existing = byAddress.get(address)?.deref();
+  if (existing !== undefined) return existing;
+  const reference = new RemoteActor(machine, id, path, outgoing);
+  byAddress.set(address, new WeakRef(reference));
+  finalizers.register(reference, createFinalizer(byAddress, address));
+  return reference;
+}
+
+/** Creates the finalizer. It is a separate function so that its closure cannot keep the reference alive. */
+function createFinalizer(byAddress: Map<string, WeakRef<RemoteActor>>, address: string): () => void {
+  return () => {
+    if (byAddress.get(address)?.deref() === undefined) byAddress.delete(address);
+  };
+}

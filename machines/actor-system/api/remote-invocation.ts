@@ -1,0 +1,219 @@
+import type { ActorLogic, AnyActorLogic, AnyActorRef, EventObject, OutputFrom, Snapshot } from 'xstate';
+import { checkOption, optionsOf, type Rule, required } from '../../../actors/support/options.ts';
+import type { ActorKey } from '../messages/operations.ts';
+import {
+  ActorEndedError,
+  ActorFailedError,
+  NoSuchActorError,
+  UnhandledRequestError,
+} from './actor-errors.ts';
+import { sendCommand } from './commands.ts';
+import { gates } from './gated-machine.ts';
+import { findLocalActor, onLocalEnd } from './local-actors.ts';
+import { isActor } from './references.ts';
+import type { EventOf, RemoteActor } from './remote-actor.ts';
+import { AN_EVENT, REPLY_TO, RESPONSE, type Response, WAITING_AT } from './responses.ts';
+import { addressOfTarget } from './watch.ts';
+
+/** The logic that {@link fromRequest} creates. */
+export type RequestLogic<Reply = unknown, Target = unknown> = ActorLogic<
+  Snapshot<Reply>,
+  EventObject,
+  { readonly to: RemoteActor<Target>; readonly event: EventOf<Target> }
+>;
+
+/** The logic that {@link fromOutput} creates. */
+export type OutputLogic<Output = unknown> = ActorLogic<
+  Snapshot<Output>,
+  EventObject,
+  { readonly to: RemoteActor }
+>;
+
+interface Input {
+  readonly to: RemoteActor;
+  /** Undefined if the invocation waits for the output. */
+  readonly event?: EventObject;
+}
+
+type State = Snapshot<unknown> & {
+  /** The input, until the invocation has been stored with its target. */
+  readonly input?: Input;
+  readonly target?: ActorKey;
+  readonly [WAITING_AT]?: string;
+};
+
+const BEGIN = 'synod.begin';
+const TO = required({
+  expected: 'a reference to a top-level actor, such as the result of `actorOf`',
+  accepts(value) {
+    if (typeof value !== 'object' || value === null || !('_send' in value)) return false;
+    return (
+      (isActor(value) && !gates.has(value.system)) || addressOfTarget(value as RemoteActor).path?.length === 0
+    );
+  },
+});
+const REQUEST_INPUT = required(optionsOf<Input>({ to: TO, event: AN_EVENT }));
+const OUTPUT_INPUT = required(optionsOf<Pick<Input, 'to'>>({ to: TO }));
+
+/** Under plain `createActor`, the function that ends each invocation's subscription to its target. */
+const unsubscribes = new WeakMap<AnyActorRef, () => void>();
+
+/**
+ * Creates actor logic that sends `input.event` to the actor `input.to`, and resolves with the value that the
+ * receiver passes to `reply`. The request is sent exactly once, and the caller can be evicted while it waits.
+ * There is no timeout: use `after`. A reply that arrives after the invocation has ended is ignored.
+ *
+ * The invocation rejects with the error that the receiver passes to `replyWithError`, or with one of these codes:
+ *
+ * - `SYNOD_NO_SUCH_ACTOR`: the receiver does not exist.
+ * - `SYNOD_ACTOR_ENDED`: the receiver reached a final state or was stopped before it replied.
+ * - `SYNOD_ACTOR_FAILED`: the request made the receiver throw, or the receiver failed permanently.
+ * - `SYNOD_UNHANDLED_REQUEST`: the receiver has no transition for the event in its current state.
+ *
+ * @typeParam Reply The type of the reply.
+ * @typeParam Target The receiver's machine or a union of its events, to type-check `input.event`.
+ *
+ * @example
+ * // In `setup`: actors: { getBalance: fromRequest<number, typeof account>() }
+ * invoke: {
+ *   src: 'getBalance',
+ *   input: ({ self }) => ({ to: actorOf(self, 'account', 'a-1'), event: { type: 'getBalance' } }),
+ *   onDone: { actions: assign({ balance: ({ event }) => event.output }) },
+ * }
+ */
+export function fromRequest<Reply = unknown, Target = unknown>(): RequestLogic<Reply, Target> {
+  return createLogic(REQUEST_INPUT, 'reply') as AnyActorLogic;
+}
+
+/**
+ * Creates actor logic that resolves with the output of the actor `input.to` when that actor reaches a final
+ * state, or immediately if it already has. The caller can be evicted while it waits.
+ *
+ * The invocation rejects with `SYNOD_NO_SUCH_ACTOR` if the actor does not exist, with `SYNOD_ACTOR_ENDED` if it
+ * is stopped, and with `SYNOD_ACTOR_FAILED` if it fails permanently.
+ *
+ * @typeParam Target The actor's machine, or the type of its output.
+ *
+ * @example
+ * // In `setup`: actors: { invoiceOutput: fromOutput<typeof invoice>() }
+ * invoke: {
+ *   src: 'invoiceOutput',
+ *   input: ({ self }) => ({ to: startActor(self, 'invoice', { id: `${self.id}-1`, input: { cents: 900 } }) }),
+ *   onDone: 'paid',
+ * }
+ */
+export function fromOutput<Target = unknown>(): OutputLogic<
+  Target extends AnyActorLogic ? OutputFrom<Target> : Target
+> {
+  return createLogic(OUTPUT_INPUT, 'done') as AnyActorLogic;
+}
+
+/** @param success The kind of response that resolves the invocation. */
+function createLogic(rule: Rule, success: 'reply' | 'done'): ActorLogic<State, EventObject, Input> {
+  return {
+    getInitialSnapshot: (_, input) => ({ status: 'active', output: undefined, error: undefined, input }),
+    start(state, { self }) {
+      // Only a transition can change the snapshot, which has to record that the request was sent.
+      if (state.status !== 'active' || state[WAITING_AT] !== undefined) return;
+      afterParentActions(self, () => self.getSnapshot().status === 'active' && self.send({ type: BEGIN }));
+    },
+    transition(state, event, { self }) {
+      if (state.status !== 'active') return state;
+      if (event.type === BEGIN) {
+        try {
+          checkOption(rule, state.input, 'input');
+          return begin(self, state, state.input!);
+        } catch (error) {
+          // XState would keep the input in the snapshot, although it may be impossible to store.
+          return { status: 'error', output: undefined, error };
+        }
+      }
+      if (event.type !== RESPONSE && event.type !== 'xstate.stop') return state;
+      release(self, state);
+      if (event.type !== RESPONSE) return { status: 'stopped', output: undefined, error: undefined };
+      const { kind, value } = event as Response;
+      if (kind === success) return { status: 'done', output: value, error: undefined };
+      return { status: 'error', output: undefined, error: errorOf(event as Response, state.target!) };
+    },
+    getPersistedSnapshot: (state) => state,
+    restoreSnapshot: (state) => state,
+  };
+}
+
+/**
+ * Calls `run` after the actions that the parent has yet to execute in this step. XState starts the children of
+ * an initial state before its entry actions, so a request would otherwise overtake a `startActor` in them.
+ */
+function afterParentActions({ _parent: parent }: AnyActorRef, run: () => unknown): void {
+  const pending = (parent as { readonly _deferred?: (() => unknown)[] } | undefined)?._deferred ?? [];
+  if (pending.length === 0) run();
+  // A deferred `sendTo` defers its delivery once more when it runs.
+  else pending.push(() => pending.push(run));
+}
+
+function begin(self: AnyActorRef, state: State, { to, event }: Input): State {
+  const gate = gates.get(self.system);
+  if (gate === undefined) return beginLocally(self, state, { to, ...(event && { event }) });
+  const { machine, id } = addressOfTarget(to);
+  const by = gate.uniqueAddressOf(self);
+  const target = gate.referenceTo(machine, id);
+  sendCommand(
+    target,
+    event === undefined ? { type: 'synod.watch', by } : { type: 'synod.request', by, event },
+  );
+  return {
+    status: 'active',
+    output: undefined,
+    error: undefined,
+    target: [machine, id],
+    [WAITING_AT]: by.path[0]!,
+  };
+}
+
+function beginLocally(self: AnyActorRef, state: State, { to, event }: Input): State {
+  const target: ActorKey = [to.machine ?? 'actor', to.id];
+  const actor = findLocalActor(self, to);
+  if (actor === undefined)
+    throw new NoSuchActorError(
+      describe(target),
+      `outside an actor system, give an actor the systemId '${target.join('/')}'`,
+    );
+  const send = (response: Response): void => {
+    if (self.getSnapshot().status === 'active') self.send(response);
+  };
+  unsubscribes.set(
+    self,
+    onLocalEnd(actor, (kind, value) => send({ type: RESPONSE, kind, value })),
+  );
+  if (event !== undefined && actor.getSnapshot().status === 'active')
+    actor.send({ ...event, [REPLY_TO]: { send } });
+  return { ...state, target };
+}
+
+/** Removes the invocation's watch from its target. */
+function release(self: AnyActorRef, { target }: State): void {
+  unsubscribes.get(self)?.();
+  const gate = gates.get(self.system);
+  if (gate === undefined || target === undefined) return;
+  sendCommand(gate.referenceTo(...target), { type: 'synod.unwatch', by: gate.uniqueAddressOf(self) });
+}
+
+function errorOf({ kind, value }: Response, target: ActorKey): unknown {
+  const actor = describe(target);
+  switch (kind) {
+    case 'replyWithError':
+      return value;
+    case 'noActor':
+      return new NoSuchActorError(actor, 'start it with `startActor` or `system.start`');
+    case 'failed':
+      return new ActorFailedError(actor, value);
+    case 'unhandled':
+      return new UnhandledRequestError(actor);
+    default:
+      return new ActorEndedError(actor, kind === 'stopped');
+  }
+}
+
+function describe([machine, id]: ActorKey): string {
+  return `${machine} '${id}'`;
+}

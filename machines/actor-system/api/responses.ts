@@ -1,0 +1,114 @@
+import type { AnyActorRef, EventObject } from 'xstate';
+import { checkOption, type Rule } from '../../../actors/support/options.ts';
+import {
+  type ChildPath,
+  type EndOperation,
+  isEvent,
+  keyOf,
+  type NoResponse,
+  type Operation,
+  type Watcher,
+} from '../messages/operations.ts';
+
+// Responses are the events that settle `fromRequest` and `fromOutput` invocations. The strings in this file are
+// stored on disk.
+
+export const RESPONSE = 'synod.response';
+/** The property of a request event that holds the address of the invocation. */
+export const REPLY_TO = 'synod.replyTo';
+/** The property of an invocation's snapshot that holds its address while it waits. */
+export const WAITING_AT = 'synod.waitingAt';
+const INVOCATION = 'synod.invocation:';
+
+export interface Response extends EventObject {
+  readonly type: typeof RESPONSE;
+  /** `done`: the actor has reached a final state. */
+  readonly kind: 'reply' | 'replyWithError' | 'done' | NoResponse;
+  /** The reply, the output or the error. */
+  readonly value: unknown;
+}
+
+/** The rule for an event that is passed to another actor. */
+export const AN_EVENT: Rule = {
+  expected: 'an event, which is an object with a `type`',
+  accepts: (value) => typeof (value as Partial<EventObject> | null | undefined)?.type === 'string',
+  isRequired: true,
+};
+
+/**
+ * Resolves the `fromRequest` invocation that sent an event. To reply in a later step, keep the event in the
+ * context. Does nothing if the event is not a request, or if the invocation has ended or has a reply already.
+ *
+ * The reply is stored together with the step, and is not sent if the step throws.
+ *
+ * @example
+ * on: { getBalance: { actions: ({ context, event }) => reply(event, context.balance) } }
+ */
+export function reply(request: EventObject, value?: unknown): void {
+  respond(request, { type: RESPONSE, kind: 'reply', value });
+}
+
+/**
+ * Rejects the `fromRequest` invocation that sent an event, without failing the receiver. Otherwise, it behaves
+ * like {@link reply}.
+ *
+ * @example
+ * on: { withdraw: { actions: ({ event }) => replyWithError(event, new Error('the account is frozen')) } }
+ */
+export function replyWithError(request: EventObject, error: unknown): void {
+  respond(request, { type: RESPONSE, kind: 'replyWithError', value: error });
+}
+
+function respond(request: EventObject, response: Response): void {
+  checkOption(AN_EVENT, request, 'request');
+  (request as { readonly [REPLY_TO]?: { send?(response: Response): void } })[REPLY_TO]?.send?.(response);
+}
+
+/**
+ * Returns the path of one invocation. It does not contain the invocation's id, which is reused when the state
+ * is entered again and can change with the machine.
+ */
+export function invocationPath(child: number, incarnation: string): ChildPath {
+  return [`${INVOCATION}${child}@${incarnation}`];
+}
+
+export function isInvocationPath(path: ChildPath): boolean {
+  return path.length === 1 && path[0]!.startsWith(INVOCATION);
+}
+
+/** Returns the number of the child that an {@link invocationPath} addresses. */
+export function invocationNumberOf([address]: ChildPath): number {
+  return Number.parseInt(address!.slice(INVOCATION.length), 10);
+}
+
+/** Returns the only segment of a child's {@link invocationPath} if the child is waiting for a response. */
+export function waitingAddressOf(child: AnyActorRef): string | undefined {
+  return child.getSnapshot()[WAITING_AT];
+}
+
+export function isResponse(operation: Operation): boolean {
+  return isEvent(operation) && isInvocationPath(operation[4]);
+}
+
+/** Returns the invocation that sent an operation, if the operation is a request. */
+export function requesterOf(operation: Operation): Watcher | undefined {
+  return operation[0] === 'post' ? operation[5] : undefined;
+}
+
+/** Returns the operation that rejects a request, or undefined if the operation is not a request. */
+export function rejectionOf(
+  operation: Operation,
+  reason: NoResponse,
+  error?: Uint8Array,
+): EndOperation | undefined {
+  const requester = requesterOf(operation);
+  if (requester === undefined) return undefined;
+  const [machine, id, path] = requester;
+  return ['error', machine, id, error, path, keyOf(operation), reason, undefined, operation[3] as Uint8Array];
+}
+
+/** Converts the notification of a watcher to a response. A stopped actor is `done` without an output. */
+export function responseOf([kind, , , data, , , reason]: EndOperation, value: unknown): Response {
+  const end = kind === 'error' ? 'failed' : data === undefined ? 'stopped' : 'done';
+  return { type: RESPONSE, kind: reason ?? end, value };
+}

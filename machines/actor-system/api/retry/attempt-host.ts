@@ -1,0 +1,33 @@
+import type { AnyActorRef, EventObject } from 'xstate';
+import type { Cancel } from '../../../../actors/core/world.ts';
+
+/** The type of the event that carries the result of an attempt to its actor. It is stored in mailboxes. */
+export const ATTEMPT_ENDED = 'synod.retry.ended';
+
+/** Traces one attempt. */
+export interface AttemptTrace {
+  /** Runs the attempt's code in the context of its invocation, whichever step or permit has started it. */
+  run(code: () => void): void;
+  fail(error: unknown): void;
+  /** Later calls have no effect. */
+  end(): void;
+}
+
+/** The services that `withRetry` needs, which differ between an actor system and plain XState. */
+export interface AttemptHost {
+  /** Starts a timer that does not survive a restart. */
+  after(actor: AnyActorRef, ms: number, run: () => void): Cancel;
+  /** Sends the actor an event from its own asynchronous code. An actor system stores the event first. */
+  post(actor: AnyActorRef, event: EventObject): void;
+  /**
+   * Calls `start` once fewer than `limit` attempts of the actor's logic hold a permit, but never before it has
+   * returned. The returned function releases the permit, or withdraws the request.
+   */
+  acquire(actor: AnyActorRef, attempt: number, limit: number, start: () => void): Cancel;
+  /** Restarts the back-off of a restored actor by calling `schedule`, or ends it by sending `due`. */
+  resumeBackOff(actor: AnyActorRef, schedule: () => void, due: EventObject): void;
+  traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
+}
+
+/** The type of the action that inspectors see when an attempt starts. */
+export const ATTEMPT_STARTED = 'synod.retry.attempt';

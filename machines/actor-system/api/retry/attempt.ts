@@ -1,0 +1,169 @@
+import type { AnyActorScope, EventObject } from 'xstate';
+import type { Cancel } from '../../../../actors/core/world.ts';
+import { AttemptTimeoutError } from '../errors.ts';
+import { idempotencyKey } from '../gated-machine.ts';
+import { describeThrown } from '../thrown.ts';
+import { ATTEMPT_ENDED, ATTEMPT_STARTED, type AttemptHost, type AttemptTrace } from './attempt-host.ts';
+import type { RetryPolicy } from './policy.ts';
+
+/** The function that was passed to `fromPromise`. */
+export type PromiseCreator = (
+  args: Pick<AnyActorScope, 'self' | 'system' | 'emit'> & {
+    readonly input: unknown;
+    readonly signal: AbortSignal;
+  },
+) => unknown;
+
+/**
+ * Describes the error of a failed attempt. The error itself may be large or impossible to store, which must
+ * not fail an actor that is going to try again.
+ */
+export interface AttemptError {
+  readonly message: string;
+  readonly name?: string;
+  readonly code?: string | number;
+}
+
+export type AttemptResult =
+  | { readonly kind: 'done'; readonly output: unknown }
+  | { readonly kind: 'retry'; readonly lastError: AttemptError }
+  | { readonly kind: 'error'; readonly lastError: AttemptError; readonly error: unknown };
+
+/**
+ * Reports the result of an attempt. A stored event is addressed by child id, which a later invocation may
+ * reuse, so the event also names the invocation by its key.
+ */
+export interface AttemptEnded extends EventObject {
+  readonly type: typeof ATTEMPT_ENDED;
+  readonly key: string;
+  readonly attempt: number;
+  readonly result: AttemptResult;
+}
+
+/** Returns whether an event reports an attempt that will not be followed by another. */
+export function isLastResult(event: EventObject): boolean {
+  return event.type === ATTEMPT_ENDED && (event as AttemptEnded).result.kind !== 'retry';
+}
+
+export interface AttemptOptions {
+  readonly create: PromiseCreator;
+  readonly policy: RetryPolicy;
+  readonly host: AttemptHost;
+  readonly scope: AnyActorScope;
+  readonly input: unknown;
+  readonly number: number;
+}
+
+/** Waits for a permit, runs the promise once, and posts at most one result. */
+export class Attempt {
+  readonly #options: AttemptOptions;
+  /** Undefined while the attempt is waiting for a permit. */
+  #controller: AbortController | undefined;
+  #release: Cancel | undefined;
+  #cancelTimeout: Cancel | undefined;
+  #trace: AttemptTrace | undefined;
+  #hasEnded = false;
+  #isDisposed = false;
+
+  constructor(options: AttemptOptions) {
+    this.#options = options;
+  }
+
+  get hasStarted(): boolean {
+    return this.#controller !== undefined;
+  }
+
+  begin(): void {
+    const { policy, host, scope, number } = this.#options;
+    if (policy.concurrencyMax === Number.POSITIVE_INFINITY) this.#run();
+    else this.#release = host.acquire(scope.self, number, policy.concurrencyMax, () => this.#run());
+  }
+
+  /** Aborts the promise if it is still running, and releases the permit. */
+  dispose(): void {
+    this.#isDisposed = true;
+    if (this.#end()) this.#controller?.abort();
+    this.#trace?.end();
+    this.#release?.();
+  }
+
+  #run(): void {
+    const { host, scope, number } = this.#options;
+    this.#trace = host.traceAttempt?.(scope.self, number);
+    if (this.#trace === undefined) this.#call();
+    else this.#trace.run(() => this.#call());
+  }
+
+  #call(): void {
+    const { create, policy, host, scope, input, number } = this.#options;
+    const { self, system, emit } = scope;
+    const controller = new AbortController();
+    this.#controller = controller;
+    announceAttempt(scope, number);
+    if (policy.timeoutMs !== Number.POSITIVE_INFINITY)
+      this.#cancelTimeout = host.after(self, policy.timeoutMs, () => {
+        if (!this.#end()) return;
+        const error = new AttemptTimeoutError(self.id, number, policy.timeoutMs);
+        controller.abort(error);
+        this.#fail(error);
+      });
+    new Promise((resolve) => resolve(create({ input, self, system, emit, signal: controller.signal }))).then(
+      (output) => this.#end() && this.#post({ kind: 'done', output }),
+      (error) => this.#end() && this.#fail(error),
+    );
+  }
+
+  /** Returns false if the attempt had already ended. */
+  #end(): boolean {
+    if (this.#hasEnded) return false;
+    this.#hasEnded = true;
+    this.#cancelTimeout?.();
+    return true;
+  }
+
+  /** Calls `retryIf` before the error is stored, because a stored error may lose its class. */
+  #fail(error: unknown): void {
+    const { policy, number } = this.#options;
+    this.#trace?.fail(error);
+    const lastError = describeError(error);
+    const giveUp = (error: unknown): void => this.#post({ kind: 'error', lastError, error });
+    const decide = (willRetry: boolean): void =>
+      willRetry ? this.#post({ kind: 'retry', lastError }) : giveUp(error);
+    let decision: boolean | PromiseLike<boolean>;
+    try {
+      decision = number < policy.attemptsMax && policy.retryIf(error, number);
+    } catch (thrown) {
+      giveUp(thrown);
+      return;
+    }
+    if (typeof decision === 'boolean') decide(decision);
+    else Promise.resolve(decision).then(decide, giveUp);
+  }
+
+  #post(result: AttemptResult): void {
+    this.#trace?.end();
+    // The invocation may have been stopped by an abort listener, or while `retryIf` was deciding.
+    if (this.#isDisposed) return;
+    const { host, scope, number } = this.#options;
+    const key = idempotencyKey(scope.self);
+    host.post(scope.self, { type: ATTEMPT_ENDED, key, attempt: number, result } as AttemptEnded);
+  }
+}
+
+function describeError(error: unknown): AttemptError {
+  const message = describeThrown(error);
+  try {
+    const { name, code } = Object(error) as { readonly name?: unknown; readonly code?: unknown };
+    const hasCode = typeof code === 'string' || typeof code === 'number';
+    return { message, ...(typeof name === 'string' && { name }), ...(hasCode && { code }) };
+  } catch {
+    return { message };
+  }
+}
+
+/** Shows the start of an attempt to XState's inspectors. XState has no public API for custom logic to do so. */
+function announceAttempt({ self, system }: AnyActorScope, attempt: number): void {
+  const action = { type: ATTEMPT_STARTED, params: { attempt } };
+  const inspected = system as unknown as { _sendInspectionEvent(event: object): void };
+  inspected._sendInspectionEvent({ type: '@xstate.action', actorRef: self, action });
+}

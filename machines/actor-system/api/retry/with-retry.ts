@@ -1,0 +1,177 @@
+import type {
+  ActorLogic,
+  AnyActorRef,
+  AnyActorScope,
+  EventObject,
+  PromiseActorLogic,
+  PromiseSnapshot,
+} from 'xstate';
+import { checkOption, type Rule } from '../../../../actors/support/options.ts';
+import { gates, idempotencyKey } from '../gated-machine.ts';
+import { Attempt, type AttemptEnded, type AttemptError, type PromiseCreator } from './attempt.ts';
+import { ATTEMPT_ENDED, type AttemptHost } from './attempt-host.ts';
+import { PlainHost } from './plain-host.ts';
+import { backOffAfter, type RetryOptions, retryPolicy } from './policy.ts';
+
+/** The progress of a `withRetry` actor. */
+export interface RetryProgress {
+  /** The number of the current attempt, starting at 1. During a back-off, the number of the next attempt. */
+  readonly attempt: number;
+  readonly isBackingOff: boolean;
+  /** Describes the error of the last attempt that failed. */
+  readonly lastError?: AttemptError;
+}
+
+/**
+ * The snapshot of a `withRetry` actor. It extends the snapshot of a promise, so a deploy can add or remove the
+ * wrapper while an invocation is running. `retry` is optional so that each logic is assignable to the other.
+ */
+export type RetrySnapshot<Output, Input> = PromiseSnapshot<Output, Input> & {
+  readonly retry?: RetryProgress;
+};
+
+/** The logic that `withRetry` returns. It can be used wherever the promise logic can. */
+export type RetryActorLogic<Output, Input = unknown, Emitted extends EventObject = EventObject> = ActorLogic<
+  RetrySnapshot<Output, Input>,
+  { type: string; [name: string]: unknown },
+  Input,
+  AnyActorScope['system'],
+  Emitted
+>;
+
+type Snapshot = RetrySnapshot<unknown, unknown> & {
+  readonly retry: RetryProgress;
+  /** Set when a failed actor is resumed with the stored result of the last attempt, which must not run again. */
+  readonly hasResult?: true;
+};
+
+/** The type and the timer id of the event that ends a back-off. It is stored with the timer. */
+const BACK_OFF_ENDED = 'synod.retry.due';
+const FIRST: RetryProgress = { attempt: 1, isBackingOff: false };
+
+const PROMISE_LOGIC: Rule = {
+  expected: 'the result of fromPromise',
+  isRequired: true,
+  accepts(value) {
+    const { config, start } = Object(value) as { readonly config?: unknown; readonly start?: unknown };
+    // XState does not label its logic. Of the kinds that wrap a function, only promises have an abort signal.
+    return typeof config === 'function' && String(start).includes('AbortController');
+  },
+};
+
+/**
+ * Wraps promise logic so that it is retried with exponential back-off. All attempts have the same
+ * `idempotencyKey(self)`. When no attempts are left, or `retryIf` returns false, the invocation fails with the
+ * error of the last attempt.
+ *
+ * In a durable system, the attempt number and the back-off survive restarts, and the actor can be evicted while
+ * it waits. An attempt that a crash interrupts runs again with the same number.
+ *
+ * @throws BadOptionError if `logic` was not created by `fromPromise`, or if an option is invalid.
+ *
+ * @example
+ * const charge = withRetry(
+ *   fromPromise<Receipt, Order>(({ input, self, signal }) => pay(input, idempotencyKey(self), signal)),
+ *   { attemptsMax: 10, timeoutMs: 5000, concurrencyMax: 50 },
+ * );
+ * export const order = setup({ actors: { charge } }).createMachine({ invoke: { src: 'charge', input } });
+ */
+export function withRetry<Output, Input, Emitted extends EventObject = EventObject>(
+  logic: PromiseActorLogic<Output, Input, Emitted>,
+  options?: RetryOptions,
+): RetryActorLogic<Output, Input, Emitted> {
+  checkOption(PROMISE_LOGIC, logic, 'logic');
+  const policy = retryPolicy(options);
+  const create = logic.config as PromiseCreator;
+  const plainHost = new PlainHost();
+  const attempts = new WeakMap<AnyActorRef, Attempt>();
+  const hostOf = ({ system }: AnyActorScope): AttemptHost => gates.get(system)?.attempts ?? plainHost;
+
+  const beginAttempt = ({ input, retry }: Snapshot, scope: AnyActorScope): void => {
+    const attempt = new Attempt({ create, policy, host: hostOf(scope), scope, input, number: retry.attempt });
+    attempts.set(scope.self, attempt);
+    attempt.begin();
+  };
+
+  const endAttempt = ({ self }: AnyActorScope): void => {
+    attempts.get(self)?.dispose();
+    attempts.delete(self);
+  };
+
+  const beginBackOff = (failedAttempt: number, { self, system }: AnyActorScope): void => {
+    const delayMs = backOffAfter(policy, idempotencyKey(self), failedAttempt);
+    system.scheduler.schedule(self, self, { type: BACK_OFF_ENDED }, delayMs, BACK_OFF_ENDED);
+  };
+
+  const afterAttempt = (snapshot: Snapshot, event: AttemptEnded, scope: AnyActorScope): Snapshot => {
+    const { retry } = snapshot;
+    // After a crash, an attempt may report twice: from the mailbox, and from its rerun.
+    if (event.attempt !== retry.attempt || event.key !== idempotencyKey(scope.self)) return snapshot;
+    endAttempt(scope);
+    const { result } = event;
+    const ended = { ...snapshot, input: undefined };
+    if (result.kind === 'done') return { ...ended, status: 'done', output: result.output } as Snapshot;
+    const { lastError } = result;
+    if (result.kind === 'error')
+      return { ...ended, status: 'error', error: result.error, retry: { ...retry, lastError } } as Snapshot;
+    beginBackOff(retry.attempt, scope);
+    return { ...snapshot, retry: { attempt: retry.attempt + 1, isBackingOff: true, lastError } };
+  };
+
+  const retrying = {
+    // Inline logic is recognized by its function after a deploy, with or without the wrapper.
+    config: create,
+    getInitialSnapshot: (_scope: AnyActorScope, input: unknown): Snapshot => ({
+      status: 'active',
+      output: undefined,
+      error: undefined,
+      input,
+      retry: FIRST,
+    }),
+    getPersistedSnapshot: (snapshot: Snapshot): Snapshot => snapshot,
+    // The snapshot has no progress if it was saved before the promise was wrapped.
+    restoreSnapshot: (snapshot: RetrySnapshot<unknown, unknown>): Snapshot => ({ retry: FIRST, ...snapshot }),
+
+    start(snapshot: Snapshot, scope: AnyActorScope): void {
+      const { attempt, isBackingOff } = snapshot.retry;
+      if (snapshot.status !== 'active' || snapshot.hasResult) return;
+      if (!isBackingOff) beginAttempt(snapshot, scope);
+      else
+        hostOf(scope).resumeBackOff(scope.self, () => beginBackOff(attempt - 1, scope), {
+          type: BACK_OFF_ENDED,
+        });
+    },
+
+    transition(snapshot: Snapshot, event: EventObject, scope: AnyActorScope): Snapshot {
+      if (snapshot.status !== 'active') return snapshot;
+      if (event.type === 'xstate.stop') {
+        endAttempt(scope);
+        return { ...snapshot, status: 'stopped', input: undefined } as Snapshot;
+      }
+      if (!snapshot.retry.isBackingOff)
+        return event.type === ATTEMPT_ENDED ? afterAttempt(snapshot, event as AttemptEnded, scope) : snapshot;
+      if (event.type !== BACK_OFF_ENDED) return snapshot;
+      const next = { ...snapshot, retry: { ...snapshot.retry, isBackingOff: false } };
+      // The promise may read the snapshot, so it starts after XState has stored it.
+      scope.defer(() => beginAttempt(next, scope));
+      return next;
+    },
+
+    /** Returns whether the actor is only waiting, and can therefore be evicted. */
+    isIdle: (self: AnyActorRef): boolean => attempts.get(self)?.hasStarted !== true,
+  };
+  return retrying as unknown as RetryActorLogic<Output, Input, Emitted>;
+}
+
+/**
+ * Returns the number of the current attempt, starting at 1, or 1 if the promise is not wrapped in `withRetry`.
+ * Call it before the first `await`: the code of an attempt that has timed out would see the next number.
+ *
+ * @param self The `self` argument of the promise.
+ *
+ * @example
+ * const charge = withRetry(fromPromise(({ self }) => pay(attemptOf(self) > 3 ? BACKUP_URL : PRIMARY_URL)));
+ */
+export function attemptOf(self: AnyActorRef): number {
+  return (self.getSnapshot() as RetrySnapshot<unknown, unknown>).retry?.attempt ?? 1;
+}

@@ -1,0 +1,117 @@
+import type { AnyStateMachine } from 'xstate';
+import {
+  anything,
+  callback,
+  checkOption,
+  checkOptions,
+  having,
+  optionsOf,
+  type Rule,
+  required,
+  text,
+  whole,
+} from '../../../actors/support/options.ts';
+import { APPLICATION_NAME } from '../../replication/application/applications.ts';
+import type { AnyProvide, ProvideOne } from '../api/provide.ts';
+import { CODECS_RULE, type Codecs } from '../data/codec/data-codec.ts';
+import { packConfig } from '../executor/module/config.ts';
+import type { Migrate, UserCode } from '../executor/module/machines-module.ts';
+import { ACTOR_RULES, type ActorSettings, PARTITIONS_RULE } from '../shard/settings.ts';
+import { type ActorsApplication, replicatedActors } from './replicated.ts';
+
+/** Options for {@link fromMachine}. */
+export interface FromMachineOptions<Machine extends AnyStateMachine = AnyStateMachine, Config = unknown>
+  extends ActorSettings {
+  /**
+   * The `import.meta.url` of the module that exports the application. Each node loads the application from
+   * this URL.
+   */
+  readonly module: string;
+  /**
+   * The application name, which must be unique in the cluster. Defaults to the machine's id. It is stored on
+   * disk, so never change it.
+   */
+  readonly name?: string;
+  /** Converts snapshots that were saved by other versions of the machine. */
+  readonly migrate?: Migrate;
+  /** Codecs that preserve instances of the application's own classes. */
+  readonly codecs?: Codecs;
+  /** Opens the machine's dependencies and returns its implementations. Runs once on each executor thread. */
+  readonly provide?: ProvideOne<Machine, Config>;
+  /** Plain data for `provide`. Each node evaluates the module, and so computes its own value. */
+  readonly config?: Config;
+  /** The number of threads on each node that run the actors. Defaults to 1. */
+  readonly threads?: number;
+  /** Divides the actors into this many partitions, which all nodes share. By default, the leader runs all actors. */
+  readonly partitions?: number;
+}
+
+/** A cluster application that runs a machine as replicated actors. Created by {@link fromMachine}. */
+export interface MachineApplication<Machine extends AnyStateMachine = AnyStateMachine>
+  extends ActorsApplication {
+  readonly machine: Machine;
+  /** The machine with its migration and codecs. Used internally by executors and clients. */
+  readonly code: UserCode;
+  readonly strictData: boolean;
+}
+
+const MACHINE = required(having('an XState v5 machine', 'getStateNodeById', 'provide'));
+const NAME: Rule = {
+  expected:
+    'a name of 1 to 64 letters, digits, dots, hyphens and underscores (the default is the id of the machine)',
+  accepts: (value) => typeof value === 'string' && APPLICATION_NAME.test(value),
+};
+const OPTIONS = required(
+  optionsOf<FromMachineOptions>({
+    ...ACTOR_RULES,
+    module: required(text),
+    name: NAME,
+    migrate: callback,
+    codecs: CODECS_RULE,
+    provide: callback,
+    config: anything,
+    threads: whole(1),
+    partitions: PARTITIONS_RULE,
+  }),
+);
+
+/**
+ * Wraps an XState machine as an application for a Raft or Multi-Paxos cluster. Use `openActors` to start its
+ * actors and send events to them.
+ *
+ * The leader runs the actors, and every node stores their snapshots, so the machine does not need to be
+ * deterministic. After a failover, the new leader resumes the actors with their children and delays. Actions
+ * and invoked promises may then run again.
+ *
+ * @throws BadOptionError if `machine` is not an XState v5 machine or an option is invalid.
+ *
+ * @example
+ * // orders.ts: the nodes import this module, so it must export the application.
+ * export const orders = fromMachine(order, { name: 'orders', module: import.meta.url });
+ */
+export function fromMachine<Machine extends AnyStateMachine, Config = undefined>(
+  machine: Machine,
+  options: FromMachineOptions<Machine, Config>,
+): MachineApplication<Machine> {
+  checkOption(MACHINE, machine, 'machine');
+  checkOptions(OPTIONS, options);
+  const { module, name = machine.id, migrate, codecs, provide, strictData = false } = options;
+  checkOption(required(NAME), name, 'name');
+  const machines = new Map([[name, machine]]);
+  const provideByName: AnyProvide | undefined =
+    provide && (async (config, context) => ({ [name]: (await provide(config, context)) ?? null }));
+  const config = packConfig(options.config, provideByName);
+  const code = {
+    machines,
+    migrations: new Map(migrate && [[name, migrate]]),
+    codecs,
+    provide: provideByName,
+    exported: { [name]: machine },
+  };
+  return {
+    ...replicatedActors({ name, module, source: { name, module }, config, settings: options }),
+    machine,
+    code,
+    strictData,
+  };
+}

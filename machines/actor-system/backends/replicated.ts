@@ -1,0 +1,81 @@
+import type { Application } from '../../replication/application/application.ts';
+import type {
+  ApplicationReference,
+  LoadApplication,
+} from '../../replication/application/load-applications.ts';
+import { replicatedProgram } from '../../replication/primary/replicated-program.ts';
+import { ActorRecords, fitsJournal, readableSnapshotOf } from '../data/records.ts';
+import type { MachinesSource } from '../executor/worker.ts';
+import type { Reply } from '../messages/client-messages.ts';
+import { FRAME_VERSION } from '../messages/executor-messages.ts';
+import type { ActorKey } from '../messages/operations.ts';
+import { stopFrame } from '../shard/executors/executors.ts';
+import { type ActorSettings, actorSettings } from '../shard/settings.ts';
+import type { ShardSettings } from '../shard/shard-parts.ts';
+import { executorOf, shardProgram } from './local.ts';
+
+/** A query that reads an actor from a single replica, which may lag behind the leader. */
+export type ActorQuery = readonly [kind: 'look', actor: ActorKey];
+
+export type ActorsApplication = Application<never, unknown, ActorQuery, Reply>;
+
+export interface ReplicatedSettings
+  extends ActorSettings,
+    Pick<ShardSettings, 'resultsWaitMs' | 'inspection' | 'partitions'> {
+  /** The number of executors on each node. Defaults to 1. */
+  readonly threads?: number | undefined;
+}
+
+export interface ReplicatedActorsOptions extends Pick<Application, 'name' | 'module'> {
+  readonly source: MachinesSource;
+  /** The argument for `provide`, from `packConfig`. */
+  readonly config?: Uint8Array | undefined;
+  readonly settings: ReplicatedSettings;
+}
+
+/**
+ * Creates an application that hosts actors. Every replica stores their snapshots. The leader's executors run them,
+ * or with `partitions`, the executors of all members.
+ */
+export function replicatedActors({
+  name,
+  module,
+  source,
+  config,
+  settings: overrides,
+}: ReplicatedActorsOptions): ActorsApplication {
+  const { resultsWaitMs, inspection, partitions } = overrides;
+  const settings = { ...actorSettings(overrides), isDurable: true, resultsWaitMs, inspection, partitions };
+  return replicatedProgram({
+    name,
+    module,
+    workers: Array.from({ length: overrides.threads ?? 1 }, () => executorOf(source, settings, config)),
+    sharedWorkers: partitions === undefined ? undefined : { version: FRAME_VERSION, stopFrame },
+    graceMs: settings.closeGraceMs,
+    program: (context) => shardProgram(context, settings),
+    query([, actor]: ActorQuery, journal): Reply {
+      const record = fitsJournal(actor, true) ? new ActorRecords(journal).actor(actor)?.record : undefined;
+      const snapshot = record && readableSnapshotOf(record);
+      return snapshot === undefined && record?.error === undefined
+        ? ['noActor']
+        : ['snapshot', snapshot, record?.error];
+    },
+  });
+}
+
+export const ACTORS = 'actors';
+
+export interface ReplicatedSystemOptions extends ReplicatedSettings, Pick<ReplicatedActorsOptions, 'config'> {
+  /** The URL of the module that exports the machines. Only executors load it. */
+  readonly machines: string;
+}
+
+/** Returns a reference to the application that hosts a whole actor system. */
+export function replicatedSystem(options: ReplicatedSystemOptions): ApplicationReference {
+  return { name: ACTORS, module: import.meta.url, options };
+}
+
+export const application: LoadApplication = async (options) => {
+  const { machines, config, ...settings } = options as ReplicatedSystemOptions;
+  return replicatedActors({ name: ACTORS, module: import.meta.url, source: machines, config, settings });
+};

@@ -1,0 +1,46 @@
+import { TABLES } from './records.ts';
+
+/**
+ * What a restore does with the records of a table.
+ *
+ * - `actor`, `due`, `summary`, `mailbox`: each record moves to the shard of its actor, as soon as it is read.
+ * - `shard`: the records describe the shard as a whole. They are held in memory, and merged at the end.
+ * - `dropped`: the records are derived from others, or concern clients, which do not survive a restore.
+ */
+export type Treatment = 'actor' | 'due' | 'summary' | 'mailbox' | 'shard' | 'dropped';
+
+const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
+  actor: 'actor',
+  due: 'due',
+  watcher: 'actor',
+  failedOperation: 'actor',
+  heldResponse: 'actor',
+  history: 'actor',
+  summary: 'summary',
+  group: 'dropped',
+  member: 'dropped',
+  indexed: 'shard',
+  stranded: 'actor',
+  machine: 'shard',
+  mailbox: 'mailbox',
+  session: 'shard',
+  sessionCounters: 'shard',
+  reply: 'dropped',
+  forward: 'shard',
+  forwarded: 'shard',
+  notice: 'shard',
+  reported: 'shard',
+  permitEpoch: 'dropped',
+  partitions: 'dropped',
+};
+
+/** The tables that `upgradeFromFormat4` reads. */
+const FORMAT_4_TABLES = ['inputs', 'client', 'sent', 'outbox'];
+
+/** The tables that a restore needs. */
+export const KEPT_TABLES: ReadonlyMap<string, Treatment> = new Map([
+  ...Object.entries(BY_NAME)
+    .filter(([, treatment]) => treatment !== 'dropped')
+    .map(([name, treatment]) => [TABLES[name as keyof typeof TABLES], treatment] as const),
+  ...FORMAT_4_TABLES.map((table) => [table, 'shard'] as const),
+]);

@@ -1,0 +1,28 @@
+import type { EventObject } from 'xstate';
+import { INIT } from '../executor/pure-events.ts';
+import { NO_EVENT } from '../messages/history.ts';
+import type { MachineOperation, StartOperation } from '../messages/operations.ts';
+import { UserData } from './user-data.ts';
+
+function ignore(): void {}
+
+/** Omits the user's codecs, which must not run on a node's thread. */
+const data = new UserData({ codecs: undefined, strictData: false, outgoing: { sent: ignore }, warn: ignore });
+
+/** Decodes the event that an operation delivers, and returns its type. Never throws. */
+export function eventTypeOf(operation: MachineOperation | undefined): string {
+  if (operation?.[0] === 'start') return INIT;
+  const type: unknown = operation && eventOfOperation(operation)?.type;
+  return typeof type === 'string' ? type : NO_EVENT;
+}
+
+/** Decodes the event that an operation delivers. Returns undefined if that fails. */
+export function eventOfOperation(
+  operation: Exclude<MachineOperation, StartOperation>,
+): EventObject | undefined {
+  try {
+    return data.eventOf(operation, true);
+  } catch {
+    return undefined;
+  }
+}

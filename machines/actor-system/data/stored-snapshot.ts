@@ -1,0 +1,69 @@
+import { isEmpty, type SavedInstance, type SavedMachine } from '../executor/save-actor.ts';
+import type { DataLoss } from './codec/data-codec.ts';
+
+/** The stored form of an actor's state. */
+export interface StoredSnapshot extends SavedInstance {
+  /** The `version` of the machine that saved the snapshot. */
+  readonly version: string | undefined;
+}
+
+/** A compact form for the common case: an actor without timers, children or history. */
+type ShortForm = readonly [
+  version: string | null,
+  value: unknown,
+  context: unknown,
+  entered?: SavedMachine['entered'],
+  declared?: SavedMachine['declared'],
+];
+
+/** Converts a saved instance to its stored form, using the compact form if possible. */
+export function toStored(saved: SavedInstance, version: string | undefined): StoredSnapshot | ShortForm {
+  const { snapshot, timers, lastChild, lastTimer } = saved;
+  const { status, value, context, output, error, order, children, historyValue } = snapshot as SavedMachine;
+  const isPlain =
+    status === 'active' &&
+    output === undefined &&
+    error === undefined &&
+    timers.length === 0 &&
+    !lastChild &&
+    !lastTimer &&
+    order === undefined &&
+    (snapshot as SavedMachine).providedGuards === undefined &&
+    isEmpty(children) &&
+    isEmpty(historyValue);
+  if (!isPlain) return Object.assign({}, saved, { version });
+  const { entered, declared } = snapshot as SavedMachine;
+  return declared === undefined
+    ? [version ?? null, value, context, entered]
+    : [version ?? null, value, context, entered, declared];
+}
+
+/** Reverses {@link toStored}. */
+export function fromStored(data: unknown): StoredSnapshot {
+  if (!Array.isArray(data)) return data as StoredSnapshot;
+  const [version, value, context, entered, declared] = data as unknown as ShortForm;
+  const snapshot: { -readonly [Key in keyof SavedMachine]: SavedMachine[Key] } = {
+    status: 'active',
+    value,
+    context,
+    output: undefined,
+    error: undefined,
+    children: {},
+    historyValue: {},
+  };
+  if (entered) snapshot.entered = entered;
+  if (declared) snapshot.declared = declared;
+  return { version: version ?? undefined, snapshot, timers: [], lastChild: 0, lastTimer: 0 };
+}
+
+/** Converts a path in the stored data into a path in the XState snapshot. */
+export function snapshotPath([first, ...rest]: DataLoss['path']): DataLoss['path'] {
+  if (typeof first === 'number') return ['context', ...rest];
+  return first === 'snapshot'
+    ? rest.filter((part, index) => !isChildWrapper(rest, part, index))
+    : [first!, ...rest];
+}
+
+function isChildWrapper(path: DataLoss['path'], part: string | number, index: number): boolean {
+  return part === 'snapshot' && path[index - 2] === 'children';
+}

@@ -1,0 +1,138 @@
+import type { EventObject } from 'xstate';
+import { RecordTooLargeError } from '../../../actors/support/errors.ts';
+import { DataLossError, UndecodableError } from '../api/errors.ts';
+import { type Outgoing, withOutgoing } from '../api/remote-actor.ts';
+import { isInvocationPath, responseOf } from '../api/responses.ts';
+import { describeThrown, stackOf } from '../api/thrown.ts';
+import { endEventOf } from '../api/watch.ts';
+import type { ActorKey, EndOperation, EventOperation, InputOperation } from '../messages/operations.ts';
+import { type CodecSource, DataCodec, type DataLoss, formatPath, PackError } from './codec/data-codec.ts';
+
+/**
+ * The size limit for a packed event or snapshot, which must fit into a journal record together with its
+ * header.
+ */
+export const DATA_BYTES_MAX = 15 * 1024 * 1024;
+/** The size limit for a packed error, which is stored in the same record as its actor's snapshot. */
+const ERROR_BYTES_MAX = 512 * 1024;
+const STACK_CHARACTERS_MAX = 10_000;
+/**
+ * Limits the number of distinct warnings, which would otherwise be unbounded because paths may contain ids.
+ */
+const WARNINGS_MAX = 100;
+
+type Path = DataLoss['path'];
+
+export interface UserDataOptions {
+  readonly codecs: CodecSource | undefined;
+  readonly strictData: boolean;
+  /** Delivers the events that are sent through references in unpacked data. */
+  readonly outgoing: Outgoing;
+  readonly warn: (warning: DataLossError) => void;
+}
+
+export interface PackOptions {
+  /** Converts a path in the packed value to the path that the user would recognize. */
+  readonly pathOf: (path: Path) => Path;
+  /**
+   * Whether to warn instead of throwing for values that the legacy format rejected. Used for data that
+   * earlier releases never stored.
+   */
+  readonly isTolerant?: boolean;
+  readonly bytesMax?: number;
+  readonly onLoss?: () => void;
+}
+
+export const EVENT: PackOptions = { pathOf: (path) => ['event', ...path] };
+
+/** Packs and unpacks user values, and reports any that cannot be stored unchanged. */
+export class UserData {
+  readonly #options: UserDataOptions;
+  readonly #codec: DataCodec;
+  readonly #warned = new Set<string>();
+
+  constructor(options: UserDataOptions) {
+    this.#options = options;
+    this.#codec = new DataCodec(options.codecs);
+  }
+
+  /**
+   * Packs a value on behalf of an actor, and reports any data loss.
+   * @throws DataLossError if a part of the value cannot be stored, or with `strictData` if a part would
+   * change.
+   * @throws RecordTooLargeError if the packed value exceeds `bytesMax`.
+   * @throws Error if a getter or a codec throws. The original error is the `cause`.
+   */
+  pack(actor: ActorKey, value: unknown, options: PackOptions): Uint8Array {
+    const { bytesMax = DATA_BYTES_MAX } = options;
+    let bytes: Uint8Array;
+    try {
+      bytes = this.#codec.pack(value, (loss) => this.#report(actor, loss, options));
+    } catch (error) {
+      if (!(error instanceof PackError)) throw error;
+      const { message } = new PackError(options.pathOf(error.path), error.reason, error.cause);
+      throw new Error(message, { cause: error.cause });
+    }
+    if (bytes.byteLength > bytesMax) throw new RecordTooLargeError('record', bytes.byteLength, bytesMax);
+    return bytes;
+  }
+
+  /** Packs a value without reporting losses. Returns undefined if it cannot be packed. */
+  tryPack(value: unknown, bytesMax = DATA_BYTES_MAX): Uint8Array | undefined {
+    try {
+      const bytes = this.#codec.pack(value);
+      return bytes.byteLength > bytesMax ? undefined : bytes;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Packs any value that user code may throw. Never throws. */
+  packThrown(thrown: unknown): Uint8Array {
+    const isData = typeof thrown !== 'symbol' && typeof thrown !== 'function';
+    const bytes = isData ? this.tryPack(thrown, ERROR_BYTES_MAX) : undefined;
+    if (bytes !== undefined) return bytes;
+    const stack = stackOf(thrown)?.slice(-STACK_CHARACTERS_MAX);
+    return this.#codec.pack(Object.assign(new Error(describeThrown(thrown)), stack && { stack }));
+  }
+
+  /**
+   * Unpacks a value.
+   * @throws UndecodableError if a codec is missing or throws. With `isLenient`, such values are returned in
+   * their encoded form instead.
+   */
+  unpack(bytes: Uint8Array | undefined, isLenient = false): unknown {
+    if (bytes === undefined) return undefined;
+    return withOutgoing(this.#options.outgoing, () => {
+      try {
+        return this.#codec.unpack(bytes);
+      } catch (error) {
+        if (!isLenient) throw new UndecodableError(error);
+        return new DataCodec(undefined, { isLenient }).unpack(bytes);
+      }
+    });
+  }
+
+  /** Returns the event that an operation delivers. Throws in the same cases as {@link unpack}. */
+  eventOf(operation: EventOperation | EndOperation | InputOperation, isLenient = false): EventObject {
+    const data = this.unpack(operation[3], isLenient);
+    if (operation[0] !== 'done' && operation[0] !== 'error') return data as EventObject;
+    if (isInvocationPath(operation[4])) return responseOf(operation, data);
+    return withOutgoing(this.#options.outgoing, () => endEventOf(operation, data));
+  }
+
+  #report([machine, id]: ActorKey, loss: DataLoss, { pathOf, isTolerant, onLoss }: PackOptions): void {
+    const { strictData, warn } = this.#options;
+    const { what, becomes, wasAccepted } = loss;
+    const path = pathOf(loss.path);
+    const owner = `${machine} '${id}'`;
+    if (strictData || !(wasAccepted || isTolerant))
+      throw new DataLossError(owner, formatPath(path), `is ${what}, which cannot be stored`);
+    onLoss?.();
+    if (this.#warned.size >= WARNINGS_MAX) return;
+    const kind = `${machine} ${path.filter((part) => typeof part === 'string').join('.')} ${what}`;
+    if (this.#warned.has(kind)) return;
+    this.#warned.add(kind);
+    warn(new DataLossError(owner, formatPath(path), `is ${what}, which comes back as ${becomes}`));
+  }
+}

@@ -1,0 +1,70 @@
+import type { AnyStateMachine } from 'xstate';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
+import { checkOption } from '../../../../actors/support/options.ts';
+import { isMachine } from '../../api/gated-machine.ts';
+import type { AnyProvide } from '../../api/provide.ts';
+import { CODECS_RULE, type Codecs } from '../../data/codec/data-codec.ts';
+import { describeType } from './config.ts';
+
+/**
+ * Converts a stored snapshot for the current version of a machine. Export migrations by machine name as
+ * `migrations` from the machines module. A migration runs when an actor is loaded whose saved `version`
+ * differs from the machine's. It also runs for each child that runs the exported machine.
+ *
+ * If the migration throws or does not synchronously return a snapshot, calls to that actor reject with
+ * `SYNOD_ACTOR_UNREADABLE`. The stored data is left unchanged, so a corrected migration can be deployed.
+ *
+ * @param snapshot The stored snapshot, in the format of XState's `getPersistedSnapshot`.
+ * @param version The `version` of the machine that saved the snapshot.
+ * @returns The converted snapshot, in the same format.
+ *
+ * @example
+ * const order: Migrate = (snapshot, version) =>
+ *   version === '1' ? { ...(snapshot as object), value: 'open' } : snapshot;
+ * export const migrations = { order };
+ */
+export type Migrate = (snapshot: unknown, version: string | undefined) => unknown;
+
+type ModuleExports = Readonly<Record<string, unknown>>;
+
+/** The contents of a machines module. */
+export interface UserCode {
+  readonly machines: ReadonlyMap<string, AnyStateMachine>;
+  /** Migrations, keyed by machine name. */
+  readonly migrations: ReadonlyMap<string, Migrate>;
+  readonly codecs: Codecs | undefined;
+  /** Supplies implementations for the machines. `provideCode` applies it. */
+  readonly provide?: AnyProvide | undefined;
+  /** All exports of the module. They are searched for the logic of unnamed children. */
+  readonly exported: ModuleExports;
+}
+
+/**
+ * Extracts the machines, migrations, codecs and `provide` function from the exports of a module.
+ * @throws BadOptionError if the codecs or `provide` are invalid.
+ */
+export function userCodeOf(exported: ModuleExports): UserCode {
+  // A module may also export a machine named `migrations`, `codecs` or `provide`.
+  const [migrations, codecs, provide] = [exported.migrations, exported.codecs, exported.provide].map(
+    (value) => (isMachine(value) ? undefined : value),
+  );
+  checkOption(CODECS_RULE, codecs, 'codecs');
+  if (provide !== undefined && typeof provide !== 'function') {
+    const message = `provide: expected a function that returns implementations by machine name; received ${describeType(provide)}`;
+    throw new BadOptionError('provide', undefined, '', message);
+  }
+  return {
+    machines: new Map(Object.entries(machinesOf(exported))),
+    migrations: new Map(Object.entries(migrations ?? {})),
+    codecs: codecs as Codecs | undefined,
+    provide: provide as AnyProvide | undefined,
+    exported,
+  };
+}
+
+/** Returns the machines that a module exports, keyed by export name. */
+export function machinesOf(exported: ModuleExports): Record<string, AnyStateMachine> {
+  return Object.fromEntries(
+    Object.entries(exported).filter((entry): entry is [string, AnyStateMachine] => isMachine(entry[1])),
+  );
+}

@@ -1,0 +1,87 @@
+import type { EventObject } from 'xstate';
+import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { isCommand } from '../api/commands.ts';
+import { DataCodec } from '../data/codec/data-codec.ts';
+import { put, remove, TABLES } from '../data/records.ts';
+import { isOutcome } from '../messages/child-events.ts';
+import type { ActorKey, ChildPath, Operation } from '../messages/operations.ts';
+import { Sessions } from '../shard/delivery/sessions.ts';
+import { MailboxEntries } from '../shard/state/mailbox-entries.ts';
+
+/**
+ * The key of a deliberately undecodable record. A release that supports only format 4 unpacks the whole
+ * `client` table first, and throws on this record. That prevents such a node from becoming leader and
+ * misreading the actors during a cluster upgrade.
+ */
+const FENCE: JournalKey = ['client', 'format 5'];
+const TRUNCATED_LIST = Uint8Array.of(0x91);
+
+type LegacyInput = { readonly path: ChildPath } & (
+  | { readonly event: EventObject }
+  | { readonly timer: number }
+);
+type LegacyEntry =
+  | readonly [kind: 'start', machine: string, id: string, input: unknown]
+  | readonly [kind: 'send', machine: string, id: string, event: EventObject, path?: ChildPath]
+  | readonly [kind: 'stop', machine: string, id: string]
+  | readonly [kind: 'input', machine: string, id: string, input: LegacyInput];
+
+/**
+ * Returns the writes that convert a format 4 journal or initialize an empty one. Returns no writes if the
+ * journal is already current. Actor records are converted lazily, when they are read.
+ */
+export function upgradeFromFormat4(journal: JournalView, nodes: readonly string[]): JournalWrite[] {
+  if (journal.get(FENCE) !== undefined) return [];
+  const codec = new DataCodec();
+  const writes: JournalWrite[] = [{ key: FENCE, value: TRUNCATED_LIST }, remove(['replay'])];
+  const drainTable = (table: string) =>
+    Array.from(journal.range([table]), ([key, bytes]) => {
+      writes.push(remove(key));
+      return { key, value: codec.unpack(bytes) };
+    });
+  const convert = (list: unknown) =>
+    (list as readonly LegacyEntry[]).map((entry) => operationOf(entry, codec));
+
+  const mailbox = new MailboxEntries(journal);
+  for (const operation of drainTable('inputs').flatMap(({ value }) => convert(value)))
+    mailbox.create(operation, undefined, undefined, '');
+  mailbox.collect(writes);
+
+  const received = new Map(drainTable('client').map(({ key, value }) => [key[1], Number(value)]));
+  const sessions = new Sessions('shard', journal);
+  // A shard's session number is its 1-based position in `nodes`.
+  for (const node of nodes) sessions.open(received.get(`shard ${node}`));
+  sessions.collect(writes);
+
+  const firstUnacknowledged = new Map(drainTable('sent').map(({ key, value }) => [key[1]!, Number(value)]));
+  for (const { key, value } of drainTable('outbox')) {
+    const [node, first] = [key[1]!, Number(key[2])];
+    firstUnacknowledged.set(node, Math.min(first, firstUnacknowledged.get(node) ?? first));
+    for (const [index, operation] of convert(value).entries())
+      writes.push(put([TABLES.forward, node, first + index], operation));
+  }
+  for (const [node, first] of firstUnacknowledged) writes.push(put([TABLES.forwarded, node], first - 1));
+  return writes;
+}
+
+/** Returns the number of operations that wait for an actor in a journal that has not been converted. */
+export function mailboxDepthInFormat4(journal: JournalView, [machine, id]: ActorKey): number {
+  const codec = new DataCodec(undefined, { isLenient: true });
+  return Array.from(journal.range(['inputs']), ([, bytes]) => codec.unpack(bytes) as readonly LegacyEntry[])
+    .flat()
+    .filter((entry) => entry[1] === machine && entry[2] === id).length;
+}
+
+function operationOf(entry: LegacyEntry, codec: DataCodec): Operation {
+  const [, machine, id] = entry;
+  if (entry[0] === 'stop') return ['stop', machine, id];
+  if (entry[0] === 'start') return ['start', machine, id, codec.pack(entry[3])];
+  if (entry[0] === 'send') {
+    const event = entry[3];
+    if (isCommand(event)) return ['watch', machine, id, [event.by.machine, event.by.id, event.by.path]];
+    return ['post', machine, id, codec.pack(event), entry[4] ?? []];
+  }
+  const input = entry[3];
+  if ('timer' in input) return ['timer', machine, id, undefined, input.path, input.timer];
+  return [isOutcome(input.event) ? 'outcome' : 'input', machine, id, codec.pack(input.event), input.path, 0];
+}

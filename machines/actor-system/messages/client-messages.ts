@@ -1,0 +1,283 @@
+import { addressOf } from '../../../actors/core/address.ts';
+import { CLIENTS } from '../../../actors/core/host.ts';
+import type { BackupRequest, BackupResponse } from './backup-messages.ts';
+import type { DeadLetterNotice } from './dead-letters.ts';
+import type { Inquire, Inquired } from './inquiries.ts';
+import type { ActorKey, Operation, Revision } from './operations.ts';
+
+// Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.
+
+/** The role that clients send their requests to. */
+export const SHARD = 'shard';
+
+/** The broadcast name: a message sent to it reaches every client. */
+export const SYSTEM_NAME = 'system';
+export const SYSTEM = addressOf(CLIENTS, SYSTEM_NAME);
+
+export type OpenSession = { readonly type: 'openSession'; readonly nonce: string };
+export type SessionOpened = {
+  readonly type: 'sessionOpened';
+  readonly nonce: string;
+  readonly session: number;
+};
+/** Closes a session. `notices` has the same meaning as in {@link Poll}. */
+export type CloseSession = {
+  readonly type: 'closeSession';
+  readonly session: number | undefined;
+  readonly notices: number | undefined;
+};
+
+/**
+ * A batch of consecutively numbered operations from one sender. The shard applies each operation once, in
+ * order.
+ */
+export interface Numbered {
+  readonly first: number;
+  readonly operations: readonly Operation[];
+  /** The sender has received the results of all operations up to this number. */
+  readonly acknowledged: number;
+}
+
+export interface Submit extends Numbered {
+  readonly type: 'submit';
+  readonly session: number;
+  /** The stream that new subscriptions belong to. */
+  readonly stream: number;
+  /** The numbers of the operations whose replies the client has received since its last message. */
+  readonly received: readonly number[];
+  /** The numbers of the operations whose replies are overdue. */
+  readonly awaiting: readonly number[];
+}
+
+/**
+ * The reason why an operation was rejected. `tooLong` means that the machine name and id do not fit into a
+ * journal key. `forgotten` means that the outcome is no longer stored; this is the only case in which the
+ * operation may have taken effect.
+ */
+export type Rejection =
+  | 'noActor'
+  | 'ended'
+  | 'stopped'
+  | 'failed'
+  | 'full'
+  | 'tooLong'
+  | 'forgotten'
+  | RetryRejection;
+
+/**
+ * The reason why an actor cannot be resumed. `noSnapshot` and `noInput` concern an actor that failed while it
+ * initialized: its start cannot be skipped, and format 4 did not store its input.
+ */
+export type RetryRejection = 'notFailed' | 'restarting' | 'noSnapshot' | 'noInput';
+
+/**
+ * The shard's immediate result for an operation: null if it is stored, `pending` if a {@link Reply} will
+ * follow, or a rejection.
+ */
+export type Result = null | 'pending' | Rejection;
+
+/**
+ * The outcome of an operation whose result was `pending`. An actor that failed to initialize has no snapshot.
+ */
+export type Reply =
+  | null
+  | readonly [kind: 'snapshot', snapshot: Uint8Array | undefined, error: Uint8Array | undefined]
+  | readonly [kind: Rejection, error?: Uint8Array | undefined];
+
+export type Submitted = {
+  readonly type: 'submitted';
+  readonly session: number;
+  readonly first: number;
+  readonly results: readonly Result[];
+};
+export type Replies = {
+  readonly type: 'replies';
+  readonly session: number;
+  readonly replies: readonly (readonly [operation: number, reply: Reply])[];
+};
+/** Reports that the message was not applied, because the operations starting at `expected` are missing. */
+export type SessionGap = { readonly type: 'sessionGap'; readonly session: number; readonly expected: number };
+/** Reports that the shard does not know the session. The batch that started at `first` was not applied. */
+export type SessionExpired = {
+  readonly type: 'sessionExpired';
+  readonly session: number;
+  readonly first: number;
+};
+
+/**
+ * Carries operations sent by the actors of another shard. `run` is 0 for a durable shard, and increases with
+ * each restart of an in-memory shard.
+ */
+export interface Forward extends Numbered {
+  readonly type: 'forward';
+  readonly run: number;
+}
+export type Forwarded = { readonly type: 'forwarded'; readonly run: number; readonly upTo: number };
+
+/** Reports to the home shard of a pool how many permits the sending shard holds and needs. */
+export type PermitDemand = {
+  readonly type: 'permitDemand';
+  readonly pool: string;
+  /** The epoch of the sender, and the latest epoch of the home shard that it knows. */
+  readonly epoch: number;
+  readonly homeEpoch: number;
+  /** Orders the demands of one epoch. */
+  readonly number: number;
+  readonly limit: number;
+  readonly waiting: number;
+  readonly held: number;
+  /** The total number of permits that the sender has received in these two epochs. */
+  readonly received: number;
+};
+/** Carries the total number of permits granted in these two epochs. The receiver responds with its demand. */
+export type PermitGrant = {
+  readonly type: 'permitGrant';
+  readonly pool: string;
+  readonly epoch: number;
+  readonly homeEpoch: number;
+  readonly granted: number;
+};
+
+/**
+ * A snapshot or an emitted event that a step produces for subscribers. Notifications are delivered in order.
+ */
+export type Notification = readonly [kind: 'snapshot' | 'emitted', data: Uint8Array];
+
+export type Change =
+  /** The first change that a subscription receives, unless the actor does not exist or has failed. */
+  | readonly [kind: 'current', revision: Revision, snapshot: Uint8Array]
+  | readonly [kind: 'step', revision: Revision, notifications: readonly Notification[]]
+  | readonly [kind: 'failed', error: Uint8Array]
+  | readonly [kind: 'absent' | 'stopped'];
+
+export type Update = readonly [subscriptions: readonly number[], change: Change];
+
+/** A batch of updates. A stream carries the numbered updates for all subscriptions of one client. */
+export type Updates = {
+  readonly type: 'updates';
+  readonly stream: number;
+  readonly first: number;
+  readonly updates: readonly Update[];
+};
+/**
+ * Reports that the shard has dropped a stream and its subscriptions. The client must resubscribe on a new
+ * stream.
+ */
+export type StreamLost = { readonly type: 'streamLost'; readonly stream: number };
+
+/**
+ * A dead letter or an actor failure. Notices are reported to the application whether or not a caller is
+ * waiting.
+ */
+export type Notice =
+  | DeadLetterNotice
+  | readonly [kind: 'failed', actor: ActorKey, error: Uint8Array, restarts: boolean];
+
+/** A page of notices, starting at number `first`. `last` is the number of the shard's latest notice. */
+export interface NoticePage {
+  readonly first: number;
+  readonly notices: readonly Notice[];
+  readonly last: number;
+}
+export interface NewNotices extends NoticePage {
+  readonly type: 'newNotices';
+}
+
+/** Acknowledges updates and notices, and requests any that were lost. */
+export type Poll = {
+  readonly type: 'poll';
+  readonly session: number | undefined;
+  readonly stream: number;
+  /** The number of the last update that the client has received. */
+  readonly received: number;
+  readonly isMissingUpdates: boolean;
+  /**
+   * The number of the last notice that the client has reported to the application. Undefined in the first
+   * poll.
+   */
+  readonly notices: number | undefined;
+};
+export interface Polled extends NoticePage {
+  readonly type: 'polled';
+  /** Echoes the `notices` field of the poll. */
+  readonly after: number | undefined;
+  readonly stream: number;
+  /** The number of the last update that the shard has sent. */
+  readonly sent: number;
+}
+
+/** Sent only by the clients of earlier releases. Current clients send an `Inquire`. */
+export type List = { readonly type: 'list'; readonly id: number; readonly after: ActorKey | undefined };
+export type Listed = {
+  readonly type: 'listed';
+  readonly id: number;
+  readonly actors: readonly ActorKey[];
+  readonly isLast: boolean;
+};
+
+export type Count = { readonly type: 'count'; readonly id: number };
+export type Counted = {
+  readonly type: 'counted';
+  readonly id: number;
+  /** The number of actors in memory. */
+  readonly inMemory: number;
+  /** The number of dead letters since the shard started. */
+  readonly deadLetters: number;
+  /** Set if the actors are divided into partitions. */
+  readonly executors?: readonly ExecutorStatus[] | undefined;
+};
+
+/** An executor thread of a replicated system that has partitions. */
+export interface ExecutorStatus {
+  readonly node: number;
+  readonly thread: number;
+  /**
+   * - `starting`: the thread is loading the machines.
+   * - `mismatched`: its machines differ from those of the leader, so it gets no partitions.
+   * - `leaving`: its host is closing.
+   */
+  readonly state: 'starting' | 'running' | 'mismatched' | 'leaving';
+  /** The number of partitions that it runs. */
+  readonly partitions: number;
+}
+
+export type ToShard =
+  | OpenSession
+  | CloseSession
+  | Submit
+  | Poll
+  | List
+  | Inquire
+  | Count
+  | BackupRequest
+  | Forward
+  | Forwarded
+  | PermitDemand
+  | PermitGrant;
+export type FromShard =
+  | SessionOpened
+  | Submitted
+  | Replies
+  | SessionGap
+  | SessionExpired
+  | Updates
+  | StreamLost
+  | NewNotices
+  | Polled
+  | Listed
+  | Inquired
+  | Counted
+  | BackupResponse;
+
+const REPLY_OVERHEAD_BYTES = 128;
+const TRANSIT_MS_PER_MIB = 100;
+
+/** Returns the approximate size of a reply in bytes. */
+export function bytesOfReply(reply: Reply): number {
+  return REPLY_OVERHEAD_BYTES + (reply?.[1]?.byteLength ?? 0) + (reply?.[2]?.byteLength ?? 0);
+}
+
+/** Returns the extra time to allow for a response while this many bytes are in flight. */
+export function transitMs(bytes: number): number {
+  return (bytes / 2 ** 20) * TRANSIT_MS_PER_MIB;
+}

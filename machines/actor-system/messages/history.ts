@@ -1,0 +1,60 @@
+import { isInvocationPath } from '../api/responses.ts';
+import type { ChildPath, MachineOperation } from './operations.ts';
+import type { StateText } from './summary.ts';
+
+/** The size limit for a payload in the history or in the description of an actor. */
+const PAYLOAD_BYTES_MAX = 64 * 1024;
+
+/** The type under which the history records a failure that no event has caused. */
+export const NO_EVENT = 'synod.error';
+
+/** The type under which the history records that a retry has dropped the failed event. */
+export const SKIPPED = 'synod.skip';
+
+/** Describes an event beyond its type. */
+export interface EventDetails {
+  /** The descendant that received the event. */
+  readonly child?: ChildPath;
+  /** The whole event, if its payload is kept. */
+  readonly operation?: MachineOperation;
+  /** The packed error, if the step failed. */
+  readonly error?: Uint8Array;
+}
+
+/** A step of an actor. `state` is the state after the step, or the last good state if the step failed. */
+export type Step = readonly [atMs: number, type: string, state: StateText, details?: EventDetails];
+
+/**
+ * The history of an actor, as stored in its record. Steps are numbered from 0. The latest steps are part of the
+ * record, which is written anyway, so most steps cost no additional write. Earlier steps are stored in chunks.
+ */
+export interface History {
+  /** The number of the next step. */
+  end: number;
+  /** The number of steps in each chunk, oldest first. The key of a chunk is the number of its first step. */
+  readonly chunks: number[];
+  tail: Step[];
+}
+
+/** Returns the details of the event that an operation delivers, or undefined if there are none. */
+export function detailsOf(operation: MachineOperation, hasPayload: boolean): EventDetails | undefined {
+  const child = operation[4];
+  const isForChild = child !== undefined && child.length > 0 && !isInvocationPath(child);
+  const fits = hasPayload && (operation[3]?.byteLength ?? 0) <= PAYLOAD_BYTES_MAX;
+  return isForChild || fits ? { ...(isForChild && { child }), ...(fits && { operation }) } : undefined;
+}
+
+/** Returns the approximate packed size of a step in bytes. */
+export function bytesOfStep([, type, state, details]: Step): number {
+  const { operation, error } = details ?? {};
+  return 12 + type.length + state.length + (operation?.[3]?.byteLength ?? 0) + (error?.byteLength ?? 0);
+}
+
+/** Yields the number of the first step of each chunk, and the number of steps in the chunk. */
+export function* chunksOf({ end, chunks, tail }: History): IterableIterator<readonly [number, number]> {
+  let first = end - tail.length - chunks.reduce((sum, size) => sum + size, 0);
+  for (const size of chunks) {
+    yield [first, size];
+    first += size;
+  }
+}

@@ -1,0 +1,115 @@
+import type { StateValue } from 'xstate';
+import { DataCodec } from '../data/codec/data-codec.ts';
+import { fromStored, type StoredSnapshot } from '../data/stored-snapshot.ts';
+import type { SavedMachine } from '../executor/save-actor.ts';
+
+export const ACTOR_STATUSES = ['active', 'done', 'error'] as const;
+
+/** `done`: the machine has reached a final state. `error`: the actor has failed permanently. */
+export type ActorStatus = (typeof ACTOR_STATUSES)[number];
+
+/** A state value as JSON with sorted keys, so that equal values have equal texts. */
+export type StateText = string;
+
+/** The state of an actor that has not initialized, or whose snapshot cannot be decoded. */
+export const NO_STATE: StateText = '';
+
+/** What the index knows about an actor. `enteredAt` is the time at which the other two last changed. */
+export type Summary = readonly [status: ActorStatus, state: StateText, enteredAt: number];
+
+/** The number of actors of a machine that have the same status and state. */
+export type GroupCount = readonly [machine: string, status: ActorStatus, state: StateText, count: number];
+
+/** A validated filter, as plain data. */
+export interface SummaryFilter {
+  readonly machine?: string | undefined;
+  readonly matches?: StateText | undefined;
+  readonly status?: ActorStatus | undefined;
+  readonly enteredBefore?: number | undefined;
+  readonly idPrefix?: string | undefined;
+}
+
+export function stateTextOf(value: unknown): StateText {
+  if (typeof value === 'string') return JSON.stringify(value);
+  if (typeof value !== 'object' || value === null) return NO_STATE;
+  const regions = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
+  return `{${regions.map(([name, inner]) => `${JSON.stringify(name)}:${stateTextOf(inner) || '{}'}`).join(',')}}`;
+}
+
+export function stateValueOf(state: StateText): StateValue | undefined {
+  return state === NO_STATE ? undefined : (JSON.parse(state) as StateValue);
+}
+
+/** Returns a predicate for the parts of a filter that all actors of a group have in common. */
+export function groupMatcher(
+  filter: SummaryFilter,
+): (machine: string, status: ActorStatus, state: StateText) => boolean {
+  const wanted = filter.matches === undefined ? undefined : stateValueOf(filter.matches);
+  return (machine, status, state) =>
+    (filter.machine ?? machine) === machine &&
+    (filter.status ?? status) === status &&
+    (wanted === undefined || (state !== NO_STATE && hasStates(stateValueOf(state)!, wanted, activeChild)));
+}
+
+/**
+ * Returns whether a tree has all the states that a value names. Unlike XState's `matchesState`, it also finds
+ * a state with a dot in its name.
+ */
+export function hasStates<Node>(
+  node: Node,
+  wanted: StateValue,
+  childOf: (node: Node, name: string) => Node | undefined,
+): boolean {
+  const has = (name: string, inner: StateValue): boolean => {
+    const child = childOf(node, name);
+    return child !== undefined && hasStates(child, inner, childOf);
+  };
+  if (typeof wanted !== 'string') return Object.entries(wanted).every(([name, inner]) => has(name, inner!));
+  const [, name = '', rest] = /^((?:\\.|[^.\\])*)(?:\.(.+))?$/s.exec(wanted) ?? [];
+  return has(wanted, {}) || has(name.replace(/\\(.)/gs, '$1'), rest ?? {});
+}
+
+function activeChild(value: StateValue, name: string): StateValue | undefined {
+  if (typeof value === 'string') return value === name ? {} : undefined;
+  return Object.hasOwn(value, name) ? value[name] : undefined;
+}
+
+/** Returns whether an actor satisfies the parts of a filter that {@link groupMatcher} ignores. */
+export function matchesActor(filter: SummaryFilter, id: string, enteredAt: number): boolean {
+  return (
+    id.startsWith(filter.idPrefix ?? '') && enteredAt < (filter.enteredBefore ?? Number.POSITIVE_INFINITY)
+  );
+}
+
+/** This codec omits the user's codecs, which must not run on a node's thread. */
+const codec = new DataCodec(undefined, { isLenient: true });
+
+/** Decodes a stored snapshot without the user's codecs. Returns undefined if that fails. */
+export function storedSnapshotOf(snapshot: Uint8Array | undefined): StoredSnapshot | undefined {
+  try {
+    return snapshot && fromStored(codec.unpack(snapshot));
+  } catch {
+    // The executor reports the actor as unreadable when it is loaded.
+    return undefined;
+  }
+}
+
+export function savedMachineOf(snapshot: Uint8Array | undefined): SavedMachine | undefined {
+  return storedSnapshotOf(snapshot)?.snapshot as SavedMachine | undefined;
+}
+
+/**
+ * Derives the summary of an actor that was stored without one. Never throws.
+ * @param nowMs The entry time of a snapshot that has none.
+ */
+export function summaryOfStored(
+  { snapshot, error }: { readonly snapshot: Uint8Array | undefined; readonly error: Uint8Array | undefined },
+  nowMs: number,
+): Summary {
+  const saved = savedMachineOf(snapshot);
+  const state = stateTextOf(saved?.value);
+  // The time of a failure was not stored. An earlier time would make retention remove the actor too soon.
+  if (error !== undefined) return ['error', state, Math.floor(nowMs)];
+  const enteredAt = saved?.entered?.length ? Math.max(...saved.entered) : nowMs;
+  return [saved?.status === 'done' ? 'done' : 'active', state, Math.max(0, Math.floor(enteredAt))];
+}

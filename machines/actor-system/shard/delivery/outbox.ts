@@ -1,0 +1,130 @@
+import { addressOf } from '../../../../actors/core/address.ts';
+import type { Clock } from '../../../../actors/core/world.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import { partsBySize, sizeMark } from '../../../shared/limits.ts';
+import { Queue } from '../../../shared/queue.ts';
+import { put, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import { type Forward, type Forwarded, SHARD } from '../../messages/client-messages.ts';
+import { bytesOf, type Operation } from '../../messages/operations.ts';
+import type { Transaction } from '../storage/transaction.ts';
+
+/** Operations are resent if none has been acknowledged for this long. */
+const RETRY_MS = 250;
+/** The send window: limits on the unacknowledged operations in flight to one shard. */
+const WINDOW = { countMax: 8192, bytesMax: 16 * 1024 * 1024 };
+
+interface Destination {
+  readonly node: string;
+  /** The unacknowledged operations. The first has the number `acknowledged + 1`. */
+  readonly operations: Queue<Operation>;
+  acknowledged: number;
+  /** The number of queued operations that are in flight, and their total size. */
+  sent: number;
+  sentBytes: number;
+  /** The range of operation numbers stored in the journal. */
+  stored: { readonly after: number; readonly last: number };
+  acknowledgedAtRetry: number;
+}
+
+export interface OutboxOptions {
+  /** The other shards. */
+  readonly nodes: readonly string[];
+  /** See {@link Forward}. */
+  readonly run: number;
+  readonly journal: JournalView;
+  readonly transaction: Transaction;
+  /** A clock whose callbacks run in a turn of the shard. */
+  readonly clock: Pick<Clock, 'after'>;
+}
+
+/**
+ * A transactional outbox for operations addressed to actors on other shards. Each operation is stored
+ * together with the step that sent it, and is resent until acknowledged. The receiving shard deduplicates
+ * operations with a session.
+ */
+export class Outbox {
+  readonly #options: OutboxOptions;
+  readonly #destinations = new Map<string, Destination>();
+  #isRetryScheduled = false;
+
+  constructor(options: OutboxOptions) {
+    this.#options = options;
+    const { nodes, journal } = options;
+    for (const node of nodes) {
+      const acknowledged = readValue<number>(journal.get([TABLES.forwarded, node])) ?? 0;
+      const operations = new Queue<Operation>();
+      for (const [, operation] of readTable<Operation>(journal, TABLES.forward, node))
+        operations.push(operation);
+      const stored = { after: acknowledged, last: acknowledged + operations.length };
+      const progress = { acknowledged, sent: 0, sentBytes: 0, acknowledgedAtRetry: -1 };
+      this.#destinations.set(node, { node, operations, stored, ...progress });
+    }
+  }
+
+  push(node: string, operation: Operation): void {
+    this.#destinations.get(node)!.operations.push(operation);
+    this.#options.transaction.require();
+  }
+
+  acknowledge(node: string, { run, upTo }: Forwarded): void {
+    const destination = this.#destinations.get(node);
+    if (destination === undefined || run !== this.#options.run) return;
+    for (; destination.acknowledged < upTo && destination.operations.length > 0; destination.acknowledged++) {
+      const operation = destination.operations.shift()!;
+      if (destination.sent === 0) continue;
+      destination.sent -= 1;
+      destination.sentBytes -= bytesOf(operation);
+    }
+  }
+
+  /** Adds the operations that fit into the window to the transaction's messages. */
+  send(): void {
+    const { transaction, run } = this.#options;
+    for (const destination of this.#destinations.values()) {
+      const { node, operations, acknowledged, sent: start } = destination;
+      const end = Math.min(operations.length, WINDOW.countMax);
+      while (destination.sent < end && destination.sentBytes < WINDOW.bytesMax)
+        destination.sentBytes += bytesOf(operations.at(destination.sent++)!);
+      if (destination.sent === start) continue;
+      for (const { from, items, bytes } of partsBySize(operations.slice(start, destination.sent), bytesOf)) {
+        const first = acknowledged + 1 + start + from;
+        const message: Forward = { type: 'forward', run, first, acknowledged, operations: items };
+        transaction.send(addressOf(node, SHARD), { ...message, ...sizeMark(bytes) });
+      }
+      this.#scheduleRetry();
+    }
+  }
+
+  collect(writes: Writes): void {
+    for (const destination of this.#destinations.values()) {
+      const { node, operations, acknowledged, stored } = destination;
+      const last = acknowledged + operations.length;
+      if (stored.after === acknowledged && stored.last === last) continue;
+      for (let number = stored.after + 1; number <= Math.min(acknowledged, stored.last); number++)
+        writes?.push(remove([TABLES.forward, node, number]));
+      for (let number = Math.max(acknowledged, stored.last) + 1; number <= last; number++)
+        writes?.push(put([TABLES.forward, node, number], operations.at(number - acknowledged - 1)));
+      if (stored.after !== acknowledged) writes?.push(put([TABLES.forwarded, node], acknowledged));
+      destination.stored = { after: acknowledged, last };
+    }
+  }
+
+  #scheduleRetry(): void {
+    if (this.#isRetryScheduled) return;
+    this.#isRetryScheduled = true;
+    this.#options.clock.after(RETRY_MS, () => this.#retry());
+  }
+
+  #retry(): void {
+    this.#isRetryScheduled = false;
+    const waiting = [...this.#destinations.values()].filter(({ operations }) => operations.length > 0);
+    for (const destination of waiting) {
+      if (destination.acknowledged === destination.acknowledgedAtRetry) {
+        destination.sent = 0;
+        destination.sentBytes = 0;
+      }
+      destination.acknowledgedAtRetry = destination.acknowledged;
+    }
+    if (waiting.length > 0) this.#scheduleRetry();
+  }
+}

@@ -1,0 +1,136 @@
+import { nodeOf, type Received } from '../../../../actors/core/address.ts';
+import type { Random } from '../../../../actors/core/world.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import type { Writes } from '../../data/records.ts';
+import type {
+  CloseSession,
+  Forward,
+  Forwarded,
+  FromShard,
+  OpenSession,
+  Poll,
+  Submit,
+} from '../../messages/client-messages.ts';
+import { isReadOnly } from '../../messages/operations.ts';
+import type { ShardParts } from '../shard-parts.ts';
+import type { Intake } from './intake.ts';
+import { peerSessionOf, Sessions } from './sessions.ts';
+
+export interface SendersOptions {
+  readonly nodes: readonly string[];
+  readonly journal: JournalView;
+  readonly random: Random;
+}
+
+/**
+ * Handles requests from clients and other shards. Sessions ensure that the operations of both are applied
+ * exactly once.
+ */
+export class Senders {
+  readonly #parts: ShardParts;
+  readonly #intake: Intake;
+  readonly #clients: Sessions;
+  readonly #shards: Sessions;
+  /** The session of each peer shard, and the run of the peer that is using it. */
+  readonly #peers = new Map<string, { readonly session: number; readonly run: number }>();
+  /** Set while a backup has paused the operations of other shards. */
+  #heldForwards: Received<Forward>[] | undefined;
+
+  constructor(parts: ShardParts, intake: Intake, { nodes, journal, random }: SendersOptions) {
+    this.#parts = parts;
+    this.#intake = intake;
+    // Skip a random number of sessions, so that a new or restored journal does not reuse session numbers that
+    // clients still hold.
+    this.#clients = new Sessions('client', journal, random.integer(0, 2 ** 24));
+    this.#shards = new Sessions('shard', journal);
+    for (const [index, node] of nodes.entries())
+      this.#peers.set(node, { session: peerSessionOf(index), run: 0 });
+  }
+
+  open({ nonce, from }: Received<OpenSession>): void {
+    const { transaction } = this.#parts;
+    transaction.require();
+    transaction.send<FromShard>(from, { type: 'sessionOpened', nonce, session: this.#clients.open() });
+  }
+
+  close({ session, notices }: CloseSession): void {
+    const { replies, streams, transaction } = this.#parts;
+    this.#parts.notices.acknowledge(notices);
+    if (session === undefined) return;
+    this.#clients.close(session);
+    replies.close(session);
+    streams.close(session);
+    transaction.require();
+  }
+
+  submit(message: Received<Submit>): void {
+    const { transaction, replies, streams } = this.#parts;
+    const { session, first, operations, stream, received, awaiting, from } = message;
+    const openStream = () => streams.open(session, stream, from);
+    const applied = this.#clients.apply(session, message, (operation, number) =>
+      this.#intake.accept(operation, [session, number], openStream),
+    );
+    if (applied.kind === 'expired') {
+      transaction.send<FromShard>(from, { type: 'sessionExpired', session, first });
+      return;
+    }
+    replies.noteContact(session, from);
+    for (const number of received) replies.acknowledge([session, number]);
+    for (const number of awaiting) replies.resend([session, number]);
+    if (applied.kind === 'gap') {
+      transaction.send<FromShard>(from, { type: 'sessionGap', session, expected: applied.expected });
+    } else if (operations.length > 0) {
+      // Require a commit even for duplicates, because reads in the same message rely on it to confirm that
+      // this node is still the leader.
+      if (!operations.every(isReadOnly)) transaction.require();
+      transaction.send<FromShard>(from, { type: 'submitted', session, first, results: applied.results });
+    }
+  }
+
+  poll(message: Received<Poll>): void {
+    const { transaction, streams, notices } = this.#parts;
+    const { stream, notices: after, from } = message;
+    const sent = streams.poll(message);
+    notices.acknowledge(after);
+    transaction.send<FromShard>(from, { type: 'polled', stream, sent, after, ...notices.page(after) });
+  }
+
+  pauseForwards(): void {
+    this.#heldForwards ??= [];
+  }
+
+  resumeForwards(): void {
+    const held = this.#heldForwards ?? [];
+    this.#heldForwards = undefined;
+    for (const message of held) this.forward(message);
+  }
+
+  forward(message: Received<Forward>): void {
+    if (this.#heldForwards !== undefined) {
+      this.#heldForwards.push(message);
+      return;
+    }
+    const { run, first, operations, from } = message;
+    let peer = this.#peers.get(nodeOf(from));
+    if (peer === undefined || run < peer.run) return;
+    if (run > peer.run) {
+      // An in-memory peer has no session to close before its first message.
+      if (peer.run > 0) this.#shards.close(peer.session);
+      peer = { session: this.#shards.open(), run };
+      this.#peers.set(nodeOf(from), peer);
+    }
+    const applied = this.#shards.apply(peer.session, message, (operation) => {
+      this.#intake.accept(operation);
+      return null;
+    });
+    if (applied.kind !== 'results') return;
+    const { transaction } = this.#parts;
+    transaction.require();
+    transaction.send<Forwarded>(from, { type: 'forwarded', run, upTo: first + operations.length - 1 });
+  }
+
+  collect(writes: Writes): void {
+    this.#clients.collect(writes);
+    this.#shards.collect(writes);
+  }
+}

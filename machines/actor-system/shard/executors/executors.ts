@@ -1,0 +1,179 @@
+import type { NodeWorker, WorkerEnd } from '../../../../actors/core/worker.ts';
+import { pack, unpack } from '../../../../actors/encoding/codec.ts';
+import { partsBySize } from '../../../shared/limits.ts';
+import type { Report, ReportFrame, Task, TaskFrame } from '../../messages/executor-messages.ts';
+import { type ActorKey, bytesOf } from '../../messages/operations.ts';
+import { placeActor } from '../../messages/placement.ts';
+
+/** The shard's end of the link to one executor. */
+export interface ExecutorLink {
+  readonly worker: Pick<NodeWorker, 'post' | 'listen'>;
+  /** Fences off the executor's earlier work. See {@link TaskFrame}. */
+  readonly epoch: number;
+  tasks: Task[];
+  /** The sequence number that the executor is waiting for, or 0 if it is not waiting. */
+  awaited: number;
+  /** Whether to keep the tasks back. */
+  isPaused: boolean;
+}
+
+/** A group of actors that always run on the same executor. */
+export interface Partition {
+  readonly number: number;
+  link: ExecutorLink | undefined;
+  /** The tasks that have accumulated while the partition had no link. */
+  held: Task[];
+}
+
+export interface ExecutorsListener {
+  reported(reports: readonly Report[], link: ExecutorLink): void;
+  ended(end: WorkerEnd, link: ExecutorLink): void;
+}
+
+export interface ExecutorsOptions {
+  readonly run: number;
+  readonly durable: number;
+  readonly partitions: number;
+}
+
+/**
+ * Sends tasks to a shard's executors and receives their reports. Every frame carries the epoch of its link, so a
+ * result computed under an earlier leadership or lease is never stored.
+ */
+export class Executors {
+  readonly links: Set<ExecutorLink> = new Set();
+  readonly partitions: readonly Partition[];
+  readonly run: number;
+  readonly #listener: ExecutorsListener;
+  readonly #defer: (run: () => void) => void;
+  /** The journal is durable up to this sequence number. */
+  #durable: number;
+  #lastActivation: number;
+
+  /** @param defer Runs a callback in a turn of the shard. Callbacks run in order. */
+  constructor(
+    { run, durable, partitions }: ExecutorsOptions,
+    listener: ExecutorsListener,
+    defer: (run: () => void) => void,
+  ) {
+    this.run = run;
+    this.#durable = durable;
+    this.#listener = listener;
+    this.#defer = defer;
+    this.#lastActivation = (run % 2 ** 16) * 2 ** 36;
+    this.partitions = Array.from({ length: partitions }, (_, number) => ({
+      number,
+      link: undefined,
+      held: [],
+    }));
+  }
+
+  get durable(): number {
+    return this.#durable;
+  }
+
+  connect(worker: ExecutorLink['worker'], epoch: number): ExecutorLink {
+    const link: ExecutorLink = { worker, epoch, tasks: [], awaited: 0, isPaused: false };
+    worker.listen({
+      receive: (frame) => {
+        const [frameEpoch, reports] = unpack(frame) as ReportFrame;
+        // A replacement executor reports epoch 0 until it receives its first task.
+        if (frameEpoch === epoch || frameEpoch === 0)
+          this.#defer(() => this.#listener.reported(reports, link));
+      },
+      ended: (end) =>
+        this.#defer(() => {
+          link.tasks = [];
+          link.awaited = 0;
+          this.#listener.ended(end, link);
+        }),
+    });
+    this.links.add(link);
+    return link;
+  }
+
+  disconnect(link: ExecutorLink): void {
+    link.worker.listen(undefined);
+    this.links.delete(link);
+  }
+
+  partitionOf(key: ActorKey): Partition {
+    return placeActor(key, this.partitions);
+  }
+
+  /** Directs the tasks of a partition to an executor, starting with the held ones, or holds them from now on. */
+  route(number: number, link: ExecutorLink | undefined): void {
+    const partition = this.partitions[number]!;
+    partition.link = link;
+    if (link !== undefined) for (const task of partition.held.splice(0)) link.tasks.push(task);
+  }
+
+  /** Disconnects a partition and drops its held tasks, because its activations no longer exist. */
+  reset(number: number): void {
+    this.route(number, undefined);
+    this.partitions[number]!.held = [];
+  }
+
+  nextActivation(): number {
+    return ++this.#lastActivation;
+  }
+
+  assign(key: ActorKey, task: Task): void {
+    const { link, held } = this.partitionOf(key);
+    (link?.tasks ?? held).push(task);
+  }
+
+  noteDurable(sequence: number): void {
+    this.#durable = sequence;
+  }
+
+  /**
+   * Sends new tasks, and notifies waiting executors of the journal's progress. Returns whether a task was
+   * sent whose result is worth delaying a commit for.
+   */
+  send(): boolean {
+    let hasSent = false;
+    for (const link of this.links) if (!link.isPaused && this.sendTo(link)) hasSent = true;
+    return hasSent;
+  }
+
+  /** Like {@link send}, for one executor, even if its link is paused. */
+  sendTo(link: ExecutorLink): boolean {
+    const { tasks, awaited } = link;
+    const isAwaited = awaited > 0 && awaited <= this.#durable;
+    if (tasks.length === 0 && !isAwaited) return false;
+    if (isAwaited) link.awaited = 0;
+    link.tasks = [];
+    for (const { items } of partsBySize(tasks, sizeOf)) post(link, [link.epoch, this.#durable, items]);
+    return tasks.some(([kind]) => kind === 'deliver' || kind === 'load' || kind === 'stop');
+  }
+
+  /** Asks an executor to finish its tasks and stop its actors. The executor responds with `drained`. */
+  drain(link: ExecutorLink, withinMs: number): void {
+    if (link.isPaused) link.tasks = [];
+    link.tasks.push(['drain', 0, 0, withinMs]);
+    this.sendTo(link);
+  }
+
+  /** Stops all actors because another node is taking over. */
+  close(): void {
+    for (const link of this.links) {
+      this.disconnect(link);
+      link.worker.post(stopFrame(link.epoch));
+    }
+  }
+}
+
+/** Returns the frame that stops the actors of an epoch. Its own epoch is above that one and below any later one. */
+export function stopFrame(epoch: number): Uint8Array<ArrayBuffer> {
+  return pack([epoch + 0.5, 0, []] satisfies TaskFrame);
+}
+
+function post({ worker }: ExecutorLink, frame: TaskFrame): void {
+  worker.post(pack(frame));
+}
+
+function sizeOf(task: Task): number {
+  if (task[0] === 'deliver') return bytesOf(task[3]);
+  return 64 + (task[0] === 'load' ? (task[3].snapshot?.byteLength ?? 0) : 0);
+}

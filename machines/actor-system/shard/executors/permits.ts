@@ -1,0 +1,131 @@
+import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
+import type { Claim } from '../../messages/executor-messages.ts';
+import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Executors } from './executors.ts';
+import { PermitPools, type PermitPoolsOptions } from './permit-pools.ts';
+
+interface Request {
+  readonly claimant: Claimant;
+  readonly ticket: string;
+  readonly pool: string;
+  /** `granted`: the permit is reserved while the actor loads. `sent`: the executor may run the attempt. */
+  state: 'waiting' | 'granted' | 'sent';
+}
+
+/** An actor that has claims. Unlike its `ManagedActor`, this entry stays in memory when it is evicted. */
+interface Claimant {
+  readonly key: ActorKey;
+  requests: readonly Request[];
+  /** The due time of the actor's next timer. */
+  timerMs: number | undefined;
+  cancelAlarm: Cancel | undefined;
+}
+
+export interface PermitsOptions extends PermitPoolsOptions {
+  readonly executors: Executors;
+  readonly alarm: Alarm;
+  readonly timeMs: () => number;
+}
+
+/**
+ * Enforces the `concurrencyMax` of `withRetry` for the actors of a shard.
+ *
+ * Permits are not stored, so none can leak in a crash or a failover. Instead, an actor with claims is stored as
+ * overdue since it began to wait. The next run of the shard therefore loads these actors in their original
+ * order, and they report their claims again.
+ */
+export class Permits {
+  readonly pools: PermitPools<Request>;
+  readonly #options: PermitsOptions;
+  readonly #claimants = new Map<string, Claimant>();
+
+  constructor(options: PermitsOptions) {
+    this.#options = options;
+    this.pools = new PermitPools(options);
+  }
+
+  /** Returns whether an actor is waiting for a permit or holds one. */
+  hasClaims(key: ActorKey): boolean {
+    return this.#claimants.size > 0 && this.#claimants.has(uniqueName(key));
+  }
+
+  isHeldBy({ name }: ManagedActor): boolean {
+    return this.#claimants.get(name)?.requests.some(({ state }) => state !== 'waiting') === true;
+  }
+
+  /** Replaces an actor's claims with those that its executor reported. Returns the due time to store. */
+  update(
+    actor: ManagedActor,
+    claims: readonly Claim[] | undefined,
+    dueMs: number | undefined,
+  ): number | undefined {
+    if (claims === undefined) {
+      this.#retain(actor, () => false);
+      return dueMs;
+    }
+    const added = new Map(claims.map((claim) => [claim[0], claim]));
+    this.#retain(actor, ({ ticket }) => added.delete(ticket));
+    const { key, name, record } = actor;
+    const claimant = this.#claimants.get(name) ?? { key, requests: [], timerMs: 0, cancelAlarm: undefined };
+    this.#claimants.set(name, claimant);
+    claimant.timerMs = dueMs;
+    const requests = Array.from(added.values(), ([ticket, pool, limit]) => {
+      const request: Request = { claimant, ticket, pool, state: 'waiting' };
+      this.pools.request(pool, limit, request);
+      return request;
+    });
+    claimant.requests = claimant.requests.concat(requests);
+    for (const request of claimant.requests) if (request.state === 'granted') this.#send(actor, request);
+    const nowMs = Math.max(1, Math.floor(this.#options.timeMs()));
+    return Math.min(dueMs ?? nowMs, record!.dueMs || nowMs, nowMs);
+  }
+
+  /** Releases the permits that an actor cannot use in the lifecycle state that it has entered. */
+  noteState(actor: ManagedActor): void {
+    const { state } = actor;
+    if (state === 'loading' || state === 'running' || state === 'stopping') return;
+    // An actor that is evicted, or has lost its executor, keeps its position in the queue.
+    this.#retain(actor, (request) => state === 'evicted' && request.state === 'waiting');
+  }
+
+  /**
+   * Takes over the wake-up of an evicted actor that is waiting for a permit, because its stored due time hides
+   * that of its next timer. Returns false if the actor is not waiting.
+   */
+  park({ name }: ManagedActor, wake: (actor: { readonly key: ActorKey }) => void): boolean {
+    const claimant = this.#claimants.get(name);
+    if (claimant?.timerMs !== undefined) {
+      claimant.cancelAlarm?.();
+      claimant.cancelAlarm = this.#options.alarm(claimant.timerMs, () => wake(claimant));
+    }
+    return claimant !== undefined;
+  }
+
+  /** Hands out the free permits. `load` returns the actor with this key, and loads it if it is evicted. */
+  grant(load: (key: ActorKey) => ManagedActor): void {
+    this.pools.settle((request) => {
+      request.state = 'granted';
+      const actor = load(request.claimant.key);
+      if (actor.state === 'running') this.#send(actor, request);
+    });
+  }
+
+  #send({ key, activation }: ManagedActor, request: Request): void {
+    request.state = 'sent';
+    this.#options.executors.assign(key, ['permit', activation!, 0, request.ticket]);
+  }
+
+  #retain({ name }: ManagedActor, keeps: (request: Request) => boolean): void {
+    const claimant = this.#claimants.size === 0 ? undefined : this.#claimants.get(name);
+    if (claimant === undefined) return;
+    claimant.cancelAlarm?.();
+    claimant.cancelAlarm = undefined;
+    claimant.requests = claimant.requests.filter((request) => {
+      const isKept = keeps(request);
+      if (!isKept) this.pools.release(request.pool, request);
+      return isKept;
+    });
+    if (claimant.requests.length === 0) this.#claimants.delete(name);
+  }
+}

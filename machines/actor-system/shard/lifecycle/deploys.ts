@@ -1,0 +1,157 @@
+import { MachineMissingError } from '../../api/errors.ts';
+import { type ActorRecords, TABLES } from '../../data/records.ts';
+import type { MachineSummary } from '../../messages/executor-messages.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import type { ExecutorLink } from '../executors/executors.ts';
+import type { ShardParts } from '../shard-parts.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { MachineRecords } from '../storage/machine-records.ts';
+import type { Runner } from './runner.ts';
+import type { StrandedActors } from './stranded-actors.ts';
+
+/** This limit is lower than the one for wake-ups, so that due timers go first. */
+const LOADING_BYTES_MAX = 1024 * 1024;
+/** The number of actors between two records of the progress. */
+const RELOADS_PER_PAGE = 256;
+const COUNTS_PER_TURN = 2000;
+
+/** Background work that yields to wait for the shard's next turn. */
+type Work<Result = void> = Generator<void, Result, void>;
+
+export interface DeploysParts extends ShardParts {
+  readonly runner: Runner;
+  readonly records: ActorRecords;
+  readonly machines: MachineRecords;
+  readonly stranded: StrandedActors;
+  /** Names the shard in warnings. Undefined if the system has only one. */
+  readonly thread: string | undefined;
+}
+
+/**
+ * Compares the executors' machines with those that ran before, and acts on the difference in the background.
+ * It warns about actors whose machine is missing, tries stranded actors again, and loads each actor of a
+ * changed machine once, so that the change takes effect without an event.
+ */
+export class Deploys {
+  readonly #parts: DeploysParts;
+  #hasBegun = false;
+  #work: Work | undefined;
+
+  constructor(parts: DeploysParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Asks a new executor for its machines. This must be its first task, so that a version is recorded no later
+   * than the first snapshot of that version.
+   */
+  introduce(link: ExecutorLink): void {
+    const { settings, machines } = this.#parts;
+    if (settings.isDurable) link.tasks.push(['describe', 0, 0, machines.histories]);
+  }
+
+  noteMachines(summaries: readonly MachineSummary[]): void {
+    const changed = summaries.filter((summary) => this.#parts.machines.noteDeployed(summary));
+    if (this.#hasBegun && changed.length === 0) return;
+    this.#hasBegun = true;
+    this.#work = this.#applyDeploy(new Set(summaries.map(([machine]) => machine)));
+  }
+
+  /** Continues the background work. Called on every turn. */
+  advance(): void {
+    if (this.#work?.next().done) this.#work = undefined;
+  }
+
+  *#applyDeploy(exported: ReadonlySet<string>): Work {
+    for (const machine of this.#parts.records.machines())
+      if (!exported.has(machine)) yield* this.#warnOfMissing(machine);
+    for (const machine of exported) yield* this.#retryStranded(machine);
+    for (const machine of exported) yield* this.#reload(machine);
+  }
+
+  *#warnOfMissing(machine: string): Work {
+    const { records, warn, thread } = this.#parts;
+    let count = 0;
+    for (let after: string | undefined; ; yield* this.#nextTurn()) {
+      const ids = records.ids(TABLES.actor, machine, after, COUNTS_PER_TURN);
+      count += ids.length;
+      after = ids.at(-1);
+      if (ids.length < COUNTS_PER_TURN) break;
+    }
+    if (count > 0) warn(new MachineMissingError(machine, count, thread));
+  }
+
+  /** Runs at every start, because a fingerprint does not reveal a corrected migration or codec. */
+  *#retryStranded(machine: string): Work {
+    const { records, stranded } = this.#parts;
+    for (let after: string | undefined; ; ) {
+      const ids = records.ids(TABLES.stranded, machine, after, RELOADS_PER_PAGE);
+      if (ids.length === 0) return;
+      yield* this.#load(machine, ids, (key, actor) => {
+        if (actor?.state !== 'unreadable') stranded.remove(key);
+      });
+      after = ids.at(-1);
+    }
+  }
+
+  *#reload(machine: string): Work {
+    const { records, machines } = this.#parts;
+    for (let after = machines.reloadAfter(machine); after !== undefined; ) {
+      const ids = records.ids(TABLES.actor, machine, after[0], RELOADS_PER_PAGE);
+      if (ids.length > 0) yield* this.#load(machine, ids);
+      after = ids.length < RELOADS_PER_PAGE ? undefined : [ids.at(-1)!];
+      machines.noteReloaded(machine, after);
+      if (after !== undefined) yield* this.#untilDurable();
+    }
+  }
+
+  /** Loads actors a few at a time, and calls `loaded` for each as soon as its load has ended. */
+  *#load(
+    machine: string,
+    ids: readonly string[],
+    loaded?: (key: ActorKey, actor: ManagedActor | undefined) => void,
+  ): Work {
+    const { directory, runner } = this.#parts;
+    const loading = new Set<ManagedActor>();
+    const settle = (actor: ManagedActor): void => {
+      // An actor is also in this state if its executor crashed while loading it.
+      if (actor.state === 'evicted') runner.advance(actor);
+      if (actor.state === 'loading') return;
+      loading.delete(actor);
+      loaded?.(actor.key, actor);
+    };
+    for (const id of ids) {
+      while (loading.size > 0 && runner.loads.bytes >= LOADING_BYTES_MAX) {
+        yield;
+        loading.forEach(settle);
+      }
+      const actor = directory.find([machine, id]);
+      if (actor === undefined) {
+        loaded?.([machine, id], undefined);
+        continue;
+      }
+      loading.add(actor);
+      settle(actor);
+    }
+    if (loading.size === 0) yield* this.#nextTurn();
+    while (loading.size > 0) {
+      yield;
+      loading.forEach(settle);
+    }
+  }
+
+  /** Keeps the reload from outrunning the disk, which the writes of all other actors would then wait for. */
+  *#untilDurable(): Work {
+    let isDurable = false;
+    this.#parts.transaction.afterDurable(() => {
+      isDurable = true;
+    });
+    while (!isDurable) yield;
+  }
+
+  *#nextTurn(): Work {
+    // The empty callback only serves to trigger another turn.
+    this.#parts.clock.after(0, () => {});
+    yield;
+  }
+}

@@ -1,0 +1,62 @@
+import type { Executors, Partition } from '../executors/executors.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+
+/** The estimated overhead of loading an actor, in addition to the size of its snapshot. */
+const LOAD_BYTES = 16 * 1024;
+/** No more actors are woken while this many bytes are being loaded, so that calls to other actors are still served. */
+const WAKING_BYTES_MAX = 4 * 1024 * 1024;
+/** Limits the memory for large actors, each of which counts only up to the share of its partition. */
+const TOTAL_BYTES_MAX = 64 * 1024 * 1024;
+
+/**
+ * Tracks the approximate size of the actors that executors are loading. A partition counts against the limit for
+ * wake-ups only up to twice its even share, so that the partitions of a failed host do not hold up the others.
+ */
+export class Loads {
+  readonly #executors: Executors;
+  readonly #shareBytes: number;
+  readonly #loads = new Map<ManagedActor, readonly [partition: number, bytes: number]>();
+  readonly #bytesByPartition: number[];
+  #bytes = 0;
+  #countedBytes = 0;
+
+  constructor(executors: Executors) {
+    this.#executors = executors;
+    this.#shareBytes = Math.ceil((2 * WAKING_BYTES_MAX) / executors.partitions.length);
+    this.#bytesByPartition = executors.partitions.map(() => 0);
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Whether no more actors may be woken. */
+  get isFull(): boolean {
+    return this.#countedBytes >= WAKING_BYTES_MAX || this.#bytes >= TOTAL_BYTES_MAX;
+  }
+
+  hasRoomIn({ number }: Partition): boolean {
+    return this.#bytesByPartition[number]! < this.#shareBytes;
+  }
+
+  add(actor: ManagedActor): void {
+    const { number } = this.#executors.partitionOf(actor.key);
+    const bytes = LOAD_BYTES + (actor.record!.snapshot?.byteLength ?? 0);
+    this.#loads.set(actor, [number, bytes]);
+    this.#count(number, bytes);
+  }
+
+  delete(actor: ManagedActor): void {
+    const load = this.#loads.get(actor);
+    if (load === undefined) return;
+    this.#loads.delete(actor);
+    this.#count(load[0], -load[1]);
+  }
+
+  #count(partition: number, change: number): void {
+    const before = this.#bytesByPartition[partition]!;
+    this.#bytesByPartition[partition] = before + change;
+    this.#bytes += change;
+    this.#countedBytes += Math.min(before + change, this.#shareBytes) - Math.min(before, this.#shareBytes);
+  }
+}

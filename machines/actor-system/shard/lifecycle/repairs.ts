@@ -1,0 +1,190 @@
+import { isInvocationPath, isResponse, requesterOf } from '../../api/responses.ts';
+import { eventOfOperation } from '../../data/event-type.ts';
+import { isRejection } from '../../executor/resumption.ts';
+import { recoverFormat4Failure } from '../../legacy/format-4-failures.ts';
+import type { Reply } from '../../messages/client-messages.ts';
+import { EVENT_CAUSE, type Load } from '../../messages/executor-messages.ts';
+import { SKIPPED } from '../../messages/history.ts';
+import {
+  type EndOperation,
+  type EventOperation,
+  isEnd,
+  isInput,
+  type MachineOperation,
+  type Operation,
+  type Watcher,
+} from '../../messages/operations.ts';
+import { NO_STATE } from '../../messages/summary.ts';
+import { traceOf, withTrace } from '../../messages/trace-context.ts';
+import type { ShardParts } from '../shard-parts.ts';
+import type { Entry, Retry } from '../state/mailbox-entries.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import { linkOf, releaseLink } from './requests.ts';
+
+// The shard's part in `retry`, which resumes an actor that has failed permanently.
+
+type Response = EventOperation | EndOperation;
+
+/**
+ * Keeps an event for a failed actor if the actor was waiting for it: the response for an invocation, or the end of a
+ * watched actor. It is not sent again, so the actor would wait forever after a retry.
+ */
+export function holdResponse({ directory }: ShardParts, actor: ManagedActor, response: Response): void {
+  if (isResponse(response) ? linkOf(actor, response[4]) === undefined : !isEnd(response)) return;
+  const held = actor.record!.heldResponses ?? [];
+  const earlier = held.find((other) => isForSameInvocation(other, response));
+  if (earlier !== undefined && !isProvisional(actor, earlier)) return;
+  actor.record!.heldResponses = [...held.filter((other) => other !== earlier), response];
+  directory.noteChanged(actor);
+}
+
+function isForSameInvocation(one: Operation, other: Operation): boolean {
+  return isResponse(one) && isResponse(other) && (one as Response)[4][0] === (other as Response)[4][0];
+}
+
+/**
+ * Returns whether an operation reports a state of another actor that may have changed since. A retry asks again
+ * instead of delivering such a report.
+ */
+function isProvisional(actor: ManagedActor, operation: Operation): operation is EndOperation {
+  if (!isEnd(operation)) return false;
+  const [kind, , , data, path, , reason = 'failed', , request] = operation;
+  // An actor that is started again under the same id has an output, but does not know an earlier request.
+  const isForOutput = isInvocationPath(path) && linkOf(actor, path)?.[4] === true;
+  if (kind === 'done') return isForOutput && data === undefined;
+  return isForOutput || reason === 'failed' || request !== undefined;
+}
+
+function waitAgain(
+  { outgoing }: ShardParts,
+  [, machine, id, , path, target, , , request]: EndOperation,
+): void {
+  const watcher: Watcher = [machine, id, path];
+  outgoing.push(
+    request === undefined ? ['watch', ...target, watcher] : ['post', ...target, request, [], watcher, true],
+  );
+}
+
+/**
+ * Clears the failure of an actor whose first mailbox entry is a `retry`, and turns that entry into the operation
+ * that has failed. If there is nothing to repeat, the entry becomes a read, which completes once the actor is
+ * loaded. Returns a rejection instead if the actor cannot be resumed.
+ */
+export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: boolean): Reply | undefined {
+  const { directory, entries, index } = parts;
+  if (actor.state === 'absent') return ['noActor'];
+  if (actor.state === 'unreadable') return ['failed', actor.result];
+  if (actor.state !== 'failed') return ['notFailed'];
+  const record = actor.record!;
+  const { failedOperation, heldResponses = [] } = record;
+  const isReplaceable = failedOperation !== undefined && isProvisional(actor, failedOperation);
+  const later = heldResponses.find((held) => isReplaceable && isForSameInvocation(held, failedOperation));
+  const failed = later ?? failedOperation;
+  if (record.snapshot === undefined && (isSkipping || failed === undefined))
+    return [failed === undefined ? 'noInput' : 'noSnapshot'];
+  if (!recoverFormat4Failure(record)) return ['noInput'];
+
+  const entry = actor.mailbox.at(0)!;
+  // A stored rejection would fail the actor again even if the promise was fixed. The load runs the promise again.
+  const isRepeated =
+    failed !== undefined &&
+    !isSkipping &&
+    !isProvisional(actor, failed) &&
+    !(failed[0] === 'outcome' && isRejection(eventOfOperation(failed)));
+  entry.retry = { isSkipping, error: record.error!, unrepeated: isRepeated ? undefined : failed };
+  // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
+  const trace = traceOf(entry.operation) ?? (failed && traceOf(failed));
+  const repeated: Operation = isRepeated ? withoutCaller(failed) : ['read', ...actor.key];
+  actor.replaceHead(withTrace(repeated, trace));
+  // The failed step has moved its floor into the record, so that the repetition produces the same keys.
+  entry.childFloor = undefined;
+  entries.update(entry);
+  for (const response of heldResponses) {
+    if (response === later) continue;
+    if (isProvisional(actor, response)) waitAgain(parts, response);
+    else queueResponse(parts, actor, response);
+  }
+  actor.processed = entry.sequence;
+  actor.crashes = undefined;
+  record.error = undefined;
+  record.failedOperation = undefined;
+  record.heldResponses = undefined;
+  record.restarts = 0;
+  record.restartMs = 0;
+  index.update(actor, 'active', actor.summary?.[1] ?? NO_STATE);
+  directory.noteChanged(actor);
+  return undefined;
+}
+
+/** Completes a retry that has no operation to repeat, once the actor is loaded. */
+export function endRetry(parts: ShardParts, actor: ManagedActor, { isSkipping, unrepeated }: Retry): void {
+  if (unrepeated === undefined) return;
+  if (isSkipping) {
+    releaseLink(parts, actor, unrepeated);
+    parts.histories.add(actor, SKIPPED, undefined);
+    parts.directory.noteChanged(actor);
+  } else if (isEnd(unrepeated)) {
+    waitAgain(parts, unrepeated);
+  }
+}
+
+/** Restores the failure of an actor that could not be loaded for the retry in its first mailbox entry. */
+export function undoRetry({ directory, index }: ShardParts, actor: ManagedActor): void {
+  const head = actor.mailbox.at(0)!;
+  const record = actor.record!;
+  record.error = head.retry!.error;
+  record.failedOperation = failedOperationOf(head);
+  index.update(actor, 'error', actor.summary?.[1] ?? NO_STATE);
+  directory.noteChanged(actor);
+}
+
+/** An invocation takes its first response, so a held one takes the place of a later one that is already queued. */
+function queueResponse({ entries }: ShardParts, actor: ManagedActor, response: Response): void {
+  const later = actor.mailbox.slice(1).find(({ operation }) => isForSameInvocation(operation, response));
+  if (later === undefined) {
+    actor.push(entries.create(response, actor.record));
+    return;
+  }
+  later.operation = response;
+  entries.update(later);
+}
+
+/** The original caller has already received the failure. So has a requester, but a retry can make it wait again. */
+function withoutCaller(operation: MachineOperation): MachineOperation {
+  const [kind] = operation;
+  if (kind !== 'send' && kind !== 'ask' && kind !== 'post') return operation;
+  return [
+    'post',
+    operation[1],
+    operation[2],
+    operation[3] as Uint8Array,
+    operation[4]!,
+    requesterOf(operation),
+  ];
+}
+
+/** Returns the operation that a retry repeats or drops. */
+export function failedOperationOf({ operation, retry }: Entry): MachineOperation | undefined {
+  return operation[0] === 'read' ? retry?.unrepeated : (operation as MachineOperation);
+}
+
+/** Returns the parts of a load that depend on whether it begins a retry. */
+export function retryPartsOf({
+  mailbox,
+  record,
+}: ManagedActor): Pick<Load, 'reservations' | 'retry' | 'trace'> {
+  const head = mailbox.at(0);
+  const isRepeating = head?.retry !== undefined && head.operation[0] !== 'read';
+  // Any other event would reuse the idempotency keys of the event that has failed.
+  const reservations = record!.reservations?.filter(([cause]) => isRepeating || cause !== EVENT_CAUSE);
+  if (head?.retry === undefined) return { reservations };
+  const failed = isRepeating || head.retry.isSkipping ? failedOperationOf(head) : undefined;
+  return {
+    reservations,
+    retry: [
+      head.retry.isSkipping,
+      failed && (isInput(failed) || (head.retry.isSkipping && isResponse(failed))) ? failed : undefined,
+    ],
+    trace: traceOf(head.operation),
+  };
+}

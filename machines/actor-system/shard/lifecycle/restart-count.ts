@@ -1,0 +1,79 @@
+import { invocationNumberOf, isResponse } from '../../api/responses.ts';
+import { eventTypeOf } from '../../data/event-type.ts';
+import type { ActorRecord } from '../../data/records.ts';
+import { outcomeCause, timerCause } from '../../executor/child-numbers.ts';
+import {
+  addressNameOf,
+  isRunning,
+  type SavedInstance,
+  type SavedMachine,
+} from '../../executor/save-actor.ts';
+import { isSnapshotOfChild } from '../../messages/child-events.ts';
+import { EVENT_CAUSE } from '../../messages/executor-messages.ts';
+import { isEvent, type MachineOperation, partiesOf } from '../../messages/operations.ts';
+import { storedSnapshotOf } from '../../messages/summary.ts';
+
+/*
+ * Decides whether the failures of an actor are consecutive. A restart repeats the initialization, the delays and the
+ * invocations, so such a failure counts until its cause is no longer pending, however slowly it recurs. An event is
+ * not repeated, so only time can tell that the actor has recovered from it.
+ */
+
+const STEADY_MS = 10_000;
+/** The names of causes are stored. */
+const INITIALIZATION_CAUSE = 'i';
+
+/** Notes a failure, and resets the count of restarts if the actor has recovered from all earlier ones. */
+export function noteFailure(record: ActorRecord, failed: MachineOperation | undefined, nowMs: number): void {
+  const cause = causeOf(record, failed);
+  const isSteady = nowMs - record.restartMs > STEADY_MS;
+  const earlier =
+    record.restarts === 0 || (isSteady && cause === EVENT_CAUSE)
+      ? []
+      : (record.restartCauses ?? [EVENT_CAUSE]);
+  const pending = earlier.length === 0 ? [] : pendingCauses(record);
+  const open = earlier.filter((other) => pending.includes(other) || (!isSteady && expires(other)));
+  if (open.length === 0) record.restarts = 0;
+  record.restartCauses = [...new Set([...open, cause])];
+}
+
+function causeOf(record: ActorRecord, failed: MachineOperation | undefined): string {
+  if (failed === undefined) return progressCause(record);
+  if (failed[0] === 'start') return INITIALIZATION_CAUSE;
+  if (isEvent(failed)) return isResponse(failed) ? outcomeCause(invocationNumberOf(failed[4])) : EVENT_CAUSE;
+  if (failed[0] === 'timer') return timerCause(failed[5]);
+  if (failed[0] === 'input' || isSnapshotOfChild({ type: eventTypeOf(failed) })) return progressCause(record);
+  const { sender, receiver = 0 } = partiesOf(failed);
+  return outcomeCause(sender ?? receiver);
+}
+
+/** Names a failure in code that has no outcome, such as a callback. It is pending until any step succeeds. */
+function progressCause({ steps }: ActorRecord): string {
+  return `p${steps}`;
+}
+
+function expires(cause: string): boolean {
+  return cause === EVENT_CAUSE || cause.startsWith('p');
+}
+
+function pendingCauses(record: ActorRecord): string[] {
+  if (record.snapshot === undefined) return [INITIALIZATION_CAUSE, progressCause(record)];
+  const saved: SavedInstance = storedSnapshotOf(record.snapshot) ?? { snapshot: {}, timers: [] };
+  const running = new Set(runningPathsIn(saved.snapshot as SavedMachine, []));
+  return [
+    progressCause(record),
+    ...saved.timers.map(({ number }) => timerCause(number)),
+    ...(saved.children ?? []).flatMap(([path, number]) =>
+      running.has(JSON.stringify(path)) ? outcomeCause(number) : [],
+    ),
+  ];
+}
+
+function* runningPathsIn({ children = {} }: SavedMachine, parent: readonly string[]): Iterable<string> {
+  for (const [key, child] of Object.entries(children)) {
+    if (!isRunning(child)) continue;
+    const path = [...parent, addressNameOf(key, child)];
+    yield JSON.stringify(path);
+    yield* runningPathsIn(child.snapshot, path);
+  }
+}

@@ -1,0 +1,88 @@
+import type { JournalWrite } from '../../../../actors/storage/journal.ts';
+import { SynodError } from '../../../../actors/support/errors.ts';
+import { ManyUnreadableError } from '../../api/errors.ts';
+import { describeThrown } from '../../api/thrown.ts';
+import { DataCodec } from '../../data/codec/data-codec.ts';
+import { type ActorRecords, put, remove, TABLES, type Writes } from '../../data/records.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import type { ShardParts } from '../shard-parts.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+
+/** This many actors of each machine get a warning of their own. The others are only counted. */
+const NAMED_MAX = 10;
+/** The delay before the first warning with a count. It doubles with each such warning. */
+const SUMMARY_MS = 1000;
+const SUMMARY_MS_MAX = 3_600_000;
+
+interface Tally {
+  count: number;
+  summaryMs: number;
+  isSummaryScheduled: boolean;
+}
+
+/**
+ * Reports the actors that cannot be loaded, and marks them in the journal. A mark keeps this run of the shard
+ * from reporting the actor again after an eviction, and makes the next run try the actor again.
+ */
+export class StrandedActors {
+  readonly #parts: ShardParts;
+  readonly #records: ActorRecords;
+  readonly #run: string;
+  readonly #thread: string | undefined;
+  readonly #tallies = new Map<string, Tally>();
+  readonly #codec = new DataCodec(undefined, { isLenient: true });
+  #writes: JournalWrite[] = [];
+
+  /**
+   * @param run Unique across all runs of the shard.
+   * @param thread Names the shard in warnings. Undefined if the system has only one.
+   */
+  constructor(parts: ShardParts, records: ActorRecords, run: string, thread: string | undefined) {
+    this.#parts = parts;
+    this.#records = records;
+    this.#run = run;
+    this.#thread = thread;
+  }
+
+  /** Handles an actor that has just turned out to be unreadable. */
+  add({ key, result }: ManagedActor): void {
+    if (this.#records.strandedIn(key) === this.#run) return;
+    this.#write(put([TABLES.stranded, ...key], this.#run));
+    const [machine] = key;
+    const tally = this.#tallies.get(machine) ?? {
+      count: 0,
+      summaryMs: SUMMARY_MS,
+      isSummaryScheduled: false,
+    };
+    this.#tallies.set(machine, tally);
+    if (++tally.count > NAMED_MAX) this.#scheduleSummary(machine, tally);
+    else
+      this.#parts.warn(new SynodError('SYNOD_ACTOR_UNREADABLE', describeThrown(this.#codec.unpack(result!))));
+  }
+
+  /** Removes the mark of an actor that has been loaded or no longer exists. */
+  remove(key: ActorKey): void {
+    this.#write(remove([TABLES.stranded, ...key]));
+  }
+
+  collect(writes: Writes): void {
+    if (this.#writes.length === 0) return;
+    for (const write of this.#writes) writes?.push(write);
+    this.#writes = [];
+  }
+
+  #write(write: JournalWrite): void {
+    this.#writes.push(write);
+    this.#parts.transaction.require();
+  }
+
+  #scheduleSummary(machine: string, tally: Tally): void {
+    if (tally.isSummaryScheduled) return;
+    tally.isSummaryScheduled = true;
+    this.#parts.clock.after(tally.summaryMs, () => {
+      tally.isSummaryScheduled = false;
+      tally.summaryMs = Math.min(2 * tally.summaryMs, SUMMARY_MS_MAX);
+      this.#parts.warn(new ManyUnreadableError(machine, tally.count, this.#thread));
+    });
+  }
+}

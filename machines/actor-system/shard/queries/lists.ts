@@ -1,0 +1,53 @@
+import type { ActorPage, ListCursor } from '../../messages/inquiries.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import type { SummaryFilter } from '../../messages/summary.ts';
+import type { ShardParts } from '../shard-parts.ts';
+import { type IndexSource, pageOf, readPage, type Scanned } from '../state/index-scans.ts';
+
+/** Lists the actors of a shard, a page at a time. */
+export class Lists {
+  readonly #parts: ShardParts;
+  readonly #source: Omit<IndexSource, 'groups'>;
+  /** The sorted keys of an in-memory shard's actors, captured at the most recent request for a first page. */
+  #sorted: readonly ActorKey[] = [];
+
+  constructor(parts: ShardParts, source: Omit<IndexSource, 'groups'>) {
+    this.#parts = parts;
+    this.#source = source;
+  }
+
+  /** In a durable shard, the page reflects the changes that are on disk. */
+  page(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): ActorPage {
+    const { settings, index, directory } = this.#parts;
+    const { actors, next } = settings.isDurable
+      ? readPage({ ...this.#source, groups: index.groups(filter) }, filter, from, countMax)
+      : pageOf(this.#inMemory(from && [String(from[1]), from[2]]), filter, countMax);
+    return { actors: actors.filter(([machine, id]) => !directory.isBeingStopped([machine, id])), next };
+  }
+
+  *#inMemory(from: ActorKey | undefined): IterableIterator<Scanned> {
+    const { directory } = this.#parts;
+    if (from === undefined) this.#sorted = Array.from(directory.all, ({ key }) => key).sort(compare);
+    const sorted = this.#sorted;
+    let [low, high] = [0, from === undefined ? 0 : sorted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compare(sorted[middle]!, from!) < 0) low = middle + 1;
+      else high = middle;
+    }
+    for (let position = low; position < sorted.length; position++) {
+      const key = sorted[position]!;
+      const summary = directory.inMemory(key)?.summary;
+      if (summary !== undefined)
+        yield [
+          [...key, ...summary],
+          ['id', ...key],
+        ];
+    }
+  }
+}
+
+function compare([machine, id]: ActorKey, [otherMachine, otherId]: ActorKey): number {
+  if (machine !== otherMachine) return machine < otherMachine ? -1 : 1;
+  return id === otherId ? 0 : id < otherId ? -1 : 1;
+}

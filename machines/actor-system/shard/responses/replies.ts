@@ -1,0 +1,194 @@
+import type { Address } from '../../../../actors/core/address.ts';
+import type { Clock } from '../../../../actors/core/world.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
+import { partsBySize, sizeMark } from '../../../shared/limits.ts';
+import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import { bytesOfReply, type Replies as RepliesMessage, type Reply } from '../../messages/client-messages.ts';
+import type { Transaction } from '../storage/transaction.ts';
+import { type Caller, CallerMap } from './caller-map.ts';
+import { ReplyChannel } from './reply-channel.ts';
+
+/** Unacknowledged replies are discarded, oldest first, when they exceed this total size or this age. */
+const BYTES_MAX = 256 * 1024 * 1024;
+const AGE_MS_MAX = 3_600_000;
+const EXPIRY_INTERVAL_MS = 60_000;
+const STORED_READ_BYTES_MAX = 64 * 1024;
+
+interface RetainedReply {
+  readonly caller: Caller;
+  readonly reply: Reply;
+  readonly atMs: number;
+  isStored: boolean;
+}
+
+/**
+ * Stores and sends the outcomes that are not known when an operation is accepted, such as the snapshot after
+ * an `ask`. Each reply is stored until the client acknowledges it, so that a retry receives the same reply.
+ * Unlike session results, replies are acknowledged individually, so that a slow actor does not delay the
+ * replies of other actors.
+ */
+export class Replies {
+  readonly #transaction: Transaction;
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #timeMs: () => number;
+  /** Unacknowledged replies, oldest first. */
+  readonly #retained = new Set<RetainedReply>();
+  readonly #byCaller = new CallerMap<RetainedReply>();
+  #bytes = 0;
+  /** Reference counts for the snapshots and errors in unacknowledged replies. */
+  readonly #referenceCounts = new Map<Uint8Array, number>();
+  #nextExpiryMs = 0;
+  readonly #pending = new CallerMap<true>();
+  readonly #unwritten = new Set<RetainedReply>();
+  #discarded: Caller[] = [];
+  readonly #channels = new Map<number, ReplyChannel>();
+  /** The channels that may have replies to send. */
+  readonly #sending = new Map<number, ReplyChannel>();
+
+  constructor(
+    journal: JournalView,
+    transaction: Transaction,
+    clock: Pick<Clock, 'now'>,
+    timeMs: () => number,
+  ) {
+    this.#clock = clock;
+    this.#transaction = transaction;
+    this.#timeMs = timeMs;
+    const stored = Array.from(
+      journal.range([TABLES.reply]),
+      ([[, session, operation], bytes]): RetainedReply => {
+        const [reply, atMs] = readValue<readonly [Reply, number]>(bytes)!;
+        return { caller: [Number(session), Number(operation)], reply, atMs, isStored: true };
+      },
+    );
+    for (const retained of stored.sort((a, b) => a.atMs - b.atMs)) this.#retain(retained);
+  }
+
+  /** Records that a client is alive, and the address for its replies. */
+  noteContact(session: number, address: Address): void {
+    const channel = this.#channelOf(session);
+    channel.noteContact(address, this.#clock.now());
+    if (channel.hasUnsent) this.#sending.set(session, channel);
+  }
+
+  /** Marks a reply as pending until {@link resolve} is called for this caller. */
+  expect(caller: Caller): void {
+    this.#pending.set(caller, true);
+  }
+
+  /**
+   * Reserves space for a reply of about this size. Returns false if the client must first receive earlier
+   * replies.
+   */
+  reserve([session, operation]: Caller, bytes: number): boolean {
+    return this.#channelOf(session).reserve(operation, bytes, this.#clock.now());
+  }
+
+  /**
+   * Stores a reply and queues it for sending. `isRepeatable` means that the client retries the operation if a
+   * crash loses the reply, so a large reply need not be persisted.
+   */
+  resolve(caller: Caller, reply: Reply, isRepeatable = false): void {
+    const retained = { caller, reply, atMs: this.#timeMs(), isStored: false };
+    this.#pending.delete(caller);
+    if (!isRepeatable || bytesOfReply(reply) <= STORED_READ_BYTES_MAX) this.#unwritten.add(retained);
+    this.#retain(retained);
+    this.#enqueue(caller, reply);
+  }
+
+  /** Resends a reply, unless the operation is still pending. */
+  resend(caller: Caller): void {
+    if (this.#pending.get(caller)) return;
+    const retained = this.#byCaller.get(caller);
+    this.#enqueue(caller, retained === undefined ? ['forgotten'] : retained.reply);
+  }
+
+  acknowledge(caller: Caller): void {
+    this.#channels.get(caller[0])?.remove(caller[1]);
+    const retained = this.#byCaller.get(caller);
+    if (retained === undefined) return;
+    this.#retained.delete(retained);
+    this.#byCaller.delete(caller);
+    this.#count(retained.reply, -1);
+    this.#unwritten.delete(retained);
+    if (retained.isStored) this.#discarded.push(caller);
+  }
+
+  close(session: number): void {
+    this.#channels.delete(session);
+    this.#sending.delete(session);
+    for (const { caller } of this.#byCaller.valuesOf(session)) this.acknowledge(caller);
+  }
+
+  /**
+   * Adds the replies that flow control allows to the transaction's messages. The rest are sent after the
+   * client's next message.
+   */
+  send(): void {
+    for (const [session, channel] of this.#sending) {
+      const { address } = channel;
+      const sendable = address === undefined ? [] : channel.take(this.#clock.now());
+      if (sendable.length === 0) continue;
+      for (const { items: replies, bytes } of partsBySize(sendable, ([, reply]) => bytesOfReply(reply)))
+        this.#transaction.send<RepliesMessage>(address!, {
+          type: 'replies',
+          session,
+          replies,
+          ...sizeMark(bytes),
+        });
+    }
+    this.#sending.clear();
+  }
+
+  collect(writes: Writes): void {
+    for (const caller of this.#discarded) writes?.push(remove([TABLES.reply, ...caller]));
+    for (const retained of this.#unwritten) {
+      retained.isStored = true;
+      writes?.push(put([TABLES.reply, ...retained.caller], [retained.reply, retained.atMs]));
+    }
+    this.#discarded = [];
+    this.#unwritten.clear();
+  }
+
+  #retain(retained: RetainedReply): void {
+    this.acknowledge(retained.caller);
+    this.#retained.add(retained);
+    this.#byCaller.set(retained.caller, retained);
+    this.#count(retained.reply, 1);
+    if (retained.atMs < this.#nextExpiryMs && this.#bytes <= BYTES_MAX) return;
+    this.#nextExpiryMs = retained.atMs + EXPIRY_INTERVAL_MS;
+    for (const { caller, atMs } of this.#retained) {
+      if (this.#bytes <= BYTES_MAX && retained.atMs - atMs <= AGE_MS_MAX) return;
+      this.acknowledge(caller);
+    }
+  }
+
+  /** Updates the total size. Reads of an unchanged actor share one snapshot, which is counted only once. */
+  #count(reply: Reply, change: 1 | -1): void {
+    const data = reply?.[1];
+    this.#bytes += change * bytesOfReply(reply);
+    if (data === undefined) return;
+    const before = this.#referenceCounts.get(data) ?? 0;
+    const after = before + change;
+    if (after === 0) this.#referenceCounts.delete(data);
+    else this.#referenceCounts.set(data, after);
+    if (before > 0 && after > 0) this.#bytes -= change * data.byteLength;
+  }
+
+  #enqueue([session, operation]: Caller, reply: Reply): void {
+    const channel = this.#channelOf(session);
+    channel.push(operation, reply, this.#clock.now());
+    this.#sending.set(session, channel);
+  }
+
+  #channelOf(session: number): ReplyChannel {
+    let channel = this.#channels.get(session);
+    if (channel === undefined) {
+      channel = new ReplyChannel(this.#clock.now());
+      this.#channels.set(session, channel);
+      if (this.#channels.size > SESSIONS_MAX) this.#channels.delete(this.#channels.keys().next().value!);
+    }
+    return channel;
+  }
+}

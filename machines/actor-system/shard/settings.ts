@@ -1,0 +1,120 @@
+import {
+  countMax,
+  flag,
+  milliseconds,
+  optionsOf,
+  type Rule,
+  type Rules,
+  whole,
+  withDefaults,
+} from '../../../actors/support/options.ts';
+
+/** The restart policy for an actor whose machine throws. */
+export interface Supervision {
+  /**
+   * The maximum number of consecutive restarts from the last snapshot before the actor fails permanently.
+   * Defaults to 0.
+   */
+  readonly restartsMax: number;
+  /** The delay before the first restart. It doubles with each consecutive restart. Defaults to 100. */
+  readonly backOffMs: number;
+}
+
+/** What the history of each actor keeps. */
+export interface HistorySettings {
+  /** The number of most recent events. Defaults to 50, and can be up to 10,000. */
+  readonly eventsMax: number;
+  /** Whether to keep whole events instead of only their types. Defaults to false, because events may hold secrets. */
+  readonly payloads: boolean;
+}
+
+/** How long actors are kept after they have ended. Both default to `Infinity`. */
+export interface RetentionSettings {
+  /** Removes an actor this long after it has reached a final state. */
+  readonly doneMs: number;
+  /** Removes an actor this long after it has failed permanently. */
+  readonly failedMs: number;
+}
+
+/** Settings that apply to actors in both local and replicated systems. */
+export interface ActorSettings {
+  /**
+   * The restart policy for an actor whose machine throws. By default, the actor fails permanently without a
+   * restart.
+   */
+  readonly supervision?: Partial<Supervision>;
+  /** Evicts a durable actor from memory after it has been idle for this long. Defaults to 10,000. */
+  readonly idleMs?: number;
+  /** Evicts idle durable actors early when a thread has more than this many in memory. Defaults to 20,000. */
+  readonly inMemoryMax?: number;
+  /** Rejects events from callers while an actor has this many unprocessed events. Defaults to 10,000. */
+  readonly mailboxMax?: number;
+  /**
+   * Fails an actor whose code blocks its thread for this long, and replaces the thread. Defaults to 30,000.
+   */
+  readonly hungMs?: number;
+  /** How long closing waits for queued events, running promises and cleanups. Defaults to 2,000. */
+  readonly closeGraceMs?: number;
+  /** Whether a value that cannot be stored unchanged is an error instead of a warning. Defaults to false. */
+  readonly strictData?: boolean;
+  /** What `actor.history()` keeps, or false to keep nothing. Defaults to the types of the last 50 events. */
+  readonly history?: Partial<HistorySettings> | boolean;
+  /** Removes finished and failed actors after some time. By default, they are kept until they are stopped. */
+  readonly retention?: Partial<RetentionSettings>;
+}
+
+export interface ResolvedSettings extends Required<ActorSettings> {
+  readonly supervision: Supervision;
+  readonly history: HistorySettings | false;
+  readonly retention: RetentionSettings;
+}
+
+const HISTORY_OPTIONS = optionsOf<HistorySettings>({ eventsMax: whole(1, 10_000), payloads: flag });
+const RETENTION_MS = milliseconds(0, Number.POSITIVE_INFINITY);
+
+export const ACTOR_RULES: Rules<ActorSettings> = {
+  supervision: optionsOf<Supervision>({ restartsMax: whole(0), backOffMs: milliseconds(0) }),
+  idleMs: milliseconds(0),
+  inMemoryMax: countMax(1),
+  mailboxMax: countMax(1),
+  hungMs: milliseconds(1),
+  closeGraceMs: milliseconds(0),
+  strictData: flag,
+  history: {
+    expected: `false, or ${HISTORY_OPTIONS.expected}`,
+    accepts: (value) => flag.accepts(value) || HISTORY_OPTIONS.accepts(value),
+    checkInside: (value, name) => flag.accepts(value) || HISTORY_OPTIONS.checkInside!(value, name),
+  },
+  retention: optionsOf<RetentionSettings>({ doneMs: RETENTION_MS, failedMs: RETENTION_MS }),
+};
+
+export const PARTITIONS_RULE: Rule = whole(1, 1024);
+
+const SUPERVISION: Supervision = { restartsMax: 0, backOffMs: 100 };
+const HISTORY: HistorySettings = { eventsMax: 50, payloads: false };
+const RETENTION: RetentionSettings = { doneMs: Number.POSITIVE_INFINITY, failedMs: Number.POSITIVE_INFINITY };
+
+/** Returns the actor settings with defaults applied. Unrelated options are dropped. */
+export function actorSettings({
+  supervision,
+  idleMs = 10_000,
+  inMemoryMax = 20_000,
+  mailboxMax = 10_000,
+  hungMs = 30_000,
+  closeGraceMs = 2000,
+  strictData = false,
+  history = true,
+  retention,
+}: ActorSettings): ResolvedSettings {
+  return {
+    supervision: withDefaults(SUPERVISION, supervision),
+    idleMs,
+    inMemoryMax,
+    mailboxMax,
+    hungMs,
+    closeGraceMs,
+    strictData,
+    history: history !== false && withDefaults(HISTORY, history === true ? undefined : history),
+    retention: withDefaults(RETENTION, retention),
+  };
+}

@@ -1,0 +1,137 @@
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import { readTable, remove, TABLES, type Writes } from '../../data/records.ts';
+import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import {
+  type ActorStatus,
+  type GroupCount,
+  groupMatcher,
+  type StateText,
+  type Summary,
+  type SummaryFilter,
+} from '../../messages/summary.ts';
+import type { Transaction } from '../storage/transaction.ts';
+import { type Group, groupWrite, memberKey, memberWrite, newGroup, summaryWrite } from './index-records.ts';
+import type { ManagedActor } from './managed-actor.ts';
+
+/** Empty groups stay in memory up to this number of groups, because most of them are soon used again. */
+const GROUPS_KEPT_MAX = 256;
+
+interface Change {
+  readonly key: ActorKey;
+  readonly stored: Summary | undefined;
+  readonly storedGroup: Group | undefined;
+  current: Summary | undefined;
+  group: Group | undefined;
+}
+
+/**
+ * Keeps track of the status and the state of every actor of a shard. Changes are written in the same transaction
+ * as the actor's record. A step that changes neither the status nor the state writes nothing.
+ */
+export class ActorIndex {
+  /** Called when an actor has finished or failed permanently. */
+  onEnded: ((key: ActorKey, summary: Summary) => void) | undefined;
+  readonly #transaction: Transaction;
+  readonly #timeMs: () => number;
+  /** Includes every group that has members in memory or in the journal. */
+  readonly #groups = new Map<string, Group>();
+  readonly #changedGroups = new Set<Group>();
+  readonly #changes = new Map<string, Change>();
+
+  constructor(journal: JournalView, transaction: Transaction, timeMs: () => number) {
+    this.#transaction = transaction;
+    this.#timeMs = timeMs;
+    for (const [, [machine, status, state, count]] of readTable<GroupCount>(journal, TABLES.group))
+      this.#groupOf(machine, [status, state, 0]).count = count;
+  }
+
+  /** Returns the groups that match a filter, including some empty ones. */
+  groups(filter: SummaryFilter): Group[] {
+    const matches = groupMatcher(filter);
+    return [...this.#groups.values()].filter(({ machine, status, state }) => matches(machine, status, state));
+  }
+
+  update(actor: ManagedActor, status: ActorStatus, state: StateText, enteredAt?: number): void {
+    const before = actor.summary;
+    if (before?.[0] === status && before[1] === state) return;
+    // An actor never moves backwards in time, so a listing in time order cannot pass it unnoticed.
+    actor.summary = [status, state, Math.max(enteredAt ?? Math.floor(this.#timeMs()), before?.[2] ?? 0)];
+    this.replace(actor.key, before, actor.summary, actor.name);
+  }
+
+  remove(actor: ManagedActor): void {
+    this.replace(actor.key, actor.summary, undefined, actor.name);
+    actor.summary = undefined;
+  }
+
+  /** Replaces the summary of an actor. `before` must be the summary that the index has. */
+  replace(
+    key: ActorKey,
+    before: Summary | undefined,
+    after: Summary | undefined,
+    name: string = uniqueName(key),
+  ): void {
+    const storedGroup = before && this.#count(key[0], before, -1);
+    const group = after && this.#count(key[0], after, 1);
+    const change = this.#changes.get(name);
+    if (change === undefined) {
+      this.#changes.set(name, { key, stored: before, storedGroup, current: after, group });
+    } else {
+      change.current = after;
+      change.group = group;
+    }
+    this.#transaction.require();
+    if (after !== undefined && after[0] !== 'active') this.onEnded?.(key, after);
+  }
+
+  collect(writes: Writes): void {
+    if (this.#changes.size === 0) return;
+    if (writes !== undefined) {
+      for (const { key, stored, storedGroup, current, group } of this.#changes.values()) {
+        if (stored !== undefined) writes.push(remove(memberKey(storedGroup!, stored[2], key[1])));
+        if (current !== undefined) writes.push(memberWrite(group!, current[2], key[1]));
+        writes.push(summaryWrite(key, current));
+      }
+      for (const group of this.#changedGroups) writes.push(groupWrite(group));
+    }
+    if (this.#groups.size > GROUPS_KEPT_MAX) this.#dropEmptyGroups(writes !== undefined);
+    this.#changes.clear();
+    this.#changedGroups.clear();
+  }
+
+  /** A listing reads the journal, so an emptied group is needed until the journal shows it as empty too. */
+  #dropEmptyGroups(isDurable: boolean): void {
+    const emptied = [...this.#changedGroups].filter(({ count }) => count === 0);
+    if (emptied.length === 0) return;
+    const drop = (): void => {
+      for (const group of emptied) {
+        const { machine, status, state, count } = group;
+        const name = groupName(machine, status, state);
+        if (count === 0 && this.#groups.get(name) === group) this.#groups.delete(name);
+      }
+    };
+    if (isDurable) this.#transaction.afterDurable(drop);
+    else drop();
+  }
+
+  #count(machine: string, summary: Summary, change: number): Group {
+    const group = this.#groupOf(machine, summary);
+    group.count += change;
+    this.#changedGroups.add(group);
+    return group;
+  }
+
+  #groupOf(machine: string, [status, state]: Summary): Group {
+    const name = groupName(machine, status, state);
+    let group = this.#groups.get(name);
+    if (group === undefined) {
+      group = newGroup(machine, status, state);
+      this.#groups.set(name, group);
+    }
+    return group;
+  }
+}
+
+function groupName(machine: string, status: ActorStatus, state: StateText): string {
+  return `${status} ${machine.length} ${machine}${state}`;
+}

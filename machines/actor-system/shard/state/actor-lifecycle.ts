@@ -1,0 +1,146 @@
+import { type MachineContext, type NonReducibleUnknown, type SnapshotFrom, setup, transition } from 'xstate';
+import type { Statechart } from '../../../shared/statechart.ts';
+
+export type LifecycleEvent =
+  /** The actor has no record. */
+  | 'missing'
+  | 'load'
+  | 'loaded'
+  | 'unreadable'
+  | 'finished'
+  /** The machine threw, and the actor will be restarted. */
+  | 'backOff'
+  | 'fail'
+  | 'foundFailed'
+  | 'retry'
+  | 'stop'
+  | 'stopped'
+  | 'executorEnded'
+  | 'evict';
+
+export type LifecycleAction =
+  | 'activate'
+  | 'deactivate'
+  | 'acknowledgeLoaded'
+  | 'acknowledgeSends'
+  | 'scheduleRestart'
+  | 'cancelRestart'
+  | 'stopInstance'
+  | 'announceEnd'
+  | 'remove';
+
+const FAIL = { target: 'failed', actions: 'announceEnd' } as const;
+const REMOVE = { target: 'absent', actions: 'remove' } as const;
+
+/**
+ * The lifecycle of an actor within its shard. The state changes when the actor is loaded, fails, finishes or
+ * is evicted, not on every event.
+ */
+export const actorLifecycle: Statechart<
+  MachineContext,
+  { readonly type: LifecycleEvent },
+  NonReducibleUnknown,
+  NonReducibleUnknown,
+  LifecycleState
+> = setup({
+  types: {} as { events: { readonly type: LifecycleEvent } },
+  // The shard implements these actions and dispatches them by name.
+  actions: {} as Record<LifecycleAction, () => void>,
+}).createMachine({
+  id: 'actor',
+  initial: 'evicted',
+  states: {
+    /** The actor is not loaded on any executor. */
+    evicted: {
+      entry: 'deactivate',
+      on: {
+        missing: 'absent',
+        load: 'loading',
+        backOff: 'backingOff',
+        foundFailed: 'failed',
+        fail: FAIL,
+        stop: REMOVE,
+      },
+    },
+    /** An executor is resuming the actor from its snapshot, or initializing it. */
+    loading: {
+      entry: 'activate',
+      on: {
+        loaded: 'running',
+        unreadable: 'unreadable',
+        finished: 'done',
+        backOff: 'backingOff',
+        fail: FAIL,
+        executorEnded: 'evicted',
+      },
+    },
+    running: {
+      entry: 'acknowledgeLoaded',
+      on: {
+        finished: 'done',
+        backOff: 'backingOff',
+        fail: FAIL,
+        stop: 'stopping',
+        executorEnded: 'evicted',
+        evict: 'evicted',
+      },
+    },
+    /** The actor is waiting for a supervised restart. Its mailbox is kept. */
+    backingOff: {
+      entry: ['acknowledgeSends', 'scheduleRestart'],
+      exit: 'cancelRestart',
+      on: { load: 'loading', stop: REMOVE },
+    },
+    /** The executor is aborting the actor's promises and running its cleanups. */
+    stopping: { entry: 'stopInstance', on: { stopped: REMOVE, executorEnded: REMOVE } },
+    done: { entry: ['deactivate', 'announceEnd'], on: { stop: REMOVE } },
+    failed: { entry: 'deactivate', on: { retry: 'loading', stop: REMOVE } },
+    /**
+     * The snapshot is incompatible with the machine. Stored events are kept until a compatible version is
+     * deployed.
+     */
+    unreadable: { entry: 'deactivate', on: { stop: REMOVE } },
+    absent: { entry: 'deactivate', on: { load: 'loading' } },
+  },
+});
+
+export type LifecycleState =
+  | 'absent'
+  | 'backingOff'
+  | 'done'
+  | 'evicted'
+  | 'failed'
+  | 'loading'
+  | 'running'
+  | 'stopping'
+  | 'unreadable';
+
+export interface LifecycleStep {
+  readonly state: LifecycleState;
+  readonly actions: readonly LifecycleAction[];
+}
+
+/**
+ * Caches transitions. The lifecycle machine has no context, so all actors share the cache and each stores
+ * only a state name.
+ */
+const steps = new Map<string, LifecycleStep>();
+
+/**
+ * Returns the next lifecycle state and the actions to execute.
+ * @throws Error if the event is not valid in this state.
+ */
+export function stepLifecycle(state: LifecycleState, type: LifecycleEvent): LifecycleStep {
+  const cached = steps.get(`${state} ${type}`);
+  if (cached !== undefined) return cached;
+  const before: SnapshotFrom<typeof actorLifecycle> = actorLifecycle.resolveState({
+    value: state,
+    context: {},
+  });
+  if (!before.can({ type }))
+    throw new Error(`an actor in the lifecycle state ${state} cannot handle the event ${type}`);
+  const [after, actions] = transition(actorLifecycle, before, { type });
+  const step = { state: after.value, actions: actions.map((action) => action.type as LifecycleAction) };
+  steps.set(`${state} ${type}`, step);
+  return step;
+}

@@ -1,0 +1,123 @@
+import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
+import { type ActorRecord, put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import { bytesOfStep, chunksOf, detailsOf, type History, type Step } from '../../messages/history.ts';
+import type { HistoryPage } from '../../messages/inquiries.ts';
+import type { ActorKey, MachineOperation, Revision } from '../../messages/operations.ts';
+import { NO_STATE } from '../../messages/summary.ts';
+import type { HistorySettings, ResolvedSettings } from '../settings.ts';
+import type { ManagedActor } from './managed-actor.ts';
+
+/** The steps in an actor's record move into a chunk when they reach one of these limits. */
+const TAIL = { countMax: 8, bytesMax: 512 };
+const PAGE_BYTES_MAX = 1024 * 1024;
+
+type Settings = Pick<ResolvedSettings, 'history'> & { readonly isDurable: boolean };
+
+/** Records the steps of a shard's actors. The caller must mark the actor's record as changed. */
+export class Histories {
+  readonly #settings: Settings;
+  readonly #timeMs: () => number;
+  #writes: JournalWrite[] = [];
+
+  constructor(settings: Settings, timeMs: () => number) {
+    this.#settings = settings;
+    this.#timeMs = timeMs;
+  }
+
+  /** Records a step that has led to the actor's current state, or that has failed with `error`. */
+  add(actor: ManagedActor, type: string, operation: MachineOperation | undefined, error?: Uint8Array): void {
+    const { history: settings, isDurable } = this.#settings;
+    if (settings === false) {
+      this.clear(actor);
+      return;
+    }
+    const record = actor.record!;
+    const details = operation && detailsOf(operation, settings.payloads);
+    const [atMs, state] = [Math.floor(this.#timeMs()), actor.summary?.[1] ?? NO_STATE];
+    record.history ??= { end: 0, chunks: [], tail: [] };
+    const { history } = record;
+    if (error !== undefined) history.tail.push([atMs, type, state, { ...details, error }]);
+    else history.tail.push(details === undefined ? [atMs, type, state] : [atMs, type, state, details]);
+    history.end += 1;
+    if (history.tail.length > settings.eventsMax) {
+      this.#dropChunks(actor.key, history, settings);
+      history.tail.splice(0, history.tail.length - settings.eventsMax);
+    }
+    if (isDurable && isFull(history.tail)) this.#seal(actor.key, history, settings);
+  }
+
+  clear({ key, record }: ManagedActor): void {
+    if (record?.history === undefined) return;
+    for (const [first] of chunksOf(record.history))
+      this.#writes.push(remove([TABLES.history, ...key, first]));
+    record.history = undefined;
+  }
+
+  collect(writes: Writes): void {
+    if (this.#writes.length === 0) return;
+    for (const write of this.#writes) writes?.push(write);
+    this.#writes = [];
+  }
+
+  #seal(key: ActorKey, history: History, settings: HistorySettings): void {
+    const { end, tail, chunks } = history;
+    this.#writes.push(put([TABLES.history, ...key, end - tail.length], tail));
+    chunks.push(tail.length);
+    history.tail = [];
+    this.#dropChunks(key, history, settings);
+  }
+
+  /** Drops the chunks whose steps are all too old. */
+  #dropChunks(key: ActorKey, history: History, { eventsMax }: HistorySettings): void {
+    let count = 0;
+    for (const [first, size] of chunksOf(history)) {
+      if (first + size > history.end - eventsMax) break;
+      this.#writes.push(remove([TABLES.history, ...key, first]));
+      count += 1;
+    }
+    history.chunks.splice(0, count);
+  }
+}
+
+function isFull(tail: readonly Step[]): boolean {
+  let bytes = 0;
+  for (const step of tail) bytes += bytesOfStep(step);
+  return tail.length >= TAIL.countMax || bytes >= TAIL.bytesMax;
+}
+
+/**
+ * Returns a page of an actor's history. The settings apply to steps that were recorded under other settings too.
+ * @param record Must be as recent as the journal.
+ */
+export function readHistory(
+  journal: JournalView,
+  key: ActorKey,
+  { incarnation, history }: ActorRecord,
+  from: Revision | undefined,
+  settings: HistorySettings | false,
+): HistoryPage {
+  const steps: Step[] = [];
+  if (history === undefined || settings === false || (from !== undefined && from[0] !== incarnation))
+    return { steps, next: undefined };
+  const { end, tail } = history;
+  const start = Math.max(from?.[1] ?? 0, end - settings.eventsMax);
+  let bytes = 0;
+  for (const [first, size] of [...chunksOf(history), [end - tail.length, tail.length] as const]) {
+    if (first + size <= start) continue;
+    const isTail = first === end - tail.length;
+    const chunk = isTail ? tail : (readValue<Step[]>(journal.get([TABLES.history, ...key, first])) ?? []);
+    for (let number = Math.max(first, start); number < first + chunk.length; number++) {
+      if (bytes >= PAGE_BYTES_MAX) return { steps, next: [incarnation, number] };
+      const step = chunk[number - first]!;
+      bytes += bytesOfStep(step);
+      steps.push(settings.payloads ? step : withoutPayload(step));
+    }
+  }
+  return { steps, next: undefined };
+}
+
+function withoutPayload(step: Step): Step {
+  if (step[3]?.operation === undefined) return step;
+  const [atMs, type, state, { operation: _, ...details }] = step;
+  return [atMs, type, state, details];
+}

@@ -1,0 +1,125 @@
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import {
+  type ActorRecord,
+  type ActorRecords,
+  put,
+  readValue,
+  TABLES,
+  type Writes,
+} from '../../data/records.ts';
+import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import { type Summary, summaryOfStored } from '../../messages/summary.ts';
+import type { Transaction } from '../storage/transaction.ts';
+import type { ActorIndex } from './actor-index.ts';
+import type { IndexProgress, RepairPosition } from './index-records.ts';
+
+/** Limits the work per commit, so that the shard keeps serving calls. */
+const BUILD_BATCH = { countMax: 1000, bytesMax: 8 * 1024 * 1024 };
+/**
+ * No call waits for the check of an existing index, but each waits for the current batch. A check also follows an
+ * election whose winner never committed, because that leaves the same gap in the run numbers.
+ */
+const CHECK_BATCH = { countMax: 100, bytesMax: 1024 * 1024 };
+
+export interface IndexRepairOptions {
+  readonly journal: JournalView;
+  readonly records: ActorRecords;
+  readonly index: ActorIndex;
+  readonly transaction: Transaction;
+  readonly run: number;
+  readonly timeMs: () => number;
+}
+
+/**
+ * Indexes, in the background, the actors that a release without an index has stored. That is necessary after an
+ * upgrade, and whenever such a release may have been the leader in between, as during a rolling upgrade.
+ */
+export class IndexRepair {
+  readonly #options: IndexRepairOptions;
+  #progress: IndexProgress;
+  #isChanged: boolean;
+  #isWaiting = false;
+  /** The summaries of the last batch, until they can be read from the journal. */
+  readonly #unsettled = new Map<string, Summary | undefined>();
+
+  constructor(options: IndexRepairOptions) {
+    this.#options = options;
+    const { journal, records, transaction, run } = options;
+    const stored = readValue<IndexProgress>(journal.get([TABLES.indexed]));
+    const isMaintained = stored !== undefined && (run === 0 || stored.run === run - 1);
+    const isEmpty = stored === undefined && records.machines().length === 0;
+    this.#progress = {
+      run,
+      isBuilt: stored?.isBuilt ?? isEmpty,
+      position: isMaintained ? stored.position : isEmpty ? undefined : [TABLES.actor],
+    };
+    this.#isChanged = stored?.run !== run;
+    if (this.#isChanged) transaction.require();
+  }
+
+  /** Whether the index includes every actor. */
+  get isBuilt(): boolean {
+    return this.#progress.isBuilt;
+  }
+
+  /**
+   * Returns the summary of an id that is not in memory. During a pass, first corrects the index if it disagrees
+   * with the record.
+   */
+  summaryOf(key: ActorKey, record: ActorRecord | undefined): Summary | undefined {
+    const { records, index, timeMs } = this.#options;
+    if (this.#progress.position === undefined && this.#unsettled.size === 0)
+      return record && records.summary(key);
+    const name = uniqueName(key);
+    if (this.#unsettled.has(name)) return this.#unsettled.get(name);
+    const stored = records.summary(key);
+    const actual = record && summaryOfStored(record, timeMs());
+    if (actual?.[0] === stored?.[0] && actual?.[1] === stored?.[1]) return stored;
+    index.replace(key, stored, actual, name);
+    return actual;
+  }
+
+  /** Continues the pass. Called on every turn. The summary of an actor in memory is already correct. */
+  advance(isInMemory: (key: ActorKey) => boolean): void {
+    const { position, run } = this.#progress;
+    if (position === undefined || this.#isWaiting) return;
+    const { records, transaction } = this.#options;
+    const [table, after] = position;
+    records.settle();
+    const batch = this.isBuilt ? CHECK_BATCH : BUILD_BATCH;
+    let [count, bytes] = [0, 0];
+    let last: ActorKey | undefined;
+    let isLast = true;
+    for (const key of records.keys(table, after)) {
+      isLast = count++ < batch.countMax && bytes < batch.bytesMax;
+      if (!isLast) break;
+      last = key;
+      if (isInMemory(key)) continue;
+      const record = records.actor(key)?.record;
+      bytes += record?.snapshot?.byteLength ?? 0;
+      // The actors that exist were compared in the first part of the pass.
+      if (table === TABLES.summary && record !== undefined) continue;
+      this.#unsettled.set(uniqueName(key), this.summaryOf(key, record));
+    }
+    // Only an index that was built before can have entries for actors that no longer exist.
+    const nextTable: RepairPosition | undefined =
+      table === TABLES.actor && this.isBuilt ? [TABLES.summary] : undefined;
+    this.#progress = {
+      run,
+      isBuilt: this.isBuilt || isLast,
+      position: isLast ? nextTable : [table, last],
+    };
+    this.#isChanged = true;
+    this.#isWaiting = true;
+    transaction.afterDurable(() => {
+      records.settle();
+      this.#unsettled.clear();
+      this.#isWaiting = false;
+    });
+  }
+
+  collect(writes: Writes): void {
+    if (this.#isChanged) writes?.push(put([TABLES.indexed], this.#progress));
+    this.#isChanged = false;
+  }
+}

@@ -1,0 +1,137 @@
+import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
+import { fitsJournal, readValue, TABLES } from '../../data/records.ts';
+import type { ActorPage, ListCursor, ListedActor } from '../../messages/inquiries.ts';
+import { groupMatcher, matchesActor, type Summary, type SummaryFilter } from '../../messages/summary.ts';
+import { type Group, idOfMember } from './index-records.ts';
+
+/** The number of entries after which a page ends even if it is not full, so that the shard keeps serving calls. */
+const SCANNED_MAX = 10_000;
+
+/** An actor, and the cursor from which a scan would yield that actor again. */
+export type Scanned = readonly [actor: ListedActor, cursor: ListCursor];
+
+export interface IndexSource {
+  readonly journal: JournalView;
+  /** The groups that match the filter. */
+  readonly groups: readonly Group[];
+  readonly isReplicated: boolean;
+}
+
+/** Returns a page of the actors that match a filter. */
+export function readPage(
+  source: IndexSource,
+  filter: SummaryFilter,
+  from: ListCursor | undefined,
+  countMax: number,
+): ActorPage {
+  const { journal, groups } = source;
+  const scan =
+    (from?.[0] ?? cheapestOrder(groups, filter)) === 'time'
+      ? byTime(journal, groups, filter.enteredBefore, from as Extract<ListCursor, { 0: 'time' }> | undefined)
+      : byId(source, filter.idPrefix, from as Extract<ListCursor, { 0: 'id' }> | undefined);
+  return pageOf(scan, filter, countMax);
+}
+
+export function pageOf(scan: Iterable<Scanned>, filter: SummaryFilter, countMax: number): ActorPage {
+  const matchesGroup = groupMatcher(filter);
+  const actors: ListedActor[] = [];
+  let scanned = 0;
+  let last: ListCursor | undefined;
+  for (const [actor, cursor] of scan) {
+    // Actors of different machines can have the same cursor. The next page could not start between them.
+    const isTie = cursor[1] === last?.[1] && cursor[2] === last[2];
+    if ((actors.length >= countMax || ++scanned > SCANNED_MAX) && !isTie) return { actors, next: cursor };
+    last = cursor;
+    const [machine, id, status, state, enteredAt] = actor;
+    // A scan in time order reads only groups that match.
+    if (matchesActor(filter, id, enteredAt) && (cursor[0] === 'time' || matchesGroup(machine, status, state)))
+      actors.push(actor);
+  }
+  return { actors, next: undefined };
+}
+
+function cheapestOrder(groups: readonly Group[], filter: SummaryFilter): ListCursor[0] {
+  const { matches, status, enteredBefore, idPrefix } = filter;
+  if ((matches ?? status ?? enteredBefore) === undefined) return 'id';
+  const isFew = groups.reduce((sum, { count }) => sum + count, 0) <= SCANNED_MAX;
+  return idPrefix === undefined || isFew ? 'time' : 'id';
+}
+
+function* byId(
+  { journal, groups, isReplicated }: IndexSource,
+  idPrefix = '',
+  [, fromMachine, fromId]: Extract<ListCursor, { 0: 'id' }> = ['id', '', ''],
+): IterableIterator<Scanned> {
+  for (const machine of [...new Set(groups.map((group) => group.machine))].sort()) {
+    const first = machine === fromMachine && fromId !== '' ? fromId : idPrefix;
+    if (machine < fromMachine || !fitsJournal([machine, first], isReplicated)) continue;
+    const prefix = [TABLES.summary, machine];
+    for (const [key, bytes] of journal.range(prefix, first === '' ? undefined : [...prefix, first])) {
+      const id = String(key[2]);
+      if (!id.startsWith(idPrefix)) break;
+      yield [
+        [machine, id, ...readValue<Summary>(bytes)!],
+        ['id', machine, id],
+      ];
+    }
+  }
+}
+
+interface Head {
+  readonly scanned: Scanned;
+  readonly group: Group;
+  readonly rest: Iterator<readonly [JournalKey, Uint8Array]>;
+}
+
+/**
+ * Yields the members of several groups in the order of their entry times. An actor that changes its state moves
+ * to a later position, so a listing in this order may meet an actor twice, but never misses one.
+ */
+export function* byTime(
+  journal: JournalView,
+  groups: readonly Group[],
+  enteredBefore: number | undefined,
+  from: Extract<ListCursor, { 0: 'time' }> | undefined,
+): IterableIterator<Scanned> {
+  /** The next member of each group, latest first. */
+  const heads: Head[] = [];
+  const opened: Head['rest'][] = [];
+  const readNext = (group: Group, rest: Head['rest']): void => {
+    const { done, value } = rest.next();
+    if (done) return;
+    const [key, bytes] = value;
+    const enteredAt = Number(key[2]);
+    if (enteredBefore !== undefined && enteredAt >= enteredBefore) return;
+    const scanned: Scanned = [
+      [group.machine, idOfMember(key, bytes), group.status, group.state, enteredAt],
+      ['time', enteredAt, String(key[3])],
+    ];
+    // A machine with parallel states can have thousands of groups.
+    let [low, high] = [0, heads.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compare(heads[middle]!.scanned[1], scanned[1]) >= 0) low = middle + 1;
+      else high = middle;
+    }
+    heads.splice(low, 0, { scanned, group, rest });
+  };
+  try {
+    for (const group of groups) {
+      const prefix = [TABLES.member, group.id];
+      const rest = journal.range(prefix, from && [...prefix, from[1], from[2]]);
+      opened.push(rest);
+      readNext(group, rest);
+    }
+    for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
+      yield head.scanned;
+      readNext(head.group, head.rest);
+    }
+  } finally {
+    for (const rest of opened) rest.return?.();
+  }
+}
+
+/** Compares two positions as the journal does. */
+function compare([, time, id]: ListCursor, [, otherTime, otherId]: ListCursor): number {
+  return Number(time) - Number(otherTime) || Buffer.compare(Buffer.from(id), Buffer.from(otherId));
+}

@@ -1,0 +1,168 @@
+import type { Cancel } from '../../../../actors/core/world.ts';
+import type { JournalWrite } from '../../../../actors/storage/journal.ts';
+import { Queue } from '../../../shared/queue.ts';
+import { isInvocationPath } from '../../api/responses.ts';
+import {
+  type ActorRecord,
+  actorWrite,
+  type FoundRecord,
+  put,
+  putOrRemove,
+  remove,
+  TABLES,
+} from '../../data/records.ts';
+import {
+  type ActorKey,
+  isEvent,
+  type Operation,
+  uniqueName,
+  type Watcher,
+} from '../../messages/operations.ts';
+import type { Summary } from '../../messages/summary.ts';
+import type { LifecycleState } from './actor-lifecycle.ts';
+import type { Entry } from './mailbox-entries.ts';
+
+const NOTHING = new Uint8Array(0);
+
+/** A shard's in-memory state for one actor id: the record, the mailbox and the lifecycle state. */
+export class ManagedActor {
+  readonly key: ActorKey;
+  readonly name: string;
+  state: LifecycleState = 'evicted';
+  /** Undefined while the actor does not exist. */
+  record: ActorRecord | undefined;
+  /** The actor's entry in the index. Undefined while the actor does not exist. */
+  summary: Summary | undefined;
+  /** Whether the actor will exist once its mailbox is processed. */
+  exists: boolean;
+  readonly mailbox = new Queue<Entry>();
+  /** The sequence numbers of the entries that precede {@link mailbox} and are only on disk. See `Parking`. */
+  parked: number[] | undefined;
+  /**
+   * The number of entries at the head of the mailbox that were sent to the current activation or do not need
+   * to be sent.
+   */
+  dispatched = 0;
+  /** The numbers of events and of `stop` operations in the mailbox. */
+  events = 0;
+  stops = 0;
+  /** The sequence number of the last entry that changed the record. */
+  processed = 0;
+  activation: number | undefined;
+  /** When the shard requested the latest load. */
+  loadMs = 0;
+  /** The output if the actor is `done`, or the error if it is `unreadable`. */
+  result: Uint8Array | undefined;
+  cancelRestart: Cancel | undefined;
+  /** Counts the recent thread crashes caused by the actor's asynchronous code. */
+  crashes: { readonly count: number; readonly lastMs: number } | undefined;
+  /** Whether the actor has been used since the last eviction sweep. */
+  isUsed = true;
+  /** Whether the stored snapshot lacks values that the executor has, such as functions or class instances. */
+  hasLosses = false;
+  /** Describes the auxiliary records that the journal holds for this actor. */
+  #stored: { dueMs: number | undefined; watchers: number } & Pick<
+    ActorRecord,
+    'failedOperation' | 'heldResponses'
+  >;
+  /** The number of watchers in the journal that are still valid. */
+  #currentWatchers: number;
+  /** The indexes below `#currentWatchers` at which the journal holds a watcher that was removed. */
+  #replacedWatchers: Set<number> | undefined;
+
+  constructor(key: ActorKey, found: FoundRecord | undefined, summary?: Summary) {
+    this.key = key;
+    this.name = uniqueName(key);
+    this.record = found?.record;
+    this.exists = found !== undefined;
+    this.#currentWatchers = found?.storedWatchers ?? 0;
+    this.summary = summary;
+    const { dueMs, failedOperation, heldResponses } = this.record ?? {};
+    this.#stored = { dueMs, watchers: this.#currentWatchers, failedOperation, heldResponses };
+  }
+
+  push(entry: Entry): void {
+    const [kind] = entry.operation;
+    this.mailbox.push(entry);
+    this.isUsed = true;
+    if (kind === 'start' || kind === 'stop') this.exists = kind === 'start';
+    this.#count(entry, 1);
+  }
+
+  shift(): Entry {
+    const entry = this.mailbox.shift()!;
+    if (this.dispatched > 0) this.dispatched -= 1;
+    this.#count(entry, -1);
+    return entry;
+  }
+
+  /** Replaces the operation of the first entry, which keeps its position and its caller. */
+  replaceHead(operation: Operation): void {
+    const head = this.mailbox.at(0)!;
+    this.#count(head, -1);
+    head.operation = operation;
+    this.#count(head, 1);
+  }
+
+  /** Removes and returns the watchers. */
+  takeWatchers(): ActorRecord['watchers'] {
+    this.#currentWatchers = 0;
+    return this.record?.watchers.splice(0) ?? [];
+  }
+
+  /** Returns whether the actor has the watcher of an invocation. */
+  hasWatcher(watcher: Watcher): boolean {
+    return isInvocationPath(watcher[2]) && this.#indexOf(watcher) >= 0;
+  }
+
+  /** Removes a watcher or a link. Returns false if there is none. */
+  removeWatcher(watcher: Watcher): boolean {
+    const watchers = this.record?.watchers ?? [];
+    const index = this.#indexOf(watcher);
+    if (index < 0) return false;
+    // Fill the gap with the last watcher, so that only one record has to be rewritten.
+    watchers[index] = watchers.at(-1)!;
+    watchers.pop();
+    this.#currentWatchers = Math.min(this.#currentWatchers, watchers.length);
+    this.#replacedWatchers ??= new Set();
+    this.#replacedWatchers.add(index);
+    return true;
+  }
+
+  /** Adds the writes that bring the journal up to date. */
+  collect(writes: JournalWrite[]): void {
+    const { key, record } = this;
+    const { dueMs, watchers = [], failedOperation, heldResponses } = record ?? {};
+    const stored = this.#stored;
+    writes.push(record === undefined ? remove([TABLES.actor, ...key]) : actorWrite(key, record));
+    if (dueMs !== stored.dueMs) {
+      if (stored.dueMs !== undefined) writes.push(remove([TABLES.due, stored.dueMs, ...key]));
+      if (dueMs !== undefined) writes.push({ key: [TABLES.due, dueMs, ...key], value: NOTHING });
+    }
+    if (this.#replacedWatchers !== undefined) {
+      for (const index of this.#replacedWatchers)
+        if (index < this.#currentWatchers) writes.push(put([TABLES.watcher, ...key, index], watchers[index]));
+      this.#replacedWatchers = undefined;
+    }
+    for (let index = this.#currentWatchers; index < Math.max(watchers.length, stored.watchers); index++)
+      writes.push(putOrRemove([TABLES.watcher, ...key, index], watchers[index]));
+    if (failedOperation !== stored.failedOperation)
+      writes.push(putOrRemove([TABLES.failedOperation, ...key], failedOperation));
+    for (let index = Math.max(heldResponses?.length ?? 0, stored.heldResponses?.length ?? 0); index-- > 0; )
+      if (heldResponses?.[index] !== stored.heldResponses?.[index])
+        writes.push(putOrRemove([TABLES.heldResponse, ...key, index], heldResponses?.[index]));
+    this.#currentWatchers = watchers.length;
+    this.#stored = { dueMs, watchers: watchers.length, failedOperation, heldResponses };
+  }
+
+  #indexOf([machine, id, [address], isLink]: Watcher): number {
+    return (this.record?.watchers ?? []).findIndex(
+      (other) => other[2][0] === address && other[1] === id && other[0] === machine && other[3] === isLink,
+    );
+  }
+
+  #count({ operation }: Entry, change: number): void {
+    if (operation[0] === 'stop') this.stops += change;
+    else if (isEvent(operation)) this.events += change;
+  }
+}

@@ -1,0 +1,67 @@
+import type { Address, Message } from '../../../../actors/core/address.ts';
+import { awaitDurable, type Effect, send } from '../../../../actors/core/effects.ts';
+import type { JournalWrite } from '../../../../actors/storage/journal.ts';
+import { Queue } from '../../../shared/queue.ts';
+
+/**
+ * How soon a shard must commit its pending changes.
+ *
+ * - `optional`: only reads were served. Their records are written with the next commit, and their messages do
+ *   not wait for it.
+ * - `required`: no message may be sent before the commit, which may wait briefly for executor results.
+ * - `urgent`: the commit must not wait.
+ */
+export type Urgency = 'optional' | 'required' | 'urgent';
+
+/**
+ * Holds the messages and callbacks that are waiting for a shard's next commit. Each component of the shard
+ * tracks its own pending writes.
+ */
+export class Transaction {
+  #urgency: Urgency = 'optional';
+  #effects: Effect[] = [];
+  #callbacks: (() => void)[] = [];
+  /** The callbacks of commits that are not durable yet, oldest first. */
+  readonly #committed = new Queue<readonly (() => void)[]>();
+
+  get urgency(): Urgency {
+    return this.#urgency;
+  }
+
+  require(): void {
+    if (this.#urgency === 'optional') this.#urgency = 'required';
+  }
+
+  hurry(): void {
+    this.#urgency = 'urgent';
+  }
+
+  send<Sent extends Message>(to: Address, message: Sent): void {
+    this.#effects.push(send(to, message));
+  }
+
+  /** Calls `run` once all changes so far are durable. */
+  afterDurable(run: () => void): void {
+    this.#callbacks.push(run);
+    this.require();
+  }
+
+  /** Returns the effects that persist the writes and then send the messages. */
+  commit(writes: readonly JournalWrite[]): Effect[] {
+    const effects = this.#effects;
+    if (writes.length > 0) effects.push({ effect: 'persist', writes });
+    if (this.#callbacks.length > 0) {
+      this.#committed.push(this.#callbacks);
+      this.#callbacks = [];
+      effects.push(awaitDurable(0));
+    }
+    this.#effects = [];
+    this.#urgency = 'optional';
+    return effects;
+  }
+
+  /** Runs the callbacks of the oldest waiting commit, which has just become durable. */
+  noteDurable(): void {
+    for (const run of this.#committed.shift() ?? []) run();
+  }
+}

@@ -1,0 +1,107 @@
+import type { ActorRecords } from '../../data/records.ts';
+import type { Runner } from '../lifecycle/runner.ts';
+import type { ShardParts } from '../shard-parts.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { WakeUps } from './wake-ups.ts';
+
+/** The fraction of `inMemoryMax` to free when the limit is exceeded. */
+const FREED_FRACTION = 0.1;
+const SWEEP_MS_MIN = 100;
+
+/**
+ * Evicts durable actors from memory after they have been idle for between one and two times `idleMs`, or
+ * earlier if `inMemoryMax` is exceeded.
+ */
+export class Eviction {
+  readonly #parts: ShardParts;
+  readonly #runner: Runner;
+  readonly #records: ActorRecords;
+  readonly #wakeUps: WakeUps;
+  readonly #wake = (actor: Pick<ManagedActor, 'key'>): void => this.#wakeUps.noteInterrupted(actor);
+  #isSweepScheduled = false;
+  #isSweepDue = false;
+  /** Whether an eviction is waiting for the actors' records to become durable. */
+  #isEvicting = false;
+  /** Whether the limit is exceeded but too few actors are idle. The next sweep resets this flag. */
+  #isCrowded = false;
+
+  constructor(parts: ShardParts, runner: Runner, records: ActorRecords, wakeUps: WakeUps) {
+    this.#parts = parts;
+    this.#runner = runner;
+    this.#records = records;
+    this.#wakeUps = wakeUps;
+  }
+
+  /** Schedules the next sweep and starts an eviction if one is due. Called on every turn. */
+  check(): void {
+    const { settings, directory, transaction, clock } = this.#parts;
+    if (!settings.isDurable || directory.size === 0) return;
+    if (!this.#isSweepScheduled) {
+      this.#isSweepScheduled = true;
+      clock.after(Math.max(settings.idleMs, SWEEP_MS_MIN), () => {
+        this.#isSweepScheduled = false;
+        this.#isSweepDue = true;
+      });
+    }
+    if (this.#isEvicting) return;
+    const isFull = directory.size > settings.inMemoryMax && !this.#isCrowded;
+    const candidates = this.#isSweepDue ? this.#sweep() : isFull ? this.#oldest() : [];
+    if (candidates.length === 0) return;
+    this.#isEvicting = true;
+    transaction.afterDurable(() => this.#evict(candidates));
+  }
+
+  #sweep(): ManagedActor[] {
+    const unused: ManagedActor[] = [];
+    this.#isSweepDue = false;
+    this.#isCrowded = false;
+    for (const actor of this.#parts.directory.all) {
+      if (!actor.isUsed && !wouldChange(actor) && this.#isIdle(actor)) unused.push(actor);
+      actor.isUsed = false;
+    }
+    return unused;
+  }
+
+  #oldest(): ManagedActor[] {
+    const { directory, settings } = this.#parts;
+    const excess = directory.size - settings.inMemoryMax * (1 - FREED_FRACTION);
+    const oldest: ManagedActor[] = [];
+    for (const isLastResort of [false, true])
+      for (const actor of directory.all) {
+        if (oldest.length >= excess) break;
+        if (wouldChange(actor) !== isLastResort || !this.#isIdle(actor)) continue;
+        actor.isUsed = false;
+        oldest.push(actor);
+      }
+    this.#isCrowded = oldest.length < excess;
+    return oldest;
+  }
+
+  #evict(actors: readonly ManagedActor[]): void {
+    this.#isEvicting = false;
+    this.#records.settle();
+    for (const actor of actors) {
+      if (actor.isUsed || !this.#isIdle(actor)) continue;
+      if (actor.state === 'running') this.#runner.change(actor, 'evict');
+      this.#parts.directory.forget(actor);
+      if (this.#parts.permits.park(actor, this.#wake)) continue;
+      // Waking an unreadable actor would be futile. Its due time stays in the journal for the next run.
+      if (actor.record?.dueMs !== undefined && actor.state !== 'unreadable')
+        this.#wakeUps.noteEvicted(actor.record.dueMs);
+    }
+  }
+
+  #isIdle(actor: ManagedActor): boolean {
+    return isIdle(actor) && !this.#parts.permits.isHeldBy(actor);
+  }
+}
+
+/** Such an actor has caused a warning. It stays in memory for as long as `inMemoryMax` allows. */
+function wouldChange({ state, hasLosses }: ManagedActor): boolean {
+  return hasLosses && state === 'running';
+}
+
+function isIdle({ state, mailbox, record }: ManagedActor): boolean {
+  if (mailbox.length > 0 || state === 'loading' || state === 'backingOff') return false;
+  return state === 'unreadable' || record?.dueMs !== 0;
+}

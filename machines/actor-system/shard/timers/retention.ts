@@ -1,0 +1,135 @@
+import type { Cancel } from '../../../../actors/core/world.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import { Queue } from '../../../shared/queue.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import type { ActorStatus } from '../../messages/summary.ts';
+import type { Intake } from '../delivery/intake.ts';
+import type { Runner } from '../lifecycle/runner.ts';
+import type { ShardParts } from '../shard-parts.ts';
+import { byTime } from '../state/index-scans.ts';
+
+/** The number of actors that a sweep may remove if no others are ending, so that the shard keeps serving calls. */
+const REMOVALS_PER_SWEEP = 1000;
+/** The pause after a sweep that has removed actors. Under steady load, sweeps would otherwise never stop. */
+const PAUSE_MS = 250;
+
+type Ended = readonly [key: ActorKey, enteredAt: number];
+
+export interface RetentionParts extends ShardParts {
+  readonly journal: JournalView;
+  readonly runner: Runner;
+  readonly intake: Intake;
+}
+
+/** Stops the actors that have had a status for a certain time, which deletes their data. */
+export class Retention {
+  readonly #parts: RetentionParts;
+  readonly #status: ActorStatus;
+  readonly #keptMs: number;
+  /** The candidates of an in-memory shard, oldest first. A durable shard finds them in its index. */
+  readonly #ended = new Queue<Ended>();
+  /** No actor with the status has an earlier entry time. Starting here skips the tombstones of earlier sweeps. */
+  #fromMs = 0;
+  /** The earliest entry time that was noted since the current sweep was scheduled. */
+  #notedMs = Number.POSITIVE_INFINITY;
+  /**
+   * The number of actors that have ended since the last sweep, if that has left expired actors behind. The next
+   * sweep may remove twice as many in addition, because a fixed limit would fall behind a high enough load.
+   */
+  #endedSinceFull: number | undefined;
+  #pauseEndMs = 0;
+  #alarmMs = Number.POSITIVE_INFINITY;
+  #cancelAlarm: Cancel | undefined;
+  #isSweeping = false;
+
+  constructor(parts: RetentionParts, status: ActorStatus, keptMs: number) {
+    this.#parts = parts;
+    this.#status = status;
+    this.#keptMs = keptMs;
+    this.#sweep();
+  }
+
+  /** Notes an actor that has just received the status. */
+  note(key: ActorKey, enteredAt: number): void {
+    if (!this.#parts.settings.isDurable) this.#ended.push([key, enteredAt]);
+    this.#notedMs = Math.min(this.#notedMs, enteredAt);
+    if (this.#endedSinceFull !== undefined) this.#endedSinceFull += 1;
+    if (!this.#isSweeping) this.#setAlarm(enteredAt);
+  }
+
+  #sweep(): void {
+    const { settings, transaction } = this.#parts;
+    this.#isSweeping = true;
+    this.#fromMs = Math.min(this.#fromMs, this.#notedMs);
+    this.#notedMs = Number.POSITIVE_INFINITY;
+    if (settings.isDurable) transaction.afterDurable(() => this.#removeExpired());
+    else this.#removeExpired();
+  }
+
+  #removeExpired(): void {
+    const nowMs = this.#parts.timeMs();
+    const expired: ActorKey[] = [];
+    const countMax = REMOVALS_PER_SWEEP + 2 * (this.#endedSinceFull ?? 0);
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const [key, enteredAt] of this.#candidates()) {
+      this.#fromMs = enteredAt;
+      if (enteredAt + this.#keptMs > nowMs || expired.length === countMax) {
+        nextMs = enteredAt;
+        break;
+      }
+      expired.push(key);
+    }
+    for (const key of expired) this.#remove(key, nowMs);
+    const isFull = expired.length === countMax;
+    this.#endedSinceFull = isFull ? 0 : undefined;
+    if (expired.length > 0 && !isFull) this.#pauseEndMs = nowMs + PAUSE_MS;
+    this.#isSweeping = false;
+    this.#setAlarm(Math.min(nextMs, this.#notedMs));
+  }
+
+  /** A candidate is consumed only when the next one is requested. */
+  *#candidates(): IterableIterator<Ended> {
+    const { settings, journal, index } = this.#parts;
+    for (; this.#ended.length > 0; this.#ended.shift()) yield this.#ended.at(0)!;
+    if (!settings.isDurable) return;
+    const groups = index.groups({ status: this.#status });
+    for (const [[machine, id, , , enteredAt]] of byTime(journal, groups, undefined, [
+      'time',
+      this.#fromMs,
+      '',
+    ]))
+      yield [[machine, id], enteredAt];
+  }
+
+  #remove(key: ActorKey, nowMs: number): void {
+    const { directory, runner, intake } = this.#parts;
+    const actor = directory.find(key);
+    if (actor === undefined) return;
+    // A recovered mailbox may hold a `retry` or a `stop`.
+    if (actor.mailbox.length > 0) runner.advance(actor);
+    const [status, , enteredAt = nowMs] = actor.summary ?? [];
+    if (status === this.#status && enteredAt + this.#keptMs <= nowMs && actor.stops === 0)
+      intake.accept(['stop', ...key]);
+  }
+
+  #setAlarm(enteredAt: number): void {
+    const atMs = Math.max(enteredAt + this.#keptMs, this.#pauseEndMs);
+    if (atMs >= this.#alarmMs) return;
+    this.#cancelAlarm?.();
+    this.#alarmMs = atMs;
+    this.#cancelAlarm = this.#parts.alarm(atMs, () => {
+      this.#alarmMs = Number.POSITIVE_INFINITY;
+      this.#sweep();
+    });
+  }
+}
+
+/** Starts removing finished and failed actors, as far as the settings ask for it. */
+export function startRetention(parts: RetentionParts): void {
+  const { doneMs, failedMs } = parts.settings.retention;
+  const retentionOf = (status: ActorStatus, keptMs: number): Retention | undefined =>
+    keptMs === Number.POSITIVE_INFINITY ? undefined : new Retention(parts, status, keptMs);
+  const [done, failed] = [retentionOf('done', doneMs), retentionOf('error', failedMs)];
+  parts.index.onEnded = (key, [status, , enteredAt]) =>
+    (status === 'done' ? done : failed)?.note(key, enteredAt);
+}

@@ -1,0 +1,68 @@
+import type { Host } from '../../../actors/core/host.ts';
+import { timeMs } from '../../../actors/platform/real-time.ts';
+import { checkOption, required, text } from '../../../actors/support/options.ts';
+import { writeBackup } from '../../cluster/backup/backup-file.ts';
+import { checkTarget } from '../../cluster/backup/backup-target.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
+import { limitsOf } from '../client/call-limits.ts';
+import type { WaitOptions } from '../client/types.ts';
+import type { Actors } from '../references/actors.ts';
+import { readThreads, type ThreadsLink } from './read-threads.ts';
+
+/**
+ * Options for `system.backUp`. `timeoutMs` limits each wait for a thread, a majority or a node, not the whole
+ * backup. A node always has at least 15 seconds to write its state to disk.
+ */
+export type BackUpOptions = WaitOptions;
+
+/** The result of `system.backUp`. */
+export interface ActorBackup {
+  /** When the backup started, as an ISO 8601 string. */
+  readonly time: string;
+}
+
+export interface Backups {
+  /**
+   * Writes a backup of all actors to a file while the system keeps running. The backup includes every call that
+   * was acknowledged before this one, and no event between actors is lost or duplicated. An existing file is
+   * replaced only when the backup is complete.
+   *
+   * `restoreBackup` creates a data folder from the file, with any number of threads or for a replicated system.
+   *
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` if the system has neither `dataDir` nor `replicate`.
+   * @throws BadOptionError if `file` is not a usable path, or is among a data folder's own files.
+   * @throws TimeoutError if a thread stays down, or NoQuorumError if a majority of the nodes does.
+   * @throws GivenUpError if `signal` is aborted, or a disk error if the file cannot be written.
+   *
+   * @example
+   * await system.backUp('monday.backup');
+   * await restoreBackup({ file: 'monday.backup', dataDir: './restored', threads: 8 });
+   */
+  backUp(file: string, options?: BackUpOptions): Promise<ActorBackup>;
+}
+
+export function backUpThreads(
+  system: ThreadsLink & { readonly host: Host; readonly actors: Actors },
+  file: string,
+  options?: BackUpOptions,
+): Promise<ActorBackup> {
+  return system.calls.run('the backup', async () => {
+    checkOption(required(text), file, 'file');
+    const limits = limitsOf(options);
+    checkTarget(file);
+    const time = new Date(timeMs()).toISOString();
+    const header = { threads: system.host.nodes.length, time };
+    await readThreads(system, limits, (pages) => writeBackup(file, header, pages, limits.signal));
+    return { time };
+  });
+}
+
+export async function backUpReplicated(
+  { cluster }: { readonly cluster: Cluster; readonly actors: Actors },
+  file: string,
+  options?: BackUpOptions,
+): Promise<ActorBackup> {
+  const { signal } = limitsOf(options);
+  const { time } = await cluster.backUp(file, { signal, timeoutMs: options?.timeoutMs ?? options?.timeout });
+  return { time };
+}

@@ -1,0 +1,51 @@
+import type { AnyStateMachine } from 'xstate';
+import type { Message } from '../../../actors/core/address.ts';
+import type { ActorsApplication } from '../../../machines/actor-system/backends/replicated.ts';
+import { SHARD, type ToShard } from '../../../machines/actor-system/messages/client-messages.ts';
+import { isReadOnly } from '../../../machines/actor-system/messages/operations.ts';
+import { Client } from '../../client/client.ts';
+import { CallScope } from '../../cluster/call-scope.ts';
+import type { ClientSettings } from '../client/actor-client.ts';
+import { Actors } from '../references/actors.ts';
+
+export interface ConnectOptions extends ClientSettings {
+  /** The name of the application. */
+  readonly application: string;
+  readonly machines: Readonly<Record<string, AnyStateMachine>>;
+  /** Must be unique among the clients of the application. */
+  readonly clientId: string;
+}
+
+/**
+ * Connects to the actors of an application, which run on the leader. The connection closes when the client
+ * does.
+ */
+export function connectActors<Module>(client: Client, options: ConnectOptions): Actors<Module> {
+  const { application } = options;
+  const queried = { name: application } as Pick<ActorsApplication, 'name' | 'query'>;
+  const calls = new CallScope();
+  const { gateway, name } = Client.connect(client, { application, clientRole: SHARD, isRead }, () => {
+    calls.close();
+    actors.close();
+    calls.failAll();
+  });
+  const actors = new Actors<Module>({
+    ...options,
+    gateway,
+    name,
+    nodes: gateway.nodes,
+    calls,
+    readStale: (actor, wait) => client.query(queried, ['look', actor], { ...wait, consistency: 'stale' }),
+  });
+  return actors;
+}
+
+/**
+ * Returns whether a shard may respond to the message without a commit. The node must then first confirm that
+ * it is still the leader.
+ */
+function isRead(sent: Message): boolean {
+  const message = sent as ToShard;
+  if (message.type === 'submit') return message.operations.every(isReadOnly);
+  return message.type === 'poll' || message.type === 'inquire' || message.type === 'count';
+}

@@ -1,0 +1,303 @@
+import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import type { Cancel } from '../../../actors/core/world.ts';
+import { BadOptionError, isSynodError } from '../../../actors/support/errors.ts';
+import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
+import { DataLossError } from '../../../machines/actor-system/api/errors.ts';
+import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
+import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
+import { type CodecSource, hasReferences } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
+import { EVENT, type PackOptions, UserData } from '../../../machines/actor-system/data/user-data.ts';
+import type { SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
+import { activeTrace } from '../../../machines/actor-system/executor/tracing/open-telemetry.ts';
+import {
+  type Notice,
+  type Reply,
+  SYSTEM_NAME,
+} from '../../../machines/actor-system/messages/client-messages.ts';
+import type { DeadLetterReason } from '../../../machines/actor-system/messages/dead-letters.ts';
+import {
+  type ActorKey,
+  type ChildPath,
+  isForMachine,
+  keyOf,
+  type Operation,
+} from '../../../machines/actor-system/messages/operations.ts';
+import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
+import { withTrace } from '../../../machines/actor-system/messages/trace-context.ts';
+import type { Gateway, GatewayUser } from '../../client/gateway.ts';
+import { RECOVERY_MS } from '../../client/outages.ts';
+import { GivenUpError, TimeoutError } from '../../errors.ts';
+import type { CallLimits } from './call-limits.ts';
+import { ActorFailedError } from './errors.ts';
+import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
+import { ShardConnection } from './shard-connection.ts';
+import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
+import type { Machines } from './stand-ins.ts';
+import type { ActorObserver } from './subscriptions.ts';
+
+const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
+
+interface ActorName {
+  readonly machine: string;
+  readonly id: string;
+}
+
+/**
+ * Called when an actor's machine throws. `willRestart` is true if the actor will restart from its last
+ * snapshot.
+ */
+export type ActorFailedHandler = (actor: ActorName, error: unknown, willRestart: boolean) => void;
+
+/** Called for each dead letter: an event that its actor did not process. */
+export type DeadLetterHandler = (actor: ActorName, event: EventObject, reason: DeadLetterReason) => void;
+
+/**
+ * Options for how a client encodes user data, and the callbacks through which it notifies the application.
+ */
+export interface ClientSettings {
+  readonly codecs?: CodecSource | undefined;
+  readonly strictData?: boolean | undefined;
+  readonly onActorFailed?: ActorFailedHandler | undefined;
+  readonly onDeadLetter?: DeadLetterHandler | undefined;
+  /** Leaves failures and dead letters unacknowledged, for the application's own clients to report. */
+  readonly ignoresNotices?: boolean | undefined;
+  /** Called with warnings about data loss. Defaults to `process.emitWarning`. */
+  readonly onWarning?: ((warning: Error) => void) | undefined;
+}
+
+export interface ActorClientOptions extends ClientSettings {
+  readonly machines: Machines;
+  readonly gateway: Gateway;
+  /** The name under which the client joins the gateway. */
+  readonly name: string;
+  /** Must be unique among the clients of the system. */
+  readonly clientId: string;
+  /** The nodes that host the shards. Actors are partitioned across these shards. */
+  readonly nodes: readonly string[];
+}
+
+/** Routes each operation to the shard that owns its actor, and packs and unpacks user data. */
+export class ActorClient implements Outgoing {
+  readonly gateway: Gateway;
+  readonly connections: readonly ShardConnection[];
+  readonly data: UserData;
+  readonly #machines: Machines;
+  readonly #isStrict: boolean;
+  readonly #onActorFailed: ActorFailedHandler;
+  readonly #onDeadLetter: DeadLetterHandler | undefined;
+  /** Caches decoded snapshots, so that all subscribers of an actor receive the same object, as in XState. */
+  readonly #lastSnapshots = new WeakMap<Uint8Array, AnyMachineSnapshot>();
+
+  /** @param others Additional gateway users that join under the client's name. */
+  constructor(options: ActorClientOptions, ...others: readonly GatewayUser[]) {
+    const {
+      gateway,
+      name,
+      clientId,
+      nodes,
+      codecs,
+      strictData = false,
+      onActorFailed,
+      onDeadLetter,
+    } = options;
+    const warn = isolatedCallback(
+      'onWarning',
+      options.onWarning ?? ((warning: Error) => process.emitWarning(warning)),
+    );
+    this.gateway = gateway;
+    this.#machines = options.machines;
+    this.#isStrict = strictData;
+    this.data = new UserData({ codecs, strictData, outgoing: this, warn });
+    this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? emitFailureWarning);
+    this.#onDeadLetter = onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter);
+    this.connections = nodes.map(
+      (node) =>
+        new ShardConnection({
+          gateway,
+          node,
+          clientId,
+          send: (message) => gateway.send(name, node, message),
+          onNotice: (notice) => this.#report(notice),
+          ignoresNotices: options.ignoresNotices,
+          needsNotices: onActorFailed !== undefined || onDeadLetter !== undefined,
+        }),
+    );
+    const broadcasts: GatewayUser = {
+      receive: (message, node) => this.connections[nodes.indexOf(node)]?.receive(message, node),
+    };
+    if (name !== SYSTEM_NAME) gateway.join(SYSTEM_NAME, broadcasts);
+    gateway.join(name, ...this.connections, ...others);
+  }
+
+  /**
+   * Packs an event or an input for an actor.
+   * @throws BadOptionError if the value cannot be packed.
+   * @throws RecordTooLargeError if the packed value exceeds the size limit.
+   * @throws DataLossError if `strictData` is set and the value cannot be stored unchanged.
+   */
+  pack(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array {
+    try {
+      return this.data.pack(key, value, what === 'event' ? EVENT : INPUT);
+    } catch (error) {
+      if (isSynodError(error) && (this.#isStrict || !(error instanceof DataLossError))) throw error;
+      throw new BadOptionError(what, value, '', describeThrown(error));
+    }
+  }
+
+  /** Unpacks an error or an event for a callback. Never throws. */
+  unpack(bytes: Uint8Array | undefined): unknown {
+    return this.data.unpack(bytes, true);
+  }
+
+  /**
+   * Decodes a packed snapshot into an XState snapshot.
+   * @throws Error if a codec is missing or throws.
+   */
+  snapshotOf(
+    machine: AnyStateMachine,
+    key: ActorKey,
+    bytes: Uint8Array | undefined,
+    failure?: { readonly status: 'error'; readonly error: unknown },
+  ): AnyMachineSnapshot {
+    if (bytes === undefined) return { ...UNKNOWN_SNAPSHOT, ...failure } as unknown as AnyMachineSnapshot;
+    const stored = this.data.unpack(bytes) as object;
+    if (failure === undefined) return this.#revive(machine, key, stored);
+    return reviveSnapshot(machine, key, { ...savedOf(stored), ...failure }, this, this.#machines);
+  }
+
+  /** Like {@link snapshotOf}, but returns undefined while the actor is active, which is much cheaper. */
+  finalSnapshotOf(
+    machine: AnyStateMachine,
+    key: ActorKey,
+    bytes: Uint8Array,
+  ): AnyMachineSnapshot | undefined {
+    const stored = this.data.unpack(bytes) as object;
+    return savedOf(stored).status === 'active' ? undefined : this.#revive(machine, key, stored);
+  }
+
+  /** Returns the cached result of {@link snapshotOf}, so that subscribers share one snapshot object. */
+  sharedSnapshotOf(machine: AnyStateMachine, key: ActorKey, bytes: Uint8Array): AnyMachineSnapshot {
+    const snapshot = this.#lastSnapshots.get(bytes) ?? this.snapshotOf(machine, key, bytes);
+    this.#lastSnapshots.set(bytes, snapshot);
+    return snapshot;
+  }
+
+  /**
+   * Submits an operation and resolves with its reply, which may be a rejection: see {@link accepted}. Rejects
+   * if the timeout expires or the signal is aborted.
+   */
+  submit(operation: Operation, { timeoutMs, signal }: CallLimits): Promise<Reply> {
+    if (signal?.aborted) return Promise.reject(abortErrorOf(operation));
+    const { session } = this.#connectionOf(keyOf(operation));
+    let abort: (() => void) | undefined;
+    const replied = new Promise<Reply>((resolve, reject) => {
+      session.submit(traced(operation), timeoutMs, { resolve, reject });
+      if (signal !== undefined) abort = () => reject(abortErrorOf(operation));
+    });
+    if (signal === undefined || abort === undefined) return replied;
+    signal.addEventListener('abort', abort);
+    return replied.finally(() => signal.removeEventListener('abort', abort!));
+  }
+
+  /** Returns the reply, or throws its error if the shard has rejected the operation. */
+  accepted(operation: Operation, reply: Reply): Reply {
+    const error = this.errorOf(operation, reply);
+    if (error !== undefined) throw error;
+    return reply;
+  }
+
+  /** Returns the error for a reply that is a rejection, or undefined for any other reply. */
+  errorOf(operation: Operation, reply: Reply): Error | undefined {
+    if (reply === null || reply[0] === 'snapshot') return undefined;
+    return rejectionError(operation, reply[0], this.unpack(reply[1]));
+  }
+
+  /**
+   * Subscribes to an actor, and returns a function that unsubscribes.
+   * @throws ClosedError if the client is closed.
+   */
+  subscribe(key: ActorKey, observer: ActorObserver): Cancel {
+    return this.#connectionOf(key).subscribe(key, observer);
+  }
+
+  /** Returns the error for a wait for an actor's snapshot that has timed out. */
+  waitError(key: ActorKey, what: string, timeoutMs: number): Error {
+    const advice = 'the actor is not affected. Increase timeoutMs to wait longer';
+    const error = new TimeoutError(what, timeoutMs, advice);
+    return this.gateway.outages.explain(error, Math.min(timeoutMs, RECOVERY_MS), [
+      this.#connectionOf(key).node,
+    ]);
+  }
+
+  /**
+   * Sends an event without waiting for the result. If the event is not processed, it is reported as a dead
+   * letter.
+   */
+  sent(key: ActorKey, event: EventObject, path: ChildPath): void {
+    const reject = () => this.#onDeadLetter?.({ machine: key[0], id: key[1] }, event, 'rejected');
+    try {
+      if (typeof event?.type !== 'string') throw new TypeError('not an event');
+      const operation: Operation = ['post', ...key, this.pack(key, 'event', event), path];
+      // Report a dead letter only if the event was never sent. Otherwise the actor may have processed it.
+      const outcome = { resolve: () => {}, reject: () => submission.sends === 0 && reject() };
+      const submission = this.#connectionOf(key).session.submit(
+        traced(operation),
+        Number.POSITIVE_INFINITY,
+        outcome,
+      );
+    } catch {
+      reject();
+    }
+  }
+
+  close(): void {
+    for (const connection of this.connections) connection.close();
+  }
+
+  #revive(machine: AnyStateMachine, key: ActorKey, stored: object): AnyMachineSnapshot {
+    return reviveSnapshot(machine, key, savedOf(stored), this, this.#machines, hasReferences(stored));
+  }
+
+  #connectionOf(key: ActorKey): ShardConnection {
+    return placeActor(key, this.connections);
+  }
+
+  #report(notice: Notice): void {
+    if (notice[0] === 'failed') {
+      const [, [machine, id], error, restarts] = notice;
+      this.#onActorFailed({ machine, id }, this.unpack(error), restarts);
+    } else if (this.#onDeadLetter !== undefined) {
+      const [, operation, reason] = notice;
+      this.#onDeadLetter(
+        { machine: operation[1], id: operation[2] },
+        this.data.eventOf(operation, true),
+        reason,
+      );
+    }
+  }
+}
+
+function abortErrorOf(operation: Operation): GivenUpError {
+  return new GivenUpError(
+    describeOperation(operation),
+    'its signal was aborted',
+    'If it was already sent, it may still take effect',
+  );
+}
+
+function savedOf(stored: object): SavedMachine {
+  return fromStored(stored).snapshot as SavedMachine;
+}
+
+/** Adds the caller's trace context to an operation that runs a machine. */
+function traced(operation: Operation): Operation {
+  return isForMachine(operation) || operation[0] === 'retry'
+    ? withTrace(operation, activeTrace())
+    : operation;
+}
+
+/** Emits a process warning for an actor failure. This is the default for `onActorFailed`. */
+export function emitFailureWarning({ machine, id }: ActorName, error: unknown): void {
+  process.emitWarning(new ActorFailedError(describeActor([machine, id]), error));
+}

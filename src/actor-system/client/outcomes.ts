@@ -1,0 +1,61 @@
+import { BadOptionError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
+import type { Rejection } from '../../../machines/actor-system/messages/client-messages.ts';
+import { type ActorKey, keyOf, type Operation } from '../../../machines/actor-system/messages/operations.ts';
+import {
+  ActorEndedError,
+  ActorFailedError,
+  CannotRetryError,
+  MailboxFullError,
+  NoSuchActorError,
+} from './errors.ts';
+
+const NAMES: Partial<Record<Operation[0], string>> = {
+  start: 'the start of',
+  stop: 'the stop of',
+  retry: 'the retry of',
+  read: 'a read of',
+  subscribe: 'a subscription to',
+};
+
+export function describeActor([machine, id]: ActorKey): string {
+  return `${machine} '${id}'`;
+}
+
+export function describeOperation(operation: Operation): string {
+  return `${NAMES[operation[0]] ?? 'an event for'} ${describeActor(keyOf(operation))}`;
+}
+
+/**
+ * Returns the error for an operation that the shard rejected. If the actor has failed, `cause` is the value
+ * it threw.
+ */
+export function rejectionError(operation: Operation, rejection: Rejection, cause: unknown): Error {
+  const actor = describeActor(keyOf(operation));
+  switch (rejection) {
+    case 'noActor':
+      return new NoSuchActorError(actor);
+    case 'ended':
+    case 'stopped':
+      return new ActorEndedError(actor, rejection === 'stopped');
+    case 'full':
+      return new MailboxFullError(actor);
+    case 'failed':
+      return isSynodError(cause) ? cause : new ActorFailedError(actor, cause);
+    case 'notFailed':
+    case 'restarting':
+    case 'noSnapshot':
+    case 'noInput':
+      return new CannotRetryError(actor, rejection);
+    case 'tooLong':
+      return new BadOptionError(
+        'id',
+        operation[2],
+        "an id that, together with the name of its machine, fits into a journal's key,",
+      );
+    case 'forgotten':
+      return new SynodError(
+        'SYNOD_RESULT_FORGOTTEN',
+        `${describeOperation(operation)} was handled, but its reply was lost and is no longer stored. Read the actor's snapshot to check the result`,
+      );
+  }
+}

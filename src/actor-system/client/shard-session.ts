@@ -1,0 +1,377 @@
+import type { Message } from '../../../actors/core/address.ts';
+import { ClosedError } from '../../../actors/support/errors.ts';
+import {
+  bytesOfReply,
+  type FromShard,
+  type Reply,
+  type Submit,
+  type Submitted,
+  type ToShard,
+  transitMs,
+} from '../../../machines/actor-system/messages/client-messages.ts';
+import { bytesOf, isReadOnly, type Operation } from '../../../machines/actor-system/messages/operations.ts';
+import { SESSION_RESULTS_MAX } from '../../../machines/replication/sessions/session-table.ts';
+import { partsBySize, sizeMark } from '../../../machines/shared/limits.ts';
+import { Queue } from '../../../machines/shared/queue.ts';
+import { Backoff } from '../../client/call.ts';
+import type { Gateway, GatewayUser } from '../../client/gateway.ts';
+import { RECOVERY_MS } from '../../client/outages.ts';
+import { OverloadedError, SessionExpiredError, TimeoutError } from '../../errors.ts';
+import { describeOperation } from './outcomes.ts';
+
+/** The send window: limits on the operations that have been sent but not yet accepted. */
+const WINDOW = { countMax: 8192, bytesMax: 16 * 1024 * 1024 };
+/**
+ * Once this many bytes of replies are unacknowledged, the client acknowledges them immediately, because the
+ * shard waits for that before it sends more.
+ */
+const UNACKNOWLEDGED_BYTES_MAX = 1024 * 1024;
+
+/** Callbacks for the outcome of an operation. Any call after the first must be ignored. */
+export interface Outcome {
+  resolve(reply: Reply): void;
+  reject(error: Error): void;
+}
+
+/**
+ * A pending operation. It stays in the queue even after it times out, because operation numbers must not have
+ * gaps.
+ */
+export interface Submission extends Outcome {
+  readonly operation: Operation;
+  readonly timeoutMs: number;
+  readonly deadlineMs: number;
+  /** The number of times the operation has been sent. */
+  sends: number;
+  hasReply: boolean;
+}
+
+export interface ShardLink {
+  readonly gateway: Gateway;
+  readonly node: string;
+  send(message: ToShard): void;
+}
+
+/**
+ * A client's session with one shard. The session numbers its operations and resends them until the shard
+ * accepts them. The shard therefore applies each operation once and in call order, despite message loss,
+ * crashes and failovers.
+ */
+export class ShardSession implements GatewayUser {
+  readonly #link: ShardLink;
+  readonly #clientId: string;
+  readonly #streamId: () => number;
+  readonly #expired: () => void;
+  #session: number | undefined;
+  #openings = 1;
+  #isOpening = false;
+  /** Operations that the shard has not accepted yet. The first has the number `#acknowledged + 1`. */
+  readonly #queue = new Queue<Submission>();
+  #acknowledged = 0;
+  /** The number of queued operations that are in flight, and their total size. */
+  #sent = 0;
+  #sentBytes = 0;
+  /** The value of `#acknowledged` when operations were last resent because of a gap. */
+  #lastGap = -1;
+  readonly #backoff: Backoff;
+  /** Accepted operations that are waiting for a reply, by operation number. */
+  readonly #awaiting = new Map<number, Submission>();
+  readonly #replyBackoff: Backoff;
+  /**
+   * The numbers of the oldest awaited operation and of the last accepted one when the reply backoff started.
+   */
+  #watched = { oldest: 0, last: 0 };
+  #overdue: number[] = [];
+  #received: number[] = [];
+  #receivedBytes = 0;
+  #flushWaiters: { readonly upTo: number; readonly resolve: () => void }[] = [];
+  /** A lower bound on the deadlines of all pending calls. */
+  #nextDeadlineMs = Number.POSITIVE_INFINITY;
+  #isClosed = false;
+
+  /** @param expired Called when the shard has lost the session, and with it all subscriptions. */
+  constructor(link: ShardLink, clientId: string, streamId: () => number, expired: () => void) {
+    this.#link = link;
+    this.#clientId = clientId;
+    this.#streamId = streamId;
+    this.#expired = expired;
+    this.#backoff = new Backoff(this.#now);
+    this.#replyBackoff = new Backoff(this.#now);
+  }
+
+  /** The session number, or undefined until the session is open. */
+  get number(): number | undefined {
+    return this.#session;
+  }
+
+  /**
+   * Queues an operation for sending.
+   * @throws ClosedError if the session is closed.
+   * @throws OverloadedError if too many operations are pending.
+   */
+  submit(operation: Operation, timeoutMs: number, { resolve, reject }: Outcome): Submission {
+    if (this.#isClosed) throw new ClosedError(describeOperation(operation));
+    const isSubscription = operation[0] === 'subscribe' || operation[0] === 'unsubscribe';
+    if (this.#queue.length + this.#awaiting.size >= SESSION_RESULTS_MAX && !isSubscription)
+      throw new OverloadedError(
+        describeOperation(operation),
+        SESSION_RESULTS_MAX,
+        'Wait for some of them to complete',
+      );
+    const deadlineMs = this.#now + timeoutMs;
+    const submission = { operation, timeoutMs, deadlineMs, resolve, reject, sends: 0, hasReply: false };
+    this.#enqueue(submission);
+    return submission;
+  }
+
+  /**
+   * Calls `resolve` once the shard has accepted all operations submitted so far, or the session has closed or
+   * expired.
+   */
+  afterAccepted(resolve: () => void): void {
+    if (this.#queue.length === 0) resolve();
+    else this.#flushWaiters.push({ upTo: this.#acknowledged + this.#queue.length, resolve });
+  }
+
+  flush(): void {
+    const { gateway, node, send } = this.#link;
+    if (this.#isClosed || !gateway.isUp(node)) return;
+    if (this.#session === undefined) {
+      if (!this.#isOpening) send({ type: 'openSession', nonce: this.#nonce });
+      this.#isOpening = true;
+      return;
+    }
+    const start = this.#sent;
+    const end = Math.min(this.#queue.length, WINDOW.countMax);
+    const operations: Operation[] = [];
+    while (this.#sent < end && this.#sentBytes < WINDOW.bytesMax) {
+      const submission = this.#queue.at(this.#sent++)!;
+      submission.sends += 1;
+      this.#sentBytes += bytesOf(submission.operation);
+      operations.push(submission.operation);
+    }
+    const mustAcknowledge = this.#receivedBytes >= UNACKNOWLEDGED_BYTES_MAX;
+    if (operations.length === 0 && this.#overdue.length === 0 && !mustAcknowledge) return;
+    for (const { from, items, bytes } of partsBySize(operations, bytesOf))
+      this.#send(start + from, items, bytes);
+  }
+
+  receive(received: Message, node: string): void {
+    if (node !== this.#link.node) return;
+    if (received.type === 'refused') this.#backoff.postpone(this.#now);
+    const message = received as FromShard;
+    if (message.type === 'sessionOpened' && message.nonce === this.#nonce && this.#session === undefined) {
+      this.#session = message.session;
+      this.#backoff.reset(this.#now);
+      this.#link.gateway.requestFlush();
+    }
+    if (!('session' in message) || message.session !== this.#session) return;
+    if (message.type === 'submitted') this.#handleResults(message);
+    else if (message.type === 'sessionGap' && message.expected > this.#acknowledged) this.#fillGap();
+    else if (message.type === 'sessionExpired') this.#expire(message.first);
+    else if (message.type === 'replies')
+      for (const [number, reply] of message.replies) this.#handleReply(number, reply);
+  }
+
+  tick(nowMs: number): boolean {
+    if (this.#nextDeadlineMs <= nowMs || this.#link.gateway.replacement !== undefined) this.#timeOut(nowMs);
+    if (this.#queue.length > 0 && this.#backoff.isDue(nowMs, transitMs(this.#sentBytes))) {
+      this.#backoff.retry(nowMs);
+      this.#resend();
+    }
+    this.#checkReplies(nowMs);
+    const isWaiting = this.#queue.length > 0 || this.#awaiting.size > 0;
+    // Acknowledgements are usually piggybacked on the next operation. An idle session sends them separately.
+    if (!isWaiting && this.#received.length > 0 && this.#link.gateway.isUp(this.#link.node))
+      this.#send(0, [], 0);
+    return isWaiting;
+  }
+
+  nodeStarted(node: string): void {
+    if (node !== this.#link.node) return;
+    this.#overdue = [...this.#awaiting.keys()];
+    this.#backoff.reset(this.#now);
+    this.#resend();
+  }
+
+  /** Closes the session and rejects all pending operations. */
+  close(): void {
+    this.#isClosed = true;
+    for (const { operation, reject } of this.#takeAll())
+      reject(new ClosedError(describeOperation(operation)));
+  }
+
+  get #now(): number {
+    return this.#link.gateway.clock.now();
+  }
+
+  get #nonce(): string {
+    return `${this.#clientId} ${this.#openings}`;
+  }
+
+  #enqueue(submission: Submission): void {
+    if (this.#queue.length === 0) this.#backoff.reset(this.#now);
+    this.#queue.push(submission);
+    this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, submission.deadlineMs);
+    this.#link.gateway.noteWaiting();
+  }
+
+  #send(index: number, operations: readonly Operation[], bytes: number): void {
+    const message: Submit = {
+      type: 'submit',
+      session: this.#session!,
+      first: this.#acknowledged + 1 + index,
+      operations,
+      acknowledged: this.#acknowledged,
+      stream: this.#streamId(),
+      received: this.#received.splice(0),
+      awaiting: this.#overdue.splice(0),
+      ...sizeMark(bytes),
+    };
+    this.#receivedBytes = 0;
+    this.#link.send(message);
+  }
+
+  #handleResults({ first, results }: Submitted): void {
+    if (first > this.#acknowledged + 1) {
+      this.#fillGap();
+      return;
+    }
+    const newResults = results.slice(this.#acknowledged + 1 - first);
+    if (newResults.length === 0) return;
+    for (const result of newResults) {
+      const submission = this.#queue.shift()!;
+      this.#acknowledged += 1;
+      if (this.#sent > 0) {
+        this.#sent -= 1;
+        this.#sentBytes -= bytesOf(submission.operation);
+      }
+      if (submission.hasReply) continue;
+      if (result === 'pending') this.#awaiting.set(this.#acknowledged, submission);
+      else this.#settle(submission, result && [result]);
+    }
+    this.#backoff.reset(this.#now);
+    while (this.#flushWaiters.length > 0 && this.#flushWaiters[0]!.upTo <= this.#acknowledged)
+      this.#flushWaiters.shift()!.resolve();
+    if (this.#sent < this.#queue.length) this.#link.gateway.requestFlush();
+  }
+
+  #handleReply(number: number, reply: Reply): void {
+    this.#received.push(number);
+    this.#receivedBytes += bytesOfReply(reply);
+    if (this.#receivedBytes >= UNACKNOWLEDGED_BYTES_MAX) this.#link.gateway.requestFlush();
+    // A reply can arrive before the `pending` result of its operation.
+    const submission =
+      number > this.#acknowledged
+        ? this.#queue.at(number - this.#acknowledged - 1)
+        : this.#awaiting.get(number);
+    this.#awaiting.delete(number);
+    if (submission !== undefined && !submission.hasReply) this.#settle(submission, reply);
+  }
+
+  #settle(submission: Submission, reply: Reply): void {
+    // The shard does not store every reply to a read, but a read is safe to retry.
+    if (reply?.[0] === 'forgotten' && isReadOnly(submission.operation))
+      this.#enqueue({ ...submission, sends: 0 });
+    else submission.resolve(reply);
+    submission.hasReply = true;
+  }
+
+  /**
+   * Requests the awaited replies again if the oldest is overdue. Receiving later replies does not prove that
+   * an earlier one was not lost.
+   */
+  #checkReplies(nowMs: number): void {
+    const oldest = this.#awaiting.keys().next().value;
+    if (oldest === undefined) return;
+    if (oldest > this.#watched.last) {
+      this.#replyBackoff.reset(nowMs);
+    } else if (this.#replyBackoff.isDue(nowMs)) {
+      if (oldest === this.#watched.oldest) this.#replyBackoff.retry(nowMs);
+      else this.#replyBackoff.reset(nowMs);
+      this.#overdue = [...this.#awaiting.keys()].filter((number) => number <= this.#watched.last);
+      this.#link.gateway.requestFlush();
+    } else {
+      return;
+    }
+    this.#watched = { oldest, last: this.#acknowledged };
+  }
+
+  /**
+   * Resends the queued operations once per gap. The shard reports the same gap for every message that follows
+   * it.
+   */
+  #fillGap(): void {
+    if (this.#lastGap === this.#acknowledged) return;
+    this.#resend();
+    this.#lastGap = this.#acknowledged;
+  }
+
+  #resend(): void {
+    this.#isOpening = false;
+    this.#lastGap = -1;
+    this.#sent = 0;
+    this.#sentBytes = 0;
+    this.#link.gateway.requestFlush();
+  }
+
+  /**
+   * Rejects the calls whose deadline has passed, or all calls if the cluster has been replaced by another.
+   */
+  #timeOut(nowMs: number): void {
+    const { node, gateway } = this.#link;
+    const { replacement, outages } = gateway;
+    this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
+    const rejectIfOverdue = (submission: Submission, isAccepted: boolean): boolean => {
+      const { operation, deadlineMs, timeoutMs } = submission;
+      if (deadlineMs > nowMs && replacement === undefined) {
+        this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
+        return false;
+      }
+      if (submission.hasReply) return true;
+      const error = new TimeoutError(describeOperation(operation), timeoutMs);
+      const blamedMs = isAccepted ? Math.min(timeoutMs, RECOVERY_MS) : timeoutMs;
+      submission.reject(replacement ?? outages.explain(error, blamedMs, [node]));
+      return true;
+    };
+    for (const submission of this.#queue) if (rejectIfOverdue(submission, false)) submission.hasReply = true;
+    for (const [number, submission] of this.#awaiting)
+      if (rejectIfOverdue(submission, true)) this.#awaiting.delete(number);
+  }
+
+  /**
+   * Handles an expired session. Reads, and operations that the shard cannot have applied, are retried in a
+   * new session. The rest are rejected because their outcome is unknown.
+   */
+  #expire(firstRejected: number): void {
+    const queued = this.#queue.slice(0);
+    const unapplied = new Set(
+      queued.filter(
+        ({ sends }, index) => sends === 0 || (sends === 1 && this.#acknowledged + 1 + index >= firstRejected),
+      ),
+    );
+    const all = this.#takeAll();
+    this.#session = undefined;
+    this.#openings += 1;
+    this.#acknowledged = 0;
+    this.#received = [];
+    this.#overdue = [];
+    this.#watched = { oldest: 0, last: 0 };
+    this.#resend();
+    this.#expired();
+    for (const submission of all) {
+      const { operation, hasReply, reject } = submission;
+      if (hasReply) continue;
+      if (unapplied.has(submission) || isReadOnly(operation))
+        this.#enqueue(Object.assign(submission, { sends: 0 }));
+      else reject(new SessionExpiredError(describeOperation(operation)));
+    }
+  }
+
+  #takeAll(): Submission[] {
+    const all = [...this.#awaiting.values(), ...this.#queue.takeAll()];
+    this.#awaiting.clear();
+    for (const { resolve } of this.#flushWaiters.splice(0)) resolve();
+    return all;
+  }
+}

@@ -1,0 +1,190 @@
+import type { Change, Poll, Updates } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { ActorKey, Operation, Revision } from '../../../machines/actor-system/messages/operations.ts';
+
+/**
+ * The client acknowledges updates as soon as either limit is reached, and otherwise with its periodic poll.
+ */
+const UNACKNOWLEDGED = { countMax: 256, bytesMax: 1024 * 1024 };
+
+/** Receives the updates of one subscription. The methods must not throw. */
+export interface ActorObserver {
+  /** Allows the shard to omit the steps after which the actor is still active. */
+  readonly skipsActive?: boolean | undefined;
+  snapshot?(packed: Uint8Array): void;
+  emitted?(packed: Uint8Array): void;
+  failed?(packed: Uint8Array): void;
+  /**
+   * Called if the actor does not exist. The subscription stays open, and receives updates if the actor is
+   * started later.
+   */
+  absent?(): void;
+  stopped?(): void;
+  /** Called when changes may have been missed. The calls that follow describe the current state. */
+  resync?(): void;
+  /** Called when the system closes. */
+  closed?(): void;
+}
+
+interface Subscription {
+  readonly id: number;
+  readonly key: ActorKey;
+  readonly observer: ActorObserver;
+  /** The most recent `subscribe` operation for this subscription. */
+  request: { readonly sends: number } | undefined;
+  /**
+   * The last revision that the subscription received. Undefined before the first update and while the actor
+   * does not exist.
+   */
+  revision: Revision | undefined;
+  hasSeenAnything: boolean;
+  /** Whether the subscription has moved to a new stream and has not yet received an update on it. */
+  isResuming: boolean;
+}
+
+export interface SubscriptionsHost {
+  submit(operation: Operation): { readonly sends: number };
+  poll(): void;
+}
+
+/**
+ * A client's subscriptions on one shard. They share a stream of numbered updates, which is replaced if it is
+ * lost.
+ */
+export class Subscriptions {
+  readonly #host: SubscriptionsHost;
+  readonly #subscriptions = new Map<number, Subscription>();
+  #lastId = 0;
+  #stream = 1;
+  #received = 0;
+  #unacknowledged = { count: 0, bytes: 0 };
+  #isMissingUpdates = false;
+  /** The value of `#received` when a gap was last reported. */
+  #lastGap = -1;
+
+  constructor(host: SubscriptionsHost) {
+    this.#host = host;
+  }
+
+  get size(): number {
+    return this.#subscriptions.size;
+  }
+
+  get stream(): number {
+    return this.#stream;
+  }
+
+  /** Adds a subscription, and returns a function that removes it. */
+  add(key: ActorKey, observer: ActorObserver): () => void {
+    const id = ++this.#lastId;
+    const request = this.#host.submit(subscribeOperation(key, id, observer));
+    this.#subscriptions.set(id, {
+      id,
+      key,
+      observer,
+      request,
+      revision: undefined,
+      hasSeenAnything: false,
+      isResuming: false,
+    });
+    return () => {
+      if (this.#subscriptions.delete(id)) this.#host.submit(['unsubscribe', ...key, id]);
+    };
+  }
+
+  /** Starts a new stream and resubscribes on it. Called when the current stream is lost. */
+  restart(): void {
+    this.#stream += 1;
+    this.#received = 0;
+    this.#isMissingUpdates = false;
+    this.#lastGap = -1;
+    for (const subscription of this.#subscriptions.values()) {
+      // An unsent `subscribe` will use the new stream anyway. Keeping it preserves its order relative to
+      // other calls.
+      if (subscription.request?.sends === 0 && !subscription.hasSeenAnything) continue;
+      subscription.isResuming = true;
+      subscription.request = this.#host.submit(
+        subscribeOperation(subscription.key, subscription.id, subscription.observer),
+      );
+    }
+  }
+
+  receive({ stream, first, updates }: Updates): void {
+    if (stream !== this.#stream) return;
+    if (first > this.#received + 1) {
+      this.#noteGap();
+      return;
+    }
+    for (const [ids, change] of updates.slice(this.#received + 1 - first)) {
+      this.#received += 1;
+      this.#unacknowledged.count += 1;
+      this.#unacknowledged.bytes += bytesOf(change);
+      for (const id of ids) this.#apply(id, change);
+    }
+    const { count, bytes } = this.#unacknowledged;
+    if (count >= UNACKNOWLEDGED.countMax || bytes >= UNACKNOWLEDGED.bytesMax) this.#host.poll();
+  }
+
+  /**
+   * Handles the response to a poll. `sent` is the number of the last update that the shard had sent by then.
+   */
+  notePolled(stream: number, sent: number): void {
+    if (stream === this.#stream && sent > this.#received) this.#noteGap();
+  }
+
+  /** Allows the last gap to be reported again, because the retransmitted updates may have been lost too. */
+  forgetGap(): void {
+    this.#lastGap = -1;
+  }
+
+  /** Returns the stream position to send in the next poll, and resets the unacknowledged counters. */
+  takePosition(): Pick<Poll, 'stream' | 'received' | 'isMissingUpdates'> {
+    const isMissingUpdates = this.#isMissingUpdates;
+    this.#isMissingUpdates = false;
+    this.#unacknowledged = { count: 0, bytes: 0 };
+    return { stream: this.#stream, received: this.#received, isMissingUpdates };
+  }
+
+  close(): void {
+    const all = [...this.#subscriptions.values()];
+    this.#subscriptions.clear();
+    for (const { observer } of all) observer.closed?.();
+  }
+
+  #noteGap(): void {
+    if (this.#lastGap === this.#received) return;
+    this.#lastGap = this.#received;
+    this.#isMissingUpdates = true;
+    this.#host.poll();
+  }
+
+  #apply(id: number, change: Change): void {
+    const subscription = this.#subscriptions.get(id);
+    if (subscription === undefined) return;
+    const { revision: before, isResuming, hasSeenAnything } = subscription;
+    const after = change[0] === 'current' || change[0] === 'step' ? change[1] : undefined;
+    if (change[0] !== 'failed') subscription.revision = after;
+    subscription.hasSeenAnything = true;
+    subscription.isResuming = false;
+    // Any observer callback may unsubscribe, so check again before each call.
+    const observer = () => (this.#subscriptions.has(id) ? subscription.observer : undefined);
+    if (isResuming) {
+      const isUnchanged = before?.[0] === after?.[0] && before?.[1] === after?.[1];
+      if (hasSeenAnything && isUnchanged && change[0] !== 'failed') return;
+      observer()?.resync?.();
+      if (before !== undefined && change[0] !== 'failed' && before[0] !== after?.[0]) observer()?.stopped?.();
+    }
+    if (change[0] === 'current') observer()?.snapshot?.(change[2]);
+    else if (change[0] === 'failed') observer()?.failed?.(change[1]);
+    else if (change[0] === 'step') for (const [kind, packed] of change[2]) observer()?.[kind]?.(packed);
+    else observer()?.[change[0]]?.();
+  }
+}
+
+function subscribeOperation(key: ActorKey, id: number, { skipsActive }: ActorObserver): Operation {
+  return skipsActive ? ['subscribe', ...key, id, true] : ['subscribe', ...key, id];
+}
+
+function bytesOf(change: Change): number {
+  if (change[0] === 'step') return change[2].reduce((sum, [, data]) => sum + data.byteLength, 0);
+  return change[0] === 'current' ? change[2].byteLength : 0;
+}

@@ -1,0 +1,465 @@
+import { AsyncResource } from 'node:async_hooks';
+import type { AnyStateMachine, EventObject } from 'xstate';
+import type { Cancel } from '../../../actors/core/world.ts';
+import { ClosedError, isSynodError } from '../../../actors/support/errors.ts';
+import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
+import {
+  callback,
+  checkOption,
+  checkOptions,
+  oneOf,
+  optionsOf,
+  type Rule,
+  required,
+  text,
+  whole,
+} from '../../../actors/support/options.ts';
+import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
+import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { ActorKey, Operation } from '../../../machines/actor-system/messages/operations.ts';
+import { GivenUpError } from '../../errors.ts';
+import type { ActorClient } from '../client/actor-client.ts';
+import { type CallLimits, limitsOf, WAIT_RULES } from '../client/call-limits.ts';
+import { ActorEndedError, ActorFailedError, NoSuchActorError } from '../client/errors.ts';
+import { describeActor } from '../client/outcomes.ts';
+import type {
+  EmittedFrom,
+  EventFromLogic,
+  ListenOptions,
+  OutputFrom,
+  SnapshotFrom,
+  SnapshotObserver,
+  SnapshotOptions,
+  Subscription,
+  WaitOptions,
+} from '../client/types.ts';
+import type { ActorReader } from '../operating/actor-reader.ts';
+import { retryActor } from '../operating/retry.ts';
+import type { ActorDescription, HistoryEntry, RetryActorOptions } from '../operating/types.ts';
+
+const ROOT: readonly string[] = [];
+
+const CALLBACK: Rule = required(callback);
+
+const LISTEN_OPTIONS = optionsOf<ListenOptions>({ resync: callback });
+
+const SNAPSHOT_OPTIONS = optionsOf<SnapshotOptions>({
+  ...WAIT_RULES,
+  consistency: oneOf(['linearizable', 'stale']),
+  node: whole(0),
+});
+
+const EVENT: Rule = required({
+  expected: 'an event: an object with a `type`',
+  accepts: (value) =>
+    typeof value === 'object' && value !== null && 'type' in value && typeof value.type === 'string',
+});
+
+const OBSERVER: Rule = required({
+  expected: 'a function, or an object with `next`, `error` and `complete`',
+  accepts: (value) => typeof value === 'function' || (typeof value === 'object' && value !== null),
+});
+
+/** Reads an actor from a single replica, which may lag behind the leader. */
+export type ReadStale = (
+  actor: ActorKey,
+  options: Pick<SnapshotOptions, 'timeoutMs' | 'node'>,
+) => Promise<Reply>;
+
+/** The reason why a subscription receives no more snapshots. */
+type End =
+  | { readonly kind: 'done' | 'stopped' | 'closed' | 'absent' }
+  | { readonly kind: 'failed'; readonly error: unknown };
+
+interface SnapshotListener<Snapshot> {
+  next(snapshot: Snapshot): void;
+  end(end: End): void;
+  resync?(): void;
+  /** Whether to keep waiting if the actor does not exist yet. */
+  readonly waitsForStart: boolean;
+  /** Whether `next` needs only the snapshot with which the actor ends. */
+  readonly skipsActive?: boolean;
+}
+
+/**
+ * A handle for sending events to an actor and reading its state, on whichever thread or node the actor runs.
+ * Obtain a reference from `system.start` or `system.get`. A reference holds no resources and does not need to
+ * be closed.
+ *
+ * Calls from one system to one actor take effect in the order in which they were made, whether or not they
+ * are awaited. The system retries calls across lost messages, crashes and failovers, and never applies a call
+ * twice.
+ *
+ * A call that rejects with `TimeoutError`, `GivenUpError` (its signal was aborted), `ClosedError` or
+ * `SessionExpiredError` may still take effect. Calling the method again is a new operation and is not
+ * deduplicated, so read the snapshot before you resend an event.
+ *
+ * @example
+ * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+ * await order.send({ type: 'pay', card: '4242' });
+ * await order.waitFor((snapshot) => snapshot.matches('shipped'));
+ */
+export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> extends RemoteActor<
+  Machine,
+  EventFromLogic<Machine>
+> {
+  readonly #key: ActorKey;
+  readonly #logic: Machine;
+  readonly #client: ActorClient;
+  readonly #reader: ActorReader;
+  readonly #readStale: ReadStale | undefined;
+
+  /** Not for direct use. Call `system.start` or `system.get` instead. */
+  constructor(
+    key: ActorKey,
+    logic: Machine,
+    client: ActorClient,
+    reader: ActorReader,
+    readStale: ReadStale | undefined,
+  ) {
+    super(...key);
+    this.#key = key;
+    this.#logic = logic;
+    this.#client = client;
+    this.#reader = reader;
+    this.#readStale = readStale;
+  }
+
+  /**
+   * Sends an event to the actor. Resolves when the event is on disk (on a majority of the nodes, if the
+   * system is replicated). An in-memory system resolves when the actor has processed the event.
+   *
+   * After the promise resolves, the event is either processed exactly once or reported as a dead letter. An
+   * event that makes the machine throw does not reject `send`; use {@link ask} to receive that error.
+   *
+   * @throws NoSuchActorError if the actor does not exist.
+   * @throws ActorEndedError if the actor has reached a final state or was stopped.
+   * @throws ActorFailedError if the actor has failed permanently.
+   * @throws MailboxFullError if the actor already has `mailboxMax` unprocessed events. It is safe to retry.
+   * @throws TimeoutError if there is no response within `timeoutMs`. The event may still be processed.
+   */
+  override async send(event: EventFromLogic<Machine>, options?: WaitOptions): Promise<void> {
+    const operation = this.#operationOf('send', event);
+    this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
+  }
+
+  /**
+   * Called by XState when a machine in this thread targets the reference with `sendTo`. An event that is not
+   * processed is reported as a dead letter.
+   */
+  override _send(event: EventObject): void {
+    this.#client.sent(this.#key, event, ROOT);
+  }
+
+  /**
+   * Sends an event and resolves with the actor's snapshot immediately after it has processed that event.
+   * Rejects for the same reasons as {@link send}.
+   *
+   * @throws ActorFailedError if the event makes the machine throw. The step is rolled back, and the event is
+   * not retried.
+   *
+   * @example
+   * const snapshot = await order.ask({ type: 'pay', card: '4242' });
+   * console.log(snapshot.value); // paid
+   */
+  async ask(event: EventFromLogic<Machine>, options?: WaitOptions): Promise<SnapshotFrom<Machine>> {
+    const operation = this.#operationOf('ask', event);
+    return this.#snapshotFromReply(operation, await this.#client.submit(operation, limitsOf(options)));
+  }
+
+  /**
+   * Resolves with a snapshot that reflects all earlier sends, unless `consistency` is `stale`. It is always
+   * safe to retry.
+   *
+   * If the actor has failed permanently, the snapshot has the status `error`. If the cause was a Synod error,
+   * such as `SYNOD_POISONOUS_EVENT`, the call rejects with that error instead.
+   *
+   * @throws NoSuchActorError if the actor does not exist.
+   * @throws TimeoutError if there is no response within `timeoutMs`.
+   */
+  override async getSnapshot(options?: SnapshotOptions): Promise<SnapshotFrom<Machine>> {
+    checkOptions(SNAPSHOT_OPTIONS, options);
+    const { consistency, node, ...wait } = options ?? {};
+    const limits = limitsOf(wait);
+    const operation: Operation = ['read', ...this.#key];
+    if (consistency !== 'stale' || this.#readStale === undefined)
+      return this.#snapshotFromReply(operation, await this.#client.submit(operation, limits));
+    const reply = await this.#readStale(this.#key, {
+      timeoutMs: limits.timeoutMs,
+      ...(node !== undefined && { node }),
+    });
+    return this.#snapshotFromReply(operation, reply);
+  }
+
+  /**
+   * Calls the observer with the current snapshot, then with each new one. The observer runs in the async
+   * context of this call, and an error that it throws becomes a warning.
+   *
+   * `complete` is called when the actor reaches a final state or is stopped, or when the system closes.
+   * `error` is called when the actor fails permanently or does not exist. An observer without `error` waits
+   * for an unknown actor to be started.
+   *
+   * The subscription survives crashes and failovers, but may miss snapshots then, or when it falls too far
+   * behind. In that case `resync` is called, followed by `next` with the current snapshot.
+   *
+   * @example
+   * const subscription = order.subscribe((snapshot) => console.log(snapshot.value));
+   * // Later:
+   * subscription.unsubscribe();
+   */
+  override subscribe(
+    observer: SnapshotObserver<Machine> | ((snapshot: SnapshotFrom<Machine>) => void),
+  ): Subscription {
+    checkOption(OBSERVER, observer, 'observer');
+    const target: SnapshotObserver<Machine> = typeof observer === 'function' ? { next: observer } : observer;
+    const call = bindToCurrentContext('subscribe');
+    const unsubscribe = this.#listen({
+      next: (snapshot) => call(() => target.next?.(snapshot)),
+      resync: () => call(() => target.resync?.()),
+      end: (end) =>
+        call(() => {
+          if (end.kind === 'failed') return target.error?.(end.error);
+          return end.kind === 'absent'
+            ? target.error?.(new NoSuchActorError(this.#name))
+            : target.complete?.();
+        }),
+      waitsForStart: target.error === undefined,
+    });
+    return { unsubscribe };
+  }
+
+  /**
+   * Calls the handler for each event of the given type that the actor emits, or for every emitted event if
+   * the type is `*`. The handler runs in the async context of this call, and an error that it throws becomes
+   * a warning.
+   *
+   * Emitted events are not stored. If some may have been missed, for example during a failover,
+   * `options.resync` is called.
+   */
+  override on<Type extends EmittedFrom<Machine>['type'] | '*'>(
+    type: Type,
+    handler: (event: EmittedFrom<Machine> & (Type extends '*' ? unknown : { type: Type })) => void,
+    options?: ListenOptions,
+  ): Subscription {
+    checkOption(required(text), type, 'type');
+    checkOption(CALLBACK, handler, 'handler');
+    checkOptions(LISTEN_OPTIONS, options);
+    const call = bindToCurrentContext('on');
+    const unsubscribe = this.#client.subscribe(this.#key, {
+      emitted: (packed) =>
+        call(() => {
+          const event = this.#client.unpack(packed) as EventObject;
+          return type === '*' || event.type === type ? handler(event as never) : undefined;
+        }),
+      resync: () => call(() => options?.resync?.()),
+    });
+    return { unsubscribe };
+  }
+
+  /**
+   * Resolves with the first snapshot that satisfies the condition, starting with the current snapshot. If
+   * snapshots are missed, for example during a failover, the wait continues from the current snapshot.
+   * Rejects if the condition throws.
+   *
+   * @throws NoSuchActorError if the actor does not exist.
+   * @throws ActorEndedError if the actor reaches a final state or is stopped before the condition holds.
+   * @throws ActorFailedError if the actor fails permanently.
+   * @throws TimeoutError if the condition does not hold within `timeoutMs`.
+   * @throws GivenUpError if the signal is aborted.
+   * @throws ClosedError if the system closes.
+   *
+   * @example
+   * await order.waitFor((snapshot) => snapshot.matches('shipped'), { timeoutMs: 60_000 });
+   */
+  async waitFor(
+    condition: (snapshot: SnapshotFrom<Machine>) => boolean,
+    options?: WaitOptions,
+  ): Promise<SnapshotFrom<Machine>> {
+    const limits = limitsOf(options);
+    checkOption(CALLBACK, condition, 'condition');
+    const context = new AsyncResource('waitFor');
+    return this.#wait(limits, (snapshot) => context.runInAsyncScope(condition, undefined, snapshot), false);
+  }
+
+  /**
+   * Waits until the machine reaches a final state, and resolves with its output. Rejects for the same reasons
+   * as {@link waitFor}.
+   */
+  async output(options?: WaitOptions): Promise<OutputFrom<Machine>> {
+    const { output } = await this.#wait(limitsOf(options), ({ status }) => status === 'done', true);
+    return output as OutputFrom<Machine>;
+  }
+
+  /**
+   * Stops the actor after it has processed the events sent earlier, and deletes its data. Subscribers receive
+   * `complete`, and pending `waitFor` and `output` calls reject with `ActorEndedError`. The id can then be
+   * started again.
+   *
+   * An actor that is waiting for a supervised restart is stopped without that restart, and its queued events
+   * become dead letters.
+   *
+   * @throws NoSuchActorError if the actor does not exist, for example because it was already stopped.
+   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be stopped.
+   */
+  override async stop(options?: WaitOptions): Promise<void> {
+    const operation: Operation = ['stop', ...this.#key];
+    this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
+  }
+
+  /**
+   * Yields the most recent events that the actor has processed, oldest first. The `history` option of the system
+   * determines how many are kept, and whether they have more than their `type`.
+   *
+   * @throws NoSuchActorError if the actor does not exist.
+   *
+   * @example
+   * for await (const { at, event, value, error } of order.history()) console.log(new Date(at), event.type, value);
+   */
+  history(options?: WaitOptions): AsyncGenerator<HistoryEntry> {
+    return this.#reader.history(this.#key, options);
+  }
+
+  /**
+   * Resolves with what the actor is waiting for: its timers, its invocations and the depth of its mailbox. Unlike
+   * `getSnapshot`, it does not load the actor, and works even if the actor is blocked or stranded.
+   *
+   * @throws NoSuchActorError if the actor does not exist.
+   */
+  describe(options?: WaitOptions): Promise<ActorDescription> {
+    return this.#reader.describe(this.#key, options);
+  }
+
+  /**
+   * Resumes a failed actor from its last good snapshot, and processes the event that has failed again. With
+   * `skip`, drops that event instead. Resolves when the actor is running again.
+   *
+   * @throws ActorFailedError if the event fails again. The actor can then be retried again.
+   * @throws CannotRetryError if the actor has not failed, or has no snapshot from which to continue.
+   * @throws NoSuchActorError if the actor does not exist.
+   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be resumed.
+   */
+  retry(options?: RetryActorOptions): Promise<void> {
+    return retryActor(this.#client, this.#key, options);
+  }
+
+  get #name(): string {
+    return describeActor(this.#key);
+  }
+
+  #operationOf(kind: 'send' | 'ask', event: unknown): Operation {
+    checkOption(EVENT, event, 'event');
+    return [kind, this.machine, this.id, this.#client.pack(this.#key, 'event', event), ROOT];
+  }
+
+  #snapshotFromReply(operation: Operation, reply: Reply): SnapshotFrom<Machine> {
+    const [, snapshot, packedError] = this.#client.accepted(operation, reply)!;
+    const failure = packedError && ({ status: 'error', error: this.#client.unpack(packedError) } as const);
+    if (isSynodError(failure?.error)) throw failure.error;
+    return this.#client.snapshotOf(this.#logic, this.#key, snapshot, failure) as SnapshotFrom<Machine>;
+  }
+
+  #errorOf(end: End, description: string): Error {
+    if (end.kind === 'failed') {
+      const { error } = end;
+      // An unreadable actor has not failed: it continues once fitting code is deployed.
+      return isSynodError(error) && error.code === 'SYNOD_ACTOR_UNREADABLE'
+        ? error
+        : new ActorFailedError(this.#name, error);
+    }
+    if (end.kind === 'absent') return new NoSuchActorError(this.#name);
+    return end.kind === 'closed'
+      ? new ClosedError(description)
+      : new ActorEndedError(this.#name, end.kind === 'stopped');
+  }
+
+  #wait(
+    { timeoutMs, signal }: CallLimits,
+    isSatisfied: (snapshot: SnapshotFrom<Machine>) => boolean,
+    skipsActive: boolean,
+  ): Promise<SnapshotFrom<Machine>> {
+    const description = `waiting for ${this.#name}`;
+    const { gateway } = this.#client;
+    const cleanups: Cancel[] = [];
+    return new Promise<SnapshotFrom<Machine>>((resolve, reject) => {
+      const settle = (outcome: () => void) => {
+        for (const cleanup of cleanups.splice(0)) cleanup();
+        outcome();
+      };
+      const fail = (error: unknown) => settle(() => reject(error));
+      const abort = () =>
+        fail(new GivenUpError(description, 'its signal was aborted', 'The actor is not affected'));
+      if (signal?.aborted) return abort();
+      const next = (snapshot: SnapshotFrom<Machine>) => {
+        try {
+          if (isSatisfied(snapshot)) settle(() => resolve(snapshot));
+        } catch (error) {
+          fail(error);
+        }
+      };
+      cleanups.push(
+        this.#listen({
+          next,
+          end: (end) => fail(this.#errorOf(end, description)),
+          waitsForStart: false,
+          skipsActive,
+        }),
+      );
+      cleanups.push(gateway.hold(), () => signal?.removeEventListener('abort', abort));
+      signal?.addEventListener('abort', abort);
+      if (timeoutMs !== Number.POSITIVE_INFINITY)
+        cleanups.push(
+          gateway.clock.after(timeoutMs, () =>
+            fail(this.#client.waitError(this.#key, description, timeoutMs)),
+          ),
+        );
+    });
+  }
+
+  /** Subscribes to snapshots, and unsubscribes automatically when the subscription ends for any reason. */
+  #listen(listener: SnapshotListener<SnapshotFrom<Machine>>): Cancel {
+    const client = this.#client;
+    let isListening = true;
+    const stop = () => {
+      isListening = false;
+      unsubscribe();
+    };
+    const end = (end: End) => {
+      if (!isListening) return;
+      stop();
+      listener.end(end);
+    };
+    const unsubscribe = client.subscribe(this.#key, {
+      snapshot: (packed) => {
+        try {
+          const snapshot = listener.skipsActive
+            ? client.finalSnapshotOf(this.#logic, this.#key, packed)
+            : client.sharedSnapshotOf(this.#logic, this.#key, packed);
+          if (snapshot === undefined) return;
+          if (snapshot.status === 'error') throw snapshot.error;
+          listener.next(snapshot as SnapshotFrom<Machine>);
+          if (snapshot.status !== 'active') end({ kind: 'done' });
+        } catch (error) {
+          end({ kind: 'failed', error });
+        }
+      },
+      failed: (packed) => end({ kind: 'failed', error: client.unpack(packed) }),
+      absent: () => listener.waitsForStart || end({ kind: 'absent' }),
+      stopped: () => end({ kind: 'stopped' }),
+      closed: () => end({ kind: 'closed' }),
+      resync: () => listener.resync?.(),
+      skipsActive: listener.skipsActive,
+    });
+    return stop;
+  }
+}
+
+/**
+ * Returns a function that runs user code in the current async context and reports any error it throws as a
+ * warning.
+ */
+function bindToCurrentContext(name: string): (run: () => unknown) => void {
+  // `AsyncResource.bind` does the same, but takes several microseconds.
+  const context = new AsyncResource(name);
+  const isolated = isolatedCallback(name, (run: () => unknown) => run());
+  return (run) => context.runInAsyncScope(isolated, undefined, run);
+}

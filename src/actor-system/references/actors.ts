@@ -1,0 +1,158 @@
+import type { AnyStateMachine } from 'xstate';
+import {
+  abortSignal,
+  anything,
+  checkOption,
+  checkOptions,
+  milliseconds,
+  optionsOf,
+  required,
+} from '../../../actors/support/options.ts';
+import { ACTOR_ID } from '../../../machines/actor-system/api/actor-id.ts';
+import type { Count, Counted } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { Inquired, Measure, Measured } from '../../../machines/actor-system/messages/inquiries.ts';
+import type { Measurement } from '../../../machines/actor-system/messages/measurements.ts';
+import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
+import { Requests } from '../../client/requests.ts';
+import type { CallScope } from '../../cluster/call-scope.ts';
+import { BadOptionError } from '../../errors.ts';
+import { ActorClient, type ActorClientOptions } from '../client/actor-client.ts';
+import { CALL_MS } from '../client/call-limits.ts';
+import type { MachineName, MachineOf, StartOptions } from '../client/types.ts';
+import { ActorReader } from '../operating/actor-reader.ts';
+import { LiveShard } from '../operating/live-shard.ts';
+import { retryActors } from '../operating/retry.ts';
+import type { ActorFilter, RetryAllOptions, RetryCounts } from '../operating/types.ts';
+import { ActorReference, type ReadStale } from './actor-reference.ts';
+
+const START_OPTIONS = required(
+  optionsOf<StartOptions<AnyStateMachine>>({
+    id: ACTOR_ID,
+    input: anything,
+    timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY),
+    signal: abortSignal,
+  }),
+);
+
+/** A reference to an actor of the machine that `Module` exports as `Name`. */
+export type Reference<Module, Name extends keyof Module> = ActorReference<MachineOf<Module, Name>>;
+
+export interface ActorsOptions extends ActorClientOptions {
+  readonly calls: CallScope;
+  /** Set only in a replicated system. */
+  readonly readStale?: ReadStale;
+}
+
+/** Starts, looks up and lists actors across all shards. */
+export class Actors<Module = Record<string, AnyStateMachine>> {
+  readonly client: ActorClient;
+  readonly reader: ActorReader;
+  readonly #options: ActorsOptions;
+  readonly #requests: Requests<Inquired | Counted | Measured>;
+  #isClosed = false;
+
+  constructor(options: ActorsOptions) {
+    this.#options = options;
+    this.#requests = new Requests(options.gateway, options.name);
+    this.client = new ActorClient(options, this.#requests);
+    const { gateway, calls, nodes, machines } = options;
+    const { connections, data } = this.client;
+    const shards = nodes.map(
+      (node, index) =>
+        new LiveShard({
+          node,
+          gateway,
+          calls,
+          requests: this.#requests,
+          session: connections[index]!.session,
+        }),
+    );
+    this.reader = new ActorReader({ shards, data, machines });
+  }
+
+  /** Starts an actor unless the id already exists. Resolves with a reference once the start is stored. */
+  start<Name extends MachineName<Module>>(
+    machine: Name,
+    options: StartOptions<MachineOf<Module, Name>>,
+  ): Promise<Reference<Module, Name>> {
+    return this.#options.calls.run('the request to start an actor', async () => {
+      checkOptions(START_OPTIONS, options);
+      const { id, input, timeoutMs = CALL_MS, signal } = options;
+      const reference = this.get(machine, id);
+      const packed = this.client.pack([machine, id], 'input', input);
+      const operation: Operation = ['start', machine, id, packed];
+      this.client.accepted(operation, await this.client.submit(operation, { timeoutMs, signal }));
+      return reference;
+    });
+  }
+
+  /** Returns a reference to an actor without checking that the actor exists. */
+  get<Name extends MachineName<Module>>(machine: Name, id: string): Reference<Module, Name> {
+    const { machines, readStale } = this.#options;
+    if (typeof machine !== 'string' || !Object.hasOwn(machines, machine)) {
+      const names = Object.keys(machines).join("', '");
+      const hint = Object.hasOwn(machines, 'default')
+        ? ' (a default export has no other name; use a named export)'
+        : '';
+      throw new BadOptionError('machine', machine, `the name of an exported machine: '${names}'${hint}`);
+    }
+    checkOption(ACTOR_ID, id, 'id');
+    return new ActorReference(
+      [machine, id],
+      machines[machine] as MachineOf<Module, Name>,
+      this.client,
+      this.reader,
+      readStale,
+    );
+  }
+
+  /** Retries the failed actors that match a filter. */
+  retry(filter: ActorFilter, options?: RetryAllOptions): Promise<RetryCounts> {
+    return retryActors(this.client, this.reader, filter, options);
+  }
+
+  /** Resolves with the counters of a shard, or undefined if it does not respond in time. */
+  counters(node: string, timeoutMs: number): Promise<Counted | undefined> {
+    return this.#requests.ask(node, (id): Count => ({ type: 'count', id }), 'counted', timeoutMs);
+  }
+
+  /** Resolves with the shards that do not respond in time. */
+  async silentShards(timeoutMs: number): Promise<string[]> {
+    const { nodes } = this.#options;
+    const counters = await Promise.all(nodes.map((node) => this.counters(node, timeoutMs)));
+    return nodes.filter((_, index) => counters[index] === undefined);
+  }
+
+  /** Resolves with the metrics of each shard, which are undefined if it does not respond in time. */
+  measure(timeoutMs: number): Promise<(Measurement | undefined)[]> {
+    const request = (id: number): Measure => ({ type: 'inquire', id, inquiry: ['measure'] });
+    return Promise.all(
+      this.#options.nodes.map(async (node) =>
+        this.#isClosed
+          ? undefined
+          : (await this.#requests.ask(node, request, 'measured', timeoutMs))?.measurement,
+      ),
+    );
+  }
+
+  /** The machines by name. Empty if this process does not have them. */
+  get machines(): Readonly<Record<string, AnyStateMachine>> {
+    return this.#options.machines;
+  }
+
+  get machineNames(): string[] {
+    return Object.keys(this.#options.machines);
+  }
+
+  /** @throws ClosedError if the system is closed. */
+  assertOpen(what: string): void {
+    this.#options.calls.assertOpen(what);
+  }
+
+  /** Rejects pending calls and ends all subscriptions. */
+  close(): void {
+    this.#isClosed = true;
+    this.client.close();
+    this.#requests.close();
+  }
+}
