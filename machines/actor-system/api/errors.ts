@@ -1,6 +1,7 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { describeValue } from '../../../actors/support/wording.ts';
+import { NewerVersionError } from '../messages/versions.ts';
 import { redact } from './redact.ts';
 import { describeFailure, describeThrown } from './thrown.ts';
 
@@ -42,16 +43,6 @@ export class UnsafeEditError extends Error {}
 export class NotExportedError extends Error {
   constructor(machine: string) {
     super(`the module exports no machine '${machine}'. Export a machine under that name`);
-  }
-}
-
-/** The reason why an actor is unreadable if a later version of its machine has saved it. */
-export class NewerVersionError extends Error {
-  constructor(stored: string | undefined, current: string | undefined) {
-    super(
-      `version ${stored ?? 'none'} is newer than version ${current ?? 'none'}, and a migration lies between them. ` +
-        `Finish the deploy, or roll back under a new version with a migration from version ${stored ?? 'none'}`,
-    );
   }
 }
 

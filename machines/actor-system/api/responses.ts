@@ -1,9 +1,9 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { checkOption, type Rule } from '../../../actors/support/options.ts';
 import {
-  type ChildPath,
   type EndOperation,
   isEvent,
+  isInvocationPath,
   keyOf,
   type NoResponse,
   type Operation,
@@ -18,7 +18,6 @@ export const RESPONSE = 'synod.response';
 export const REPLY_TO = 'synod.replyTo';
 /** The property of an invocation's snapshot that holds its address while it waits. */
 export const WAITING_AT = 'synod.waitingAt';
-const INVOCATION = 'synod.invocation:';
 
 export interface Response extends EventObject {
   readonly type: typeof RESPONSE;
@@ -62,23 +61,6 @@ export function replyWithError(request: EventObject, error: unknown): void {
 function respond(request: EventObject, response: Response): void {
   checkOption(AN_EVENT, request, 'request');
   (request as { readonly [REPLY_TO]?: { send?(response: Response): void } })[REPLY_TO]?.send?.(response);
-}
-
-/**
- * Returns the path of one invocation. It does not contain the invocation's id, which is reused when the state
- * is entered again and can change with the machine.
- */
-export function invocationPath(child: number, incarnation: string): ChildPath {
-  return [`${INVOCATION}${child}@${incarnation}`];
-}
-
-export function isInvocationPath(path: ChildPath): boolean {
-  return path.length === 1 && path[0]!.startsWith(INVOCATION);
-}
-
-/** Returns the number of the child that an {@link invocationPath} addresses. */
-export function invocationNumberOf([address]: ChildPath): number {
-  return Number.parseInt(address!.slice(INVOCATION.length), 10);
 }
 
 /** Returns the only segment of a child's {@link invocationPath} if the child is waiting for a response. */

@@ -1,5 +1,5 @@
 import type { EventObject } from 'xstate';
-import { INIT } from '../executor/pure-events.ts';
+import { INIT } from '../messages/child-events.ts';
 import { NO_EVENT } from '../messages/history.ts';
 import type { MachineOperation, StartOperation } from '../messages/operations.ts';
 import { UserData } from './user-data.ts';

@@ -4,7 +4,6 @@ import { RECORD_KEY_BYTES_MAX } from '../../../actors/storage/cache/record-memor
 import type { Journal, JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { recordKeyOf } from '../../replication/primary/record-keys.ts';
 import type { RemoteActor } from '../api/remote-actor.ts';
-import type { SavedMachine } from '../executor/save-actor.ts';
 import type { Reservation } from '../messages/executor-messages.ts';
 import type { History } from '../messages/history.ts';
 import type {
@@ -16,6 +15,7 @@ import type {
 } from '../messages/operations.ts';
 import type { Summary } from '../messages/summary.ts';
 import { DataCodec } from './codec/data-codec.ts';
+import type { SavedMachine } from './saved-machine.ts';
 import { fromStored } from './stored-snapshot.ts';
 
 /**

@@ -1,5 +1,7 @@
-import { isEmpty, type SavedInstance, type SavedMachine } from '../executor/save-actor.ts';
+import { type Summary, stateTextOf } from '../messages/summary.ts';
 import type { DataLoss } from './codec/data-codec.ts';
+import { DataCodec } from './codec/data-codec.ts';
+import { isEmpty, type SavedInstance, type SavedMachine } from './saved-machine.ts';
 
 /** The stored form of an actor's state. */
 export interface StoredSnapshot extends SavedInstance {
@@ -66,4 +68,37 @@ export function snapshotPath([first, ...rest]: DataLoss['path']): DataLoss['path
 
 function isChildWrapper(path: DataLoss['path'], part: string | number, index: number): boolean {
   return part === 'snapshot' && path[index - 2] === 'children';
+}
+
+/** This codec omits the user's codecs, which must not run on a node's thread. */
+const codec = new DataCodec(undefined, { isLenient: true });
+
+/** Decodes a stored snapshot without the user's codecs. Returns undefined if that fails. */
+export function storedSnapshotOf(snapshot: Uint8Array | undefined): StoredSnapshot | undefined {
+  try {
+    return snapshot && fromStored(codec.unpack(snapshot));
+  } catch {
+    // The executor reports the actor as unreadable when it is loaded.
+    return undefined;
+  }
+}
+
+export function savedMachineOf(snapshot: Uint8Array | undefined): SavedMachine | undefined {
+  return storedSnapshotOf(snapshot)?.snapshot as SavedMachine | undefined;
+}
+
+/**
+ * Derives the summary of an actor that was stored without one. Never throws.
+ * @param nowMs The entry time of a snapshot that has none.
+ */
+export function summaryOfStored(
+  { snapshot, error }: { readonly snapshot: Uint8Array | undefined; readonly error: Uint8Array | undefined },
+  nowMs: number,
+): Summary {
+  const saved = savedMachineOf(snapshot);
+  const state = stateTextOf(saved?.value);
+  // The time of a failure was not stored. An earlier time would make retention remove the actor too soon.
+  if (error !== undefined) return ['error', state, Math.floor(nowMs)];
+  const enteredAt = saved?.entered?.length ? Math.max(...saved.entered) : nowMs;
+  return [saved?.status === 'done' ? 'done' : 'active', state, Math.max(0, Math.floor(enteredAt))];
 }

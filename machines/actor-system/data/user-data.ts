@@ -2,10 +2,11 @@ import type { EventObject } from 'xstate';
 import { RecordTooLargeError } from '../../../actors/support/errors.ts';
 import { DataLossError, UndecodableError } from '../api/errors.ts';
 import { type Outgoing, withOutgoing } from '../api/remote-actor.ts';
-import { isInvocationPath, responseOf } from '../api/responses.ts';
+import { responseOf } from '../api/responses.ts';
 import { describeThrown, stackOf } from '../api/thrown.ts';
 import { endEventOf } from '../api/watch.ts';
 import type { ActorKey, EndOperation, EventOperation, InputOperation } from '../messages/operations.ts';
+import { isInvocationPath } from '../messages/operations.ts';
 import { type CodecSource, DataCodec, type DataLoss, formatPath, PackError } from './codec/data-codec.ts';
 
 /**

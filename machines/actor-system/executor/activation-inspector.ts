@@ -6,13 +6,13 @@ import type {
   InspectionEvent,
 } from '../../../actors/core/inspection/inspection.ts';
 import { isMachine } from '../api/gated-machine.ts';
+import { DataCopier } from '../data/data-copier.ts';
+import { INIT } from '../messages/child-events.ts';
 import type { InspectionBatch, InspectionSender } from '../messages/inspection-channel.ts';
 import { inspectAsHost } from './actor-hooks.ts';
 import { descendantsOf, isStopped } from './children.ts';
-import { DataCopier } from './data-copier.ts';
 import type { Instance } from './instance.ts';
 import { isTask } from './logic-kinds.ts';
-import { INIT } from './pure-events.ts';
 
 /** An inspection event that still refers to live actors and data. */
 type Noted = { readonly actor: AnyActorRef } & (

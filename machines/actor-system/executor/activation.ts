@@ -12,18 +12,19 @@ import {
   UnreadableActorError,
 } from '../api/errors.ts';
 import type { Outgoing } from '../api/remote-actor.ts';
-import { isInvocationPath } from '../api/responses.ts';
 import type { AttemptTrace } from '../api/retry/attempt-host.ts';
 import { ATTEMPT_ENDED } from '../api/retry/attempt-host.ts';
+import type { SavedInstance } from '../data/saved-machine.ts';
 import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../data/stored-snapshot.ts';
 import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../data/user-data.ts';
-import { isOutcome, isSnapshotOfChild } from '../messages/child-events.ts';
+import { INIT, isOutcome, isSnapshotOfChild } from '../messages/child-events.ts';
 import type { Load, Origin, Report, State } from '../messages/executor-messages.ts';
 import { type InspectionSender, inspectedActorOf } from '../messages/inspection-channel.ts';
 import {
   type ActorKey,
   type InputOperation,
   isInput,
+  isInvocationPath,
   type MachineOperation,
   partiesOf,
   sourceOf,
@@ -38,11 +39,10 @@ import type { Input, StepMode } from './family.ts';
 import { Instance, type InstanceOptions } from './instance.ts';
 import type { LogicLocator } from './logic-locator.ts';
 import type { UserCode } from './module/machines-module.ts';
-import { INIT, type PureEvents } from './pure-events.ts';
+import type { PureEvents } from './pure-events.ts';
 import { releaseAbandonedWatches } from './reconcile/abandoned-watches.ts';
 import { type Reconciled, reconcile } from './reconcile/reconcile.ts';
 import { forRetry, hasInvocations, withoutError } from './resumption.ts';
-import type { SavedInstance } from './save-actor.ts';
 import { type MonitorHost, StepMonitor } from './step-monitor.ts';
 import type { Successors } from './successors.ts';
 import type { ExecutorTracing } from './tracing/executor-tracing.ts';

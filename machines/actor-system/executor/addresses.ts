@@ -1,10 +1,11 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { addressOfActor, withActors } from '../api/references.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../api/remote-actor.ts';
-import { isInvocationPath, waitingAddressOf } from '../api/responses.ts';
+import { waitingAddressOf } from '../api/responses.ts';
+import type { ChildAlias } from '../data/saved-machine.ts';
 import type { ActorKey } from '../messages/operations.ts';
+import { isInvocationPath } from '../messages/operations.ts';
 import { childrenOf, descendantsOf, hasEnded, listedIn } from './children.ts';
-import type { ChildAlias } from './save-actor.ts';
 
 /** Maps an actor and its descendants to addresses that are stable across restarts. */
 export class Addresses {

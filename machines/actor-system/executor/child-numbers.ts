@@ -1,7 +1,7 @@
 import type { AnyActorRef } from 'xstate';
-import { EVENT_CAUSE, type Reservation } from '../messages/executor-messages.ts';
+import type { SavedInstance } from '../data/saved-machine.ts';
+import { EVENT_CAUSE, outcomeCause, type Reservation, timerCause } from '../messages/executor-messages.ts';
 import { staticPathOf } from './children.ts';
-import type { SavedInstance } from './save-actor.ts';
 
 const NONE: readonly Reservation[] = [];
 
@@ -70,16 +70,6 @@ export class ChildNumbers {
     if (found !== undefined) this.#reserved = this.#reserved.filter((other) => other !== found);
     return found?.[2];
   }
-}
-
-/** Names the expiry of a timer. The name is stored. */
-export function timerCause(timer: number): string {
-  return `t${timer}`;
-}
-
-/** Names the outcome of the child with this number. The name is stored. */
-export function outcomeCause(child: number): string {
-  return `c${child}`;
 }
 
 function pathOf(child: AnyActorRef): string {

@@ -1,8 +1,9 @@
 import type { AnyActorRef } from 'xstate';
+import type { SavedMachine } from '../data/saved-machine.ts';
 import type { ChildNumbers } from './child-numbers.ts';
 import { isStopped } from './children.ts';
 import { runsOnStart } from './logic-kinds.ts';
-import { persist, type SavedMachine } from './save-actor.ts';
+import { persist } from './save-actor.ts';
 
 interface Child {
   number?: number;

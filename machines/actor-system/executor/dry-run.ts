@@ -1,8 +1,8 @@
 import type { AnyActor, AnyActorScope, InspectionEvent } from 'xstate';
 import { isMachine } from '../api/gated-machine.ts';
+import type { SavedInstance } from '../data/saved-machine.ts';
 import { Instance, type InstanceOptions } from './instance.ts';
 import type { Reconciled } from './reconcile/reconcile.ts';
-import type { SavedInstance } from './save-actor.ts';
 
 function ignore(): void {}
 

@@ -4,6 +4,7 @@ import type { Outgoing, RemoteActor } from '../api/remote-actor.ts';
 import { waitingAddressOf } from '../api/responses.ts';
 import { isLastResult } from '../api/retry/attempt.ts';
 import { hasReferences } from '../data/codec/data-codec.ts';
+import { isRunning, type SavedInstance, type SavedMachine } from '../data/saved-machine.ts';
 import {
   endingOf,
   isOutcome,
@@ -13,16 +14,16 @@ import {
   withSnapshotId,
 } from '../messages/child-events.ts';
 import type { Reservation } from '../messages/executor-messages.ts';
+import { outcomeCause } from '../messages/executor-messages.ts';
 import type { ActorKey, ChildPath } from '../messages/operations.ts';
 import { ActorHooks, type HookHandlers } from './actor-hooks.ts';
 import { Addresses } from './addresses.ts';
-import { ChildNumbers, outcomeCause } from './child-numbers.ts';
+import { ChildNumbers } from './child-numbers.ts';
 import { ChildTable } from './child-table.ts';
 import { childrenOf, descendantsOf, forgetUnreachable, hasEnded, isStopped } from './children.ts';
 import type { Listeners } from './listeners.ts';
 import { isMachineSnapshot, isPromise, isTask, runsOnStart } from './logic-kinds.ts';
 import { completeActors, endAgain, type Restored, setIds, startInOrder } from './restore.ts';
-import { isRunning, type SavedInstance, type SavedMachine } from './save-actor.ts';
 
 /** An event or a due timer for one of the machines of an instance. */
 export type Input = {

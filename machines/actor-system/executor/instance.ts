@@ -10,12 +10,13 @@ import type {
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import { createGated, type EventGate } from '../api/gated-machine.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../api/remote-actor.ts';
-import { invocationPath } from '../api/responses.ts';
+import type { ChildAlias, SavedInstance, SavedMachine, SavedTimer } from '../data/saved-machine.ts';
 import type { Claim, Reservation } from '../messages/executor-messages.ts';
+import { timerCause } from '../messages/executor-messages.ts';
 import type { ChildPath } from '../messages/operations.ts';
+import { invocationPath } from '../messages/operations.ts';
 import { listenAsHost, subscribeAsHost } from './actor-hooks.ts';
 import type { Addresses } from './addresses.ts';
-import { timerCause } from './child-numbers.ts';
 import {
   childrenOf,
   descendantsOf,
@@ -32,14 +33,7 @@ import type { LogicLocator } from './logic-locator.ts';
 import { catchUp } from './reconcile/catch-up.ts';
 import type { CatchUp } from './reconcile/plan.ts';
 import { restorable } from './restore.ts';
-import {
-  type ChildAlias,
-  type KnownChildren,
-  type SavedInstance,
-  type SavedMachine,
-  type SavedTimer,
-  saveActor,
-} from './save-actor.ts';
+import { type KnownChildren, saveActor } from './save-actor.ts';
 import { type SavedEntries, StateEntries } from './state-entries.ts';
 
 export interface InstanceOptions extends FamilyOptions, Pick<InstanceAttemptsOptions, 'traceAttempt'> {

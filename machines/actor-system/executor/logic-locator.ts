@@ -1,9 +1,9 @@
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { isObject, isObjectLiteral } from '../../../actors/support/realms.ts';
 import { ChildLostError } from '../api/errors.ts';
+import { isRunning, type SavedMachine } from '../data/saved-machine.ts';
 import { machineOf } from './logic-kinds.ts';
 import { signatureOf } from './reconcile/signatures.ts';
-import { isRunning, type SavedMachine } from './save-actor.ts';
 
 /** Identifies unnamed actor logic by its location (property path) in the machines module. */
 interface LogicLocation {

@@ -1,7 +1,6 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import { HOOK } from '../api/entry-hooks.ts';
-
-export const INIT = 'xstate.init';
+import { INIT } from '../messages/child-events.ts';
 
 /** Built-in actions whose effects stay within the actor, or become visible only with its next snapshot. */
 const PURE_ACTIONS: ReadonlySet<string> = new Set(['xstate.assign', 'xstate.cancel', 'xstate.emit', HOOK]);

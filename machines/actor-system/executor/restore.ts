@@ -1,10 +1,11 @@
 import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot } from 'xstate';
 import { withActors } from '../api/references.ts';
+import { isEmpty, type SavedChild, type SavedMachine } from '../data/saved-machine.ts';
 import type { Addresses } from './addresses.ts';
 import { adopt, isStopped, listedIn, stop } from './children.ts';
 import { isMachineSnapshot } from './logic-kinds.ts';
 import { statesOf } from './reconcile/state-tree.ts';
-import { isEmpty, type SavedChild, type SavedMachine, statesOfParallel } from './save-actor.ts';
+import { statesOfParallel } from './save-actor.ts';
 
 /** An actor that XState has restored, and what was saved of it. */
 export type Restored = readonly [actor: AnyActorRef, entry: SavedChild];

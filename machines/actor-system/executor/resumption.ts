@@ -1,11 +1,10 @@
 import type { AnyStateMachine, EventObject } from 'xstate';
-import { invocationNumberOf } from '../api/responses.ts';
-import { type AttemptEnded, isLastResult } from '../api/retry/attempt.ts';
+import { isLastResult } from '../api/retry/attempt.ts';
+import { addressNameOf, type SavedInstance, type SavedMachine } from '../data/saved-machine.ts';
 import { isOutcome } from '../messages/child-events.ts';
 import type { Load } from '../messages/executor-messages.ts';
-import { type InputOperation, isInput } from '../messages/operations.ts';
+import { type InputOperation, invocationNumberOf, isInput } from '../messages/operations.ts';
 import { activeStatesOf } from './reconcile/state-tree.ts';
-import { addressNameOf, type SavedInstance, type SavedMachine } from './save-actor.ts';
 
 /**
  * The number of child numbers that a skip leaves unused. A step that has crashed its thread could not report
@@ -26,13 +25,6 @@ export function withoutError<Saved extends SavedInstance>(saved: Saved): Saved {
  */
 export function hasInvocations({ root }: AnyStateMachine, { snapshot }: SavedInstance): boolean {
   return activeStatesOf(root, (snapshot as SavedMachine).value).some(({ invoke }) => invoke.length > 0);
-}
-
-/** Returns whether an event reports that a promise, or the last attempt of `withRetry`, has rejected. */
-export function isRejection(event: EventObject | undefined): boolean {
-  if (event === undefined) return false;
-  if (isLastResult(event)) return (event as AttemptEnded).result.kind === 'error';
-  return event.type.startsWith('xstate.error.actor.');
 }
 
 /**

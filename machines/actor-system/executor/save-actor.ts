@@ -1,113 +1,17 @@
-import type {
-  AnyActor,
-  AnyActorRef,
-  AnyMachineSnapshot,
-  AnyStateMachine,
-  AnyStateNode,
-  EventObject,
-} from 'xstate';
+import type { AnyActor, AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from 'xstate';
 import { isObject } from '../../../actors/support/realms.ts';
 import { isMachine } from '../api/gated-machine.ts';
 import { objectsIn } from '../api/references.ts';
-import type { RemoteActor } from '../api/remote-actor.ts';
-import type { TraceContext } from '../messages/trace-context.ts';
+import {
+  type ChildAlias,
+  isEmpty,
+  type SavedChild,
+  type SavedMachine,
+  type VersionLabel,
+} from '../data/saved-machine.ts';
 import { childrenOf, hasEnded, isStopped, listedIn, someRunning } from './children.ts';
 import { isMachineSnapshot, isTask } from './logic-kinds.ts';
 import { providedGuards } from './module/provided-guards.ts';
-
-/** A saved delayed event. `dueMs` is a wall-clock timestamp, so it stays valid across restarts. */
-export interface SavedTimer {
-  readonly source: readonly string[];
-  /** The receiver. It is stored as a reference even if it is one of the actor's own children. Defaults to the source. */
-  readonly target?: AnyActorRef | RemoteActor;
-  readonly id: string;
-  readonly event: EventObject;
-  readonly dueMs: number;
-  readonly number: number;
-  readonly isForgotten: boolean;
-}
-
-/** The state needed to resume an instance, as plain data. */
-export interface SavedInstance {
-  readonly snapshot: unknown;
-  readonly timers: readonly SavedTimer[];
-  /** The numbers of the current children. `lastChild` is the highest number assigned so far. */
-  readonly children?: readonly (readonly [path: readonly string[], number: number])[];
-  readonly lastChild?: number;
-  /** The number of the most recently started timer. */
-  readonly lastTimer?: number;
-  /** The trace in which each timer and child was started, by its number. Absent if none has a trace. */
-  readonly traces?: Readonly<Record<'timers' | 'children', readonly (readonly [number, TraceContext])[]>>;
-}
-
-/** The persisted snapshot of a machine and its children. */
-export interface SavedMachine {
-  readonly status: string;
-  readonly value?: unknown;
-  readonly context?: unknown;
-  readonly output?: unknown;
-  readonly error?: unknown;
-  readonly historyValue?: unknown;
-  readonly children?: Record<string, SavedChild>;
-  /**
-   * The indexes of the active states in the order in which they were entered. XState does not persist this
-   * order, although it determines the order of eventless transitions. `of` is the total number of states in
-   * the machine. Set only for machines with parallel states.
-   */
-  readonly order?: { readonly entered: readonly number[]; readonly of: number } | undefined;
-  /** The names of the guards that `provide` supplied, if any. Callers cannot evaluate them. */
-  readonly providedGuards?: readonly string[];
-  /** When each active state was entered, in the order of `activeStatesOf`. Earlier releases did not store it. */
-  readonly entered?: readonly number[];
-  /** What each active state declared, in the same order. See `Declaration`. */
-  readonly declared?: readonly string[];
-  /** The properties of the context that have changed since an active state computed a delay. */
-  readonly changedContext?: readonly string[] | undefined;
-  /** The `version` of a child's machine. */
-  readonly version?: string | undefined;
-  /** The export name of a child's machine. Code without that export finds the history of `version` by it. */
-  readonly exportedAs?: string | undefined;
-  /** The properties that logic which wraps the machine has added to its snapshot. */
-  readonly wrapper?: object;
-  /** What custom logic has persisted, if that has no `status` or could be mistaken for the fields above. */
-  readonly opaque?: unknown;
-  /** Set when a failed actor is resumed with the stored result of this child, which must not run again. */
-  readonly hasResult?: true;
-}
-
-/** Identifies the code that a child machine's snapshot is meant for. */
-export type VersionLabel = Pick<SavedMachine, 'version' | 'exportedAs'>;
-
-export interface SavedChild {
-  src?: unknown;
-  snapshot: SavedMachine;
-  systemId?: string | undefined;
-  syncSnapshot?: boolean | undefined;
-  alias?: ChildAlias;
-  /** The child's key in the snapshot of its parent, if that is not its id. */
-  listedAs?: string;
-  /** The id of a child that the snapshot of its parent does not list. Another child may have the same id. */
-  unlistedId?: string;
-  /** Set if the child was stopped although its snapshot is active. */
-  isStopped?: true;
-}
-
-/** Distinguishes a child from a sibling with the same id, or preserves its identity after a deploy has changed its id. */
-export interface ChildAlias {
-  /** Replaces the id in the child's address. */
-  readonly name: string;
-  /** Replace the child's name and number in idempotency keys. */
-  readonly keyName?: string;
-  readonly keyNumber?: number;
-}
-
-export function addressNameOf(id: string, { alias }: SavedChild): string {
-  return alias?.name ?? id;
-}
-
-export function isRunning({ snapshot, isStopped }: SavedChild): boolean {
-  return snapshot.status === 'active' && isStopped === undefined;
-}
 
 /** The options with which XState has created a child. The public type omits `syncSnapshot`. */
 interface Configured {
@@ -245,11 +149,6 @@ function saveHistory(snapshot: AnyMachineSnapshot): unknown {
   if (isEmpty(snapshot.historyValue)) return {};
   const parts = { ...snapshot, context: undefined, children: {} };
   return (snapshot.machine.getPersistedSnapshot(parts as never) as SavedMachine).historyValue;
-}
-
-export function isEmpty(value: unknown): boolean {
-  for (const _ in value as object) return false;
-  return true;
 }
 
 /**

@@ -2,11 +2,12 @@ import type { EventObject } from 'xstate';
 import { BadOptionError, isSynodError, type SynodError } from '../../../actors/support/errors.ts';
 import { type Command, isCommand } from '../api/commands.ts';
 import { DataLossError } from '../api/errors.ts';
-import { isInvocationPath, REPLY_TO, RESPONSE, type Response } from '../api/responses.ts';
+import { REPLY_TO, RESPONSE, type Response } from '../api/responses.ts';
 import { describeThrown } from '../api/thrown.ts';
 import { fitsJournal } from '../data/records.ts';
 import { EVENT, type PackOptions, type UserData } from '../data/user-data.ts';
 import type { ActorKey, ChildPath, Operation, Watcher } from '../messages/operations.ts';
+import { isInvocationPath } from '../messages/operations.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
 

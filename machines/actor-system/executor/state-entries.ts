@@ -1,8 +1,8 @@
 import type { AnyMachineSnapshot, AnyStateNode } from 'xstate';
+import type { SavedMachine, VersionLabel } from '../data/saved-machine.ts';
 import { DelayContexts } from './delay-contexts.ts';
 import { declaredBy, hasComputedDelay } from './reconcile/declarations.ts';
 import { activeStatesOf } from './reconcile/state-tree.ts';
-import type { SavedMachine, VersionLabel } from './save-actor.ts';
 
 export type SavedEntries = Pick<SavedMachine, 'entered' | 'declared' | 'changedContext' | keyof VersionLabel>;
 

@@ -1,6 +1,6 @@
 import type { ActorRecord } from '../data/records.ts';
-import { isEmpty, type SavedMachine } from '../executor/save-actor.ts';
-import { savedMachineOf } from '../messages/summary.ts';
+import { isEmpty, type SavedMachine } from '../data/saved-machine.ts';
+import { savedMachineOf } from '../data/stored-snapshot.ts';
 
 /** Higher than any child number that an actor can have assigned before it failed. */
 const UNUSED_CHILD_NUMBER = 1_000_000_000;

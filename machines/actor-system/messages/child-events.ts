@@ -1,5 +1,8 @@
 import type { EventObject } from 'xstate';
 
+/** The type of the event with which XState initializes a machine. */
+export const INIT = 'xstate.init';
+
 /** The done or error event that XState sends to a parent when a child finishes. */
 export type Outcome = EventObject & { readonly actorId: string };
 

@@ -23,6 +23,16 @@ export type Reservation = readonly [cause: string, path: string, number: number]
 /** The cause of a step that only `retry` repeats. The name is stored. */
 export const EVENT_CAUSE = 'e';
 
+/** Names the expiry of a timer. The name is stored. */
+export function timerCause(timer: number): string {
+  return `t${timer}`;
+}
+
+/** Names the outcome of the child with this number. The name is stored. */
+export function outcomeCause(child: number): string {
+  return `c${child}`;
+}
+
 export interface Load {
   readonly key: ActorKey;
   readonly incarnation: string;

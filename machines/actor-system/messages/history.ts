@@ -1,5 +1,5 @@
-import { isInvocationPath } from '../api/responses.ts';
 import type { ChildPath, MachineOperation } from './operations.ts';
+import { isInvocationPath } from './operations.ts';
 import type { StateText } from './summary.ts';
 
 /** The size limit for a payload in the history or in the description of an actor. */

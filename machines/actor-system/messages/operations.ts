@@ -11,6 +11,25 @@ export type Revision = readonly [incarnation: string, steps: number];
 /** The ids that lead from an actor to one of its descendants; empty for the actor itself. */
 export type ChildPath = readonly string[];
 
+const INVOCATION = 'synod.invocation:';
+
+/**
+ * Returns the path of one invocation. It does not contain the invocation's id, which is reused when the state
+ * is entered again and can change with the machine.
+ */
+export function invocationPath(child: number, incarnation: string): ChildPath {
+  return [`${INVOCATION}${child}@${incarnation}`];
+}
+
+export function isInvocationPath(path: ChildPath): boolean {
+  return path.length === 1 && path[0]!.startsWith(INVOCATION);
+}
+
+/** Returns the number of the child that an {@link invocationPath} addresses. */
+export function invocationNumberOf([address]: ChildPath): number {
+  return Number.parseInt(address!.slice(INVOCATION.length), 10);
+}
+
 /**
  * The address of an actor that has called `watch`, or of an invocation that is waiting for another actor.
  *

@@ -1,7 +1,4 @@
 import type { StateValue } from 'xstate';
-import { DataCodec } from '../data/codec/data-codec.ts';
-import { fromStored, type StoredSnapshot } from '../data/stored-snapshot.ts';
-import type { SavedMachine } from '../executor/save-actor.ts';
 
 export const ACTOR_STATUSES = ['active', 'done', 'error'] as const;
 
@@ -79,37 +76,4 @@ export function matchesActor(filter: SummaryFilter, id: string, enteredAt: numbe
   return (
     id.startsWith(filter.idPrefix ?? '') && enteredAt < (filter.enteredBefore ?? Number.POSITIVE_INFINITY)
   );
-}
-
-/** This codec omits the user's codecs, which must not run on a node's thread. */
-const codec = new DataCodec(undefined, { isLenient: true });
-
-/** Decodes a stored snapshot without the user's codecs. Returns undefined if that fails. */
-export function storedSnapshotOf(snapshot: Uint8Array | undefined): StoredSnapshot | undefined {
-  try {
-    return snapshot && fromStored(codec.unpack(snapshot));
-  } catch {
-    // The executor reports the actor as unreadable when it is loaded.
-    return undefined;
-  }
-}
-
-export function savedMachineOf(snapshot: Uint8Array | undefined): SavedMachine | undefined {
-  return storedSnapshotOf(snapshot)?.snapshot as SavedMachine | undefined;
-}
-
-/**
- * Derives the summary of an actor that was stored without one. Never throws.
- * @param nowMs The entry time of a snapshot that has none.
- */
-export function summaryOfStored(
-  { snapshot, error }: { readonly snapshot: Uint8Array | undefined; readonly error: Uint8Array | undefined },
-  nowMs: number,
-): Summary {
-  const saved = savedMachineOf(snapshot);
-  const state = stateTextOf(saved?.value);
-  // The time of a failure was not stored. An earlier time would make retention remove the actor too soon.
-  if (error !== undefined) return ['error', state, Math.floor(nowMs)];
-  const enteredAt = saved?.entered?.length ? Math.max(...saved.entered) : nowMs;
-  return [saved?.status === 'done' ? 'done' : 'active', state, Math.max(0, Math.floor(enteredAt))];
 }

@@ -1,5 +1,3 @@
-import { NewerVersionError } from '../api/errors.ts';
-
 /** A version of a machine that has run, and whether it came with a migration. */
 export type DeployedVersion = readonly [version: string | undefined, hasMigration: boolean];
 
@@ -74,4 +72,14 @@ export function compareNumbers(version: string | undefined, other: string | unde
     if (difference !== 0) return difference;
   }
   return 0;
+}
+
+/** The reason why an actor is unreadable if a later version of its machine has saved it. */
+export class NewerVersionError extends Error {
+  constructor(stored: string | undefined, current: string | undefined) {
+    super(
+      `version ${stored ?? 'none'} is newer than version ${current ?? 'none'}, and a migration lies between them. ` +
+        `Finish the deploy, or roll back under a new version with a migration from version ${stored ?? 'none'}`,
+    );
+  }
 }

@@ -6,9 +6,9 @@ import { DataLossError } from '../../../machines/actor-system/api/errors.ts';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { type CodecSource, hasReferences } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { EVENT, type PackOptions, UserData } from '../../../machines/actor-system/data/user-data.ts';
-import type { SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
 import { activeTrace } from '../../../machines/actor-system/executor/tracing/open-telemetry.ts';
 import {
   type Notice,

@@ -1,5 +1,5 @@
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
-import { isEmpty, type SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
+import { isEmpty, type SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 
 /*
  * XState restores a snapshot only as part of a new actor, which costs more than the rest of a call. Without

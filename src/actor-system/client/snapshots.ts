@@ -1,9 +1,9 @@
 import { type AnyMachineSnapshot, type AnyStateMachine, createActor } from 'xstate';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
+import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { Addresses } from '../../../machines/actor-system/executor/addresses.ts';
 import { rejectGuardsInCan } from '../../../machines/actor-system/executor/module/provided-guards.ts';
 import { completeActors, restorable } from '../../../machines/actor-system/executor/restore.ts';
-import type { SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import { fromTemplate, keepTemplate } from './snapshot-templates.ts';
 import { completeStandIn, type Machines, withStandIns } from './stand-ins.ts';

@@ -1,14 +1,14 @@
 import { type AnyActorLogic, type AnyMachineSnapshot, type AnyStateMachine, createMachine } from 'xstate';
 import { isMachine } from '../../../machines/actor-system/api/gated-machine.ts';
-import { machineOf } from '../../../machines/actor-system/executor/logic-kinds.ts';
-import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
-import { logicOf } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
-import { fitValue } from '../../../machines/actor-system/executor/reconcile/state-value.ts';
 import {
   isEmpty,
   type SavedChild,
   type SavedMachine,
-} from '../../../machines/actor-system/executor/save-actor.ts';
+} from '../../../machines/actor-system/data/saved-machine.ts';
+import { machineOf } from '../../../machines/actor-system/executor/logic-kinds.ts';
+import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
+import { logicOf } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
+import { fitValue } from '../../../machines/actor-system/executor/reconcile/state-value.ts';
 import { StateUnknownError } from './errors.ts';
 
 /*

@@ -1,12 +1,12 @@
 import type { StateValue } from 'xstate';
 import type { RetryProgress } from '../../../machines/actor-system/api/retry/with-retry.ts';
-import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
-import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import {
   addressNameOf,
   isRunning,
   type SavedMachine,
-} from '../../../machines/actor-system/executor/save-actor.ts';
+} from '../../../machines/actor-system/data/saved-machine.ts';
+import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
+import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { Step } from '../../../machines/actor-system/messages/history.ts';
 import type { ListedActor, PackedDescription } from '../../../machines/actor-system/messages/inquiries.ts';

@@ -2,6 +2,7 @@ import { nextTurn, realClock } from '../../../actors/platform/real-time.ts';
 import { NotExportedError } from '../../../machines/actor-system/api/errors.ts';
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import type { ActorRecord } from '../../../machines/actor-system/data/records.ts';
+import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import {
   fromStored,
   type StoredSnapshot,
@@ -14,7 +15,6 @@ import { dryRun } from '../../../machines/actor-system/executor/dry-run.ts';
 import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { reconcile } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
-import type { SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import { type ActorGroup, ActorGroups } from './actor-groups.ts';
 import type { StoredShard } from './stored-actors.ts';

@@ -8,6 +8,7 @@ import {
   readValue,
   TABLES,
 } from '../../../machines/actor-system/data/records.ts';
+import { summaryOfStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { mailboxDepthInFormat4 } from '../../../machines/actor-system/legacy/format-4.ts';
 import type { Notice } from '../../../machines/actor-system/messages/client-messages.ts';
 import type {
@@ -23,7 +24,6 @@ import {
   groupMatcher,
   type Summary,
   type SummaryFilter,
-  summaryOfStored,
 } from '../../../machines/actor-system/messages/summary.ts';
 import { describeRecord } from '../../../machines/actor-system/shard/queries/descriptions.ts';
 import { readHistory } from '../../../machines/actor-system/shard/state/histories.ts';

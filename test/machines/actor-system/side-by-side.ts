@@ -5,15 +5,16 @@ import { type Clock, type Random, seededRandom } from '../../../actors/core/worl
 import { VirtualClock } from '../../../actors/hosts/simulated/virtual-clock.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
 import { DataCodec } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored, toStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { DeployedVersions } from '../../../machines/actor-system/executor/deployed-versions.ts';
 import type { Input } from '../../../machines/actor-system/executor/family.ts';
 import { Instance, type InstanceStart } from '../../../machines/actor-system/executor/instance.ts';
 import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import { INIT, PureEvents } from '../../../machines/actor-system/executor/pure-events.ts';
+import { PureEvents } from '../../../machines/actor-system/executor/pure-events.ts';
 import { reconcile } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
-import type { SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
+import { INIT } from '../../../machines/actor-system/messages/child-events.ts';
 import { legacyOf } from './reconcile/deployed-actor.ts';
 
 /** A test machine and the events to send to it. */

@@ -9,7 +9,7 @@ import {
   setup,
   spawnChild,
 } from 'xstate';
-import type { SavedMachine } from '../../../machines/actor-system/executor/save-actor.ts';
+import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { reviveSnapshot } from '../../../src/actor-system/client/snapshots.ts';
 
 /** Returns what a caller with one machine sees of an actor that runs another. */

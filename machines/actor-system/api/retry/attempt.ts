@@ -167,3 +167,10 @@ function announceAttempt({ self, system }: AnyActorScope, attempt: number): void
   const inspected = system as unknown as { _sendInspectionEvent(event: object): void };
   inspected._sendInspectionEvent({ type: '@xstate.action', actorRef: self, action });
 }
+
+/** Returns whether an event reports that a promise, or the last attempt of `withRetry`, has rejected. */
+export function isRejection(event: EventObject | undefined): boolean {
+  if (event === undefined) return false;
+  if (isLastResult(event)) return (event as AttemptEnded).result.kind === 'error';
+  return event.type.startsWith('xstate.error.actor.');
+}

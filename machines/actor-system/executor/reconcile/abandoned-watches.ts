@@ -1,8 +1,8 @@
 import { sendCommand } from '../../api/commands.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { WAITING_AT } from '../../api/responses.ts';
+import type { SavedMachine } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/operations.ts';
-import type { SavedMachine } from '../save-actor.ts';
 
 /**
  * Removes the watches of the `fromRequest` and `fromOutput` invocations that were waiting before an actor was

@@ -1,6 +1,6 @@
 import type { AnyStateNode } from 'xstate';
 import { UnsafeEditError } from '../../api/errors.ts';
-import type { SavedTimer } from '../save-actor.ts';
+import type { SavedTimer } from '../../data/saved-machine.ts';
 import { type DeclaredDelay, declarationOf } from './declarations.ts';
 import { Pairs, type Rule } from './pairs.ts';
 import type { PastState } from './past-states.ts';

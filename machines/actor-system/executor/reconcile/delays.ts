@@ -1,6 +1,6 @@
 import type { AnyStateNode } from 'xstate';
 import { UnsafeEditError } from '../../api/errors.ts';
-import type { SavedTimer } from '../save-actor.ts';
+import type { SavedTimer } from '../../data/saved-machine.ts';
 import { durationOf } from './declarations.ts';
 import { type NewDelay, type OldDelay, pairDelays } from './delay-pairs.ts';
 import { asOf, evaluate, type Failure, notComputable, withoutProperties } from './evaluate.ts';

@@ -1,6 +1,6 @@
 import type { AnyStateNode } from 'xstate';
 import { UnsafeEditError } from '../../api/errors.ts';
-import type { SavedChild } from '../save-actor.ts';
+import type { SavedChild } from '../../data/saved-machine.ts';
 import { type DeclaredInvocation, declarationOf, GENERATED_ID, statesInvoking } from './declarations.ts';
 import { originOf } from './migrations.ts';
 import { Pairs, type Rule } from './pairs.ts';

@@ -1,6 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import { UnsafeEditError } from '../../api/errors.ts';
-import { addressNameOf, type ChildAlias, type SavedChild } from '../save-actor.ts';
+import { addressNameOf, type ChildAlias, type SavedChild } from '../../data/saved-machine.ts';
 import { invokedLogicOf } from './declarations.ts';
 import { evaluate, notComputable } from './evaluate.ts';
 import {

@@ -1,5 +1,5 @@
 import type { AnyStateNode } from 'xstate';
-import type { SavedChild } from '../save-actor.ts';
+import type { SavedChild } from '../../data/saved-machine.ts';
 import {
   type Declaration,
   type DeclaredDelay,

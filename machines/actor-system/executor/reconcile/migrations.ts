@@ -1,10 +1,10 @@
 import { inspect, isDeepStrictEqual, types } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
 import { describeValue } from '../../../../actors/support/wording.ts';
+import type { SavedChild, SavedMachine, VersionLabel } from '../../data/saved-machine.ts';
 import { compareNumbers } from '../../messages/versions.ts';
 import type { DeployedVersions } from '../deployed-versions.ts';
 import type { Migrate, UserCode } from '../module/machines-module.ts';
-import type { SavedChild, SavedMachine, VersionLabel } from '../save-actor.ts';
 import { fitValue } from './state-value.ts';
 
 /** A child as it was stored. */

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateNode } from 'xstate';
-import type { SavedMachine } from '../save-actor.ts';
+import type { SavedMachine } from '../../data/saved-machine.ts';
 import { type Declaration, decodeDeclaration } from './declarations.ts';
 import { Pairs } from './pairs.ts';
 import { branchesOf, isWithin } from './state-tree.ts';

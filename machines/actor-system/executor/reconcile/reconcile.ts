@@ -1,15 +1,22 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
-import { NewerVersionError, NotExportedError, UnsafeEditError } from '../../api/errors.ts';
+import { NotExportedError, UnsafeEditError } from '../../api/errors.ts';
 import { isMachine } from '../../api/gated-machine.ts';
 import { describeThrown } from '../../api/thrown.ts';
+import {
+  addressNameOf,
+  isEmpty,
+  isRunning,
+  type SavedChild,
+  type SavedMachine,
+} from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
+import { NewerVersionError } from '../../messages/versions.ts';
 import type { DeployedVersions } from '../deployed-versions.ts';
 import { machineOf } from '../logic-kinds.ts';
 import type { LogicLocator } from '../logic-locator.ts';
 import type { Migrate, UserCode } from '../module/machines-module.ts';
 import { providedLogicOf } from '../module/provided-children.ts';
-import { addressNameOf, isEmpty, isRunning, type SavedChild, type SavedMachine } from '../save-actor.ts';
 import { declarationOf, declaredBy, hasOnDone, invokedLogicOf } from './declarations.ts';
 import { reconcileDelays } from './delays.ts';
 import { fitHistory } from './history.ts';

@@ -2,8 +2,8 @@ import { addressOf } from '../../../../actors/core/address.ts';
 import type { StateChange } from '../../../../actors/core/inspection/trace.ts';
 import type { ActorState } from '../../../../actors/core/inspection/views.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
+import type { SavedMachine } from '../../data/saved-machine.ts';
 import { fromStored } from '../../data/stored-snapshot.ts';
-import type { SavedMachine } from '../../executor/save-actor.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 
 /** Exposes a shard's actors to inspectors and traces. Snapshots are unpacked only on demand. */

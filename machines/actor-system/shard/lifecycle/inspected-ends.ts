@@ -1,7 +1,7 @@
 import type { InspectedSnapshot } from '../../../../actors/core/inspection/inspection.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
+import { DataCopier } from '../../data/data-copier.ts';
 import { fromStored } from '../../data/stored-snapshot.ts';
-import { DataCopier } from '../../executor/data-copier.ts';
 import {
   type InspectionChannel,
   InspectionSender,

@@ -1,6 +1,6 @@
-import { isInvocationPath, isResponse, requesterOf } from '../../api/responses.ts';
+import { isResponse, requesterOf } from '../../api/responses.ts';
+import { isRejection } from '../../api/retry/attempt.ts';
 import { eventOfOperation } from '../../data/event-type.ts';
-import { isRejection } from '../../executor/resumption.ts';
 import { recoverFormat4Failure } from '../../legacy/format-4-failures.ts';
 import type { Reply } from '../../messages/client-messages.ts';
 import { EVENT_CAUSE, type Load } from '../../messages/executor-messages.ts';
@@ -10,6 +10,7 @@ import {
   type EventOperation,
   isEnd,
   isInput,
+  isInvocationPath,
   type MachineOperation,
   type Operation,
   type Watcher,

@@ -1,9 +1,10 @@
-import { isInvocationPath, rejectionOf, requesterOf } from '../../api/responses.ts';
+import { rejectionOf, requesterOf } from '../../api/responses.ts';
 import {
   type ActorKey,
   type ChildPath,
   isEnd,
   isEvent,
+  isInvocationPath,
   keyOf,
   type NoResponse,
   type Operation,

@@ -1,17 +1,11 @@
-import { invocationNumberOf, isResponse } from '../../api/responses.ts';
+import { isResponse } from '../../api/responses.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
 import type { ActorRecord } from '../../data/records.ts';
-import { outcomeCause, timerCause } from '../../executor/child-numbers.ts';
-import {
-  addressNameOf,
-  isRunning,
-  type SavedInstance,
-  type SavedMachine,
-} from '../../executor/save-actor.ts';
+import { addressNameOf, isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
+import { storedSnapshotOf } from '../../data/stored-snapshot.ts';
 import { isSnapshotOfChild } from '../../messages/child-events.ts';
-import { EVENT_CAUSE } from '../../messages/executor-messages.ts';
-import { isEvent, type MachineOperation, partiesOf } from '../../messages/operations.ts';
-import { storedSnapshotOf } from '../../messages/summary.ts';
+import { EVENT_CAUSE, outcomeCause, timerCause } from '../../messages/executor-messages.ts';
+import { invocationNumberOf, isEvent, type MachineOperation, partiesOf } from '../../messages/operations.ts';
 
 /*
  * Decides whether the failures of an actor are consecutive. A restart repeats the initialization, the delays and the

@@ -1,4 +1,4 @@
-import { isInvocationPath, requesterOf } from '../../api/responses.ts';
+import { requesterOf } from '../../api/responses.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { newRecord, readableSnapshotOf } from '../../data/records.ts';
 import type { Change, Reply } from '../../messages/client-messages.ts';
@@ -8,6 +8,7 @@ import {
   isEvent,
   isForMachine,
   isInput,
+  isInvocationPath,
   isReadOnly,
   type Operation,
   partiesOf,

@@ -4,6 +4,7 @@ import { ExecutorEndedError, PoisonousEventError, UncaughtError } from '../../ap
 import { isResponse } from '../../api/responses.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
+import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import type { Notification } from '../../messages/client-messages.ts';
 import { ADAPTING, EVENT_CAUSE, type Report, type State } from '../../messages/executor-messages.ts';
 import {
@@ -13,7 +14,7 @@ import {
   keyOf,
   type MachineOperation,
 } from '../../messages/operations.ts';
-import { NO_STATE, summaryOfStored } from '../../messages/summary.ts';
+import { NO_STATE } from '../../messages/summary.ts';
 import { traceOf, withTrace } from '../../messages/trace-context.ts';
 import type { ExecutorLink, Partition } from '../executors/executors.ts';
 import type { ShardParts } from '../shard-parts.ts';

@@ -1,8 +1,9 @@
 import { eventTypeOf } from '../../data/event-type.ts';
 import type { ActorRecord } from '../../data/records.ts';
+import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type { PackedDescription } from '../../messages/inquiries.ts';
-import { type Summary, summaryOfStored } from '../../messages/summary.ts';
+import type { Summary } from '../../messages/summary.ts';
 
 export interface DescriptionParts extends Pick<PackedDescription, 'isStranded' | 'mailboxDepth'> {
   /** Undefined if the actor has not been indexed yet. */

@@ -7,8 +7,9 @@ import {
   TABLES,
   type Writes,
 } from '../../data/records.ts';
+import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
-import { type Summary, summaryOfStored } from '../../messages/summary.ts';
+import type { Summary } from '../../messages/summary.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
 import type { IndexProgress, RepairPosition } from './index-records.ts';

@@ -1,7 +1,6 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
-import { isInvocationPath } from '../../api/responses.ts';
 import {
   type ActorRecord,
   actorWrite,
@@ -14,6 +13,7 @@ import {
 import {
   type ActorKey,
   isEvent,
+  isInvocationPath,
   type Operation,
   uniqueName,
   type Watcher,

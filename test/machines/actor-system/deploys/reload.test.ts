@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { type AnyStateMachine, createMachine, setup } from 'xstate';
+import type { SavedMachine } from '../../../../machines/actor-system/data/saved-machine.ts';
 import type { Instance } from '../../../../machines/actor-system/executor/instance.ts';
-import type { SavedMachine } from '../../../../machines/actor-system/executor/save-actor.ts';
 import { actorOf, fromOutput, fromRequest } from '../../../../machines/actor-system/index.ts';
 import type { MachineRecords } from '../../../../machines/actor-system/shard/storage/machine-records.ts';
 import { patch } from '../../../src/tools/simulation/support/actor-bugs.ts';

@@ -2,6 +2,7 @@ import { type AnyActorRef, type AnyStateMachine, type EventObject, fromPromise }
 import { VirtualClock } from '../../../../actors/hosts/simulated/virtual-clock.ts';
 import { idempotencyKey } from '../../../../machines/actor-system/api/gated-machine.ts';
 import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
+import type { SavedMachine } from '../../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored, toStored } from '../../../../machines/actor-system/data/stored-snapshot.ts';
 import { DeployedVersions } from '../../../../machines/actor-system/executor/deployed-versions.ts';
 import type { Input } from '../../../../machines/actor-system/executor/family.ts';
@@ -12,7 +13,6 @@ import {
   type Reconciled,
   reconcile,
 } from '../../../../machines/actor-system/executor/reconcile/reconcile.ts';
-import type { SavedMachine } from '../../../../machines/actor-system/executor/save-actor.ts';
 
 /** A machines module whose actor runs the export `main`. */
 export type Module = { readonly main: AnyStateMachine } & Readonly<Record<string, unknown>>;

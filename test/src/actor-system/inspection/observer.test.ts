@@ -4,7 +4,7 @@ import { type AnyStateMachine, createActor, createMachine } from 'xstate';
 import { type Chart, type ChartState, chartOf } from '../../../../actors/core/inspection/chart.ts';
 import type { InspectionEvent } from '../../../../actors/core/inspection/inspection.ts';
 import { isMachine } from '../../../../machines/actor-system/api/gated-machine.ts';
-import { DataCopier } from '../../../../machines/actor-system/executor/data-copier.ts';
+import { DataCopier } from '../../../../machines/actor-system/data/data-copier.ts';
 import {
   InspectionSender,
   inspectedActorOf,

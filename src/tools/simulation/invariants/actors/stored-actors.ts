@@ -1,5 +1,5 @@
 import { readTable, TABLES } from '../../../../../machines/actor-system/data/records.ts';
-import { INIT } from '../../../../../machines/actor-system/executor/pure-events.ts';
+import { INIT } from '../../../../../machines/actor-system/messages/child-events.ts';
 import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages/history.ts';
 import type { GroupCount } from '../../../../../machines/actor-system/messages/summary.ts';
 import { idOfMember, newGroup } from '../../../../../machines/actor-system/shard/state/index-records.ts';

@@ -11,8 +11,8 @@ import {
   readValue,
   TABLES,
 } from '../../../../../machines/actor-system/data/records.ts';
+import type { SavedMachine } from '../../../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored } from '../../../../../machines/actor-system/data/stored-snapshot.ts';
-import type { SavedMachine } from '../../../../../machines/actor-system/executor/save-actor.ts';
 import { chunksOf, type Step } from '../../../../../machines/actor-system/messages/history.ts';
 import {
   type ActorKey,

@@ -1,7 +1,7 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
+import type { SavedMachine } from '../../../../../machines/actor-system/data/saved-machine.ts';
 import type { Instance } from '../../../../../machines/actor-system/executor/instance.ts';
 import type { InstanceTimers } from '../../../../../machines/actor-system/executor/instance-timers.ts';
-import type { SavedMachine } from '../../../../../machines/actor-system/executor/save-actor.ts';
 import { attemptOf } from '../../../../../machines/actor-system/index.ts';
 import type { PermitLedger } from '../../../../../machines/actor-system/shard/executors/permit-ledger.ts';
 import type { Permits } from '../../../../../machines/actor-system/shard/executors/permits.ts';
