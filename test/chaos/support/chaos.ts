@@ -1,4 +1,5 @@
 import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
+import { TimeoutError } from '../../../src/errors.ts';
 import { Violation } from '../../../src/tools/simulation/violation.ts';
 import { type FaultProfile, ON_THREADS, planFaults } from './fault-plan.ts';
 import { type Controls, Nemesis, sleep } from './nemesis.ts';
@@ -87,6 +88,7 @@ export async function chaos(
   }
 }
 
+/** Waits for work that starts after all faults are healed, when any timeout violates liveness. */
 async function within(work: Promise<void>, what: string): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -95,6 +97,8 @@ async function within(work: Promise<void>, what: string): Promise<void> {
   });
   try {
     await Promise.race([work, late]);
+  } catch (error) {
+    throw error instanceof TimeoutError ? new Violation('liveness', `${what}: ${error.stack}`) : error;
   } finally {
     clearTimeout(timer);
   }
