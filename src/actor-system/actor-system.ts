@@ -191,9 +191,9 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>>
   }
 
   /** Closes the system. Actors get up to `closeGraceMs` to process queued events, finish promises and clean up. */
-  override async [Symbol.asyncDispose](): Promise<void> {
+  override async close(): Promise<void> {
     this.#actors?.close();
-    await super[Symbol.asyncDispose]();
+    await super.close();
   }
 
   get #started(): Actors<Module> {

@@ -300,11 +300,15 @@ export abstract class NodeGroup implements AsyncDisposable {
    * Stops the nodes and closes their files. In-flight operations and later calls fail with `SYNOD_CLOSED`.
    * Closing again is safe.
    */
-  async [Symbol.asyncDispose](): Promise<void> {
+  async close(): Promise<void> {
     // Later calls wait for the close to finish. Only the first call throws if it fails.
     if (this.#closing !== undefined) return this.#closing.catch(() => {});
     this.#closing = this.#close();
     await this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   async #close(): Promise<void> {
