@@ -17,6 +17,7 @@ import type { ExperimentRecord, RecordedFaults } from '../../traces/experiment-r
 import { drawFaults, drawWorld } from './draw.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { FAULT_NAMES, type Strengths } from './faults/index.ts';
+import { pick } from './pick.ts';
 import { Runner } from './runner.ts';
 import { isProtocol, type SimulatedProtocol, type System } from './system.ts';
 import { Violation } from './violation.ts';
@@ -138,7 +139,7 @@ export async function experiment(options: ExperimentOptions): Promise<Experiment
   const random = derivedRandom(seed, 'experiment');
   const faults = options.recorded?.faults ?? drawFaults(seed, protocol.faults, options.faults ?? {});
   const sizes = protocol.sizes(faults, { seed, settings });
-  const drawn = sizes[random.integer(0, sizes.length - 1)]!;
+  const drawn = pick(random, sizes);
   const nodes = Array.from({ length: options.nodes ?? drawn }, (_, node) => String(node));
   // Some experiments inject faults in quick succession, while others leave time for each fault to take
   // effect.

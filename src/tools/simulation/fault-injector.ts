@@ -9,6 +9,7 @@ import {
 } from '../../traces/experiment-record.ts';
 import type { Fault, Injector, Strike } from './faults/fault.ts';
 import { FAULT_NAMES, FAULTS, type Strengths } from './faults/index.ts';
+import { pick, takeRandom } from './pick.ts';
 import { RecordedRandom } from './recorded-random.ts';
 import type { Runner } from './runner.ts';
 import type { System } from './system.ts';
@@ -156,12 +157,12 @@ export class FaultInjector implements Injector {
   }
 
   randomNode(): string {
-    return this.nodes[this.random.integer(0, this.nodes.length - 1)]!;
+    return pick(this.random, this.nodes);
   }
 
   randomStep(): string | undefined {
     const { steps } = this.#options;
-    return steps[this.random.integer(0, steps.length - 1)];
+    return pick(this.random, steps);
   }
 
   randomOrder(): string | undefined {
@@ -171,7 +172,7 @@ export class FaultInjector implements Injector {
 
   shuffled(names: readonly string[]): string[] {
     const remaining = [...names];
-    return names.map(() => remaining.splice(this.random.integer(0, remaining.length - 1), 1)[0]!);
+    return names.map(() => takeRandom(this.random, remaining));
   }
 
   async crash(name: string): Promise<void> {
@@ -202,7 +203,7 @@ export class FaultInjector implements Injector {
   crashInTurn(name: string, turns: number): void {
     if (!this.#mayCrash(name)) return;
     this.#options.markedForCrash.add(name);
-    this.host.interruptAt(name, TURN_STEPS[this.random.integer(0, TURN_STEPS.length - 1)]!, turns);
+    this.host.interruptAt(name, pick(this.random, TURN_STEPS), turns);
   }
 
   async loseFiles(name: string): Promise<void> {

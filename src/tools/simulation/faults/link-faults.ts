@@ -1,4 +1,5 @@
 import { CLIENTS } from '../../../../actors/core/host.ts';
+import { pick } from '../pick.ts';
 import { type Fault, type Injector, OFTEN } from './fault.ts';
 
 export const cut: Fault = {
@@ -78,7 +79,7 @@ export const partition: Fault = {
 async function partitionNodes(injector: Injector): Promise<void> {
   const { random, nodes, host } = injector;
   if (random.next() < 0.5) host.mendLinks();
-  const areConnected = SHAPES[SHAPE_NAMES[random.integer(0, SHAPE_NAMES.length - 1)]!]!;
+  const areConnected = SHAPES[pick(random, SHAPE_NAMES)]!;
   const order = injector.shuffled(nodes);
   order.forEach((name, a) => {
     order.forEach((other, b) => {

@@ -2,6 +2,7 @@ import type { Random } from '../../../../actors/core/world.ts';
 import type { RecordedStrike } from '../../../traces/experiment-record.ts';
 import type { RecordedExperiment } from '../experiment.ts';
 import type { FaultName, Strengths } from '../faults/index.ts';
+import { pick } from '../pick.ts';
 import type { Schedule } from './schedule.ts';
 
 /** The schedule of a finished run, including everything drawn from its seed. */
@@ -80,7 +81,7 @@ export function mutate(
   const { storm } = parent.recorded;
   const injections = [...storm.strikes];
   for (let remaining = random.integer(1, CHANGES_MAX); remaining > 0; remaining--) {
-    const change = CHANGES[random.integer(0, CHANGES.length - 1)]!;
+    const change = pick(random, CHANGES);
     change(injections, other.recorded.storm.strikes, random);
   }
   const kept = within(injections, stormMs);

@@ -2,6 +2,7 @@ import type { Random } from '../../../../../actors/core/world.ts';
 import type { SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
 import { type Ballot, compareBallots, LOWEST_BALLOT } from '../../../../../machines/paxos/ballot.ts';
 import type { TransactionCluster } from '../../../../cluster/transactions/transaction-cluster.ts';
+import { pick } from '../../pick.ts';
 import type { AcceptorDiskListener } from '../../protocols/paxos/acceptor-disks.ts';
 import { Violation } from '../../violation.ts';
 
@@ -62,7 +63,7 @@ export class OneFaultForLong implements AcceptorDiskListener {
     const { cluster, random, commit } = exercised;
     const { leader } = await cluster.status();
     const followers = cluster.nodes.slice(1).filter((node) => node !== leader);
-    const missing = followers[random.integer(0, followers.length - 1)]!;
+    const missing = pick(random, followers);
     await cluster.crash(missing);
     const before = this.#ballots;
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) await commit();

@@ -3,32 +3,31 @@ import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import type { Injector, Strike, WeightedStrikes } from '../../faults/fault.ts';
 import { delaysEndWhenDue } from '../../invariants/actors/delays-end-when-due.ts';
 import { watchForConfig } from '../../invariants/actors/deploys.ts';
+import { pick } from '../../pick.ts';
 import type { System, SystemOptions } from '../../system.ts';
 import { difference, Violation } from '../../violation.ts';
 import { paxosLog } from '../paxos/paxos.ts';
 import { raftLog } from '../raft/raft.ts';
 import { WatchedSystem } from '../watched-world.ts';
 import { type ActorWorld, OWNER } from './actor-world.ts';
-import { type AddressingClient, AddressingWorkload } from './addressing-workload.ts';
-import { type ChainClient, ChainWorkload } from './chains/chain-workload.ts';
+import { AddressingWorkload } from './addressing-workload.ts';
+import { ChainWorkload } from './chains/chain-workload.ts';
 import { checkWhenSettled, type SettleLimits } from './check-history.ts';
 import { countSituations } from './count-situations.ts';
-import { type DeployClient, DeployWorkload } from './deploys/deploy-workload.ts';
+import { DeployWorkload } from './deploys/deploy-workload.ts';
 import { Rollout } from './deploys/rollout.ts';
 import { DurableWorld } from './durable-world.ts';
 import type { Call, Observed } from './history.ts';
-import { checkInquiries } from './operator/check-inquiries.ts';
 import { OperatorWorkload } from './operator/operator-workload.ts';
-import type { OperatorClient } from './operator/ticket-script.ts';
 import { Mover } from './partitions/mover.ts';
-import { type ProbeClient, ProbeWorkload } from './partitions/probe-workload.ts';
+import { ProbeWorkload } from './partitions/probe-workload.ts';
 import { DELAYS_MS, timerOf } from './recorder-machine.ts';
 import { ReplicatedWorld } from './replicated-world.ts';
 import { RestoreWorkload } from './restores/restore-workload.ts';
-import { type RetryClient, RetryWorkload } from './retry-workload.ts';
+import { RetryWorkload } from './retry-workload.ts';
 import { type ActorClient, Sender } from './sender.ts';
 import type { SenderLink } from './sender-link.ts';
-import { type ActorExperimentSettings, retentionOf, settingsOf } from './settings.ts';
+import { settingsOf } from './settings.ts';
 import { openRun } from './simulated-machines.ts';
 import { checkUnhandledEvents } from './unhandled-events.ts';
 import { Workload } from './workload.ts';
@@ -70,29 +69,36 @@ const SLEEP_MS = Math.max(...DELAYS_MS);
 const LATE_MS_MAX = 50;
 const LATE_AFTER_RESTART_MS_MAX = 500;
 
+/** The optional workloads, by the purpose of their random streams. */
+const OPTIONAL = {
+  addressing: AddressingWorkload,
+  retries: RetryWorkload,
+  deploys: DeployWorkload,
+  operator: OperatorWorkload,
+  chains: ChainWorkload,
+  restores: RestoreWorkload,
+  probes: ProbeWorkload,
+};
+
+type OptionalWorkloads = { [Name in keyof typeof OPTIONAL]?: InstanceType<(typeof OPTIONAL)[Name]> };
+
+/** Like the history, these workloads are checked when the system is first idle, and again after the restarts. */
+const CHECKED_WITH_HISTORY = ['addressing', 'retries', 'deploys'] as const;
+/** These workloads are checked each time the system is idle. */
+const CHECKED_AT_REST = ['operator', 'chains', 'restores'] as const;
+
 /** Runs an actor system under a workload for an experiment. */
 export class ActorExperiment extends WatchedSystem<ActorWorld> implements System {
-  readonly #settings: ActorExperimentSettings;
   readonly #random: Random;
   readonly #actors: readonly string[];
   readonly #workload: Workload;
-  readonly #clients = new Map<string, ActorClient>();
   readonly #senders: Sender[] = [];
   #run: ReturnType<typeof openRun> | undefined;
   #lateSender: Promise<void> = Promise.resolve();
-  #addressing: AddressingWorkload | undefined;
-  #jobsStarted: Promise<void> = Promise.resolve();
-  #retries: RetryWorkload | undefined;
-  #payersStarted: Promise<void> = Promise.resolve();
+  readonly #optional: OptionalWorkloads = {};
+  /** The runs of the optional workloads. */
+  readonly #optionalRuns: Promise<void>[] = [];
   readonly #rollout: Rollout | undefined;
-  #deploys: DeployWorkload | undefined;
-  #operator: OperatorWorkload | undefined;
-  #ticketsSettled: Promise<void> = Promise.resolve();
-  #chains: ChainWorkload | undefined;
-  #chainsRepaired: Promise<void> = Promise.resolve();
-  #restores: RestoreWorkload | undefined;
-  #restored: Promise<void> = Promise.resolve();
-  #probes: ProbeWorkload | undefined;
   #mover: Mover | undefined;
   #lastSleep: Call | undefined;
   #recoveredMs = 0;
@@ -112,7 +118,6 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
         ? new DurableWorld(options, settings, rollout)
         : new ReplicatedWorld(options, settings, mode === 'raft' ? raftLog : paxosLog, rollout),
     );
-    this.#settings = settings;
     this.#rollout = rollout;
     if (rollout !== undefined) watchForConfig(this.host, this.violations);
     this.#random = derivedRandom(seed, 'system');
@@ -134,15 +139,13 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const { history, links, crashes, failovers, executorCrashes, leases } = this.world;
     const sum = (countOf: (link: SenderLink) => number): number =>
       [...links.values()].reduce((total, link) => total + countOf(link), 0);
+    const optional = [...CHECKED_WITH_HISTORY, ...CHECKED_AT_REST].map(
+      (name) => this.#optional[name]?.counts,
+    );
     return {
-      [this.#settings.mode]: 1,
+      [this.world.settings.mode]: 1,
       ...countSituations(history),
-      ...this.#addressing?.counts,
-      ...this.#retries?.counts,
-      ...this.#deploys?.counts,
-      ...this.#operator?.counts,
-      ...this.#chains?.counts,
-      ...this.#restores?.counts,
+      ...Object.assign({}, ...optional),
       ...leases?.counts,
       ...this.#mover?.counts,
       evicted: this.#evicted,
@@ -159,7 +162,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       (draw: typeof drawDelay): Strike =>
       async ({ random }) => {
         const links = [...this.world.links.values()];
-        if (links.length > 0) draw(links[random.integer(0, links.length - 1)]!, random);
+        if (links.length > 0) draw(pick(random, links), random);
       };
     const crashExecutor = async (injector: Injector): Promise<void> =>
       this.world.crashExecutor(injector.randomNode(), injector.random.integer(0, this.world.executors - 1));
@@ -167,7 +170,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const rollout = this.#rollout;
     const deploys: WeightedStrikes =
       rollout === undefined ? [] : [[4 * crashes, (injector) => rollout.advance(injector)]];
-    const closes: WeightedStrikes = this.#settings.partitioned
+    const closes: WeightedStrikes = this.world.settings.partitioned
       ? [[2 * crashes, async (injector) => this.#mover!.restartGracefully(injector.randomNode())]]
       : [];
     return {
@@ -177,9 +180,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     };
   }
 
-  async start(): Promise<void> {
-    await this.world.start();
-    this.#clients.set(OWNER, this.world.owner);
+  start(): Promise<void> {
+    return this.world.start();
   }
 
   crash(node: string): Promise<void> {
@@ -200,7 +202,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   }
 
   async work(): Promise<void> {
-    const { history, leases } = this.world;
+    const { history, leases, settings } = this.world;
     const { clock } = this.host;
     this.#run = openRun(this.options.seed, {
       clock,
@@ -208,29 +210,28 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
         history.effects.push({ ...effect, atMs: clock.now() });
         if (effect.kind === 'action') leases?.noteAction(effect.entry);
       },
-      pay: (request) => this.#retries!.pay(request),
-      tickets: () => this.#operator!,
-      links: () => this.#chains!,
-      wallets: () => this.#restores!,
+      pay: (request) => this.#optional.retries!.pay(request),
+      tickets: () => this.#optional.operator!,
+      links: () => this.#optional.chains!,
+      wallets: () => this.#optional.restores!,
       probes: leases,
     });
-    if (this.#settings.restores) {
-      this.#restored = this.violations.watch(this.#runRestores());
+    if (settings.restores) {
+      this.#runInBackground(this.#runRestores());
       return pause(clock, PROLOGUE_MS);
     }
-    const early = this.#settings.partitioned ? PARTITIONED.earlySenders : EARLY_SENDERS;
-    for (const name of early) this.#clients.set(name, await this.world.connect(name));
+    const clients = new Map([[OWNER, this.world.owner]]);
+    for (const name of settings.partitioned ? PARTITIONED.earlySenders : EARLY_SENDERS)
+      clients.set(name, await this.world.connect(name));
     // A system receives reports only after it has connected to the nodes.
     await pause(clock, CONNECT_MS);
-    for (const [name, client] of this.#clients) this.#addSender(name, client);
+    for (const [name, client] of clients) this.#addSender(name, client);
     await this.#workload.startActors(this.#owner);
     for (const sender of this.#senders) this.#startSender(sender);
     this.#lateSender = this.violations.watch(this.#connectLate());
-    if (this.#settings.addressing) this.#startAddressing();
-    if (this.#settings.retries) this.#startRetries();
-    if (this.#settings.operator) this.#startOperator();
-    if (this.#settings.chains) this.#startChains();
-    if (this.#rollout !== undefined) await this.#startDeploys(this.#rollout);
+    for (const name of ['addressing', 'retries', 'operator', 'chains'] as const)
+      if (settings[name]) this.#runInBackground(this.#add(name).run());
+    if (settings.deploys) await this.#add('deploys').start();
     await pause(clock, PROLOGUE_MS);
     if (leases !== undefined) await this.#movePartitions(this.world as ReplicatedWorld);
   }
@@ -238,19 +239,12 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   async finish(): Promise<void> {
     await this.#mover?.finish();
     // The other workloads keep running during the remaining deploys.
-    if (this.#deploys !== undefined) await this.#deploys.finish(this);
-    this.#addressing?.stop();
-    this.#retries?.stop();
-    this.#operator?.stop();
-    this.#chains?.stop();
-    await this.#probes?.stop();
+    await this.#optional.deploys?.finish(this.#rollout!, this);
+    for (const workload of Object.values(this.#optional)) workload.stop();
+    await this.#optional.probes?.finish();
     await this.#lateSender;
     await this.#workload.stop();
-    if (this.#addressing !== undefined) await this.#jobsStarted;
-    if (this.#retries !== undefined) await this.#payersStarted;
-    if (this.#operator !== undefined) await this.#ticketsSettled;
-    if (this.#chains !== undefined) await this.#chainsRepaired;
-    if (this.#restores !== undefined) await this.#restored;
+    await Promise.all(this.#optionalRuns);
     await this.recovered();
   }
 
@@ -263,19 +257,12 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const { history } = this.world;
     // Later calls only need to show that restarts change nothing. `judge` checks the history again.
     if (history.finals.size === 0) {
-      await this.#probes?.check(PATIENCE.reportsMs);
+      await this.#optional.probes?.check(PATIENCE.reportsMs);
       await checkWhenSettled(history, this.#owner, PATIENCE);
-      if (this.#addressing !== undefined) await this.#addressing.check(PATIENCE.reportsMs);
-      if (this.#retries !== undefined) await this.#retries.check(PATIENCE.reportsMs);
-      if (this.#deploys !== undefined) await this.#deploys.check(PATIENCE.reportsMs);
+      for (const name of CHECKED_WITH_HISTORY) await this.#optional[name]?.check(PATIENCE.reportsMs);
       await this.#compareReplicas();
     }
-    if (this.#operator !== undefined) {
-      await this.#operator.check();
-      await checkInquiries(this.#operatorClient, this.world);
-    }
-    if (this.#chains !== undefined) await this.#chains.check();
-    if (this.#restores !== undefined) await this.#restores.check();
+    for (const name of CHECKED_AT_REST) await this.#optional[name]?.check();
     const reads = await Promise.all(this.#actors.map((actor) => this.#owner.getSnapshot(actor)));
     return reads
       .map(({ snapshot, error }) => (snapshot === undefined ? error?.code : serialize(snapshot)))
@@ -284,13 +271,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   /** Checks the guarantees that can be observed only in an idle system. */
   async exercise(): Promise<void> {
-    if (!this.#settings.partitioned || this.#random.next() < PARTITIONED.unhandledProbability)
-      await checkUnhandledEvents(
-        this.#clients.get(OWNER)!,
-        this.world.history,
-        this.#run!.name,
-        this.#random,
-      );
+    if (!this.world.settings.partitioned || this.#random.next() < PARTITIONED.unhandledProbability)
+      await checkUnhandledEvents(this.world.owner, this.world.history, this.#run!.name, this.#random);
     await this.#owner.start(SLEEPER);
     const sleep = await this.#sleep();
     // Under load, the next call would reload an actor whose executor has crashed, which would hide a lost
@@ -303,7 +285,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const existing =
       [...this.world.history.finals.values()].filter((final) => final !== undefined).length +
       1 +
-      (this.#probes?.size ?? 0);
+      (this.#optional.probes?.size ?? 0);
     this.#evicted = Math.max(0, existing - ((await this.world.countInMemory()) ?? existing));
     await this.#expectWakeUp(sleep, LATE_MS_MAX);
   }
@@ -316,10 +298,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   async judge(): Promise<void> {
     await this.#expectWakeUp(this.#lastSleep!, LATE_AFTER_RESTART_MS_MAX);
     await checkWhenSettled(this.world.history, this.#owner, PATIENCE);
-    if (this.#addressing !== undefined) await this.#addressing.check(0);
-    if (this.#retries !== undefined) await this.#retries.check(0);
-    if (this.#deploys !== undefined) await this.#deploys.check(0);
-    await this.#probes?.check(0);
+    for (const name of CHECKED_WITH_HISTORY) await this.#optional[name]?.check(0);
+    await this.#optional.probes?.check(0);
     for (const node of this.nodes) this.world.checkDisk(node);
   }
 
@@ -331,10 +311,6 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   get #owner(): Sender {
     return this.#senders[0]!;
-  }
-
-  get #operatorClient(): OperatorClient {
-    return this.#clients.get(OWNER) as unknown as OperatorClient;
   }
 
   #addSender(name: string, client: ActorClient): Sender {
@@ -351,67 +327,20 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (this.#actors.length > 0) this.#workload.add(sender);
   }
 
-  #startAddressing(): void {
-    const client = this.#clients.get(OWNER) as unknown as AddressingClient;
-    const random = derivedRandom(this.options.seed, 'addressing');
-    this.#addressing = new AddressingWorkload(client, this.host.clock, random);
-    this.#jobsStarted = this.violations.watch(this.#addressing.run());
+  #add<Name extends keyof OptionalWorkloads>(name: Name): NonNullable<OptionalWorkloads[Name]> {
+    const workload = new OPTIONAL[name](this.world, derivedRandom(this.options.seed, name), this.#run!.name);
+    this.#optional[name] = workload as OptionalWorkloads[Name];
+    return this.#optional[name]!;
   }
 
-  #startRetries(): void {
-    const client = this.#clients.get(OWNER) as unknown as RetryClient;
-    this.#retries = new RetryWorkload(
-      client,
-      this.world.history,
-      derivedRandom(this.options.seed, 'retries'),
-    );
-    this.#payersStarted = this.violations.watch(this.#retries.run(this.#run!.name));
-  }
-
-  #startOperator(): void {
-    const random = derivedRandom(this.options.seed, 'operator');
-    const retention = retentionOf(this.#settings);
-    this.#operator = new OperatorWorkload(
-      this.#operatorClient,
-      this.host.clock,
-      random,
-      this.#run!.name,
-      retention,
-    );
-    this.#ticketsSettled = this.violations.watch(this.#operator.run());
-  }
-
-  #startChains(): void {
-    const client = this.#clients.get(OWNER) as unknown as ChainClient;
-    const random = derivedRandom(this.options.seed, 'chains');
-    const { mode, restartsMax } = this.#settings;
-    this.#chains = new ChainWorkload(client, this.world.history, random, this.#run!.name);
-    // Replicas would exchange heartbeats throughout a slow failure, which takes long to simulate.
-    this.#chainsRepaired = this.violations.watch(this.#chains.run(mode === 'durable' && restartsMax > 0));
+  #runInBackground(run: Promise<void>): void {
+    this.#optionalRuns.push(this.violations.watch(run));
   }
 
   /** Adds the only sender after the last restore, because a client does not survive one. */
   async #runRestores(): Promise<void> {
-    const { world } = this;
-    this.#restores = new RestoreWorkload(
-      world,
-      derivedRandom(this.options.seed, 'restores'),
-      this.#run!.name,
-    );
-    await this.#restores.run();
-    this.#clients.set(OWNER, world.owner);
-    this.#addSender(OWNER, world.owner);
-  }
-
-  #startDeploys(rollout: Rollout): Promise<void> {
-    const client = this.#clients.get(OWNER) as unknown as DeployClient;
-    this.#deploys = new DeployWorkload(
-      client,
-      this.world,
-      rollout,
-      derivedRandom(this.options.seed, 'deploys'),
-    );
-    return this.#deploys.start(this.#run!.name);
+    await this.#add('restores').run();
+    this.#addSender(OWNER, this.world.owner);
   }
 
   async #connectLate(): Promise<void> {
@@ -421,12 +350,10 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   async #movePartitions(world: ReplicatedWorld): Promise<void> {
     const { seed, faults } = this.options;
-    const client = this.#clients.get(OWNER) as unknown as ProbeClient;
-    const probes = new ProbeWorkload(client, world, derivedRandom(seed, 'probes'));
+    const probes = this.#add('probes');
     const random = derivedRandom(seed, 'mover');
-    this.#probes = probes;
     this.#mover = new Mover({ world, probes, rollout: this.#rollout, faults, random });
-    await probes.start(this.#run!.name);
+    await probes.start();
     await this.#mover.run();
   }
 

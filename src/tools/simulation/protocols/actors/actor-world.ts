@@ -67,12 +67,12 @@ export type Backup = () => Promise<void>;
 export abstract class ActorWorld extends WatchedWorld {
   readonly host: SimulatedHost;
   readonly history: History;
+  readonly settings: ActorExperimentSettings;
   readonly links = new Map<string, SenderLink>();
   /** Crashes and restarts the nodes. */
   abstract readonly group: NodeGroup;
   /** The number of executors on each node. */
   abstract readonly executors: number;
-  readonly eventsMax: number;
   /** The client of the owner process. A restore replaces it. */
   abstract readonly owner: ActorClient;
   crashes = 0;
@@ -103,7 +103,7 @@ export abstract class ActorWorld extends WatchedWorld {
     this.leases = leases;
     this.#seed = seed;
     this.#isReplicated = settings.mode !== 'durable';
-    this.eventsMax = settings.eventsMax;
+    this.settings = settings;
     this.#program = program;
     this.host = new SimulatedHost({
       ...world,
@@ -225,7 +225,7 @@ export abstract class ActorWorld extends WatchedWorld {
   }
 
   #storedOn(node: string): StoredShard | undefined {
-    return storedShardOn(this.host, node, this.#isReplicated, this.eventsMax);
+    return storedShardOn(this.host, node, this.#isReplicated, this.settings.eventsMax);
   }
 
   #onLifecycleEvent(event: LifeEvent, error: unknown): void {

@@ -1,12 +1,13 @@
-import { pause, type Random } from '../../../../../actors/core/world.ts';
+import { pause } from '../../../../../actors/core/world.ts';
 import type { Actors } from '../../../../actor-system/references/actors.ts';
 import { assertInvariants } from '../../invariants/actors/invariant.ts';
 import { RETRY_INVARIANTS } from '../../invariants/actors/retries.ts';
-import { callError, type History } from './history.ts';
+import { pick } from '../../pick.ts';
+import { ignoring, NO_TIMEOUT, OptionalWorkload } from './optional-workload.ts';
 import { type Payer, type PaymentRequest, POLICY, type Response } from './payer-machine.ts';
 import { lastAttemptOf, type Payment, respond } from './payments.ts';
 
-export type RetryClient = Pick<Actors<{ readonly payer: Payer }>, 'start' | 'get'>;
+type RetryClient = Pick<Actors<{ readonly payer: Payer }>, 'start' | 'get'>;
 
 const PAYMENTS_MAX = 24;
 const BURST_MAX = 6;
@@ -15,7 +16,6 @@ const PAUSE_MS_MAX = 800;
 const RESPONSE_MS_MAX = 60;
 const PATIENCE_MS_MAX = 500;
 const POLL_MS = 100;
-const NO_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY };
 const RESPONSES: readonly Response[] = [
   'paid',
   'paid',
@@ -28,18 +28,8 @@ const RESPONSES: readonly Response[] = [
 const INTERRUPTIONS = ['leave', 'throw', 'stop'] as const;
 
 /** Starts bursts of actors that call an unreliable payment service through `withRetry`. */
-export class RetryWorkload {
-  readonly #client: RetryClient;
-  readonly #history: History;
-  readonly #random: Random;
+export class RetryWorkload extends OptionalWorkload<RetryClient> {
   readonly #payments = new Map<string, Payment>();
-  #isStopped = false;
-
-  constructor(client: RetryClient, history: History, random: Random) {
-    this.#client = client;
-    this.#history = history;
-    this.#random = random;
-  }
 
   get counts(): Readonly<Record<string, number>> {
     const payments = [...this.#payments.values()];
@@ -54,21 +44,17 @@ export class RetryWorkload {
 
   /** Implements the payment service. */
   pay(request: PaymentRequest): Promise<string> {
-    return respond(this.#history.clock, this.#payments.get(request.id)!, request);
+    return respond(this.clock, this.#payments.get(request.id)!, request);
   }
 
   /** Starts payers until {@link stop} is called. Resolves when all calls have completed. */
-  async run(run: string): Promise<void> {
+  async run(): Promise<void> {
     const calls: Promise<void>[] = [];
-    while (!this.#isStopped && this.#payments.size < PAYMENTS_MAX) {
-      for (let left = this.#random.integer(1, BURST_MAX); left > 0; left--) calls.push(this.#startPayer(run));
-      await pause(this.#history.clock, this.#random.integer(0, PAUSE_MS_MAX));
+    while (!this.isStopped && this.#payments.size < PAYMENTS_MAX) {
+      for (let left = this.random.integer(1, BURST_MAX); left > 0; left--) calls.push(this.#startPayer());
+      await pause(this.clock, this.random.integer(0, PAUSE_MS_MAX));
     }
     await Promise.all(calls);
-  }
-
-  stop(): void {
-    this.#isStopped = true;
   }
 
   /**
@@ -76,30 +62,25 @@ export class RetryWorkload {
    * @throws Violation if one does not hold.
    */
   async check(limitMs: number): Promise<void> {
-    const history = this.#history;
+    const { clock, world } = this;
     const payments = [...this.#payments.values()];
-    const untilMs = history.clock.now() + limitMs;
+    const untilMs = clock.now() + limitMs;
     // Reading a payer loads it, which would hide a lost wake-up, so first wait for the service to see the end.
-    while (history.clock.now() < untilMs && !payments.every(hasLastAttemptRun))
-      await pause(history.clock, POLL_MS);
+    while (clock.now() < untilMs && !payments.every(hasLastAttemptRun)) await pause(clock, POLL_MS);
     const stuck = payments.filter((payment) => !hasLastAttemptRun(payment));
-    for (
-      let unread = payments.filter((payment) => !stuck.includes(payment));
-      ;
-      await pause(history.clock, POLL_MS)
-    ) {
+    for (let unread = payments.filter((payment) => !stuck.includes(payment)); ; await pause(clock, POLL_MS)) {
       await Promise.all(unread.map((payment) => this.#read(payment)));
       unread = unread.filter(({ result }) => result === undefined);
-      if (unread.length === 0 || history.clock.now() >= untilMs) break;
+      if (unread.length === 0 || clock.now() >= untilMs) break;
     }
-    assertInvariants(RETRY_INVARIANTS, { payments, history });
+    assertInvariants(RETRY_INVARIANTS, { payments, history: world.history });
   }
 
-  async #startPayer(run: string): Promise<void> {
-    const random = this.#random;
+  async #startPayer(): Promise<void> {
+    const { random } = this;
     const id = `payer-${this.#payments.size}`;
     const plan = Array.from({ length: POLICY.attemptsMax }, () => ({
-      response: RESPONSES[random.integer(0, RESPONSES.length - 1)]!,
+      response: pick(random, RESPONSES),
       ms: random.integer(0, RESPONSE_MS_MAX),
     }));
     const interruption = random.next() < 0.3 ? INTERRUPTIONS[random.integer(0, 2)] : undefined;
@@ -107,21 +88,17 @@ export class RetryWorkload {
     this.#payments.set(id, { id, plan, interruption, runs: [] });
     const hasTimer = interruption === 'leave' || interruption === 'throw';
     const patienceMs = hasTimer ? afterMs : Number.POSITIVE_INFINITY;
-    const input = { run, id, patienceMs, throws: interruption === 'throw' };
-    const payer = await this.#client.start('payer', { id, input, ...NO_TIMEOUT });
+    const input = { run: this.runName, id, patienceMs, throws: interruption === 'throw' };
+    const payer = await this.client.start('payer', { id, input, ...NO_TIMEOUT });
     if (interruption !== 'stop') return;
-    await pause(this.#history.clock, afterMs);
+    await pause(this.clock, afterMs);
     await payer.stop(NO_TIMEOUT);
   }
 
   async #read(payment: Payment): Promise<void> {
-    try {
-      const { status, context } = await this.#client.get('payer', payment.id).getSnapshot(NO_TIMEOUT);
-      payment.result = status === 'error' ? 'gone' : context.result;
-    } catch (error) {
-      if (callError(error).code !== 'SYNOD_NO_SUCH_ACTOR') throw error;
-      payment.result = 'gone';
-    }
+    const payer = this.client.get('payer', payment.id);
+    const snapshot = await payer.getSnapshot(NO_TIMEOUT).catch(ignoring('SYNOD_NO_SUCH_ACTOR'));
+    payment.result = snapshot === undefined || snapshot.status === 'error' ? 'gone' : snapshot.context.result;
   }
 }
 

@@ -1,4 +1,5 @@
 import { pause, type Random } from '../../../../../actors/core/world.ts';
+import { pick } from '../../pick.ts';
 import type { Call, History } from './history.ts';
 import { payloadOf } from './payload.ts';
 import { DELAYS_MS, type RecorderEvent } from './recorder-machine.ts';
@@ -82,7 +83,7 @@ export class Workload {
     const random = this.#random;
     const bursts: Promise<unknown>[] = [];
     while (!this.#isStopped && history.calls.length < callsMax) {
-      const actor = actors[random.integer(0, actors.length - 1)]!;
+      const actor = pick(random, actors);
       const length = random.next() < 0.3 ? random.integer(2, BURST_MAX) : 1;
       const burst = Promise.all(Array.from({ length }, () => this.#call(sender, actor))).then((calls) =>
         this.#replaceIfGone(sender, actor, calls),
@@ -146,13 +147,10 @@ export class Workload {
         return { type, id, payload: payloadOf(id) };
       case 'relay':
       case 'forward':
-        return { type, id, to: sender.reference(actors[random.integer(0, actors.length - 1)]!) };
+        return { type, id, to: sender.reference(pick(random, actors)) };
       case 'arm':
       case 'charge': {
-        const ms =
-          type === 'arm'
-            ? DELAYS_MS[random.integer(0, DELAYS_MS.length - 1)]!
-            : random.integer(0, PROMISE_MS_MAX);
+        const ms = type === 'arm' ? pick(random, DELAYS_MS) : random.integer(0, PROMISE_MS_MAX);
         return { type, id, ms, isFlaky: throwing > 0 && random.next() < 0.15 };
       }
       default:

@@ -3,6 +3,7 @@ import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
 import { checkSessions } from '../../../checks/index.ts';
 import type { Injector } from '../../faults/fault.ts';
 import { checkLast } from '../../invariants/eventual/last-by-clock-order.ts';
+import { pick, takeRandom } from '../../pick.ts';
 import type { System, SystemOptions } from '../../system.ts';
 import { expectOk, Violation } from '../../violation.ts';
 import { CLIENTS_MAX, LONG_TIMEOUT_MS, mayFilesBeLost } from '../experiment-defaults.ts';
@@ -100,7 +101,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     for (let count = random.integer(1, CLIENTS_MAX); count > 0; count--) {
       const name = `session-${count}`;
       const timeoutMs = random.next() < 0.5 ? random.integer(50, 500) : LONG_TIMEOUT_MS;
-      const client = this.world.client(name, this.nodes[random.integer(0, this.nodes.length - 1)]!, {
+      const client = this.world.client(name, pick(random, this.nodes), {
         timeoutMs,
         isDistant: random.next() < 0.3,
       });
@@ -225,9 +226,9 @@ export function randomTree(random: Random, nodes: readonly string[]): (readonly 
   const joined: string[] = [];
   const links: (readonly [string, string])[] = [];
   while (remaining.length > 0) {
-    const [node] = remaining.splice(random.integer(0, remaining.length - 1), 1);
-    if (joined.length > 0) links.push([joined[random.integer(0, joined.length - 1)]!, node!]);
-    joined.push(node!);
+    const node = takeRandom(random, remaining);
+    if (joined.length > 0) links.push([pick(random, joined), node]);
+    joined.push(node);
   }
   return links;
 }

@@ -10,6 +10,7 @@ import {
 } from '../../../../errors.ts';
 import { History, type HistoryEvent, type Outcome } from '../../../checks/index.ts';
 import { SessionPast } from '../../invariants/eventual/sessions-are-kept.ts';
+import { pick } from '../../pick.ts';
 import { Violation } from '../../violation.ts';
 import type { WriteHistory } from './write-history.ts';
 
@@ -147,12 +148,12 @@ export class StoreWorkload {
     const names = servers();
     // Occasionally the client stays disconnected for a while.
     if (random.next() < 0.05) await client.leave();
-    else await client.moveTo(Number(names[random.integer(0, names.length - 1)]));
+    else await client.moveTo(Number(pick(random, names)));
   }
 
   #randomKey(): Key {
     const { keys, random } = this.#options;
-    return keys[random.integer(0, keys.length - 1)]!;
+    return pick(random, keys);
   }
 
   #nextValue(): string {

@@ -2,6 +2,7 @@ import type { Random } from '../../../../../actors/core/world.ts';
 import { pause } from '../../../../../actors/core/world.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
 import { MembersStay } from '../../invariants/replicated-log/members-stay.ts';
+import { pick } from '../../pick.ts';
 import { Violation } from '../../violation.ts';
 import type { WatchedCluster } from './watched-cluster.ts';
 
@@ -79,7 +80,7 @@ export class Administrator {
     const { random, simulated, timeoutMsMax } = this.#options;
     const { cluster } = simulated;
     const limit = { timeoutMs: random.integer(20, timeoutMsMax) };
-    const target = cluster.nodes[random.integer(0, cluster.nodes.length - 1)]!;
+    const target = pick(random, cluster.nodes);
     const roll = random.next();
     if (roll < 0.2) {
       await this.#await(cluster.transferLeadership(random.next() < 0.5 ? target : undefined, limit));

@@ -5,6 +5,7 @@ import type { Client } from '../../../../client/client.ts';
 import { NoQuorumError, TimeoutError } from '../../../../errors.ts';
 import type { Ending, HistoryRecorder, Value } from '../../../checks/index.ts';
 import type { Author } from '../../invariants/replicated-log/exactly-once-in-order.ts';
+import { pick } from '../../pick.ts';
 import { ledger } from './ledger.ts';
 
 export interface WorkloadOptions {
@@ -86,7 +87,7 @@ export class Workload {
     const roll = readsOnly ? GET : random.next();
     if (roll < 0.25) return this.#write();
     if (roll < 0.35) return this.#sendMessage();
-    return this.#callRegister(this.#options.keys[random.integer(0, this.#options.keys.length - 1)]!, roll);
+    return this.#callRegister(pick(random, this.#options.keys), roll);
   }
 
   async #write(): Promise<void> {

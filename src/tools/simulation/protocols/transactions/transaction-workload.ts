@@ -3,6 +3,7 @@ import type { Value, Write } from '../../../../../machines/two-phase-commit/tran
 import type { TransactionClient } from '../../../../client/transactions/transaction-client.ts';
 import { NoFollowerError, NoLeaderError, TimeoutError, UnknownOutcomeError } from '../../../../errors.ts';
 import type { Attempt } from '../../invariants/transactions/clients-hear-the-truth.ts';
+import { pick } from '../../pick.ts';
 import {
   drawPlan,
   type Keys,
@@ -111,7 +112,7 @@ export class TransactionWorkload {
   async #makeRandomCall(): Promise<void> {
     const { random, keys } = this.#options;
     const all = [...keys.lists, ...keys.registers, ...keys.singles, ...keys.singles];
-    const key = all[random.integer(0, all.length - 1)]!;
+    const key = pick(random, all);
     if (keys.singles.includes(key)) await this.#callSingle(key, random.next());
     else if (keys.registers.includes(key) && random.next() < 0.5) await this.#writeRegister(key);
     else await this.#readOne(key);

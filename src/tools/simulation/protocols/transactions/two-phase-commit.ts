@@ -3,6 +3,7 @@ import type { ParticipantContext } from '../../../../../machines/two-phase-commi
 import { PRESUMPTIONS, TWO_PHASE_COMMIT_RULE } from '../../../../../machines/two-phase-commit/settings.ts';
 import { TRANSACTION_MESSAGES } from '../../../../cluster/transactions/transaction-cluster.ts';
 import { AnswersRestOnDecisions } from '../../invariants/transactions/answers-rest-on-decisions.ts';
+import { pick } from '../../pick.ts';
 import {
   type Abstraction,
   comparison,
@@ -24,7 +25,7 @@ const single: TransactionProtocol = {
   coordinator: 'single',
   drawSettings: (random) => ({
     ...drawnSettings(random),
-    presume: PRESUMPTIONS[random.integer(0, PRESUMPTIONS.length - 1)],
+    presume: pick(random, PRESUMPTIONS),
   }),
   invariants: () => {
     const answers = new AnswersRestOnDecisions();

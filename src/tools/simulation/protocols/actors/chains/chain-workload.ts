@@ -1,4 +1,4 @@
-import { type Clock, pause, type Random } from '../../../../../../actors/core/world.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
 import type { ActorDescription } from '../../../../../actor-system/operating/types.ts';
 import type { ActorReference } from '../../../../../actor-system/references/actor-reference.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
@@ -10,10 +10,11 @@ import {
   slowFailuresEnd,
 } from '../../../invariants/actors/chains.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
+import { pick, takeRandom } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
 import { OWNER } from '../actor-world.ts';
-import { callError, type Failure, type History } from '../history.ts';
-import { NO_TIMEOUT } from '../operator/ticket-script.ts';
+import { callError, type Failure } from '../history.ts';
+import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import {
   type Bug,
   type ChainPlan,
@@ -24,7 +25,7 @@ import {
   type Wait,
 } from './link-machine.ts';
 
-export type ChainClient = Pick<Actors<{ readonly link: Link }>, 'start' | 'get'>;
+type ChainClient = Pick<Actors<{ readonly link: Link }>, 'start' | 'get'>;
 
 const CHAINS = 3;
 const WAITS = { min: 2, max: 3 };
@@ -39,46 +40,30 @@ const HOPELESS: ChainPlan = { id: 'hopeless', waits: [], bug: 'promise', ms: 0, 
 const SLOW_MS = 11_000;
 
 /** Builds chains of waiting actors whose innermost one fails, and repairs them in a random order. */
-export class ChainWorkload implements LinkEnvironment {
+export class ChainWorkload extends OptionalWorkload<ChainClient> implements LinkEnvironment {
   readonly counts = { escalations: 0, prematureRetries: 0, repairedChains: 0, slowFailures: 0 };
-  readonly #client: ChainClient;
-  readonly #history: History;
-  readonly #clock: Clock;
-  readonly #random: Random;
-  readonly #run: string;
-  readonly #plans: readonly ChainPlan[];
+  readonly #plans = Array.from({ length: CHAINS }, (_, number) => this.#drawPlan(`chain-${number}`));
   readonly #fixed = new Set<string>();
   #slowUntilMs: number | undefined;
-  #deadlineMs = Number.POSITIVE_INFINITY;
-
-  constructor(client: ChainClient, history: History, random: Random, run: string) {
-    this.#client = client;
-    this.#history = history;
-    this.#clock = history.clock;
-    this.#random = random;
-    this.#run = run;
-    this.#plans = Array.from({ length: CHAINS }, (_, number) => this.#drawPlan(`chain-${number}`));
-  }
 
   hasBug(chain: string): boolean {
     return !this.#fixed.has(chain);
   }
 
   perform({ id, ms }: ChainPlan): Promise<void> {
-    if (id !== HOPELESS.id) return pause(this.#clock, ms);
+    if (id !== HOPELESS.id) return pause(this.clock, ms);
     // One slow failure after a restart is enough to reset the count wrongly, and each more would prolong the run.
-    const waitMs = Math.max(0, (this.#slowUntilMs ?? 0) - this.#clock.now());
-    this.#slowUntilMs ??= this.#clock.now() + SLOW_MS;
-    return pause(this.#clock, waitMs);
+    const waitMs = Math.max(0, (this.#slowUntilMs ?? 0) - this.clock.now());
+    this.#slowUntilMs ??= this.clock.now() + SLOW_MS;
+    return pause(this.clock, waitMs);
   }
 
   /** Resolves when every chain has finished, or has had enough time since {@link stop}. */
-  async run(failsSlowly: boolean): Promise<void> {
+  async run(): Promise<void> {
+    const { mode, restartsMax } = this.world.settings;
+    // Replicas would exchange heartbeats throughout a slow failure, which takes long to simulate.
+    const failsSlowly = mode === 'durable' && restartsMax > 0;
     await Promise.all([...this.#plans.map((plan) => this.#repair(plan)), failsSlowly && this.#failSlowly()]);
-  }
-
-  stop(): void {
-    this.#deadlineMs = this.#clock.now() + PATIENCE_MS;
   }
 
   /** @throws Violation if an invariant does not hold. */
@@ -94,15 +79,15 @@ export class ChainWorkload implements LinkEnvironment {
   }
 
   async #repair(plan: ChainPlan): Promise<void> {
-    const random = this.#random;
-    await pause(this.#clock, random.integer(0, START_MS_MAX));
+    const { random } = this;
+    await pause(this.clock, random.integer(0, START_MS_MAX));
     await this.#start(plan, 0);
     // An impatient operator retries while the failure is still escalating.
     if (random.next() < 0.5) await this.#waitForFailure(plan);
     let roundsUntilFix = random.integer(0, 2);
     /** The links that were retried although nothing was left that could make them fail. */
     const cured = new Set<number>();
-    for (; this.#isPatient; await pause(this.#clock, random.integer(0, PAUSE_MS_MAX))) {
+    for (; this.#isPatient; await pause(this.clock, random.integer(0, PAUSE_MS_MAX))) {
       const links = await this.#describe(plan);
       if (links.every(hasResult)) {
         this.counts.repairedChains += 1;
@@ -116,9 +101,9 @@ export class ChainWorkload implements LinkEnvironment {
           `${linkIdOf(plan, relapsed)} was retried after the actor that it waits for had finished, but has failed: ${callError(links[relapsed]!.error).message}`,
         );
       if (failed.length > 0 && roundsUntilFix-- === 0) await this.#fix(plan);
-      const retries: Promise<void>[] = [];
+      const retries: Promise<unknown>[] = [];
       while (failed.length > 0) {
-        const depth = failed.splice(random.integer(0, failed.length - 1), 1)[0]!;
+        const depth = takeRandom(random, failed);
         if (hasResult(links[depth + 1])) cured.add(depth);
         else if (depth < plan.waits.length) this.counts.prematureRetries += 1;
         retries.push(this.#retry(plan, depth));
@@ -129,19 +114,19 @@ export class ChainWorkload implements LinkEnvironment {
   }
 
   async #failSlowly(): Promise<void> {
-    const { limits, reports } = this.#history;
+    const { limits, reports } = this.world.history;
     const id = linkIdOf(HOPELESS, 0);
     const failures = (): Failure[] => reports.get(OWNER)!.otherFailures.filter(({ actor }) => actor === id);
     await this.#start(HOPELESS, 0);
     while (this.#isPatient && failures().every(({ restarts }) => restarts))
-      await pause(this.#clock, PAUSE_MS_MAX);
+      await pause(this.clock, PAUSE_MS_MAX);
     assertInvariants([slowFailuresEnd], { failures: failures(), restartsMax: limits.restartsMax });
     this.counts.slowFailures += 1;
   }
 
   async #waitForFailure(plan: ChainPlan): Promise<void> {
     while (this.#isPatient && (await this.#link(plan, 0).describe(NO_TIMEOUT)).status !== 'error')
-      await pause(this.#clock, PAUSE_MS_MAX);
+      await pause(this.clock, PAUSE_MS_MAX);
     this.counts.escalations += 1;
   }
 
@@ -150,55 +135,47 @@ export class ChainWorkload implements LinkEnvironment {
     if (plan.bug === 'missing') await this.#start(plan, plan.waits.length);
   }
 
-  async #retry(plan: ChainPlan, depth: number): Promise<void> {
-    try {
-      await this.#link(plan, depth).retry(NO_TIMEOUT);
-    } catch (error) {
-      // The second code is the cause if the link has failed on a missing actor.
-      const { code } = callError(error);
-      if (code !== 'SYNOD_ACTOR_FAILED' && code !== 'SYNOD_NO_SUCH_ACTOR') throw error;
-    }
+  #retry(plan: ChainPlan, depth: number): Promise<unknown> {
+    // The second code is the cause if the link has failed on a missing actor.
+    return this.#link(plan, depth)
+      .retry(NO_TIMEOUT)
+      .catch(ignoring('SYNOD_ACTOR_FAILED', 'SYNOD_NO_SUCH_ACTOR'));
   }
 
   /** Describes the links from the outermost to the innermost. A link that does not exist is undefined. */
   async #describe(plan: ChainPlan): Promise<(ActorDescription | undefined)[]> {
     const describe = (_: unknown, depth: number): Promise<ActorDescription | undefined> =>
-      this.#link(plan, depth)
-        .describe(NO_TIMEOUT)
-        .catch((error: unknown) =>
-          callError(error).code === 'SYNOD_NO_SUCH_ACTOR' ? undefined : Promise.reject(error),
-        );
+      this.#link(plan, depth).describe(NO_TIMEOUT).catch(ignoring('SYNOD_NO_SUCH_ACTOR'));
     const links = await Promise.all(Array.from({ length: plan.waits.length + 1 }, describe));
     for (const link of links) if (link !== undefined) assertInvariants([descriptionsAreConsistent], link);
     return links;
   }
 
   #start(plan: ChainPlan, depth: number): Promise<unknown> {
-    const input = { run: this.#run, plan, depth };
-    return this.#client.start('link', { id: linkIdOf(plan, depth), input, ...NO_TIMEOUT });
+    const input = { run: this.runName, plan, depth };
+    return this.client.start('link', { id: linkIdOf(plan, depth), input, ...NO_TIMEOUT });
   }
 
   #link(plan: ChainPlan, depth: number): ActorReference<Link> {
-    return this.#client.get('link', linkIdOf(plan, depth));
+    return this.client.get('link', linkIdOf(plan, depth));
   }
 
   get #isPatient(): boolean {
-    return this.#clock.now() < this.#deadlineMs;
+    return this.clock.now() < this.stoppedMs + PATIENCE_MS;
   }
 
   #drawPlan(id: string): ChainPlan {
-    const random = this.#random;
-    const oneOf = <Value>(values: readonly Value[]): Value => values[random.integer(0, values.length - 1)]!;
+    const { random } = this;
     // A supervised restart drops the notification of a `watch` like any other event, so the failure would not escalate.
     const kinds: Wait[] =
-      this.#history.limits.restartsMax === 0 ? ['output', 'request', 'watch'] : ['output', 'request'];
-    const waits = Array.from({ length: random.integer(WAITS.min, WAITS.max) }, () => oneOf(kinds));
+      this.world.history.limits.restartsMax === 0 ? ['output', 'request', 'watch'] : ['output', 'request'];
+    const waits = Array.from({ length: random.integer(WAITS.min, WAITS.max) }, () => pick(random, kinds));
     const bugs: Bug[] = ['initialization', 'delay', 'promise', 'missing'];
     if (waits.at(-1) === 'request') bugs.push('request', 'request');
     return {
       id,
       waits,
-      bug: oneOf(bugs),
+      bug: pick(random, bugs),
       ms: random.integer(0, WORK_MS_MAX),
       staysActive: random.next() < 0.5,
     };

@@ -1,6 +1,7 @@
 import { extname } from 'node:path';
 import type { Random } from '../../../../../../actors/core/world.ts';
 import { packConfig } from '../../../../../../machines/actor-system/executor/module/config.ts';
+import { pick } from '../../../pick.ts';
 import type { System } from '../../../system.ts';
 import { CONFIG, provide } from './member-machine.ts';
 
@@ -50,7 +51,7 @@ export class Rollout {
     const outdated = [...this.#releases].filter(([, release]) => release < LAST_RELEASE);
     if (outdated.length === 0) return;
     // Any outdated node can be next, so all three releases may run side by side.
-    const chosen = this.#isRolling ? [outdated[this.#random.integer(0, outdated.length - 1)]!] : outdated;
+    const chosen = this.#isRolling ? [pick(this.#random, outdated)] : outdated;
     for (const [node] of chosen) await control.crash(node);
     for (const [node] of chosen) this.upgrade(node);
     for (const [node] of chosen) await control.restart(node);

@@ -1,4 +1,3 @@
-import { pause } from '../../../../../../actors/core/world.ts';
 import { stateTextOf } from '../../../../../../machines/actor-system/messages/summary.ts';
 import { type ActorInvariant, assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
@@ -8,28 +7,17 @@ import {
   theIndexMatchesTheActors,
 } from '../../../invariants/actors/stored-actors.ts';
 import type { ActorWorld } from '../actor-world.ts';
+import { NO_TIMEOUT } from '../optional-workload.ts';
 import type { StoredActor } from '../stored-shard.ts';
-import { NO_TIMEOUT, type OperatorClient } from './ticket-script.ts';
-
-const POLL_MS = 250;
-/** A replica writes its state to disk some time after it has applied it. */
-const WRITE_MS_MAX = 10_000;
+import type { OperatorClient } from './ticket-script.ts';
 
 /**
  * Checks that `list`, `count` and `history` in an idle system agree with the records on disk.
- * @throws Violation if they still disagree once the disks have had time to catch up.
+ * @throws Violation if they disagree.
  */
 export async function checkInquiries(client: OperatorClient, world: ActorWorld): Promise<void> {
-  const { clock } = world.host;
-  for (const untilMs = clock.now() + WRITE_MS_MAX; ; await pause(clock, POLL_MS)) {
-    const invariants = await agreementWith(client, world.eventsMax);
-    try {
-      for (const actors of world.storedCopies()) assertInvariants(invariants, actors);
-      return;
-    } catch (violation) {
-      if (clock.now() > untilMs) throw violation;
-    }
-  }
+  const invariants = await agreementWith(client, world.settings.eventsMax);
+  for (const actors of world.storedCopies()) assertInvariants(invariants, actors);
 }
 
 async function agreementWith(

@@ -1,21 +1,18 @@
-import { type Clock, pause, type Random } from '../../../../../../actors/core/world.ts';
-import type { RetentionSettings } from '../../../../../../machines/actor-system/shard/settings.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
 import type { ActorFilter } from '../../../../../actor-system/operating/types.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   A_LISTING_YIELDS_EACH_ACTOR_ONCE,
   OPERATOR_INVARIANTS,
 } from '../../../invariants/actors/operator.ts';
+import { pick } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
 import { callError } from '../history.ts';
+import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
+import { retentionOf } from '../settings.ts';
+import { checkInquiries } from './check-inquiries.ts';
 import type { Task, TicketContext, TicketEnvironment } from './ticket-machine.ts';
-import {
-  type Desk,
-  NO_TIMEOUT,
-  type OperatorClient,
-  type TicketKind,
-  TicketScript,
-} from './ticket-script.ts';
+import { type Desk, type OperatorClient, type TicketKind, TicketScript } from './ticket-script.ts';
 
 const KINDS: readonly TicketKind[] = [
   'sturdy',
@@ -31,6 +28,8 @@ const PAUSE_MS_MAX = 300;
 const POLL_MS = 100;
 /** How long after its expiry a healthy system may still have an actor. */
 const REMOVAL_MS_MAX = 2000;
+/** A replica writes its state to disk some time after it has applied it. */
+const WRITE_MS_MAX = 10_000;
 /** The first filter makes a shard scan by id, and the second by entry time. */
 const FILTERS: readonly ActorFilter<'ticket'>[] = [
   { machine: 'ticket' },
@@ -38,69 +37,51 @@ const FILTERS: readonly ActorFilter<'ticket'>[] = [
 ];
 
 /** Makes actors fail in every kind of step, and finds and repairs them as an operator would. */
-export class OperatorWorkload implements TicketEnvironment {
-  readonly #desk: Desk;
-  readonly #retention: RetentionSettings;
-  readonly #scripts: readonly TicketScript[];
+export class OperatorWorkload extends OptionalWorkload<OperatorClient> implements Desk, TicketEnvironment {
+  readonly bugs = new Set<string>();
+  readonly runs = new Map<string, string[]>();
+  readonly repairs = { retriedEvents: 0, skippedEvents: 0, failuresDuringRequests: 0 };
+  readonly #scripts: readonly TicketScript[] = KINDS.map(
+    (kind, number) => new TicketScript(this, kind, number),
+  );
   readonly #counts = { listings: 0, bulkRetries: 0 };
   #isRunning = true;
 
-  constructor(
-    client: OperatorClient,
-    clock: Clock,
-    random: Random,
-    run: string,
-    retention: RetentionSettings,
-  ) {
-    this.#retention = retention;
-    this.#desk = {
-      client,
-      clock,
-      random,
-      run,
-      bugs: new Set(),
-      runs: new Map(),
-      counts: { retriedEvents: 0, skippedEvents: 0, failuresDuringRequests: 0 },
-      stoppedMs: Number.POSITIVE_INFINITY,
-    };
-    this.#scripts = KINDS.map((kind, number) => new TicketScript(this.#desk, kind, number));
-  }
-
   get counts(): Readonly<Record<string, number>> {
     const expiredActors = this.#scripts.filter(({ missingMs }) => missingMs !== undefined).length;
-    return { ...this.#desk.counts, ...this.#counts, expiredActors };
+    return { ...this.repairs, ...this.#counts, expiredActors };
   }
 
   hasBug(entry: string): boolean {
-    return this.#desk.bugs.has(entry);
+    return this.bugs.has(entry);
   }
 
   perform({ id, ms }: Task, key: string): Promise<void> {
-    const { runs, clock } = this.#desk;
+    const { runs, clock } = this;
     runs.set(id, [...(runs.get(id) ?? []), key]);
     return pause(clock, ms);
   }
 
   /** Runs until {@link stop} is called and every ticket has finished its current task. */
   async run(): Promise<void> {
-    await this.#desk.client.start('teller', { id: 'desk', ...NO_TIMEOUT });
+    await this.client.start('teller', { id: 'desk', ...NO_TIMEOUT });
     const scripts = Promise.all(this.#scripts.map((script) => script.run())).finally(() => {
       this.#isRunning = false;
     });
     await Promise.all([scripts, this.#repeat(() => this.#list()), this.#repeat(() => this.#retryAll())]);
   }
 
-  stop(): void {
-    this.#desk.stoppedMs = this.#desk.clock.now();
+  /** @throws Violation if an invariant does not hold. */
+  async check(): Promise<void> {
+    await this.#checkTickets();
+    await this.eventually(WRITE_MS_MAX, () => checkInquiries(this.client, this.world));
   }
 
-  /**
-   * Watches the tickets that have ended until they expire, and checks the invariants.
-   * @throws Violation if one does not hold.
-   */
-  async check(): Promise<void> {
-    const { clock, runs } = this.#desk;
-    const [scripts, retention] = [this.#scripts, this.#retention];
+  /** Watches the tickets that have ended until they expire, and then checks their invariants. */
+  async #checkTickets(): Promise<void> {
+    const { clock, runs } = this;
+    const scripts = this.#scripts;
+    const retention = retentionOf(this.world.settings);
     const keptMs = Math.max(retention.doneMs, retention.failedMs);
     const untilMs = Number.isFinite(keptMs) ? clock.now() + keptMs + REMOVAL_MS_MAX : 0;
     for (; ; await pause(clock, POLL_MS)) {
@@ -113,7 +94,7 @@ export class OperatorWorkload implements TicketEnvironment {
   }
 
   async #read(script: TicketScript, logs: Map<string, readonly string[]>): Promise<void> {
-    const { client, clock } = this.#desk;
+    const { client, clock } = this;
     try {
       const { context } = await client.get('ticket', script.id).describe(NO_TIMEOUT);
       logs.set(script.id, (context as TicketContext | undefined)?.log ?? []);
@@ -124,13 +105,13 @@ export class OperatorWorkload implements TicketEnvironment {
   }
 
   async #repeat(work: () => Promise<void>): Promise<void> {
-    const { clock, random } = this.#desk;
+    const { clock, random } = this;
     for (; this.#isRunning; await pause(clock, random.integer(0, PAUSE_MS_MAX))) await work();
   }
 
   async #list(): Promise<void> {
-    const { client, clock, random } = this.#desk;
-    const filter = FILTERS[random.integer(0, FILTERS.length - 1)]!;
+    const { client, clock, random } = this;
+    const filter = pick(random, FILTERS);
     const matching = this.#scripts.filter(({ kind, expected }) => kind === 'sturdy' && expected.size > 1);
     const ids: string[] = [];
     for await (const { id } of client.list(filter, NO_TIMEOUT)) {
@@ -150,10 +131,7 @@ export class OperatorWorkload implements TicketEnvironment {
   }
 
   async #retryAll(): Promise<void> {
-    const { retried, failed } = await this.#desk.client.retry(
-      { machine: 'ticket', idPrefix: 'bulk' },
-      NO_TIMEOUT,
-    );
+    const { retried, failed } = await this.client.retry({ machine: 'ticket', idPrefix: 'bulk' }, NO_TIMEOUT);
     this.#counts.bulkRetries += retried + failed;
   }
 }

@@ -1,9 +1,11 @@
-import { type Clock, pause, type Random } from '../../../../../../actors/core/world.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
 import type { ActorDescription, ActorOperations } from '../../../../../actor-system/operating/types.ts';
 import type { ActorReference } from '../../../../../actor-system/references/actor-reference.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import { pick } from '../../../pick.ts';
 import type { teller } from '../addressing-machines.ts';
 import { callError } from '../history.ts';
+import { NO_TIMEOUT, type OptionalWorkload } from '../optional-workload.ts';
 import { END, entryOfBug, SLOW_KINDS, START, type Task, type Ticket, WORK } from './ticket-machine.ts';
 
 export type OperatorClient = Pick<
@@ -12,8 +14,6 @@ export type OperatorClient = Pick<
 > &
   ActorOperations<'ticket'>;
 
-export const NO_TIMEOUT: { readonly timeoutMs: number } = { timeoutMs: Number.POSITIVE_INFINITY };
-
 /**
  * A `sturdy` ticket never fails or ends. A `bulk` ticket is also retried through `system.retry` at any time, so
  * its script cannot know which event a skip would drop, and never skips.
@@ -21,18 +21,12 @@ export const NO_TIMEOUT: { readonly timeoutMs: number } = { timeoutMs: Number.PO
 export type TicketKind = 'sturdy' | 'bulk' | 'single';
 
 /** What the scripts of all tickets share. */
-export interface Desk {
-  readonly client: OperatorClient;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly run: string;
+export interface Desk extends OptionalWorkload<OperatorClient> {
   /** The log entries whose code has a bug. */
   readonly bugs: Set<string>;
   /** The idempotency key of each run of a promise, by task. */
   readonly runs: Map<string, string[]>;
-  readonly counts: Record<'retriedEvents' | 'skippedEvents' | 'failuresDuringRequests', number>;
-  /** The time at which the workload was stopped, or `Infinity`. */
-  stoppedMs: number;
+  readonly repairs: Record<'retriedEvents' | 'skippedEvents' | 'failuresDuringRequests', number>;
 }
 
 const TASKS_MAX = 8;
@@ -67,7 +61,7 @@ export class TicketScript {
   }
 
   async run(): Promise<void> {
-    const { client, clock, run } = this.#desk;
+    const { client, clock, runName: run } = this.#desk;
     const { id } = this;
     const startMs = clock.now();
     this.#mayBreak(id + START, 0.2);
@@ -87,7 +81,7 @@ export class TicketScript {
 
   async #work(): Promise<boolean> {
     const { random } = this.#desk;
-    const task = this.#newTask(SLOW_KINDS[random.integer(0, SLOW_KINDS.length - 1)]!);
+    const task = this.#newTask(pick(random, SLOW_KINDS));
     this.#mayBreak(task.id, task.kind === 'racing' ? 0.6 : 0.15);
     this.#mayBreak(task.id + END, 0.5);
     if ((await this.#ask(task)) && this.#chance(0.5)) {
@@ -112,19 +106,19 @@ export class TicketScript {
 
   /** Returns false if the ticket is left failed or is stopped instead. */
   async #repair({ error, value }: ActorDescription): Promise<boolean> {
-    const { clock, random, bugs, runs, counts } = this.#desk;
+    const { clock, random, bugs, runs, repairs } = this.#desk;
     const entry = entryOfBug(error);
     if (entry === undefined) throw new Error(`${this.id} has failed without a planned bug`, { cause: error });
     const task = entry.endsWith(END) ? this.tasks.get(entry.slice(0, -END.length)) : undefined;
     if (task?.rejects === false && !this.runsUntilStored.has(task.id))
       this.runsUntilStored.set(task.id, runs.get(task.id)?.length ?? 0);
-    if (value === 'request' && task === undefined) counts.failuresDuringRequests += 1;
+    if (value === 'request' && task === undefined) repairs.failuresDuringRequests += 1;
     await pause(clock, random.integer(0, 2 * TASK_MS_MAX));
     if (this.kind === 'single' && this.#chance(0.1)) return this.#giveUp();
 
     if (this.kind === 'single' && !entry.endsWith(START) && this.#chance(0.35)) {
       await this.#retry(true);
-      counts.skippedEvents += 1;
+      repairs.skippedEvents += 1;
       this.skipped.add(entry);
       this.expected.delete(entry);
       // Without its bug, a skipped event that comes back shows up in the log.
@@ -136,7 +130,7 @@ export class TicketScript {
     }
     if (this.#chance(0.3)) await this.#retry(false);
     bugs.delete(entry);
-    counts.retriedEvents += 1;
+    repairs.retriedEvents += 1;
     this.#expect(entry);
     await Promise.all([
       this.#retry(false),

@@ -2,6 +2,7 @@ import { pause, type Random } from '../../../../../../actors/core/world.ts';
 import { isSynodError } from '../../../../../../actors/support/errors.ts';
 import type { FaultName, Strengths } from '../../../faults/index.ts';
 import { describe, ISOLATED } from '../../../invariants/actors/partitions.ts';
+import { pick } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
 import type { Rollout } from '../deploys/rollout.ts';
 import type { ReplicatedWorld } from '../replicated-world.ts';
@@ -66,7 +67,7 @@ export class Mover {
           await probes.burst();
           // Two concurrent membership changes could remove all nodes.
           const possible = episodes.filter((episode) => index === 0 || episode !== this.#changeMembers);
-          await this.#draw(possible)(target, isBalanced && nodes.length === 1);
+          await pick(this.#random, possible)(target, isBalanced && nodes.length === 1);
           await probes.burst();
         }),
       );
@@ -171,7 +172,7 @@ export class Mover {
     const { host, nodes } = this.#world;
     const leader = this.#leases.shardRun!.node;
     const peers = node !== leader && this.#random.next() < 0.5 ? [leader] : nodes;
-    const directions = this.#draw([['out'], ['in'], ['out', 'in']]);
+    const directions = pick(this.#random, [['out'], ['in'], ['out', 'in']]);
     const link = (connected: boolean): void => {
       for (const peer of peers.filter((peer) => peer !== node && host.nodes.includes(peer))) {
         if (directions.includes('out')) host.linkOneWay(node, peer, connected);
@@ -220,11 +221,7 @@ export class Mover {
     const { invocations, shardRun } = this.#leases;
     const busy = [...invocations.values()].flat().map(({ lease }) => lease.node);
     const followers = busy.filter((node) => node !== shardRun!.node && nodes.includes(node));
-    return this.#draw(followers.length > 0 && this.#random.next() < 0.75 ? followers : nodes);
-  }
-
-  #draw<Value>(values: readonly Value[]): Value {
-    return values[this.#random.integer(0, values.length - 1)]!;
+    return pick(this.#random, followers.length > 0 && this.#random.next() < 0.75 ? followers : nodes);
   }
 
   #outage(): Promise<void> {

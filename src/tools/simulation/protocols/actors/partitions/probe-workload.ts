@@ -1,13 +1,15 @@
-import { pause, type Random } from '../../../../../../actors/core/world.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { eventsAreProcessedExactlyOnce } from '../../../invariants/actors/events-are-processed-exactly-once.ts';
 import { BALANCED, imbalanceOf } from '../../../invariants/actors/partitions.ts';
+import { pick } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
+import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import type { ReplicatedWorld } from '../replicated-world.ts';
 import type { LeaseWatch } from './lease-watch.ts';
 import { COLLECTOR, PROBE, type Probe } from './probe-machine.ts';
 
-export type ProbeClient = Pick<Actors<{ readonly probe: Probe }>, 'start' | 'get'>;
+type ProbeClient = Pick<Actors<{ readonly probe: Probe }>, 'start' | 'get'>;
 
 const PROBES: readonly string[] = Array.from({ length: 5 }, (_, index) => `probe-${index}`);
 const PAUSE_MS_MAX = 1200;
@@ -15,52 +17,40 @@ const BURST_MS_MAX = 3;
 const POLL_MS = 100;
 /** Long enough for the lease of a node that has left to expire, and for an election. */
 const BALANCE_MS_MAX = 8000;
-const NO_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY };
 
 /** Sends events to actors that stay in memory while their partitions move. */
-export class ProbeWorkload {
+export class ProbeWorkload extends OptionalWorkload<ProbeClient> {
   /** The number of actors. */
   readonly size: number = PROBES.length + 1;
-  readonly #client: ProbeClient;
-  readonly #world: ReplicatedWorld;
-  readonly #leases: LeaseWatch;
-  readonly #random: Random;
+  protected declare readonly world: ReplicatedWorld;
   readonly #visits = new Map(PROBES.map((id) => [id, 0]));
   /** The probes whose last visit has not returned. They get no further one, so their mailboxes never fill. */
   readonly #pending = new Map<string, Promise<void>>();
-  #isStopped = false;
-
-  constructor(client: ProbeClient, world: ReplicatedWorld, random: Random) {
-    this.#client = client;
-    this.#world = world;
-    this.#leases = world.leases!;
-    this.#random = random;
-  }
 
   /** Starts the actors, and then visits them in the background. */
-  async start(run: string): Promise<void> {
+  async start(): Promise<void> {
     const start = async (id: string): Promise<void> => {
-      const probe = await this.#client.start(PROBE, { id, input: { run, id }, ...NO_TIMEOUT });
+      const probe = await this.client.start(PROBE, { id, input: { run: this.runName, id }, ...NO_TIMEOUT });
       await probe.getSnapshot(NO_TIMEOUT);
     };
     await Promise.all([...PROBES, COLLECTOR].map(start));
-    void this.#world.violations.watch(this.#run());
+    void this.world.violations.watch(this.#run());
   }
 
   /** Visits all probes. Resolves while these visits are in flight, so that a fault can hit them. */
   async burst(): Promise<void> {
     for (const id of PROBES) this.#visit(id);
-    await pause(this.#world.host.clock, this.#random.next() * BURST_MS_MAX);
+    await pause(this.clock, this.random.next() * BURST_MS_MAX);
   }
 
-  async stop(): Promise<void> {
-    this.#isStopped = true;
+  /** Resolves when the visits that are in flight have returned. */
+  async finish(): Promise<void> {
     await Promise.all(this.#pending.values());
   }
 
   /** Waits until the partitions are balanced and every probe runs, or until `limitMs` have passed. */
   async imbalanceAfter(limitMs: number): Promise<string | undefined> {
-    const { clock } = this.#world.host;
+    const { clock } = this;
     for (const untilMs = clock.now() + limitMs; ; await pause(clock, POLL_MS)) {
       const isOver = clock.now() > untilMs;
       // Asking every node for its status costs far more than this test.
@@ -75,53 +65,55 @@ export class ProbeWorkload {
    * @throws Violation if the partitions do not become balanced, or an event between them is lost or repeated.
    */
   async check(patienceMs: number): Promise<void> {
-    const { clock } = this.#world.host;
     const imbalance = await this.imbalanceAfter(BALANCE_MS_MAX);
     if (imbalance !== undefined) throw new Violation(BALANCED, imbalance);
-    for (const untilMs = clock.now() + patienceMs; ; await pause(clock, 5 * POLL_MS)) {
-      const miscount = await this.#findMiscount();
-      if (miscount === undefined) return;
-      if (clock.now() >= untilMs) throw new Violation(eventsAreProcessedExactlyOnce.name, miscount);
-    }
+    await this.eventually(patienceMs, () => this.#checkReports(), 5 * POLL_MS);
   }
 
-  async #findMiscount(): Promise<string | undefined> {
-    const { context } = await this.#client.get(PROBE, COLLECTOR).getSnapshot(NO_TIMEOUT);
-    const arrived = [...context.reported, ...this.#world.history.overflows];
+  get #leases(): LeaseWatch {
+    return this.world.leases!;
+  }
+
+  async #checkReports(): Promise<void> {
+    const { context } = await this.client.get(PROBE, COLLECTOR).getSnapshot(NO_TIMEOUT);
+    const arrived = [...context.reported, ...this.world.history.overflows];
     for (const [id, visits] of this.#visits)
       for (let visit = 1; visit <= visits; visit++) {
         const { length } = arrived.filter((other) => other === `${id}.${visit}`);
-        if (length !== 1) return `the report of visit ${id}.${visit} arrived ${length} times`;
+        if (length !== 1)
+          throw new Violation(
+            eventsAreProcessedExactlyOnce.name,
+            `the report of visit ${id}.${visit} arrived ${length} times`,
+          );
       }
-    return undefined;
   }
 
   #hasAllLeases(): boolean {
-    const { host, executors } = this.#world;
+    const { host, executors } = this.world;
     return host.running.every((node) => this.#leases.leasesOn(node).length === executors);
   }
 
   async #findImbalance(): Promise<string | undefined> {
-    const { host, executors: threads } = this.#world;
+    const { host, executors: threads } = this.world;
     const { partitions, invocations } = this.#leases;
-    const executors = await this.#world.executorStatuses();
+    const executors = await this.world.executorStatuses();
     const imbalance = imbalanceOf(executors, { executors: host.running.length * threads, partitions });
     const misplaced = PROBES.find((id) => invocations.get(id)?.length !== 1);
     return imbalance ?? (misplaced && `${misplaced} runs ${invocations.get(misplaced)?.length} times`);
   }
 
   async #run(): Promise<void> {
-    while (!this.#isStopped) {
-      this.#visit(PROBES[this.#random.integer(0, PROBES.length - 1)]!);
-      await pause(this.#world.host.clock, this.#random.next() * PAUSE_MS_MAX);
+    while (!this.isStopped) {
+      this.#visit(pick(this.random, PROBES));
+      await pause(this.clock, this.random.next() * PAUSE_MS_MAX);
     }
   }
 
   #visit(id: string): void {
-    if (this.#isStopped || this.#pending.has(id)) return;
+    if (this.isStopped || this.#pending.has(id)) return;
     const expected = this.#visits.get(id)! + 1;
     this.#visits.set(id, expected);
-    const asked = this.#client.get(PROBE, id).ask({ type: 'visit', id: `${id}.${expected}` }, NO_TIMEOUT);
+    const asked = this.client.get(PROBE, id).ask({ type: 'visit', id: `${id}.${expected}` }, NO_TIMEOUT);
     const checked = asked.then(({ context: { visits } }) => {
       this.#pending.delete(id);
       if (visits !== expected)
@@ -130,6 +122,6 @@ export class ProbeWorkload {
           `${id} counted ${visits} of ${expected} visits`,
         );
     });
-    this.#pending.set(id, this.#world.violations.watch(checked));
+    this.#pending.set(id, this.world.violations.watch(checked));
   }
 }

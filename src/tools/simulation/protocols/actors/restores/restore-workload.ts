@@ -1,11 +1,9 @@
-import { pause, type Random } from '../../../../../../actors/core/world.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { type PromiseRun, RESTORE_INVARIANTS } from '../../../invariants/actors/restores.ts';
-import type { ActorWorld } from '../actor-world.ts';
 import { groupBy } from '../evidence.ts';
-import { callError } from '../history.ts';
-import { NO_TIMEOUT } from '../operator/ticket-script.ts';
+import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import type { Invocation, Wallet, WalletContext, WalletEnvironment } from './wallet-machine.ts';
 
 type RestoreClient = Pick<Actors<{ readonly wallet: Wallet }>, 'start' | 'get'>;
@@ -21,12 +19,12 @@ const POLL_MS = 100;
 /** How long a wallet may take to become idle once the faults are over. */
 const PATIENCE_MS = 5000;
 
+/** Ignores a full mailbox, and the end of the client at a restore. */
+const ignoreRejection = ignoring('SYNOD_MAILBOX_FULL', 'SYNOD_CLOSED');
+
 /** Takes a backup under load, and restores it once or twice. Each restore begins a new timeline. */
-export class RestoreWorkload implements WalletEnvironment {
+export class RestoreWorkload extends OptionalWorkload<RestoreClient> implements WalletEnvironment {
   timeline = 0;
-  readonly #world: ActorWorld;
-  readonly #random: Random;
-  readonly #run: string;
   readonly #runs: PromiseRun[] = [];
   /** The acknowledged purchases that no restore may lose. */
   readonly #kept = new Set<string>();
@@ -37,12 +35,6 @@ export class RestoreWorkload implements WalletEnvironment {
   #acknowledged: string[] = [];
   #lastPurchase = 0;
   #isBuying = true;
-
-  constructor(world: ActorWorld, random: Random, run: string) {
-    this.#world = world;
-    this.#random = random;
-    this.#run = run;
-  }
 
   get counts(): Readonly<Record<string, number>> {
     const byKey = [...groupBy(this.#runs, ({ key }) => key).values()];
@@ -56,16 +48,15 @@ export class RestoreWorkload implements WalletEnvironment {
 
   perform(invocation: Invocation, key: string): Promise<void> {
     this.#runs.push({ invocation, key, timeline: this.timeline });
-    return pause(this.#world.host.clock, invocation.purchase.ms);
+    return pause(this.clock, invocation.purchase.ms);
   }
 
   /** Resolves when the last purchase of the last timeline has been acknowledged. */
   async run(): Promise<void> {
-    const [world, random] = [this.#world, this.#random];
-    const proceed = (): Promise<void> =>
-      pause(world.host.clock, random.integer(TIMELINE_MS.min, TIMELINE_MS.max));
+    const { world, clock, random } = this;
+    const proceed = (): Promise<void> => pause(clock, random.integer(TIMELINE_MS.min, TIMELINE_MS.max));
     let buyers = this.#startBuyers();
-    await pause(world.host.clock, random.integer(0, BACKUP_AFTER_MS_MAX));
+    await pause(clock, random.integer(0, BACKUP_AFTER_MS_MAX));
     for (const id of this.#acknowledged) this.#kept.add(id);
     // Without this burst, a backup would rarely find an entry in a mailbox.
     for (const id of WALLETS) void world.violations.watch(this.#buy(id, random.integer(0, 1)));
@@ -86,10 +77,10 @@ export class RestoreWorkload implements WalletEnvironment {
 
   /** @throws Violation if an invariant does not hold once the wallets have had time to become idle. */
   async check(): Promise<void> {
-    const { clock } = this.#world.host;
+    const { clock } = this;
     for (const untilMs = clock.now() + PATIENCE_MS; ; await pause(clock, POLL_MS)) {
       const wallets = await Promise.all(
-        WALLETS.map((id) => this.#client.get('wallet', id).getSnapshot(NO_TIMEOUT)),
+        WALLETS.map((id) => this.client.get('wallet', id).getSnapshot(NO_TIMEOUT)),
       );
       const busy = WALLETS.filter((_, index) => wallets[index]!.value !== 'idle');
       if (busy.length > 0 && clock.now() < untilMs) continue;
@@ -104,17 +95,13 @@ export class RestoreWorkload implements WalletEnvironment {
     }
   }
 
-  get #client(): RestoreClient {
-    return this.#world.owner as unknown as RestoreClient;
-  }
-
   /** Called while the disks hold exactly the backup. */
   #beginTimeline(): void {
     this.timeline += 1;
     for (const id of this.#purchases) this.#lost.add(id);
     this.#purchases = [];
     this.#acknowledged = [];
-    for (const { context, hasMail } of this.#world.storedCopies()[0]!) {
+    for (const { context, hasMail } of this.world.storedCopies()[0]!) {
       const invocation = (context as WalletContext | undefined)?.invocation;
       if (hasMail && invocation !== undefined) this.#queuedBehind.add(invocation.purchase.id);
     }
@@ -122,16 +109,16 @@ export class RestoreWorkload implements WalletEnvironment {
 
   #startBuyers(): Promise<unknown> {
     this.#isBuying = true;
-    return this.#world.violations.watch(Promise.all(WALLETS.map((id) => this.#keepBuying(id))));
+    return this.world.violations.watch(Promise.all(WALLETS.map((id) => this.#keepBuying(id))));
   }
 
   async #keepBuying(wallet: string): Promise<void> {
-    const random = this.#random;
-    await this.#client
-      .start('wallet', { id: wallet, input: this.#run, ...NO_TIMEOUT })
+    const { random } = this;
+    await this.client
+      .start('wallet', { id: wallet, input: this.runName, ...NO_TIMEOUT })
       .catch(ignoreRejection);
     for (let left = PURCHASES_MAX; left > 0; left--) {
-      await pause(this.#world.host.clock, random.integer(0, PAUSE_MS_MAX));
+      await pause(this.clock, random.integer(0, PAUSE_MS_MAX));
       if (!this.#isBuying) return;
       await this.#buy(wallet, random.integer(0, STEP_MS_MAX));
     }
@@ -140,15 +127,9 @@ export class RestoreWorkload implements WalletEnvironment {
   async #buy(wallet: string, ms: number): Promise<void> {
     const id = `purchase-${++this.#lastPurchase}`;
     this.#purchases.push(id);
-    await this.#client
+    await this.client
       .get('wallet', wallet)
       .send({ type: 'buy', purchase: { id, ms } }, NO_TIMEOUT)
       .then(() => this.#acknowledged.push(id), ignoreRejection);
   }
-}
-
-/** Ignores a full mailbox, and the end of the client at a restore. */
-function ignoreRejection(error: unknown): void {
-  const { code } = callError(error);
-  if (code !== 'SYNOD_MAILBOX_FULL' && code !== 'SYNOD_CLOSED') throw error;
 }
