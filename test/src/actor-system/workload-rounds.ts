@@ -8,15 +8,15 @@ import { freshSeed, realClock } from '../../../actors/platform/real-time.ts';
 import {
   checkWhenSettled,
   type SettleLimits,
-} from '../../../src/tools/simulation/protocols/actors/check-history.ts';
-import { countSituations } from '../../../src/tools/simulation/protocols/actors/count-situations.ts';
+} from '../../../src/tools/simulation/protocols/actors/recorder/check-history.ts';
+import { countSituations } from '../../../src/tools/simulation/protocols/actors/recorder/count-situations.ts';
 import {
   History,
   type Limits,
   type Listener,
-} from '../../../src/tools/simulation/protocols/actors/history.ts';
-import { type ActorClient, Sender } from '../../../src/tools/simulation/protocols/actors/sender.ts';
-import { Workload } from '../../../src/tools/simulation/protocols/actors/workload.ts';
+} from '../../../src/tools/simulation/protocols/actors/recorder/history.ts';
+import { type ActorClient, Sender } from '../../../src/tools/simulation/protocols/actors/recorder/sender.ts';
+import { Workload } from '../../../src/tools/simulation/protocols/actors/recorder/workload.ts';
 import { moduleBeside } from '../../files.ts';
 import { EFFECTS_FILE } from './recorder-machines.ts';
 

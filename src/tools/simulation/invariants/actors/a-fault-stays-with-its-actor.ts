@@ -1,6 +1,6 @@
-import { describeCall, type Evidence, groupBy } from '../../protocols/actors/evidence.ts';
-import type { Call, CallError, Failure } from '../../protocols/actors/history.ts';
-import { isThrowing, parseThrown } from '../../protocols/actors/recorder-machine.ts';
+import { describeCall, type Evidence, groupBy } from '../../protocols/actors/recorder/evidence.ts';
+import type { Call, CallError, Failure } from '../../protocols/actors/recorder/history.ts';
+import { isThrowing, parseThrown } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** A failure on a caller's event counts until the actor has run this long since a restart. */

@@ -1,5 +1,5 @@
-import { wasRejected } from '../../protocols/actors/evidence.ts';
-import { isPure, isThrowing } from '../../protocols/actors/recorder-machine.ts';
+import { wasRejected } from '../../protocols/actors/recorder/evidence.ts';
+import { isPure, isThrowing } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type JobContext, requestIdOf } from '../../protocols/actors/addressing-machines.ts';
+import { type JobContext, requestIdOf } from '../../protocols/actors/addressing/addressing-machines.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** The state of the addressing workload's actors. */

@@ -1,5 +1,5 @@
-import { describeCall } from '../../protocols/actors/evidence.ts';
-import { isThrowing, noteOf } from '../../protocols/actors/recorder-machine.ts';
+import { describeCall } from '../../protocols/actors/recorder/evidence.ts';
+import { isThrowing, noteOf } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** `ask` resolves with the snapshot right after its own event, and rejects if that event made the machine throw. */

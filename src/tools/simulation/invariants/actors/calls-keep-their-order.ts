@@ -5,9 +5,9 @@ import {
   type Position,
   positionOf,
   wasRejected,
-} from '../../protocols/actors/evidence.ts';
-import type { Call } from '../../protocols/actors/history.ts';
-import { noteOf } from '../../protocols/actors/recorder-machine.ts';
+} from '../../protocols/actors/recorder/evidence.ts';
+import type { Call } from '../../protocols/actors/recorder/history.ts';
+import { noteOf } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /**

@@ -7,7 +7,7 @@ import {
   type LinkContext,
   linkIdOf,
 } from '../../protocols/actors/chains/link-machine.ts';
-import { callError, type Failure } from '../../protocols/actors/history.ts';
+import { callError, type Failure } from '../../protocols/actors/recorder/history.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** A chain after its repair. A link that does not exist is undefined. */

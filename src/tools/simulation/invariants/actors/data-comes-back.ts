@@ -1,5 +1,5 @@
-import { describeCall } from '../../protocols/actors/evidence.ts';
-import { changedFields } from '../../protocols/actors/payload.ts';
+import { describeCall } from '../../protocols/actors/recorder/evidence.ts';
+import { changedFields } from '../../protocols/actors/recorder/payload.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /**

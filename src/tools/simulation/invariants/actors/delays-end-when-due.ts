@@ -1,4 +1,4 @@
-import { timerOf } from '../../protocols/actors/recorder-machine.ts';
+import { timerOf } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** Wall clocks have a resolution of one millisecond. */

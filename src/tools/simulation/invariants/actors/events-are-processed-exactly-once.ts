@@ -1,6 +1,6 @@
-import { describeCall, type Evidence, wasRejected } from '../../protocols/actors/evidence.ts';
-import type { Call } from '../../protocols/actors/history.ts';
-import { isPure, isThrowing, noteOf } from '../../protocols/actors/recorder-machine.ts';
+import { describeCall, type Evidence, wasRejected } from '../../protocols/actors/recorder/evidence.ts';
+import type { Call } from '../../protocols/actors/recorder/history.ts';
+import { isPure, isThrowing, noteOf } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { groupBy } from '../../protocols/actors/evidence.ts';
-import { originOf, resultOf } from '../../protocols/actors/recorder-machine.ts';
+import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
+import { originOf, resultOf } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /**

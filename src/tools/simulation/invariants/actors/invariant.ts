@@ -1,4 +1,4 @@
-import type { Evidence } from '../../protocols/actors/evidence.ts';
+import type { Evidence } from '../../protocols/actors/recorder/evidence.ts';
 import { Violation } from '../../violation.ts';
 
 /** A guarantee of actor systems, checked against the history once the system is idle. */

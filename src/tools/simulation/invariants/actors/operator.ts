@@ -1,7 +1,7 @@
 import type { RetentionSettings } from '../../../../../machines/actor-system/shard/settings.ts';
-import { groupBy } from '../../protocols/actors/evidence.ts';
 import { END } from '../../protocols/actors/operator/ticket-machine.ts';
 import type { TicketScript } from '../../protocols/actors/operator/ticket-script.ts';
+import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** What the invariants of the operator workload are checked against. */

@@ -1,4 +1,4 @@
-import { groupBy } from '../../protocols/actors/evidence.ts';
+import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
 import type { Invocation } from '../../protocols/actors/restores/wallet-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 

@@ -1,10 +1,10 @@
-import { POLICY } from '../../protocols/actors/payer-machine.ts';
+import { POLICY } from '../../protocols/actors/retries/payer-machine.ts';
 import {
   type AttemptRun,
   lastAttemptOf,
   type Payment,
   type Payments,
-} from '../../protocols/actors/payments.ts';
+} from '../../protocols/actors/retries/payments.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** Wall clocks have a resolution of one millisecond. */

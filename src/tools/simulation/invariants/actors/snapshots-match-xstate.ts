@@ -1,6 +1,6 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { describeCall } from '../../protocols/actors/evidence.ts';
-import type { Observed } from '../../protocols/actors/history.ts';
+import { describeCall } from '../../protocols/actors/recorder/evidence.ts';
+import type { Observed } from '../../protocols/actors/recorder/history.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** Every snapshot equals the one that plain `createActor` reaches with the same events, timers and results. */

@@ -3,9 +3,9 @@ import { INIT } from '../../../../../machines/actor-system/messages/child-events
 import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages/history.ts';
 import type { GroupCount } from '../../../../../machines/actor-system/messages/summary.ts';
 import { idOfMember, newGroup } from '../../../../../machines/actor-system/shard/state/index-records.ts';
-import { groupBy } from '../../protocols/actors/evidence.ts';
 import { END, START, type TicketContext, WORK } from '../../protocols/actors/operator/ticket-machine.ts';
-import type { StoredActor, StoredShard } from '../../protocols/actors/stored-shard.ts';
+import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
+import type { StoredActor, StoredShard } from '../../protocols/actors/worlds/stored-shard.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /** A deploy changes the state of this machine without a step. */

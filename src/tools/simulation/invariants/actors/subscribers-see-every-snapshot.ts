@@ -1,6 +1,6 @@
-import { describeCall, type Evidence } from '../../protocols/actors/evidence.ts';
-import type { Call, Observed, Update } from '../../protocols/actors/history.ts';
-import { isThrowing } from '../../protocols/actors/recorder-machine.ts';
+import { describeCall, type Evidence } from '../../protocols/actors/recorder/evidence.ts';
+import type { Call, Observed, Update } from '../../protocols/actors/recorder/history.ts';
+import { isThrowing } from '../../protocols/actors/recorder/recorder-machine.ts';
 import type { ActorInvariant } from './invariant.ts';
 
 /**

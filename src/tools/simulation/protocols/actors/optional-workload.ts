@@ -1,7 +1,7 @@
 import { type Clock, pause, type Random } from '../../../../../actors/core/world.ts';
 import { Violation } from '../../violation.ts';
-import type { ActorWorld } from './actor-world.ts';
-import { callError } from './history.ts';
+import { callError } from './recorder/history.ts';
+import type { ActorWorld } from './worlds/actor-world.ts';
 
 export const NO_TIMEOUT: { readonly timeoutMs: number } = { timeoutMs: Number.POSITIVE_INFINITY };
 

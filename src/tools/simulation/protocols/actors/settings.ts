@@ -14,7 +14,7 @@ import {
   type RetentionSettings,
 } from '../../../../../machines/actor-system/shard/settings.ts';
 import { BadOptionError } from '../../../../errors.ts';
-import type { Limits } from './history.ts';
+import type { Limits } from './recorder/history.ts';
 
 const MODES = ['durable', 'raft', 'paxos'] as const;
 const NO_WORKLOADS = {

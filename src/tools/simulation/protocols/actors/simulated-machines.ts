@@ -5,11 +5,11 @@ import { type Codec, idempotencyKey } from '../../../../../machines/actor-system
 import type { LinkEnvironment } from './chains/link-machine.ts';
 import { createTicket, type Ticket, type TicketEnvironment } from './operator/ticket-machine.ts';
 import { createProbe, type Probe, type ProbeEnvironment } from './partitions/probe-machine.ts';
-import { createPayer, type Payer, type PaymentService } from './payer-machine.ts';
-import { createRecorder, type Recorder, type SideEffect } from './recorder-machine.ts';
+import { createRecorder, type Recorder, type SideEffect } from './recorder/recorder-machine.ts';
 import type { WalletEnvironment } from './restores/wallet-machine.ts';
+import { createPayer, type Payer, type PaymentService } from './retries/payer-machine.ts';
 
-export { helper, job, teller } from './addressing-machines.ts';
+export { helper, job, teller } from './addressing/addressing-machines.ts';
 
 export const MACHINES_URL: string = import.meta.url;
 

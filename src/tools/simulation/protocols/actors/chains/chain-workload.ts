@@ -12,9 +12,9 @@ import {
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { pick, takeRandom } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
-import { OWNER } from '../actor-world.ts';
-import { callError, type Failure } from '../history.ts';
 import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
+import { callError, type Failure } from '../recorder/history.ts';
+import { OWNER } from '../worlds/actor-world.ts';
 import {
   type Bug,
   type ChainPlan,

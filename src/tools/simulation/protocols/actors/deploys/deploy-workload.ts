@@ -10,8 +10,8 @@ import {
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { pick } from '../../../pick.ts';
 import type { System } from '../../../system.ts';
-import { callError } from '../history.ts';
 import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
+import { callError } from '../recorder/history.ts';
 import type { MemberContext, MemberKind, Note } from './member-machine.ts';
 import type { Rollout } from './rollout.ts';
 

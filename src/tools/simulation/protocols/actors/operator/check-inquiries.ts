@@ -6,9 +6,9 @@ import {
   mismatches,
   theIndexMatchesTheActors,
 } from '../../../invariants/actors/stored-actors.ts';
-import type { ActorWorld } from '../actor-world.ts';
 import { NO_TIMEOUT } from '../optional-workload.ts';
-import type { StoredActor } from '../stored-shard.ts';
+import type { ActorWorld } from '../worlds/actor-world.ts';
+import type { StoredActor } from '../worlds/stored-shard.ts';
 import type { OperatorClient } from './ticket-script.ts';
 
 /**

@@ -7,8 +7,8 @@ import {
 } from '../../../invariants/actors/operator.ts';
 import { pick } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
-import { callError } from '../history.ts';
 import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
+import { callError } from '../recorder/history.ts';
 import { retentionOf } from '../settings.ts';
 import { checkInquiries } from './check-inquiries.ts';
 import type { Task, TicketContext, TicketEnvironment } from './ticket-machine.ts';

@@ -3,9 +3,9 @@ import type { ActorDescription, ActorOperations } from '../../../../../actor-sys
 import type { ActorReference } from '../../../../../actor-system/references/actor-reference.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { pick } from '../../../pick.ts';
-import type { teller } from '../addressing-machines.ts';
-import { callError } from '../history.ts';
+import type { teller } from '../addressing/addressing-machines.ts';
 import { NO_TIMEOUT, type OptionalWorkload } from '../optional-workload.ts';
+import { callError } from '../recorder/history.ts';
 import { END, entryOfBug, SLOW_KINDS, START, type Task, type Ticket, WORK } from './ticket-machine.ts';
 
 export type OperatorClient = Pick<

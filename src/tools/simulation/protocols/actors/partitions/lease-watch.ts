@@ -23,8 +23,8 @@ import {
 import type { SystemOptions } from '../../../system.ts';
 import type { Instrument } from '../../../watch/instrumented-program.ts';
 import type { WatchedWorld } from '../../watched-world.ts';
-import type { History } from '../history.ts';
-import { contextIn } from '../stored-shard.ts';
+import type { History } from '../recorder/history.ts';
+import { contextIn } from '../worlds/stored-shard.ts';
 import { PROBE, type ProbeContext, type ProbeEnvironment, type Stamp } from './probe-machine.ts';
 
 type ObservedWorld = WatchedWorld & { readonly history: History };

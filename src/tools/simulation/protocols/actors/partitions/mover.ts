@@ -5,7 +5,7 @@ import { describe, ISOLATED } from '../../../invariants/actors/partitions.ts';
 import { pick } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
 import type { Rollout } from '../deploys/rollout.ts';
-import type { ReplicatedWorld } from '../replicated-world.ts';
+import type { ReplicatedWorld } from '../worlds/replicated-world.ts';
 import type { LeaseWatch } from './lease-watch.ts';
 import type { ProbeWorkload } from './probe-workload.ts';
 

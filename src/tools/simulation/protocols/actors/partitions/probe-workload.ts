@@ -5,7 +5,7 @@ import { BALANCED, imbalanceOf } from '../../../invariants/actors/partitions.ts'
 import { pick } from '../../../pick.ts';
 import { Violation } from '../../../violation.ts';
 import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
-import type { ReplicatedWorld } from '../replicated-world.ts';
+import type { ReplicatedWorld } from '../worlds/replicated-world.ts';
 import type { LeaseWatch } from './lease-watch.ts';
 import { COLLECTOR, PROBE, type Probe } from './probe-machine.ts';
 

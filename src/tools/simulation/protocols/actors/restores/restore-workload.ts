@@ -2,8 +2,8 @@ import { pause } from '../../../../../../actors/core/world.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { type PromiseRun, RESTORE_INVARIANTS } from '../../../invariants/actors/restores.ts';
-import { groupBy } from '../evidence.ts';
 import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
+import { groupBy } from '../recorder/evidence.ts';
 import type { Invocation, Wallet, WalletContext, WalletEnvironment } from './wallet-machine.ts';
 
 type RestoreClient = Pick<Actors<{ readonly wallet: Wallet }>, 'start' | 'get'>;

@@ -1,6 +1,6 @@
 import { assign, type EventObject, fromPromise, setup } from 'xstate';
-import { attemptOf, idempotencyKey, withRetry } from '../../../../../machines/actor-system/index.ts';
-import type { Statechart } from '../../../../../machines/shared/statechart.ts';
+import { attemptOf, idempotencyKey, withRetry } from '../../../../../../machines/actor-system/index.ts';
+import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
 
 /** `concurrencyMax` is below the largest number of shards and executors. */
 export const POLICY = {

@@ -1,8 +1,8 @@
-import type { Envelope } from '../../../../../actors/core/address.ts';
-import { packFrame, unpackFrame } from '../../../../../actors/encoding/codec.ts';
-import type { SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
-import type { Inquire } from '../../../../../machines/actor-system/messages/inquiries.ts';
-import type { ToProgram } from '../../../../../machines/replication/primary/messages.ts';
+import type { Envelope } from '../../../../../../actors/core/address.ts';
+import { packFrame, unpackFrame } from '../../../../../../actors/encoding/codec.ts';
+import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/index.ts';
+import type { Inquire } from '../../../../../../machines/actor-system/messages/inquiries.ts';
+import type { ToProgram } from '../../../../../../machines/replication/primary/messages.ts';
 
 const PAGE_ACTORS_MAX = 2;
 

@@ -1,10 +1,10 @@
-import { pause } from '../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../actor-system/references/actors.ts';
-import { ADDRESSING_INVARIANTS, type AddressingEvidence } from '../../invariants/actors/addressing.ts';
-import { assertInvariants } from '../../invariants/actors/invariant.ts';
-import { pick } from '../../pick.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
+import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import { ADDRESSING_INVARIANTS, type AddressingEvidence } from '../../../invariants/actors/addressing.ts';
+import { assertInvariants } from '../../../invariants/actors/invariant.ts';
+import { pick } from '../../../pick.ts';
+import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import type { AddressingModule, JobPlan } from './addressing-machines.ts';
-import { ignoring, NO_TIMEOUT, OptionalWorkload } from './optional-workload.ts';
 
 type AddressingClient = Pick<Actors<AddressingModule>, 'start' | 'get'>;
 

@@ -1,8 +1,8 @@
-import type { Envelope } from '../../../../../actors/core/address.ts';
-import type { Random } from '../../../../../actors/core/world.ts';
-import { packFrames, unpackFrame } from '../../../../../actors/encoding/codec.ts';
-import type { SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
-import { Gateway } from '../../../../client/gateway.ts';
+import type { Envelope } from '../../../../../../actors/core/address.ts';
+import type { Random } from '../../../../../../actors/core/world.ts';
+import { packFrames, unpackFrame } from '../../../../../../actors/encoding/codec.ts';
+import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/index.ts';
+import { Gateway } from '../../../../../client/gateway.ts';
 
 /**
  * The gateway of one sender process and its link to the nodes. The simulated network has a single endpoint

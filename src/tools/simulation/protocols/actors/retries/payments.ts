@@ -1,5 +1,5 @@
-import type { Clock } from '../../../../../actors/core/world.ts';
-import type { History } from './history.ts';
+import type { Clock } from '../../../../../../actors/core/world.ts';
+import type { History } from '../recorder/history.ts';
 import type { PaymentRequest, Response } from './payer-machine.ts';
 
 /** One run of an attempt. After a crash, an attempt may run again with the same number. */

@@ -5,7 +5,7 @@ import {
   fromRequest,
   reply,
   startActor,
-} from '../../../../../machines/actor-system/index.ts';
+} from '../../../../../../machines/actor-system/index.ts';
 
 interface TellerRequest {
   readonly type: 'request';

@@ -1,9 +1,9 @@
-import { pause } from '../../../../../actors/core/world.ts';
-import type { Actors } from '../../../../actor-system/references/actors.ts';
-import { assertInvariants } from '../../invariants/actors/invariant.ts';
-import { RETRY_INVARIANTS } from '../../invariants/actors/retries.ts';
-import { pick } from '../../pick.ts';
-import { ignoring, NO_TIMEOUT, OptionalWorkload } from './optional-workload.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
+import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import { assertInvariants } from '../../../invariants/actors/invariant.ts';
+import { RETRY_INVARIANTS } from '../../../invariants/actors/retries.ts';
+import { pick } from '../../../pick.ts';
+import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import { type Payer, type PaymentRequest, POLICY, type Response } from './payer-machine.ts';
 import { lastAttemptOf, type Payment, respond } from './payments.ts';
 

@@ -1,33 +1,33 @@
-import { encodeKey } from '../../../../../actors/encoding/key-bytes.ts';
-import type { SimulatedHost } from '../../../../../actors/hosts/simulated/index.ts';
-import type { JournalKey, JournalView } from '../../../../../actors/storage/journal.ts';
-import type { MemoryDisk } from '../../../../../actors/storage/memory-journal.ts';
-import { ACTORS } from '../../../../../machines/actor-system/backends/replicated.ts';
-import { DataCodec } from '../../../../../machines/actor-system/data/codec/data-codec.ts';
+import { encodeKey } from '../../../../../../actors/encoding/key-bytes.ts';
+import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/index.ts';
+import type { JournalKey, JournalView } from '../../../../../../actors/storage/journal.ts';
+import type { MemoryDisk } from '../../../../../../actors/storage/memory-journal.ts';
+import { ACTORS } from '../../../../../../machines/actor-system/backends/replicated.ts';
+import { DataCodec } from '../../../../../../machines/actor-system/data/codec/data-codec.ts';
 import {
   type ActorRecord,
   ActorRecords,
   readTable,
   readValue,
   TABLES,
-} from '../../../../../machines/actor-system/data/records.ts';
-import type { SavedMachine } from '../../../../../machines/actor-system/data/saved-machine.ts';
-import { fromStored } from '../../../../../machines/actor-system/data/stored-snapshot.ts';
-import { chunksOf, type Step } from '../../../../../machines/actor-system/messages/history.ts';
+} from '../../../../../../machines/actor-system/data/records.ts';
+import type { SavedMachine } from '../../../../../../machines/actor-system/data/saved-machine.ts';
+import { fromStored } from '../../../../../../machines/actor-system/data/stored-snapshot.ts';
+import { chunksOf, type Step } from '../../../../../../machines/actor-system/messages/history.ts';
 import {
   type ActorKey,
   keyOf,
   type Operation,
-} from '../../../../../machines/actor-system/messages/operations.ts';
+} from '../../../../../../machines/actor-system/messages/operations.ts';
 import {
   type ActorStatus,
   type StateText,
   type Summary,
   stateTextOf,
-} from '../../../../../machines/actor-system/messages/summary.ts';
-import { ApplicationStore } from '../../../../../machines/replication/application/application-store.ts';
-import { ReplicatedRecords } from '../../../../../machines/replication/primary/journal-operations.ts';
-import { decodeHeader, HEADER_KEY } from '../../../../../machines/replication/state-records.ts';
+} from '../../../../../../machines/actor-system/messages/summary.ts';
+import { ApplicationStore } from '../../../../../../machines/replication/application/application-store.ts';
+import { ReplicatedRecords } from '../../../../../../machines/replication/primary/journal-operations.ts';
+import { decodeHeader, HEADER_KEY } from '../../../../../../machines/replication/state-records.ts';
 
 /** An actor on disk. `status`, `state` and `context` come from its record, not from the index. */
 export interface StoredActor {

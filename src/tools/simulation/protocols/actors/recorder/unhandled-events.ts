@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { pause, type Random } from '../../../../../actors/core/world.ts';
-import { subscribersSeeEverySnapshot } from '../../invariants/actors/subscribers-see-every-snapshot.ts';
-import { Violation } from '../../violation.ts';
-import { POLL_MS } from '../experiment-defaults.ts';
+import { pause, type Random } from '../../../../../../actors/core/world.ts';
+import { subscribersSeeEverySnapshot } from '../../../invariants/actors/subscribers-see-every-snapshot.ts';
+import { Violation } from '../../../violation.ts';
+import { POLL_MS } from '../../experiment-defaults.ts';
 import { History } from './history.ts';
 import { replayUnderXState } from './oracle.ts';
 import { type ActorClient, Sender } from './sender.ts';

@@ -1,5 +1,5 @@
 import type { EventObject, SnapshotFrom } from 'xstate';
-import type { Clock } from '../../../../../actors/core/world.ts';
+import type { Clock } from '../../../../../../actors/core/world.ts';
 import type { Recorder, RecorderContext, RecorderEvent, SideEffect } from './recorder-machine.ts';
 
 /** The parts of a snapshot that the invariants read. */

@@ -1,5 +1,5 @@
-import { pause, type Random } from '../../../../../actors/core/world.ts';
-import { pick } from '../../pick.ts';
+import { pause, type Random } from '../../../../../../actors/core/world.ts';
+import { pick } from '../../../pick.ts';
 import type { Call, History } from './history.ts';
 import { payloadOf } from './payload.ts';
 import { DELAYS_MS, type RecorderEvent } from './recorder-machine.ts';

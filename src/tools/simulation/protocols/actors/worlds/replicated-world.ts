@@ -1,18 +1,24 @@
-import { pause } from '../../../../../actors/core/world.ts';
-import { ACTORS, replicatedSystem } from '../../../../../machines/actor-system/backends/replicated.ts';
-import type { ExecutorStatus } from '../../../../../machines/actor-system/messages/client-messages.ts';
-import { connectActors } from '../../../../actor-system/backends/replicated-actors.ts';
-import { ReplicatedActorSystem } from '../../../../actor-system/replicated-actor-system.ts';
-import { Client } from '../../../../client/client.ts';
-import { NodeSilentError, readSnapshot } from '../../../../cluster/backup/read-snapshot.ts';
-import { restoredWrites } from '../../../../cluster/backup/restore-backup.ts';
-import { Cluster } from '../../../../cluster/cluster.ts';
-import { settingsBetweenHosts } from '../../../../cluster/network/multi-host-settings.ts';
-import { PROTOCOLS, type ProtocolName, type ProtocolSettings } from '../../../../cluster/protocols.ts';
-import { TimeoutError } from '../../../../errors.ts';
-import type { SystemOptions } from '../../system.ts';
-import { LONG_TIMEOUT_MS, until } from '../experiment-defaults.ts';
-import type { Leadership, LogProtocol } from '../replicated-log/log-protocol.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
+import { ACTORS, replicatedSystem } from '../../../../../../machines/actor-system/backends/replicated.ts';
+import type { ExecutorStatus } from '../../../../../../machines/actor-system/messages/client-messages.ts';
+import { connectActors } from '../../../../../actor-system/backends/replicated-actors.ts';
+import { ReplicatedActorSystem } from '../../../../../actor-system/replicated-actor-system.ts';
+import { Client } from '../../../../../client/client.ts';
+import { NodeSilentError, readSnapshot } from '../../../../../cluster/backup/read-snapshot.ts';
+import { restoredWrites } from '../../../../../cluster/backup/restore-backup.ts';
+import { Cluster } from '../../../../../cluster/cluster.ts';
+import { settingsBetweenHosts } from '../../../../../cluster/network/multi-host-settings.ts';
+import { PROTOCOLS, type ProtocolName, type ProtocolSettings } from '../../../../../cluster/protocols.ts';
+import { TimeoutError } from '../../../../../errors.ts';
+import type { SystemOptions } from '../../../system.ts';
+import { LONG_TIMEOUT_MS, until } from '../../experiment-defaults.ts';
+import type { Leadership, LogProtocol } from '../../replicated-log/log-protocol.ts';
+import type { Rollout } from '../deploys/rollout.ts';
+import { LeaseWatch } from '../partitions/lease-watch.ts';
+import { type Observed, observed } from '../recorder/history.ts';
+import type { RecorderModule } from '../recorder/recorder-machine.ts';
+import type { ActorClient } from '../recorder/sender.ts';
+import type { ActorExperimentSettings } from '../settings.ts';
 import {
   ActorWorld,
   BACKUP_PAUSE_MS,
@@ -23,13 +29,7 @@ import {
   OWNER,
   programOptions,
 } from './actor-world.ts';
-import type { Rollout } from './deploys/rollout.ts';
-import { type Observed, observed } from './history.ts';
-import { LeaseWatch } from './partitions/lease-watch.ts';
-import type { RecorderModule } from './recorder-machine.ts';
-import { collect } from './restores/collect.ts';
-import type { ActorClient } from './sender.ts';
-import type { ActorExperimentSettings } from './settings.ts';
+import { collect } from './collect.ts';
 
 /** With the timeouts of threads, heartbeats would dominate a partitioned run, which is long and has many nodes. */
 const SLOW_TIMES: { readonly [Name in ProtocolName]: Partial<ProtocolSettings[Name]> } = {

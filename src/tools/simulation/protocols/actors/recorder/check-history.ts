@@ -1,8 +1,8 @@
-import { pause } from '../../../../../actors/core/world.ts';
-import { ACTOR_INVARIANTS } from '../../invariants/actors/index.ts';
-import type { ActorInvariant } from '../../invariants/actors/invariant.ts';
-import { subscribersSeeEverySnapshot } from '../../invariants/actors/subscribers-see-every-snapshot.ts';
-import { Violation } from '../../violation.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
+import { ACTOR_INVARIANTS } from '../../../invariants/actors/index.ts';
+import type { ActorInvariant } from '../../../invariants/actors/invariant.ts';
+import { subscribersSeeEverySnapshot } from '../../../invariants/actors/subscribers-see-every-snapshot.ts';
+import { Violation } from '../../../violation.ts';
 import { Evidence } from './evidence.ts';
 import type { History } from './history.ts';
 import type { Sender } from './sender.ts';

@@ -1,5 +1,5 @@
 import { type AnyActorRef, assign, fromPromise, sendTo, setup } from 'xstate';
-import type { Statechart } from '../../../../../machines/shared/statechart.ts';
+import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
 import type { Payload } from './payload.ts';
 
 /** A reference to another actor, carried in an event. */

@@ -1,14 +1,18 @@
-import { pause } from '../../../../../actors/core/world.ts';
-import { actorSystemProgram } from '../../../../../machines/actor-system/backends/local.ts';
-import { SHARD } from '../../../../../machines/actor-system/messages/client-messages.ts';
-import { ActorSystem } from '../../../../actor-system/actor-system.ts';
-import { readThreads } from '../../../../actor-system/backends/read-threads.ts';
-import { Actors } from '../../../../actor-system/references/actors.ts';
-import type { ThreadPage } from '../../../../cluster/backup/backup-file.ts';
-import { threadsToThreads } from '../../../../cluster/backup/restore-actors.ts';
-import { CallScope } from '../../../../cluster/call-scope.ts';
-import { GivenUpError, TimeoutError } from '../../../../errors.ts';
-import type { SystemOptions } from '../../system.ts';
+import { pause } from '../../../../../../actors/core/world.ts';
+import { actorSystemProgram } from '../../../../../../machines/actor-system/backends/local.ts';
+import { SHARD } from '../../../../../../machines/actor-system/messages/client-messages.ts';
+import { ActorSystem } from '../../../../../actor-system/actor-system.ts';
+import { readThreads } from '../../../../../actor-system/backends/read-threads.ts';
+import { Actors } from '../../../../../actor-system/references/actors.ts';
+import type { ThreadPage } from '../../../../../cluster/backup/backup-file.ts';
+import { threadsToThreads } from '../../../../../cluster/backup/restore-actors.ts';
+import { CallScope } from '../../../../../cluster/call-scope.ts';
+import { GivenUpError, TimeoutError } from '../../../../../errors.ts';
+import type { SystemOptions } from '../../../system.ts';
+import type { Rollout } from '../deploys/rollout.ts';
+import type { RecorderModule } from '../recorder/recorder-machine.ts';
+import type { ActorClient } from '../recorder/sender.ts';
+import type { ActorExperimentSettings } from '../settings.ts';
 import {
   ActorWorld,
   BACKUP_PAUSE_MS,
@@ -19,11 +23,7 @@ import {
   OWNER,
   programOptions,
 } from './actor-world.ts';
-import type { Rollout } from './deploys/rollout.ts';
-import type { RecorderModule } from './recorder-machine.ts';
-import { collect } from './restores/collect.ts';
-import type { ActorClient } from './sender.ts';
-import type { ActorExperimentSettings } from './settings.ts';
+import { collect } from './collect.ts';
 
 /** A durable actor system with one shard on each node. */
 export class DurableWorld extends ActorWorld {
