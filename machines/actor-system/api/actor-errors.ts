@@ -18,7 +18,7 @@ export class ActorEndedError extends SynodError {
       'SYNOD_ACTOR_ENDED',
       wasStopped
         ? `${actor} was stopped and its data was removed; \`system.start\` starts a new actor with this id`
-        : `${actor} has ended; \`output()\` returns its output, and \`stop()\` removes it`,
+        : `${actor} has ended; \`output()\` returns its output, and \`delete()\` removes it`,
     );
   }
 }

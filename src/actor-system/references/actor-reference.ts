@@ -133,7 +133,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * event that makes the machine throw does not reject `send`; use {@link ask} to receive that error.
    *
    * @throws NoSuchActorError if the actor does not exist.
-   * @throws ActorEndedError if the actor has reached a final state or was stopped.
+   * @throws ActorEndedError if the actor has reached a final state or was deleted.
    * @throws ActorFailedError if the actor has failed permanently.
    * @throws MailboxFullError if the actor already has `mailboxMax` unprocessed events. It is safe to retry.
    * @throws TimeoutError if there is no response within `timeoutMs`. The event may still be processed.
@@ -195,7 +195,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Calls the observer with the current snapshot, then with each new one. The observer runs in the async
    * context of this call, and an error that it throws becomes a warning.
    *
-   * `complete` is called when the actor reaches a final state or is stopped, or when the system closes.
+   * `complete` is called when the actor reaches a final state or is deleted, or when the system closes.
    * `error` is called when the actor fails permanently or does not exist. An observer without `error` waits
    * for an unknown actor to be started.
    *
@@ -262,7 +262,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Rejects if the condition throws.
    *
    * @throws NoSuchActorError if the actor does not exist.
-   * @throws ActorEndedError if the actor reaches a final state or is stopped before the condition holds.
+   * @throws ActorEndedError if the actor reaches a final state or is deleted before the condition holds.
    * @throws ActorFailedError if the actor fails permanently.
    * @throws TimeoutError if the condition does not hold within `timeoutMs`.
    * @throws GivenUpError if the signal is aborted.
@@ -298,12 +298,17 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * An actor that is waiting for a supervised restart is stopped without that restart, and its queued events
    * become dead letters.
    *
-   * @throws NoSuchActorError if the actor does not exist, for example because it was already stopped.
-   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be stopped.
+   * @throws NoSuchActorError if the actor does not exist, for example because it was already deleted.
+   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be deleted.
    */
-  override async stop(options?: WaitOptions): Promise<void> {
+  async delete(options?: WaitOptions): Promise<void> {
     const operation: Operation = ['stop', ...this.#key];
     this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
+  }
+
+  /** An alias of {@link delete}. Unlike `stop` in XState, it deletes the actor's data. */
+  override stop(options?: WaitOptions): Promise<void> {
+    return this.delete(options);
   }
 
   /**

@@ -17,7 +17,7 @@ const COMPLETED = 'synod.completed';
  * letter.
  *
  * If the remote actor fails or does not exist, the local actor gets the status `error`. If the remote actor
- * is stopped or its system closes, the local actor is done, without output. Stopping the local actor only
+ * is deleted or its system closes, the local actor is done, without output. Stopping the local actor only
  * unsubscribes it.
  *
  * @example
@@ -56,7 +56,7 @@ export function fromReference<Machine extends AnyStateMachine>(
       if (type === CHANGED) return data.snapshot!;
       if (type === FAILED)
         return { ...(snapshot as object), status: 'error', error: data.error } as typeof snapshot;
-      // The remote actor was stopped or its system was closed. Like `watch`, treat this as done without
+      // The remote actor was deleted or its system was closed. Like `watch`, treat this as done without
       // output.
       if (type === COMPLETED) return { ...(snapshot as object), status: 'done' } as typeof snapshot;
       if (type === 'xstate.stop') {

@@ -53,10 +53,11 @@ export function addChangeCommands(group: CommandGroup): void {
     });
   });
 
-  const stop = new Command('stop')
+  const remove = new Command('delete')
+    .alias('stop')
     .description('Stop one actor or all that match a filter, and delete their state and history.')
     .arguments('[machine] [id]');
-  addSubcommand<ChangeArguments>(group, withSelection(stop), (options, operands) =>
+  addSubcommand<ChangeArguments>(group, withSelection(remove), (options, operands) =>
     workOf(options, operands, {
       outcome: 'stopped',
       question: (actors) => `Stop and permanently delete ${actors}?`,

@@ -6,7 +6,7 @@ const REMEDIES: Readonly<Record<string, readonly (readonly [RegExp, string])[]>>
   SYNOD_ACTOR_FAILED: [[/call retry\(\)(?= unless [^.]*$)/, 'run `synod actors retry`']],
   SYNOD_ACTOR_ENDED: [
     [/; `system\.start` [^.]*$/, ''],
-    [/`output\(\)` [^.]*$/, '`synod actors show` prints its output, and `synod actors stop` removes it'],
+    [/`output\(\)` [^.]*$/, '`synod actors show` prints its output, and `synod actors delete` removes it'],
   ],
   SYNOD_CANNOT_RETRY: [
     [/describe\(\)(?=[^.]*$)/, '`synod actors show`'],

@@ -51,7 +51,7 @@ export const actorCommands: Commands<ShellScope, Session> = {
     arguments: [MACHINE, ID],
     meaning: 'stop an actor and delete its data',
     async act({ system, note }, machine, id) {
-      await system.get(machine, id).stop();
+      await system.get(machine, id).delete();
       note('stopped');
     },
   }),

@@ -285,10 +285,12 @@ describe('synod actors --connect', () => {
       dataDir: join(workplace.path, 'data'),
       replicate: { protocol: 'raft', node: 0, members },
     });
-    await system.start('note', { id: 'a', ...PATIENT });
-    expect((await runActors(['stop', 'note', 'a', '--connect', members[0]])).stdout).to.equal(
-      'note a: stopped\n',
-    );
-    expect((await system.count()).total).to.equal(0);
+    for (const command of ['delete', 'stop']) {
+      await system.start('note', { id: 'a', ...PATIENT });
+      expect((await runActors([command, 'note', 'a', '--connect', members[0]])).stdout).to.equal(
+        'note a: stopped\n',
+      );
+      expect((await system.count()).total).to.equal(0);
+    }
   });
 });
