@@ -1,7 +1,7 @@
 /**
- * The protocol-independent actor runtime. Nodes run XState machines in turns (one batch of a node's event
- * loop each), either on worker threads (`ThreadHost`) or in a deterministic simulation (`SimulatedHost` in
- * `synod/simulation`).
+ * `synod/runtime`: the protocol-independent actor runtime. Nodes run XState machines in turns (one batch of a
+ * node's event loop each), either on worker threads (`ThreadHost`) or in a deterministic simulation
+ * (`SimulatedHost` in `synod/simulation`).
  */
 
 export type { Envelope, Message, Received } from './core/address.ts';

@@ -103,7 +103,7 @@ function checkValues(writes: readonly JournalWrite[]): void {
     throw new BadOptionError(
       `value of the key [${[write.key].flat().map(describeValue)}]`,
       write.value,
-      'a Uint8Array (use encode(value) from synod/actors), or undefined to delete the record',
+      'a Uint8Array (use encode(value) from synod/runtime), or undefined to delete the record',
     );
   }
 }

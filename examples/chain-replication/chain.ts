@@ -1,4 +1,4 @@
-import { type Address, decode, encode, type LoadProgram, persist, type Received, send } from 'synod/actors';
+import { type Address, decode, encode, type LoadProgram, persist, type Received, send } from 'synod/runtime';
 import { assertEvent, assign, setup } from 'xstate';
 
 type Entry = { client: Address; value: number };

@@ -1,4 +1,4 @@
-import { type LoadProgram, type Received, send } from 'synod/actors';
+import { type LoadProgram, type Received, send } from 'synod/runtime';
 import { defineProtocol, type ProtocolDefinition } from 'synod/simulation';
 import { assign, setup } from 'xstate';
 
