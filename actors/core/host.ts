@@ -172,6 +172,8 @@ export interface Host extends AsyncDisposable {
   hold?(): Cancel;
   /** Stops all nodes and closes all files. */
   [Symbol.asyncDispose](): Promise<void>;
+  /** The same as `[Symbol.asyncDispose]()`. `ThreadHost` and `SimulatedHost` have it; other hosts may omit it. */
+  close?(): Promise<void>;
 }
 
 /** Returns whether `name` is a valid node name. Names are restricted because they are part of addresses. */

@@ -256,7 +256,7 @@ export class Client implements AsyncDisposable {
   }
 
   /** Closes the client. Pending calls fail with `ClosedError`; operations already sent may still apply. */
-  async [Symbol.asyncDispose](): Promise<void> {
+  async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#gateway.leave(this.name);
@@ -268,6 +268,10 @@ export class Client implements AsyncDisposable {
     this.#session.close();
     this.#queries.close();
     this.#requests.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   #assertOpen(what: string): void {

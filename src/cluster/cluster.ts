@@ -67,7 +67,7 @@ const VOTE_CHECK_MS = 25;
  * fault injection.
  *
  * Get one from `createCluster`, `joinCluster` or `connectCluster`. `await using` (or
- * `cluster[Symbol.asyncDispose]()`) stops its threads and closes its files. Pending and later operations then
+ * `cluster.close()`) stops its threads and closes its files. Pending and later operations then
  * fail with `SYNOD_CLOSED`.
  *
  * @example

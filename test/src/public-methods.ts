@@ -10,11 +10,14 @@ const PROTECTED = new Set(
     .map(([, name]) => name),
 );
 
-/** Returns the names of all public methods of an object, including inherited ones. */
+/**
+ * Returns the names of all public methods of an object, including inherited ones. Omits `close`, which never
+ * fails and would change the outcome of every later call.
+ */
 export function publicMethodsOf(value: object): string[] {
   const names = new Set<string>();
   for (let level = value; level !== Object.prototype; level = Object.getPrototypeOf(level))
     for (const [name, { value: member }] of Object.entries(Object.getOwnPropertyDescriptors(level)))
       if (typeof member === 'function' && name !== 'constructor') names.add(name);
-  return [...names].filter((name) => !PROTECTED.has(name));
+  return [...names].filter((name) => !PROTECTED.has(name) && name !== 'close');
 }

@@ -502,11 +502,16 @@ export class SimulatedHost implements Host {
     return promise;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Stops all nodes and cancels all timers. */
+  async close(): Promise<void> {
     this.#disposed = true;
     for (const name of this.#table.names) this.#end(name, 'killed');
     this.#clock.clear();
     await this.#loop.loaded();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   #isUp(name: string): boolean {

@@ -333,7 +333,8 @@ export class ThreadHost implements Host {
     this.#release?.();
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Stops all nodes and closes all files. */
+  async close(): Promise<void> {
     this.#disposed = true;
     this.hold();
     try {
@@ -353,6 +354,10 @@ export class ThreadHost implements Host {
     } finally {
       this.#running.end();
     }
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /** Undefined while tracing is off. */

@@ -23,6 +23,11 @@ export interface Chatroom extends AsyncDisposable {
   caughtUp(length: number): Promise<void>;
   /** Returns the length of the log according to the most up-to-date node that responds. */
   latestLength(): Promise<number>;
+  /**
+   * Stops updating the local copy, and resolves pending `caughtUp` calls. The client stays open. A room from
+   * {@link openChatroom} always has this method.
+   */
+  close?(): Promise<void>;
 }
 
 /**
@@ -37,7 +42,7 @@ export interface Chatroom extends AsyncDisposable {
  * console.log(room.log()); // [{ slot: 0, sender: 'anna', text: 'hello' }]
  * ```
  */
-export function openChatroom(cluster: Cluster, client: Client, sender: string): Chatroom {
+export function openChatroom(cluster: Cluster, client: Client, sender: string): Required<Chatroom> {
   checkOption(CLUSTER, cluster, 'cluster');
   checkOption(CLIENT, client, 'client');
   checkOption(required(anyText), sender, 'sender');
@@ -114,10 +119,14 @@ class Member implements Chatroom {
     return Math.max(this.#length, ...pages);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async close(): Promise<void> {
     this.#closed = true;
     this.#stopListening();
     for (const { resolve } of this.#waiters.splice(0)) resolve();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /** Follows one node until the node is removed or the room or client is closed. */

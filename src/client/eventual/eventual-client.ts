@@ -134,11 +134,16 @@ export class EventualClient implements AsyncDisposable {
     return new Promise((resolve) => this.#idleWaiters.push(resolve));
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Closes the client. Pending calls fail with `ClosedError`; writes already sent may still be stored. */
+  async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
     this.#session.close();
     this.#dependencies.closed();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   #write(

@@ -150,12 +150,17 @@ export class TransactionClient implements AsyncDisposable {
     return this.#autocommit((transaction) => transaction.compareAndSet(key, expected, value), options);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Closes the client. Pending calls fail with `ClosedError`; transactions already sent may still commit. */
+  async close(): Promise<void> {
     this.#isClosed = true;
     this.#gateway.leave(this.name);
     this.#closed();
     this.#commits.close();
     this.#reads.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   #autocommit(

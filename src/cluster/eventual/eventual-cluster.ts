@@ -62,7 +62,7 @@ export interface EventualClusterStatus {
  *
  * A server that fails is restarted with back-off. After `crash`, it stays down until it joins again.
  *
- * Create one with `createCluster`. `await using` (or `cluster[Symbol.asyncDispose]()`) stops its threads and
+ * Create one with `createCluster`. `await using` (or `cluster.close()`) stops its threads and
  * closes its files.
  *
  * @example

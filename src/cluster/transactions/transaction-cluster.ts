@@ -46,7 +46,7 @@ export type CoordinatorKind = (typeof COORDINATOR_KINDS)[number];
  * A key-value store with atomic commit: each transaction takes effect on all followers or on none. Node 0 is
  * the leader, and every other node is a follower with a full copy of the store.
  *
- * Create one with `createCluster`. `await using` (or `cluster[Symbol.asyncDispose]()`) stops its threads and
+ * Create one with `createCluster`. `await using` (or `cluster.close()`) stops its threads and
  * closes its files.
  *
  * @example

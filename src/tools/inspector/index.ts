@@ -23,7 +23,7 @@ export type InspectedSystem = NodeGroup | { readonly cluster: Cluster };
 
 /**
  * Starts a web server that shows the statecharts of a running system and lets you inject faults. Open the
- * `url` of the result in a browser. Disposing of the result stops the server and leaves the system running.
+ * `url` of the result in a browser. Closing the result stops the server and leaves the system running.
  * For an actor system, the page opens with a console for its actors, and the server also has the HTTP API that
  * `synod actors --url` uses.
  * @param system A cluster or an actor system.

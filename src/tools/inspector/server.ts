@@ -114,11 +114,16 @@ export class InspectorServer implements AsyncDisposable {
     return `${this.#origin}/${this.#access.token}/`;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Stops the server and disconnects its pages. A system that was passed to `openInspector` keeps running. */
+  async close(): Promise<void> {
     for (const page of this.#pages) page.close();
     this.#server.closeAllConnections();
     await new Promise((resolve) => this.#server.close(resolve));
     await this.#session[Symbol.asyncDispose]();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   async #handle(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -147,4 +147,6 @@ export interface System extends LegacyNames, AsyncDisposable {
   judge(): Promise<void>;
   /** Counters that show what an experiment has covered. */
   readonly counts: Readonly<Record<string, number>>;
+  /** The same as `[Symbol.asyncDispose]()`. The built-in systems have it; other systems may omit it. */
+  close?(): Promise<void>;
 }

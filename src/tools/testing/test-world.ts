@@ -136,6 +136,7 @@ export class TestWorld {
       crash: (node?: number) =>
         node === undefined ? this.crash() : this.#driver.call(this.#group.crash(node)),
       deploy: (code: TestCode<unknown>) => this.#deploy(code).then(() => view),
+      close: () => this.close(),
       [Symbol.asyncDispose]: () => this.close(),
     });
     return view;

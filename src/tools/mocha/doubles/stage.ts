@@ -55,8 +55,13 @@ export class Stage implements AsyncDisposable {
     else await new Promise((resolve) => setTimeout(resolve, ms));
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Closes the cluster. */
+  async close(): Promise<void> {
     await this.cluster[Symbol.asyncDispose]();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }
 

@@ -111,10 +111,14 @@ export class ProgramSystem implements System {
     if (model !== undefined) expectOk('linearizability', checkLinearizability(this.#recorder.history, model));
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async close(): Promise<void> {
     this.#isFinishing = true;
     await this.cluster[Symbol.asyncDispose]();
     this.#instrumented?.[Symbol.dispose]();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   async #operate(client: WorkloadClient): Promise<void> {

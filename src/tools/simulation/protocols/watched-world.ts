@@ -107,8 +107,12 @@ export abstract class WatchedSystem<World extends WatchedWorld> {
   abstract mayLoseFiles(node: string): boolean;
   abstract checkIdle(): Promise<void>;
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async close(): Promise<void> {
     await this.world[Symbol.asyncDispose]();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 
   /** @deprecated Use {@link violations}. */

@@ -303,9 +303,9 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     for (const node of this.nodes) this.world.checkDisk(node);
   }
 
-  override async [Symbol.asyncDispose](): Promise<void> {
+  override async close(): Promise<void> {
     for (const sender of this.#senders) sender.close();
-    await super[Symbol.asyncDispose]();
+    await super.close();
     this.#run?.[Symbol.dispose]();
   }
 
