@@ -15,8 +15,9 @@ import {
   type ComparedWorkload,
   compareActors,
 } from '../../tools/bench/actors/comparison.ts';
+import { benchManyActors } from '../../tools/bench/actors/many-actors.ts';
 import { benchPartitions } from '../../tools/bench/actors/partitions.ts';
-import { benchActors, RATED_ACTORS, type RatedActors } from '../../tools/bench/actors-bench.ts';
+import { benchSends, RATED_ACTORS, type RatedActors } from '../../tools/bench/actors/sends.ts';
 import {
   BENCH_OPERATIONS,
   BENCH_PEERS,
@@ -29,7 +30,6 @@ import {
   EVENTUAL_OPERATIONS,
   type EventualOperation,
 } from '../../tools/bench/eventual-bench.ts';
-import { benchManyActors } from '../../tools/bench/many-actors.ts';
 import { hasEtcd } from '../../tools/bench/peers/etcd.ts';
 import { drawPlot } from '../../tools/bench/plot.ts';
 import { RATED_OPERATIONS, type RateRow } from '../../tools/bench/rates.ts';
@@ -330,8 +330,7 @@ async function* rowsOfActors(
   if (compared.length > 0) yield* compareActors({ ...workloadPlan, operations: compared });
   if (operations.includes('partitions'))
     yield* benchPartitions({ inFlight: PARTITIONS_IN_FLIGHT, seconds: SECONDS, ...plan });
-  if (rated.length > 0)
-    yield* benchActors({ inFlight: SENDS_IN_FLIGHT, seconds: SECONDS, ...plan, operations: rated });
+  if (rated.length > 0) yield* benchSends(rated, { inFlight: SENDS_IN_FLIGHT, seconds: SECONDS, ...plan });
   if (operations.includes('many')) yield* benchManyActors(plan);
 }
 

@@ -1,10 +1,10 @@
 import Table from 'cli-table3';
 import type { ComparisonRow } from '../../tools/bench/actors/comparison.ts';
+import type { ManyActorsRow } from '../../tools/bench/actors/many-actors.ts';
 import type { PartitionsRow } from '../../tools/bench/actors/partitions.ts';
-import type { ActorRow } from '../../tools/bench/actors-bench.ts';
+import type { ActorRow } from '../../tools/bench/actors/sends.ts';
 import type { BenchRow } from '../../tools/bench/bench.ts';
 import type { EventualBenchRow, WorkloadRow } from '../../tools/bench/eventual-bench.ts';
-import type { ManyActorsRow } from '../../tools/bench/many-actors.ts';
 import type { SimulationRow } from '../../tools/bench/simulation-bench.ts';
 
 export type AnyRow =

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
 import type { CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
+import { repeat } from './closed-loop.ts';
 import { FAILOVER_IN_FLIGHT } from './failover.ts';
 import { median, rounded } from './figures.ts';
 import {
@@ -19,6 +20,7 @@ import {
   type RateRow,
   warmUp,
 } from './rates.ts';
+import type { TurnOptions } from './turns.ts';
 import { KEY_COUNT, makeWorkload, type Workload } from './workload.ts';
 
 const LOAD_IN_FLIGHT = 1024;
@@ -38,7 +40,7 @@ export const BENCH_PEERS = ['etcd'] as const;
 export type BenchPeer = (typeof BENCH_PEERS)[number];
 
 /** The options of {@link bench}. */
-export interface BenchOptions {
+export interface BenchOptions extends TurnOptions {
   readonly protocol: BenchProtocol;
   /** The coordinator of `2pc`; node 0 by default. */
   readonly coordinator?: CoordinatorKind;
@@ -51,16 +53,10 @@ export interface BenchOptions {
   readonly inFlight: readonly number[];
   /** The number of distinct keys. */
   readonly keys: number;
-  /** The duration of each round. */
-  readonly seconds: number;
-  readonly rounds: number;
   /** Whether the journals are on disk or in memory. */
   readonly journal: JournalKind;
   /** An existing empty folder on the disk to measure, for the nodes' data. Unused with `memory` journals. */
   readonly dataDir: string;
-  readonly signal: AbortSignal;
-  /** Receives the current activity and the overall progress, from 0 to 1. */
-  progress(activity: string, done: number): void;
 }
 
 /** The time from killing the leader to the next commit, over all rounds. */
@@ -108,7 +104,7 @@ export async function* bench(options: BenchOptions): AsyncGenerator<BenchRow> {
   if (running.length < operations.length) yield await restartRow(options, workload, report);
 }
 
-type ReportProgress = (activity: string, part: number) => void;
+type ReportProgress = TurnOptions['progress'];
 
 function isRated(operation: BenchOperation): operation is RatedOperation {
   return RATED_OPERATIONS.some((rated) => rated === operation);
@@ -141,7 +137,7 @@ async function* rowsOfRunning(
         await fill(system, workload, (key) => report(`filling the store of ${name.protocol}: key ${key}`, 0));
       isFilled = true;
     }
-    const load = { ...options, operation, workload, report };
+    const load = { ...options, operation, workload, progress: report };
     for (const contestant of contestants)
       await warmUp(contestant, { ...load, inFlight: Math.max(...inFlight) });
     for (const level of inFlight) yield* await measureRates(contestants, { ...load, inFlight: level });
@@ -208,13 +204,9 @@ async function fill(
   { keyCount, key, value }: Workload,
   report: (key: number) => void,
 ): Promise<void> {
-  let next = 0;
-  const write = async () => {
-    for (let index = next++; index < keyCount; index = next++) {
-      if (index % LOAD_IN_FLIGHT === 0) report(index);
-      await store.put(key(index), value(index));
-    }
-  };
-  await Promise.all(Array.from({ length: LOAD_IN_FLIGHT }, write));
+  await repeat(keyCount, LOAD_IN_FLIGHT, (index) => {
+    if (index % LOAD_IN_FLIGHT === 0) report(index);
+    return store.put(key(index), value(index));
+  });
   await settled();
 }

@@ -112,3 +112,16 @@ export class ClosedLoop {
     if (this.#inFlight === 0) this.#stopped?.();
   }
 }
+
+/** Calls `work` with each index below `count`, with at most `inFlight` calls pending. */
+export async function repeat(
+  count: number,
+  inFlight: number,
+  work: (index: number) => Promise<unknown>,
+): Promise<void> {
+  let next = 0;
+  const worker = async () => {
+    while (next < count) await work(next++);
+  };
+  await Promise.all(Array.from({ length: Math.min(inFlight, count) }, worker));
+}

@@ -1,10 +1,7 @@
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
-import type { JournalKind } from '../../../actors/storage/memory.ts';
 import type { EventualClient } from '../../client/eventual/eventual-client.ts';
 import { createCluster } from '../../cluster/create-cluster.ts';
-import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import { EventualRun, openStore } from '../scenario/eventual/eventual-run.ts';
 import {
   type StoreCommand,
@@ -12,9 +9,12 @@ import {
   storeWorkload,
   WORKLOAD_DEFAULTS,
 } from '../scenario/eventual/store-workload.ts';
-import { ClosedLoop, type Measurement, type StartOperation } from './closed-loop.ts';
-import { median, rounded } from './figures.ts';
+import type { BenchOptions } from './bench.ts';
+import type { Measurement, StartOperation } from './closed-loop.ts';
+import { repeat } from './closed-loop.ts';
+import { mediansOf, rounded } from './figures.ts';
 import { warmUpMs } from './rates.ts';
+import { measureInTurns, measureLoad, type ReportPart, type TurnOptions } from './turns.ts';
 import { makeWorkload, uniform, type Workload } from './workload.ts';
 
 /** The available measurements for the eventually consistent store. */
@@ -28,28 +28,16 @@ const WORKLOAD_IN_FLIGHT = [1, 4096];
  * `times` as many puts as the workload.
  */
 const WORKLOAD_WARM_UP = { ms: 20_000, times: 10, inFlight: 5 };
-const PROGRESS_MS = 200;
+const FILL_IN_FLIGHT = 4096;
 
 /** The options of {@link benchEventual}. */
-export interface EventualBenchOptions {
+export interface EventualBenchOptions
+  extends TurnOptions,
+    Pick<BenchOptions, 'inFlight' | 'keys' | 'journal' | 'dataDir'> {
   /** The number of servers, and also of clients. */
   readonly nodes: number;
   readonly operations: readonly EventualOperation[];
-  readonly inFlight: readonly number[];
-  /** The number of distinct keys. */
-  readonly keys: number;
-  /** The duration of each round of writes or reads. */
-  readonly seconds: number;
-  readonly rounds: number;
   readonly workloads: readonly Pick<StoreWorkloadOptions, 'topology' | 'commands' | 'valueBytes'>[];
-  readonly journal: JournalKind;
-  /**
-   * An existing empty folder on the disk to measure, for the servers' data. Unused with `memory` journals.
-   */
-  readonly dataDir: string;
-  readonly signal: AbortSignal;
-  /** Receives the current activity and the overall progress, from 0 to 1. */
-  progress(what: string, done: number): void;
 }
 
 /**
@@ -107,14 +95,14 @@ export async function* benchEventual(options: EventualBenchOptions): AsyncGenera
   }
 }
 
-type ReportProgress = (what: string, part: number) => void;
+type ReportProgress = TurnOptions['progress'];
 
 async function* rateRows(
   operation: 'write' | 'read',
   options: EventualBenchOptions,
   report: ReportProgress,
 ): AsyncGenerator<EventualRateRow> {
-  const { nodes, inFlight, journal, dataDir, rounds, seconds } = options;
+  const { nodes, inFlight, journal, dataDir, seconds, signal } = options;
   report('starting', 0);
   const folder = join(dataDir, operation);
   makeFolder(folder);
@@ -125,66 +113,36 @@ async function* rateRows(
   });
   const clients = await Promise.all(cluster.nodes.map((node) => cluster.client({ node })));
   const workload = makeWorkload(options.keys);
-  if (operation === 'read') await fill(cluster, clients, workload, report);
+  if (operation === 'read') {
+    // Every read must find a value.
+    const put = operationOf('write', clients, workload);
+    await repeat(workload.keyCount, FILL_IN_FLIGHT, (index) => {
+      if (index % FILL_IN_FLIGHT === 0) report('filling the store for reads', 0);
+      return put(index);
+    });
+    await cluster.stabilize();
+  }
   const start = operationOf(operation, clients, workload);
   for (const level of inFlight) {
-    const what = `${operation}, ${level} in flight`;
-    await measureRound(cluster, start, level, warmUpMs(seconds), options.signal, (part) =>
-      report(`${what}: warming up`, part / 10),
-    );
-    const measured: Round[] = [];
+    const label = `${operation}, ${level} in flight`;
+    // A round lasts until every server has every write.
+    const load = { start, inFlight: level, settle: () => cluster.stabilize() };
+    await measureLoad({ ...load, ms: warmUpMs(seconds) }, signal, () => report(`${label}: warming up`, 0));
+    const measure = (reportPart: ReportPart) =>
+      measureLoad({ ...load, ms: seconds * 1000 }, signal, reportPart);
     const before = await cluster.tally();
-    for (let round = 1; round <= rounds; round++) {
-      measured.push(
-        await measureRound(cluster, start, level, seconds * 1000, options.signal, (part) =>
-          report(`${what}: round ${round} of ${rounds}`, (round - 1 + part) / rounds),
-        ),
-      );
-    }
+    const [rounds = []] = await measureInTurns([{ label, measure }], { ...options, progress: report });
     const after = await cluster.tally();
-    const completed = measured.reduce((sum, round) => sum + round.completed, 0);
+    const completed = rounds.reduce((sum, round) => sum + round.completed, 0);
     yield {
       protocol: 'eventual',
       operation,
       inFlight: level,
-      perSecond: Math.round(median(measured.map(({ perSecond }) => perSecond))),
-      p50Ms: rounded(median(measured.map(({ p50Ms }) => p50Ms))),
-      p99Ms: rounded(median(measured.map(({ p99Ms }) => p99Ms))),
+      ...mediansOf(rounds.map(({ measurement }) => measurement)),
       messages: rounded((after.messages - before.messages) / completed),
       flushes: rounded((after.flushes - before.flushes) / completed),
     };
   }
-}
-
-interface Round extends Measurement {
-  readonly completed: number;
-}
-
-/**
- * Keeps `inFlight` operations in flight for `ms`, then waits until every server has every write. The wait
- * counts towards the measured time.
- */
-async function measureRound(
-  cluster: EventualCluster,
-  start: StartOperation,
-  inFlight: number,
-  ms: number,
-  signal: AbortSignal,
-  report: (part: number) => void,
-): Promise<Round> {
-  const loop = new ClosedLoop(start);
-  const startedMs = performance.now();
-  loop.start(inFlight);
-  const { p50Ms, p99Ms } = await loop.measure(async () => {
-    for (const endMs = startedMs + ms; performance.now() < endMs; ) {
-      report((performance.now() - startedMs) / ms);
-      await sleep(Math.min(PROGRESS_MS, Math.max(0, endMs - performance.now())), undefined, { signal });
-    }
-    await loop.stop();
-    await cluster.stabilize();
-  });
-  const { completed } = loop;
-  return { completed, perSecond: completed / ((performance.now() - startedMs) / 1000), p50Ms, p99Ms };
 }
 
 function operationOf(
@@ -196,22 +154,6 @@ function operationOf(
   const clientOf = (number: number) => clients[number % clients.length]!;
   if (operation === 'read') return (number) => clientOf(number).get(key(choice(number)));
   return (number) => clientOf(number).put(key(choice(number)), value(number));
-}
-
-/** Writes every key once, so that reads find a value. */
-async function fill(
-  cluster: EventualCluster,
-  clients: readonly EventualClient[],
-  workload: Workload,
-  report: ReportProgress,
-): Promise<void> {
-  const put = operationOf('write', clients, workload);
-  for (let from = 0; from < workload.keyCount; from += WORKLOAD_IN_FLIGHT[1]!) {
-    report('filling the store for reads', 0);
-    const count = Math.min(WORKLOAD_IN_FLIGHT[1]!, workload.keyCount - from);
-    await Promise.all(Array.from({ length: count }, (_, index) => put(from + index)));
-  }
-  await cluster.stabilize();
 }
 
 async function* workloadRows(

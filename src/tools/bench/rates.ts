@@ -3,8 +3,9 @@ import type { NodeTally } from '../../../actors/core/inspection/tally.ts';
 import { seededRandom } from '../../../actors/core/world.ts';
 import type { CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { ClosedLoop, type Measurement, type StartOperation } from './closed-loop.ts';
-import { median, rounded } from './figures.ts';
+import { mediansOf, rounded } from './figures.ts';
 import type { MeasuredSystem } from './measured-system.ts';
+import { measureInTurns, type ReportPart, type TurnOptions, WARM_UP_IN_FLIGHT_MIN, wait } from './turns.ts';
 import { uniform, type Workload, zipfian } from './workload.ts';
 
 /**
@@ -13,12 +14,8 @@ import { uniform, type Workload, zipfian } from './workload.ts';
  */
 const WARM_UP_MS_MAX = 15_000;
 const WARM_UP_ROUNDS = 4;
-/** Warming up with one operation at a time would take too long. */
-const WARM_UP_IN_FLIGHT_MIN = 64;
 /** The ramp-up time that is excluded from the start of each round. */
 const START_MS = 300;
-/** Interval of progress reports. */
-const PROGRESS_MS = 200;
 const SEED = 1;
 
 /**
@@ -60,21 +57,19 @@ export interface RateRow extends SystemName, Measurement {
   readonly memoryMb?: number;
 }
 
-interface RatePlan {
+interface RatePlan extends TurnOptions {
   readonly operation: RatedOperation;
   readonly inFlight: number;
   readonly workload: Workload;
-  readonly rounds: number;
-  readonly seconds: number;
-  readonly signal: AbortSignal;
-  readonly report: (what: string, part: number) => void;
 }
 
-/** The accumulated results of one contestant. */
-interface Score {
-  readonly measured: Measurement[];
-  readonly spent: { operations: number; messages: number; flushes: number };
-  memoryBytes: number;
+/** The result of one contestant in one round. */
+interface Round {
+  readonly measurement: Measurement;
+  readonly operations: number;
+  readonly messages: number;
+  readonly flushes: number;
+  readonly memoryBytes: number;
 }
 
 /** Returns the warm-up time for rounds of the given length. */
@@ -84,70 +79,56 @@ export function warmUpMs(seconds: number): number {
 
 /** Runs a system under load until its performance is steady. */
 export async function warmUp({ name, system }: Contestant, plan: RatePlan): Promise<void> {
-  const { operation, inFlight, workload, seconds, signal, report } = plan;
+  const { operation, inFlight, workload, seconds, signal, progress } = plan;
   const loop = new ClosedLoop(starterOf(operation, system, workload));
   const ms = warmUpMs(seconds);
   loop.start(Math.max(inFlight, WARM_UP_IN_FLIGHT_MIN));
   try {
-    await loop.measure(() => wait(ms, signal, () => report(`${name.protocol}, ${operation}: warming up`, 0)));
+    await loop.measure(() =>
+      wait(ms, signal, () => progress(`${name.protocol}, ${operation}: warming up`, 0)),
+    );
   } finally {
     if (!signal.aborted) await loop.stop();
   }
   await system.settled();
 }
 
-/** Measures every contestant in every round, so that a slowdown of the machine affects them equally. */
+/** Measures the contestants in turns. */
 export async function measureRates(contestants: readonly Contestant[], plan: RatePlan): Promise<RateRow[]> {
-  const { operation, inFlight, rounds } = plan;
-  const scores = contestants.map(
-    (): Score => ({ measured: [], spent: { operations: 0, messages: 0, flushes: 0 }, memoryBytes: 0 }),
-  );
-  const turns = rounds * contestants.length;
-  for (let turn = 0; turn < turns; turn++) {
-    const index = turn % contestants.length;
-    const round = Math.floor(turn / contestants.length) + 1;
-    const what = `${contestants[index]!.name.protocol}, ${operation}, ${inFlight} in flight: round ${round} of ${rounds}`;
-    const report = (part: number) => plan.report(what, (turn + part) / turns);
-    await measureRound(contestants[index]!, plan, scores[index]!, report);
-  }
-  return contestants.map(({ name }, index) => rowOf(name, plan, scores[index]!));
+  const subjects = contestants.map(({ name, system }) => ({
+    label: `${name.protocol}, ${plan.operation}, ${plan.inFlight} in flight`,
+    async measure(report: ReportPart) {
+      const round = await measureRound(system, plan, report);
+      await system.settled();
+      return round;
+    },
+  }));
+  const measured = await measureInTurns(subjects, plan);
+  return contestants.map(({ name }, index) => rowOf(name, plan, measured[index]!));
 }
 
 async function measureRound(
-  { system }: Contestant,
+  system: Contestant['system'],
   { operation, inFlight, workload, seconds, signal }: RatePlan,
-  score: Score,
-  report: (part: number) => void,
-): Promise<void> {
-  const { measured, spent } = score;
-  const startedMs = performance.now();
-  const pass = (ms: number) =>
-    wait(ms, signal, () =>
-      report(Math.min(1, (performance.now() - startedMs) / (START_MS + seconds * 1000))),
-    );
+  report: ReportPart,
+): Promise<Round> {
   const loop = new ClosedLoop(starterOf(operation, system, workload));
   loop.start(inFlight);
   try {
-    await loop.measure(() => pass(START_MS));
+    await loop.measure(() => sleep(START_MS, undefined, { signal }));
     const before = { ...(await system.tally?.()), completed: loop.completed };
-    measured.push(await loop.measure(() => pass(seconds * 1000)));
+    const measurement = await loop.measure(() => wait(seconds * 1000, signal, report));
     const after = { ...(await system.tally?.()), completed: loop.completed };
     const spentOn = (what: keyof NodeTally) => (after[what] ?? 0) - (before[what] ?? 0);
-    spent.operations += after.completed - before.completed;
-    spent.messages += spentOn('messages');
-    spent.flushes += spentOn('flushes');
-    score.memoryBytes = Math.max(score.memoryBytes, system.memoryBytes?.() ?? 0);
+    return {
+      measurement,
+      operations: after.completed - before.completed,
+      messages: spentOn('messages'),
+      flushes: spentOn('flushes'),
+      memoryBytes: system.memoryBytes?.() ?? 0,
+    };
   } finally {
     if (!signal.aborted) await loop.stop();
-  }
-  await system.settled();
-}
-
-/** Waits for `ms`, calling `report` periodically. */
-async function wait(ms: number, signal: AbortSignal, report: () => void): Promise<void> {
-  for (const endMs = performance.now() + ms; performance.now() < endMs; ) {
-    report();
-    await sleep(Math.min(PROGRESS_MS, Math.max(0, endMs - performance.now())), undefined, { signal });
   }
 }
 
@@ -166,19 +147,16 @@ function starterOf(
   return (number) => (random.next() < part ? write(number) : read(number));
 }
 
-function rowOf(
-  name: SystemName,
-  { operation, inFlight }: RatePlan,
-  { measured, spent, memoryBytes }: Score,
-): RateRow {
-  const { operations, messages, flushes } = spent;
+function rowOf(name: SystemName, { operation, inFlight }: RatePlan, rounds: readonly Round[]): RateRow {
+  const totalOf = (what: 'operations' | 'messages' | 'flushes') =>
+    rounds.reduce((sum, round) => sum + round[what], 0);
+  const [operations, messages, flushes] = [totalOf('operations'), totalOf('messages'), totalOf('flushes')];
+  const memoryBytes = Math.max(...rounds.map((round) => round.memoryBytes));
   return {
     ...name,
     operation,
     inFlight,
-    perSecond: Math.round(median(measured.map(({ perSecond }) => perSecond))),
-    p50Ms: rounded(median(measured.map(({ p50Ms }) => p50Ms))),
-    p99Ms: rounded(median(measured.map(({ p99Ms }) => p99Ms))),
+    ...mediansOf(rounds.map(({ measurement }) => measurement)),
     ...(flushes > 0 || messages > 0
       ? { messages: rounded(messages / operations), flushes: rounded(flushes / operations) }
       : {}),

@@ -1,7 +1,7 @@
 import { kv, kvOperation } from '../../applications/key-value-store/application.ts';
 import type { ProtocolName } from '../../cluster/protocols.ts';
 import { createSimulatedCluster } from '../simulation/simulated-cluster.ts';
-import { median } from './figures.ts';
+import { cpuTimeUs, median } from './figures.ts';
 
 const MINUTE_MS = 60_000;
 /** Ten commands a second. */
@@ -70,11 +70,11 @@ async function minute({
     if (world.clock.now() + PAUSE_MS < endMs) world.clock.after(PAUSE_MS, command);
   };
   const startedMs = performance.now();
-  const before = process.cpuUsage();
+  const beforeUs = cpuTimeUs();
   command();
   await world.run(endMs);
-  const { user, system } = process.cpuUsage(before);
+  const cpuMs = (cpuTimeUs() - beforeUs) / 1000;
   const realMs = performance.now() - startedMs;
   if (done < started - 1) throw new Error(`${started} commands were started, but only ${done} completed`);
-  return { realMs, cpuMs: (user + system) / 1000 };
+  return { realMs, cpuMs };
 }

@@ -1,12 +1,17 @@
 import { join } from 'node:path';
 import { createActorSystem } from '../../../actor-system/create-actor-system.ts';
-import type { BenchOptions } from '../bench.ts';
 import { rounded } from '../figures.ts';
 import { type MeasuredSystem, openReplicatedLog } from '../measured-system.ts';
 import { makeWorkload } from '../workload.ts';
-import { type Runtime, runtimeOf, SYSTEM_SETTINGS, type WorkloadMachines } from './runtime.ts';
+import {
+  type ActorBenchOptions,
+  type Runtime,
+  runtimeOf,
+  SYSTEM_SETTINGS,
+  type WorkloadMachines,
+} from './runtime.ts';
 import { openSqliteBaseline } from './sqlite-baseline.ts';
-import { type Figures, measureInTurns, type Subject, type TurnOptions } from './turns.ts';
+import { type Figures, measureWorkloads, type WorkloadSubject } from './workload-subjects.ts';
 import { WORKLOADS } from './workloads.ts';
 
 export const COMPARED_WORKLOADS = ['ask', 'workflow', 'ask-100kb'] as const;
@@ -34,14 +39,13 @@ export interface ComparisonRow extends Figures {
   readonly writeLatencyRatio?: number;
 }
 
-export interface ComparisonOptions extends TurnOptions, Pick<BenchOptions, 'inFlight' | 'dataDir'> {
+export interface ComparisonOptions extends ActorBenchOptions {
   readonly operations: readonly ComparedWorkload[];
-  readonly threads: number;
   /** Receives a line for the user if the baseline is not available. */
   note(line: string): void;
 }
 
-type NamedSubject = Subject & { readonly system: SystemName };
+type NamedSubject = WorkloadSubject & { readonly system: SystemName };
 
 /** Measures each workload on durable actors, on replicated actors, and on the baseline if it is installed. */
 export async function* compareActors(options: ComparisonOptions): AsyncGenerator<ComparisonRow> {
@@ -86,7 +90,7 @@ async function compareOn(
   await using log = operation === 'ask' && levels.includes(1) ? await openLog(options.dataDir) : undefined;
   if (log !== undefined) subjects.push(writesTo(log));
   subjects.sort((a, b) => a.inFlight - b.inFlight);
-  const figures = await measureInTurns(subjects, options);
+  const figures = await measureWorkloads(subjects, options);
   return withRatios(
     subjects.map(({ system, inFlight }, index) => ({
       protocol: 'actors',

@@ -8,10 +8,15 @@ import type { ReplicatedActorSystem } from '../../../actor-system/replicated-act
 import { Cluster } from '../../../cluster/cluster.ts';
 import { settingsBetweenHosts } from '../../../cluster/network/multi-host-settings.ts';
 import { PROTOCOLS } from '../../../cluster/protocols.ts';
-import type { BenchOptions } from '../bench.ts';
 import { rounded } from '../figures.ts';
-import { type Runtime, runtimeOf, SYSTEM_SETTINGS, type WorkloadMachines } from './runtime.ts';
-import { type Figures, measureInTurns, type Subject, type TurnOptions } from './turns.ts';
+import {
+  type ActorBenchOptions,
+  type Runtime,
+  runtimeOf,
+  SYSTEM_SETTINGS,
+  type WorkloadMachines,
+} from './runtime.ts';
+import { type Figures, measureWorkloads, type WorkloadSubject } from './workload-subjects.ts';
 import { WORKLOADS } from './workloads.ts';
 
 const PROTOCOL = 'raft';
@@ -33,17 +38,12 @@ export interface PartitionsRow extends Figures {
   readonly oneHostRatio?: number;
 }
 
-export interface PartitionsOptions extends TurnOptions, Pick<BenchOptions, 'inFlight' | 'dataDir'> {
-  /** The number of executors on each host. */
-  readonly threads: number;
-}
-
 /** Measures the capacity that more hosts add, and the ceiling of their log. Each host is a process. */
-export async function* benchPartitions(options: PartitionsOptions): AsyncGenerator<PartitionsRow> {
+export async function* benchPartitions(options: ActorBenchOptions): AsyncGenerator<PartitionsRow> {
   options.progress('starting the hosts', 0);
   await using one = await openHosts(1, options);
   await using several = await openHosts(HOSTS, options);
-  const subjects: (Subject & Pick<PartitionsRow, 'workload' | 'hosts'>)[] = [];
+  const subjects: (WorkloadSubject & Pick<PartitionsRow, 'workload' | 'hosts'>)[] = [];
   for (const [workload, hosts, runtime] of [
     ['ask-blocking', 1, one],
     ['ask-blocking', HOSTS, several],
@@ -60,7 +60,7 @@ export async function* benchPartitions(options: PartitionsOptions): AsyncGenerat
     };
     subjects.push(...options.inFlight.map((inFlight) => ({ ...subject, inFlight })));
   }
-  const figures = await measureInTurns(subjects, options);
+  const figures = await measureWorkloads(subjects, options);
   const rows = subjects.map(({ workload, hosts, inFlight }, index) => ({
     workload,
     hosts,
@@ -80,7 +80,7 @@ export async function* benchPartitions(options: PartitionsOptions): AsyncGenerat
 }
 
 /** Resolves when every executor has its share of the partitions. */
-async function openHosts(hosts: number, { threads, dataDir, signal }: PartitionsOptions): Promise<Runtime> {
+async function openHosts(hosts: number, { threads, dataDir, signal }: ActorBenchOptions): Promise<Runtime> {
   const { machines } = await loadMachines(SYSTEM_SETTINGS.machines);
   const nodes = Array.from({ length: hosts }, (_, node) => String(node));
   const program = PROTOCOLS[PROTOCOL].program({

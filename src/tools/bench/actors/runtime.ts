@@ -1,6 +1,8 @@
 import { extname } from 'node:path';
 import type { ActorSystem } from '../../../actor-system/actor-system.ts';
 import type { NodeGroup } from '../../../cluster/node-group.ts';
+import type { BenchOptions } from '../bench.ts';
+import type { TurnOptions } from '../turns.ts';
 
 export type WorkloadMachines = typeof import('./workload-machines.ts');
 export type CounterMachine = 'counter' | 'cart' | 'blocker';
@@ -15,9 +17,19 @@ export interface Runtime extends AsyncDisposable {
   flushes(): Promise<number>;
 }
 
-/** The settings of every measured actor system. */
+/** The options of every actor benchmark. */
+export interface ActorBenchOptions extends TurnOptions, Pick<BenchOptions, 'inFlight' | 'dataDir'> {
+  /** The number of executors on each host. */
+  readonly threads: number;
+}
+
+/** The module that exports the machines of all actor benchmarks. */
+export const MACHINES: string = new URL(`./workload-machines${extname(import.meta.url)}`, import.meta.url)
+  .href;
+
+/** The settings of the actor systems that run a workload. */
 export const SYSTEM_SETTINGS = {
-  machines: new URL(`./workload-machines${extname(import.meta.url)}`, import.meta.url).href,
+  machines: MACHINES,
   // The baseline keeps no history.
   history: false,
   // Counters must not be evicted while the other systems have their turns.

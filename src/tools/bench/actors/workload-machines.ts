@@ -1,7 +1,8 @@
-import { type AnyEventObject, assign, fromPromise, setup } from 'xstate';
+import { type AnyEventObject, assign, fromPromise, type MachineContext, setup } from 'xstate';
 import type { Statechart } from '../../../../machines/shared/statechart.ts';
 
 type Increment = { type: 'increment' };
+type Add = { type: 'add'; by: number };
 type Count = { count: number };
 type Line = { sku: string; quantity: number; note: string };
 type Cart = Count & { lines: readonly Line[] };
@@ -82,4 +83,34 @@ export const workflow: Statechart<Count, AnyEventObject, number, number> = workf
     shipped: { type: 'final' },
   },
   output: ({ context }) => context.count,
+});
+
+/** Changes its state on every event, which a durable system must index. */
+export const toggler: Statechart<Count, Add> = setup({
+  types: { context: {} as Count, events: {} as Add },
+}).createMachine({
+  context: { count: 0 },
+  initial: 'even',
+  on: { add: { actions: assign({ count: ({ context, event }) => context.count + event.by }) } },
+  states: {
+    even: { on: { add: { target: 'odd', actions: assign({ count: ({ context }) => context.count + 1 }) } } },
+    odd: { on: { add: 'even' } },
+  },
+});
+
+/** A machine with a timer that outlasts the benchmark. */
+export const sleeper: Statechart<MachineContext, AnyEventObject> = setup({}).createMachine({
+  initial: 'asleep',
+  states: { asleep: { after: { 86400000: 'awake' } }, awake: {} },
+});
+
+/** A machine that fails on any event. */
+export const faulty: Statechart<MachineContext, AnyEventObject> = setup({}).createMachine({
+  on: {
+    '*': {
+      actions: () => {
+        throw new Error('this machine fails by design');
+      },
+    },
+  },
 });

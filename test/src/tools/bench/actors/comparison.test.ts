@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { drawRows } from '../../../../../src/cli/output/bench-tables.ts';
 import { type ComparisonRow, withRatios } from '../../../../../src/tools/bench/actors/comparison.ts';
 import type { Runtime } from '../../../../../src/tools/bench/actors/runtime.ts';
-import { measureInTurns } from '../../../../../src/tools/bench/actors/turns.ts';
+import { measureWorkloads } from '../../../../../src/tools/bench/actors/workload-subjects.ts';
 import { WORKLOADS } from '../../../../../src/tools/bench/actors/workloads.ts';
 
 function rowOf(system: ComparisonRow['system'], inFlight: number, perSecond: number): ComparisonRow {
@@ -62,7 +62,7 @@ describe('the comparison of actor workloads', () => {
         flushes: runtime.flushes,
       };
       const options = { seconds: 0.001, rounds: 1, signal: new AbortController().signal, progress: () => {} };
-      expect(String(await measureInTurns([subject], options).catch((error) => error))).to.include(message);
+      expect(String(await measureWorkloads([subject], options).catch((error) => error))).to.include(message);
     });
 
   it('completes the operations in flight and starts no others when it is interrupted', async () => {
@@ -75,7 +75,7 @@ describe('the comparison of actor workloads', () => {
       inFlight--;
     };
     const options = { seconds: 3600, rounds: 1, signal: controller.signal, progress: () => {} };
-    const measuring = measureInTurns([{ label: '', inFlight: 8, start, flushes: async () => 0 }], options);
+    const measuring = measureWorkloads([{ label: '', inFlight: 8, start, flushes: async () => 0 }], options);
     expect(await measuring.catch((error) => error.name)).to.equal('AbortError');
     expect(inFlight).to.equal(0);
   });

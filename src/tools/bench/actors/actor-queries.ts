@@ -1,7 +1,8 @@
-import type { ActorSystem } from '../../actor-system/actor-system.ts';
-import { median, rounded } from './figures.ts';
+import type { ActorSystem } from '../../../actor-system/actor-system.ts';
+import { median, rounded } from '../figures.ts';
+import type { WorkloadMachines } from './runtime.ts';
 
-type System = Pick<ActorSystem<typeof import('./bench-machine.ts')>, 'list' | 'count'>;
+type System = Pick<ActorSystem<WorkloadMachines>, 'list' | 'count'>;
 
 const ROUNDS = 5;
 

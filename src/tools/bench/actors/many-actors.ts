@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ActorSystem } from '../../actor-system/actor-system.ts';
-import { createActorSystem } from '../../actor-system/create-actor-system.ts';
+import type { ActorSystem } from '../../../actor-system/actor-system.ts';
+import { createActorSystem } from '../../../actor-system/create-actor-system.ts';
+import { repeat } from '../closed-loop.ts';
+import { rounded } from '../figures.ts';
+import { PROGRESS_MS } from '../turns.ts';
 import { measureQueries, type QueryTimes } from './actor-queries.ts';
-import { type ActorsBenchOptions, benchMachines } from './actors-bench.ts';
-import { rounded } from './figures.ts';
-
-type Machines = typeof import('./bench-machine.ts');
+import { type ActorBenchOptions, MACHINES, type WorkloadMachines } from './runtime.ts';
 
 /** One in `PER_TIMER` actors has a pending timer, and one in `PER_ACTIVE` receives events. */
 const PER_TIMER = 10;
@@ -16,7 +16,6 @@ const EVENTS = 10;
 /** The number of additional actors that fail before the others start. */
 const FAILED = 10;
 const IN_FLIGHT = 1024;
-const PROGRESS_MS = 200;
 
 /** The cost of running a very large number of durable actors. */
 export interface ManyActorsRow {
@@ -38,7 +37,7 @@ export interface ManyActorsRow {
 }
 
 export interface ManyActorsOptions
-  extends Pick<ActorsBenchOptions, 'threads' | 'dataDir' | 'signal' | 'progress'> {
+  extends Pick<ActorBenchOptions, 'threads' | 'dataDir' | 'signal' | 'progress'> {
   readonly actors: number;
 }
 
@@ -46,8 +45,8 @@ export interface ManyActorsOptions
 export async function* benchManyActors(options: ManyActorsOptions): AsyncGenerator<ManyActorsRow> {
   const { actors: count, threads, dataDir } = options;
   const open = () =>
-    createActorSystem<Machines>({
-      machines: benchMachines(),
+    createActorSystem<WorkloadMachines>({
+      machines: MACHINES,
       threads,
       history: false,
       dataDir: join(dataDir, 'many'),
@@ -60,7 +59,7 @@ export async function* benchManyActors(options: ManyActorsOptions): AsyncGenerat
     earlyMs = Date.now() + 1;
     // The `await` keeps the system open until all actors have started.
     return await measureRate(count, 'starting', options, (index) =>
-      system.start(isSleeper(index) ? 'sleeper' : 'counter', { id: idOf(index) }),
+      system.start(isSleeper(index) ? 'sleeper' : 'toggler', { id: idOf(index) }),
     );
   });
   const openingMs = performance.now();
@@ -82,19 +81,19 @@ export async function* benchManyActors(options: ManyActorsOptions): AsyncGenerat
   };
 }
 
-async function failFew(system: ActorSystem<Machines>): Promise<void> {
+async function failFew(system: ActorSystem<WorkloadMachines>): Promise<void> {
   for (let index = 0; index < FAILED; index++) {
     const actor = await system.start('faulty', { id: idOf(index) });
     await actor.ask({ type: 'fail' }).catch(() => {});
   }
 }
 
-function sendToFew(system: ActorSystem<Machines>, options: ManyActorsOptions): Promise<number> {
+function sendToFew(system: ActorSystem<WorkloadMachines>, options: ManyActorsOptions): Promise<number> {
   const activeCount = Math.max(1, Math.floor(options.actors / PER_ACTIVE));
   return measureRate(activeCount * EVENTS, 'sending to 1%', options, (number) => {
-    // Add 1 to pick the counter that follows a sleeper.
+    // Add 1 to pick the toggler that follows a sleeper.
     const index = (number % activeCount) * PER_ACTIVE + 1;
-    return system.get('counter', idOf(index)).send({ type: 'add', by: 1 });
+    return system.get('toggler', idOf(index)).send({ type: 'add', by: 1 });
   });
 }
 
@@ -114,20 +113,15 @@ async function measureRate(
   work: (index: number) => Promise<unknown>,
 ): Promise<number> {
   const startedMs = performance.now();
-  let next = 0;
   let reportedMs = 0;
-  const worker = async () => {
-    while (next < count) {
-      signal.throwIfAborted();
-      const index = next++;
-      if (performance.now() - reportedMs > PROGRESS_MS) {
-        reportedMs = performance.now();
-        progress(`${what}: ${index.toLocaleString('en-US')}`, index / count);
-      }
-      await work(index);
+  await repeat(count, IN_FLIGHT, (index) => {
+    signal.throwIfAborted();
+    if (performance.now() - reportedMs > PROGRESS_MS) {
+      reportedMs = performance.now();
+      progress(`${what}: ${index.toLocaleString('en-US')}`, index / count);
     }
-  };
-  await Promise.all(Array.from({ length: Math.min(IN_FLIGHT, count) }, worker));
+    return work(index);
+  });
   return count / ((performance.now() - startedMs) / 1000);
 }
 

@@ -1,6 +1,6 @@
 import { createActor } from 'xstate';
-import { isError } from '../../../actors/support/realms.ts';
-import { counter } from './bench-machine.ts';
+import { isError } from '../../../../actors/support/realms.ts';
+import { toggler } from './workload-machines.ts';
 
 /** In-memory actors that a library runs in this thread. */
 export interface PlainActors {
@@ -11,7 +11,7 @@ export interface PlainActors {
 
 /** Creates plain XState actors. */
 export function openCreateActor(count: number): PlainActors {
-  const actors = Array.from({ length: count }, () => createActor(counter).start());
+  const actors = Array.from({ length: count }, () => createActor(toggler).start());
   return {
     async send(events) {
       for (let event = 0; event < events; event++) actors[event % count]!.send({ type: 'add', by: 1 });
