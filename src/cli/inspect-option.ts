@@ -1,7 +1,7 @@
-import { type Command, Option } from 'commander';
-import { UsageError } from '../support/exit-status.ts';
+import type { Command } from 'commander';
 import { type InspectorOptions, InspectorServer } from '../tools/inspector/server.ts';
 import type { Session } from '../tools/inspector/session.ts';
+import { integer } from './option-values.ts';
 
 const PORT_MAX = 65_535;
 
@@ -16,10 +16,10 @@ export interface InspectArguments {
 export function withInspect(command: Command, description: string): Command {
   return command
     .option('--inspect', description)
-    .addOption(
-      new Option('--port <number>', 'with --inspect: port to listen on (default: a free port)').argParser(
-        portNumber,
-      ),
+    .option(
+      '--port <number>',
+      'with --inspect: port to listen on (default: a free port)',
+      integer('--port', 1, PORT_MAX),
     )
     .option(
       '--host <address>',
@@ -52,10 +52,4 @@ export async function showPage(
   process.stderr.write('synod: open this URL in a browser. Press Ctrl-C to stop\n');
   if (signal.aborted) return;
   await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
-}
-
-function portNumber(text: string): number {
-  const port = Number(text);
-  if (Number.isInteger(port) && port >= 1 && port <= PORT_MAX) return port;
-  throw new UsageError(`--port must be an integer from 1 to ${PORT_MAX}, not "${text}"`);
 }

@@ -5,10 +5,6 @@ import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from '../tools/si
 import { loadProtocol, SIMULATED_PROTOCOL_NAMES } from '../tools/simulation/protocols/index.ts';
 import type { SimulatedProtocol } from '../tools/simulation/system.ts';
 
-const NODES_MAX = 25;
-const DURATION_MS_MAX = 500 * 3_600_000;
-const UNIT_MS = { s: 1000, m: 60_000, h: 3_600_000 } as const;
-
 /** Parses `--protocol` into the name of a built-in protocol or the URL of a module. */
 export function protocolReference(text: string): string {
   if (SIMULATED_PROTOCOL_NAMES.some((name) => name === text)) return text;
@@ -16,25 +12,6 @@ export function protocolReference(text: string): string {
   throw new UsageError(
     `--protocol: "${text}" is neither a file nor one of ${SIMULATED_PROTOCOL_NAMES.join(', ')}`,
   );
-}
-
-/** Returns a parser for the 1-based number of a trace event. */
-export function eventNumber(option: string): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (text.trim() !== '' && Number.isSafeInteger(value) && value >= 1) return value;
-    throw new UsageError(`${option} must be an event number of at least 1, not "${text}"`);
-  };
-}
-
-/** Returns a parser that converts `90s`, `10m`, `2h` or a number of seconds to milliseconds. */
-export function duration(option: string): (text: string) => number {
-  return (text) => {
-    const [, number, unit = 's'] = /^(\d*\.?\d+)([smh]?)$/.exec(text.trim()) ?? [];
-    const ms = Number(number) * UNIT_MS[(unit || 's') as keyof typeof UNIT_MS];
-    if (ms > 0 && ms <= DURATION_MS_MAX) return ms;
-    throw new UsageError(`${option} must be a duration such as 90s, 10m or 2h, up to 500h, not "${text}"`);
-  };
 }
 
 /**
@@ -79,26 +56,4 @@ export async function protocolOf(reference: string): Promise<SimulatedProtocol> 
   } catch (error) {
     throw new UsageError(`--protocol: ${isError(error) ? error.message : String(error)}`);
   }
-}
-
-export function seedNumber(option: string): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (text.trim() !== '' && Number.isSafeInteger(value) && value >= 0) return value;
-    throw new UsageError(`${option} must be an integer of at least 0, not "${text}"`);
-  };
-}
-
-export function count(option: string): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (Number.isSafeInteger(value) && value >= 1) return value;
-    throw new UsageError(`${option} must be an integer of at least 1, not "${text}"`);
-  };
-}
-
-export function nodeCount(text: string): number {
-  const value = Number(text);
-  if (Number.isInteger(value) && value >= 1 && value <= NODES_MAX) return value;
-  throw new UsageError(`--nodes must be an integer from 1 to ${NODES_MAX}, not "${text}"`);
 }

@@ -41,12 +41,12 @@ import {
   type WorkloadTopology,
 } from '../../tools/scenario/eventual/store-workload.ts';
 import { journalOption } from '../input.ts';
+import { integer, nodeCount } from '../option-values.ts';
 import { type AnyRow, drawRows, nameOf } from '../output/bench-tables.ts';
 
 const IN_FLIGHT_MAX = 65_536;
 const SECONDS_MAX = 3600;
 const ROUNDS_MAX = 1000;
-const NODES_MAX = 25;
 const COMMANDS_MAX = 1_000_000;
 const ACTORS_MAX = 100_000_000;
 const KEYS_MAX = 100_000_000;
@@ -135,13 +135,9 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     .option(
       '--nodes <number>',
       'number of nodes, or of threads for actors (default: 3; 2pc: 4; eventual: 5; actors: 1)',
-      positiveInteger('--nodes', NODES_MAX),
+      nodeCount('--nodes'),
     )
-    .option(
-      '--hosts <number>',
-      'like --nodes, but run each node in its own process',
-      positiveInteger('--hosts', NODES_MAX),
-    )
+    .option('--hosts <number>', 'like --nodes, but run each node in its own process', nodeCount('--hosts'))
     .addOption(
       new Option(
         '--peer <system>',
@@ -159,22 +155,22 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
       `numbers of concurrent operations (default: ${IN_FLIGHT.join(',')}; actors: ${WORKLOADS_IN_FLIGHT.join(',')})`,
       numberList('--in-flight', IN_FLIGHT_MAX),
     )
-    .option('--keys <number>', 'number of keys', positiveInteger('--keys', KEYS_MAX), KEY_COUNT)
+    .option('--keys <number>', 'number of keys', integer('--keys', 1, KEYS_MAX), KEY_COUNT)
     .option(
       '--actors <number>',
       'number of actors for the "many" operation',
-      positiveInteger('--actors', ACTORS_MAX),
+      integer('--actors', 1, ACTORS_MAX),
       1_000_000,
     )
     .option(
       '--seconds <number>',
       `duration of each round (default: ${SECONDS}; actor workloads: ${WORKLOAD_SECONDS})`,
-      positiveInteger('--seconds', SECONDS_MAX),
+      integer('--seconds', 1, SECONDS_MAX),
     )
     .option(
       '--rounds <number>',
       'number of rounds; the median is reported',
-      positiveInteger('--rounds', ROUNDS_MAX),
+      integer('--rounds', 1, ROUNDS_MAX),
       3,
     )
     .option(
@@ -397,13 +393,5 @@ function listOf<Name extends string>(
 }
 
 function numberList(option: string, max: number): (text: string) => readonly number[] {
-  return (text) => text.split(',').map(positiveInteger(option, max));
-}
-
-function positiveInteger(option: string, max: number): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (Number.isInteger(value) && value >= 1 && value <= max) return value;
-    throw new UsageError(`${option} must be an integer from 1 to ${max}, not "${text}"`);
-  };
+  return (text) => text.split(',').map(integer(option, 1, max));
 }

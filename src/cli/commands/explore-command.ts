@@ -14,9 +14,11 @@ import {
   type SmallProtocolName,
 } from '../../tools/simulation/small-worlds/protocols/index.ts';
 import type { WorldEvent } from '../../tools/simulation/small-worlds/world-events.ts';
+import { duration, integer } from '../option-values.ts';
 import { ExploreProgress } from '../output/explore-progress.ts';
 import { showExplanation, showExplored } from '../output/explore-report.ts';
-import { duration } from '../simulate-options.ts';
+
+const BOUND_MAX = 1000;
 
 interface ExploreArguments {
   readonly protocol: SmallProtocolName;
@@ -52,29 +54,24 @@ export function exploreCommand(setExitStatus: (status: number) => void): Command
     .addOption(
       new Option('--protocol <name>', 'protocol to check').choices(SMALL_PROTOCOL_NAMES).default('raft'),
     )
-    .option('--nodes <number>', 'number of nodes, at most 5', integerOption('--nodes', 1, 5), nodes)
-    .option(
-      '--operations <number>',
-      'number of client operations',
-      integerOption('--operations', 0, 6),
-      operations,
-    )
+    .option('--nodes <number>', 'number of nodes, at most 5', integer('--nodes', 1, 5), nodes)
+    .option('--operations <number>', 'number of client operations', integer('--operations', 0, 6), operations)
     .option(
       '--timers <number>',
       'maximum number of times that the clock advances to fire a timer',
-      integerOption('--timers'),
+      integer('--timers', 0, BOUND_MAX),
       timers,
     )
     .option(
       '--crashes <number>',
       'maximum number of crashes, each followed by a restart',
-      integerOption('--crashes'),
+      integer('--crashes', 0, BOUND_MAX),
       crashes,
     )
     .option(
       '--cuts <number>',
       'maximum number of times that a link drops all messages in flight',
-      integerOption('--cuts'),
+      integer('--cuts', 0, BOUND_MAX),
       cuts,
     )
     .addOption(
@@ -82,7 +79,7 @@ export function exploreCommand(setExitStatus: (status: number) => void): Command
         '--surprises <number>',
         'maximum number of crashes, delayed links and delayed clients per run',
       )
-        .argParser(integerOption('--surprises'))
+        .argParser(integer('--surprises', 0, BOUND_MAX))
         .default(Number.POSITIVE_INFINITY, 'increase from 0 until time runs out'),
     )
     .option(
@@ -162,12 +159,4 @@ function savedRun(file: string): SavedRun {
   if (run.smallWorld === 1 && SMALL_PROTOCOL_NAMES.some((name) => name === run.settings?.protocol))
     return run as SavedRun;
   throw new UsageError(`${file} was not written by synod explore --save`);
-}
-
-function integerOption(option: string, min = 0, max = 1000): (text: string) => number {
-  return (text) => {
-    const value = Number(text);
-    if (text.trim() !== '' && Number.isInteger(value) && value >= min && value <= max) return value;
-    throw new UsageError(`${option} must be an integer from ${min} to ${max}, not "${text}"`);
-  };
 }

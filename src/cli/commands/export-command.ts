@@ -8,7 +8,7 @@ import { toShiviz } from '../../traces/exports/shiviz.ts';
 import { readTrace } from '../../traces/read-trace.ts';
 import type { Trace } from '../../traces/trace.ts';
 import { nameOfInput, readInput } from '../input.ts';
-import { eventNumber } from '../simulate-options.ts';
+import { eventNumber } from '../option-values.ts';
 
 const FORMATS = ['shiviz', 'chrome', 'mermaid'] as const;
 type Format = (typeof FORMATS)[number];

@@ -10,14 +10,8 @@ import { showRecord, showValue } from '../../traces/show-record.ts';
 import { type RunOutcome, TRACE_VERSION, type Trace, type TraceFileRecord } from '../../traces/trace.ts';
 import { nameOfInput, readInput } from '../input.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
-import {
-  eventNumber,
-  faultList,
-  nodeCount,
-  protocolReference,
-  seedNumber,
-  settingList,
-} from '../simulate-options.ts';
+import { eventNumber, integer, nodeCount } from '../option-values.ts';
+import { faultList, protocolReference, settingList } from '../simulate-options.ts';
 
 /** Values in an actor's context are truncated to this length, except with `--verbose`. */
 const VALUE_CHARACTERS_MAX = 40;
@@ -47,10 +41,10 @@ export function replayCommand(setExitStatus: (status: number) => void): Command 
     .option(
       '--seed <number>',
       'replay the `synod simulate` run with this seed instead of a file',
-      seedNumber('--seed'),
+      integer('--seed', 0),
     )
     .option('--faults <list>', 'with --seed: same as for `synod simulate`', faultList)
-    .option('--nodes <number>', 'with --seed: same as for `synod simulate`', nodeCount)
+    .option('--nodes <number>', 'with --seed: same as for `synod simulate`', nodeCount('--nodes'))
     .option('--settings <list>', 'with --seed: same as for `synod simulate`', settingList)
     .option('--step', 'show one event at a time: Enter continues, q quits', false)
     .option('--until <n>', 'stop after event n and show the actors of every node', eventNumber('--until'))

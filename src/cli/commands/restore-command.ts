@@ -5,6 +5,7 @@ import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { withConfigFile } from '../config-file.ts';
 import { memberList } from '../network-arguments.ts';
+import { integer } from '../option-values.ts';
 import { ActorsProgress } from '../output/actors-progress.ts';
 import { nodeNumber, serveCommand } from './serve-command.ts';
 
@@ -29,9 +30,13 @@ export function restoreCommand(setExitStatus: (status: number) => void): Command
     .option(
       '--threads <number>',
       'number of threads of an actor system without replicate (default: same as in the backup)',
-      threadCount,
+      integer('--threads', 1, 999),
     )
-    .option('--nodes <number>', 'number of nodes that `synod start` will run (default: 3)', count)
+    .option(
+      '--nodes <number>',
+      'number of nodes that `synod start` will run (default: 3)',
+      integer('--nodes', 1, 99),
+    )
     .option('--node <number>', 'id of the node that `synod serve` will run', nodeNumber)
     .option('--members <list>', 'all nodes: 0=host0:7400,1=host1:7400,2=host2:7400', memberList)
     .addOption(
@@ -77,14 +82,4 @@ export function restoreCommand(setExitStatus: (status: number) => void): Command
       setExitStatus(await interruptible(restore));
     },
   );
-}
-
-function threadCount(text: string): number {
-  if (/^[1-9]\d{0,2}$/.test(text)) return Number(text);
-  throw new UsageError(`--threads must be an integer from 1 to 999, not "${text}"`);
-}
-
-function count(text: string): number {
-  if (/^\d{1,2}$/.test(text)) return Number(text);
-  throw new UsageError(`--nodes must be an integer from 1 to 99, not "${text}"`);
 }

@@ -10,16 +10,9 @@ import { readKeptRuns, writeKeptRuns } from '../../tools/simulation/search/kept-
 import type { Failing } from '../../tools/simulation/search/shrink.ts';
 import { replayCommandFor } from '../../tools/simulation/swarm/commands.ts';
 import type { SwarmSettings } from '../../tools/simulation/swarm/swarm.ts';
+import { duration, integer, nodeCount } from '../option-values.ts';
 import { SearchProgress } from '../output/search-progress.ts';
-import {
-  count,
-  duration,
-  faultList,
-  nodeCount,
-  protocolOf,
-  protocolReference,
-  seedNumber,
-} from '../simulate-options.ts';
+import { faultList, protocolOf, protocolReference } from '../simulate-options.ts';
 
 /** The maximum number of corpus runs that `--keep` saves. */
 const KEPT_MAX = 300;
@@ -54,11 +47,11 @@ export function searchCommand(setExitStatus: (status: number) => void): Command 
       'start no new run after this time: 90s, 10m, 2h (default: 1m, unless --runs is set)',
       duration('--until'),
     )
-    .option('--runs <count>', 'stop after this many runs', count('--runs'))
-    .option('--seed <number>', 'random seed of the search', seedNumber('--seed'), 1)
+    .option('--runs <count>', 'stop after this many runs', integer('--runs', 1))
+    .option('--seed <number>', 'random seed of the search', integer('--seed', 0), 1)
     .option('--keep <file>', 'corpus file: resume from its runs, and save the best runs to it on exit')
     .option('--faults <list>', 'inject only these faults, as for `synod simulate`', faultList)
-    .option('--nodes <number>', 'number of nodes (default: chosen per run)', nodeCount)
+    .option('--nodes <number>', 'number of nodes (default: chosen per run)', nodeCount('--nodes'))
     .option('--trace <file>', 'trace file for a violation, for `synod replay` (default: a temporary file)')
     .option('--json', 'print the result as one JSON line', false)
     .action(async (options: SearchArguments) => {

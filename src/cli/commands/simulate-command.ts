@@ -13,18 +13,10 @@ import { inspectCommandFor, simulateCommandFor } from '../../tools/simulation/sw
 import type { Verdict } from '../../tools/simulation/swarm/examine.ts';
 import { type SwarmSettings, swarm } from '../../tools/simulation/swarm/swarm.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
+import { duration, integer, nodeCount } from '../option-values.ts';
 import { SimulateProgress } from '../output/simulate-progress.ts';
 import { showFailure, showResult, showTally, Tally } from '../output/simulate-report.ts';
-import {
-  count,
-  duration,
-  faultList,
-  nodeCount,
-  protocolOf,
-  protocolReference,
-  seedNumber,
-  settingList,
-} from '../simulate-options.ts';
+import { faultList, protocolOf, protocolReference, settingList } from '../simulate-options.ts';
 
 interface SimulateArguments extends InspectArguments {
   readonly protocol: string;
@@ -51,16 +43,20 @@ export function simulateCommand(setExitStatus: (status: number) => void): Comman
       protocolReference,
       'paxos',
     )
-    .option('--seeds <count>', 'number of seeds (default: 1000, or unlimited with --until)', count('--seeds'))
-    .option('--seed-from <number>', 'first seed', seedNumber('--seed-from'), 1)
-    .option('--seed <number>', 'run only this seed and print a summary of the run', seedNumber('--seed'))
+    .option(
+      '--seeds <count>',
+      'number of seeds (default: 1000, or unlimited with --until)',
+      integer('--seeds', 1),
+    )
+    .option('--seed-from <number>', 'first seed', integer('--seed-from', 0), 1)
+    .option('--seed <number>', 'run only this seed and print a summary of the run', integer('--seed', 0))
     .option('--until <time>', 'start no new seed after this time: 90s, 10m, 2h', duration('--until'))
     .option(
       '--faults <list>',
       `inject only these faults, each with an optional maximum strength (loss=0.5): ${FAULT_NAMES.join(', ')}`,
       faultList,
     )
-    .option('--nodes <number>', 'number of nodes (default: chosen by the seed)', nodeCount)
+    .option('--nodes <number>', 'number of nodes (default: chosen by the seed)', nodeCount('--nodes'))
     .option(
       '--settings <list>',
       'protocol settings to use instead of those chosen by the seed, such as partitioned=true',

@@ -23,9 +23,9 @@ import type { ShellOptions } from '../../tools/shell/shell.ts';
 import { colorsFor } from '../../tools/shell/terminal.ts';
 import { journalOption } from '../input.ts';
 import { type InspectArguments, openPage, withInspect } from '../inspect-option.ts';
+import { nodeCount } from '../option-values.ts';
 
 const HISTORY_FILE = 'shell-history';
-const NODES_MAX = 25;
 
 interface StartArguments extends InspectArguments {
   readonly protocol: ProtocolName | '2pc' | 'eventual';
@@ -47,7 +47,7 @@ export function startCommand(setExitStatus: (status: number) => void): Command {
     .option(
       '--nodes <number>',
       'number of nodes; with paxos and raft, 2f + 1 nodes tolerate f failures; with 2pc, includes the leader',
-      nodeCount,
+      nodeCount('--nodes'),
       3,
     )
     .addOption(
@@ -169,10 +169,4 @@ function describeStorage(data: string | undefined, folder: string | undefined): 
   return data === undefined
     ? 'data in a temporary folder that is removed on exit; `npx synod start --data FOLDER` keeps it'
     : `data in ${folder}`;
-}
-
-function nodeCount(text: string): number {
-  const count = Number(text);
-  if (Number.isInteger(count) && count >= 1 && count <= NODES_MAX) return count;
-  throw new UsageError(`--nodes must be an integer from 1 to ${NODES_MAX}, not "${text}"`);
 }

@@ -15,7 +15,7 @@ import {
   readHistory,
 } from '../../tools/checks/index.ts';
 import { nameOfInput, readInput } from '../input.ts';
-import { duration } from '../simulate-options.ts';
+import { duration } from '../option-values.ts';
 
 const MODELS = ['register', 'kv', 'transactions', 'sessions'] as const;
 type Model = (typeof MODELS)[number];
