@@ -7,7 +7,7 @@ import type { ActorFilter } from '../../actor-system/operating/types.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import type { ActorName, Operator } from '../../tools/inspector/api/operator.ts';
 import { type ApiError, apiErrorOf } from '../../tools/inspector/api/routes.ts';
-import { ActorsProgress } from '../output/actors-progress.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import { withCommands } from './remedies.ts';
 import type { Run } from './subcommand.ts';
 import { aligned } from './table.ts';
@@ -101,7 +101,7 @@ async function applyToSelected(
   let [changed, failed] = [0, 0];
   let isComplete = false;
   try {
-    using progress = new ActorsProgress();
+    using progress = new LoggedProgress();
     // Changes in flight are not aborted by a signal, so that the outcome of each is known.
     await forEachActor(stillMatching(run, filter, selected), async (actor) => {
       if (signal.aborted) return;

@@ -17,7 +17,7 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
-import { ActorsProgress } from '../output/actors-progress.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { note, type Terminal } from './terminal.ts';
 
@@ -91,7 +91,7 @@ async function assertRunsActors(client: Client, name: string): Promise<void> {
 }
 
 async function openFolder(folder: string, application: string, signal: AbortSignal): Promise<StoredActors> {
-  using progress = new ActorsProgress();
+  using progress = new LoggedProgress();
   return await openStoredActors(folder, {
     applications: [application],
     signal,

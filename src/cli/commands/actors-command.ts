@@ -19,8 +19,8 @@ import { addChangeCommands } from '../actors/change-commands.ts';
 import { addReadCommands } from '../actors/read-commands.ts';
 import type { Terminal } from '../actors/terminal.ts';
 import { nameOfInput, readInput } from '../input.ts';
-import { ActorsProgress } from '../output/actors-progress.ts';
 import { actorsReport } from '../output/actors-report.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
 
 interface CheckArguments {
@@ -87,7 +87,7 @@ async function checkFolder(
   provided: ReadonlyMap<string, ProvidedCode>,
   signal: AbortSignal,
 ): Promise<ActorsReport> {
-  using progress = new ActorsProgress();
+  using progress = new LoggedProgress();
   await using stored = await openStoredActors(folder, {
     applications: [...provided.keys()],
     signal,

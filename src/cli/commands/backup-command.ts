@@ -11,7 +11,7 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
-import { ActorsProgress } from '../output/actors-progress.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 
 interface BackupArguments extends NetworkArguments {
   readonly connect?: Members | readonly string[];
@@ -46,7 +46,7 @@ export function backupCommand(setExitStatus: (status: number) => void): Command 
 
 async function backUpData(file: string, data: string, signal: AbortSignal): Promise<number> {
   {
-    using progress = new ActorsProgress();
+    using progress = new LoggedProgress();
     await backUpFolder(data, file, {
       signal,
       onProgress: (part) => progress.update(part, 'reading the folder'),

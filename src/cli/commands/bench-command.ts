@@ -1,7 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { SingleBar } from 'cli-progress';
 import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
@@ -43,6 +42,7 @@ import {
 import { journalOption } from '../input.ts';
 import { integer, nodeCount } from '../option-values.ts';
 import { type AnyRow, drawRows, nameOf } from '../output/bench-tables.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
 
 const IN_FLIGHT_MAX = 65_536;
 const SECONDS_MAX = 3600;
@@ -213,7 +213,7 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   const disk = resolve(data ?? tmpdir());
   makeFolder(disk);
   await using folder = await temporaryFolder(disk);
-  using bar = progressBar();
+  using bar = new ProgressBar();
   const rows: AnyRow[] = [];
   const notes: string[] = [];
   const note = (line: string) => void notes.push(line);
@@ -224,7 +224,7 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
   );
   for (const [index, system] of systems.entries()) {
     const progress = (what: string, done: number) =>
-      bar.update(`${nameOf(system)}: ${what}`, (index + done) / systems.length);
+      bar.update((index + done) / systems.length, `${nameOf(system)}: ${what}`);
     const dataDir = join(folder.path, String(index));
     makeFolder(dataDir);
     for await (const row of rowsOf(system, options, { dataDir, signal, progress, note })) {
@@ -362,22 +362,6 @@ function operationsOf(
       `--operations: ${protocol} does not support ${unknown}. Use one of ${known.join(', ')}`,
     );
   return requested ?? known.filter((operation) => !OPTIONAL_OPERATIONS.includes(operation));
-}
-
-/** Creates a progress bar, which is shown only if stderr is a terminal. */
-function progressBar(): Disposable & { update(what: string, done: number): void } {
-  if (process.stderr.isTTY !== true) return { update: () => {}, [Symbol.dispose]: () => {} };
-  const bar = new SingleBar({
-    format: '{bar} {percentage}%  {what}',
-    clearOnComplete: true,
-    hideCursor: true,
-    stream: process.stderr,
-  });
-  bar.start(1000, 0, { what: '' });
-  return {
-    update: (what, done) => bar.update(Math.floor(done * 1000), { what }),
-    [Symbol.dispose]: () => bar.stop(),
-  };
 }
 
 function listOf<Name extends string>(

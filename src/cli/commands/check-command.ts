@@ -1,14 +1,11 @@
 import { relative } from 'node:path';
 import { Command } from 'commander';
 import { type CheckedFile, checkFolder } from '../../../actors/hosts/check-folder.ts';
-import { SynodError } from '../../../actors/support/errors.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible } from '../../support/exit-status.ts';
-import { progressBar } from '../../tools/shell/terminal.ts';
 import { withConfigFile } from '../config-file.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
+import { messageWithCode } from '../output/service-log.ts';
 import { serveCommand } from './serve-command.ts';
-
-/** The resolution of the progress bar. */
-const STEPS = 1000;
 
 /** `synod check`: verifies a data folder that is not in use. */
 export function checkCommand(setExitStatus: (status: number) => void): Command {
@@ -25,23 +22,17 @@ export function checkCommand(setExitStatus: (status: number) => void): Command {
 }
 
 async function checkWithBar(folder: string, signal: AbortSignal): Promise<CheckedFile[]> {
-  const bar = progressBar(STEPS, 'cluster.json');
-  try {
-    return await checkFolder(folder, {
-      signal,
-      onProgress: (part, path) => bar?.update(Math.floor(part * STEPS), { what: relative(folder, path) }),
-    });
-  } finally {
-    bar?.stop();
-  }
+  using bar = new ProgressBar('cluster.json');
+  return await checkFolder(folder, {
+    signal,
+    onProgress: (part, path) => bar.update(part, relative(folder, path)),
+  });
 }
 
 /** Prints the results and returns the exit status. */
 function report(folder: string, files: readonly CheckedFile[]): number {
   const failures = files.flatMap(({ path, error }) =>
-    error === undefined
-      ? []
-      : [`${path}: ${error.message}${error instanceof SynodError ? ` (${error.code})` : ''}\n`],
+    error === undefined ? [] : [`${path}: ${messageWithCode(error)}\n`],
   );
   const checked = `${files.length} ${files.length === 1 ? 'file' : 'files'} checked`;
   const result = failures.length === 0 ? 'no damage found' : `${failures.length} failed`;

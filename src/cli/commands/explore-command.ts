@@ -15,8 +15,8 @@ import {
 } from '../../tools/simulation/small-worlds/protocols/index.ts';
 import type { WorldEvent } from '../../tools/simulation/small-worlds/world-events.ts';
 import { duration, integer } from '../option-values.ts';
-import { ExploreProgress } from '../output/explore-progress.ts';
-import { showExplanation, showExplored } from '../output/explore-report.ts';
+import { showExplanation, showExplored, showProgress } from '../output/explore-report.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
 
 const BOUND_MAX = 1000;
 
@@ -112,7 +112,7 @@ async function explore(options: ExploreArguments, signal: AbortSignal): Promise<
   const startMs = performance.now();
   let explored: Explored;
   {
-    using progress = new ExploreProgress(protocol, until);
+    using bar = new ProgressBar(`${protocol}: starting`);
     explored = await exploreSmallWorld({
       ...world,
       timers,
@@ -121,7 +121,7 @@ async function explore(options: ExploreArguments, signal: AbortSignal): Promise<
       surprises: anyOrder ? undefined : options.surprises,
       isOver: (seen) => {
         const elapsedMs = performance.now() - startMs;
-        progress.update(seen, elapsedMs);
+        bar.update(elapsedMs / until, showProgress(protocol, seen));
         return signal.aborted || elapsedMs > until;
       },
     });

@@ -6,7 +6,7 @@ import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts
 import { withConfigFile } from '../config-file.ts';
 import { memberList } from '../network-arguments.ts';
 import { integer } from '../option-values.ts';
-import { ActorsProgress } from '../output/actors-progress.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import { nodeNumber, serveCommand } from './serve-command.ts';
 
 interface RestoreArguments {
@@ -63,7 +63,7 @@ export function restoreCommand(setExitStatus: (status: number) => void): Command
         ...(protocol !== undefined && { protocol }),
       };
       const restoreWithProgress = async (signal: AbortSignal): Promise<RestoredBackup> => {
-        using progress = new ActorsProgress();
+        using progress = new LoggedProgress();
         return await restoreBackup({
           ...options,
           signal,

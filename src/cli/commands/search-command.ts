@@ -11,7 +11,8 @@ import type { Failing } from '../../tools/simulation/search/shrink.ts';
 import { replayCommandFor } from '../../tools/simulation/swarm/commands.ts';
 import type { SwarmSettings } from '../../tools/simulation/swarm/swarm.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
-import { SearchProgress } from '../output/search-progress.ts';
+import { counted } from '../output/explore-report.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
 import { faultList, protocolOf, protocolReference } from '../simulate-options.ts';
 
 /** The maximum number of corpus runs that `--keep` saves. */
@@ -69,7 +70,9 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
   const { name } = await protocolOf(protocol);
   const untilMs = options.until ?? (runs === undefined ? UNTIL_MS : undefined);
   const kept = keep === undefined ? [] : readKeptRuns(keep, name);
-  using progress = new SearchProgress({ name, runsMax: runs, untilMs });
+  using bar = new ProgressBar(`${name}: starting`);
+  const startedMs = performance.now();
+  let examined = 0;
   let failing: Failing | undefined;
   const { corpus } = await guidedSwarm({
     ...settings,
@@ -78,25 +81,31 @@ async function search(options: SearchArguments, signal: AbortSignal): Promise<nu
     ...(runs === undefined ? {} : { runsMax: runs }),
     ...(untilMs === undefined ? {} : { untilMs }),
     signal,
-    onExamined: ({ schedule, failure }, reached) => {
-      progress.update(reached);
+    onExamined: ({ schedule, failure }, { reached, size }) => {
+      examined += 1;
+      const elapsedMs = performance.now() - startedMs;
+      bar.update(
+        Math.max(runs === undefined ? 0 : examined / runs, untilMs === undefined ? 0 : elapsedMs / untilMs),
+        `${name}: ${counted(examined, 'run')}, ${counted(reached, 'state')}, ${size} kept, no violations`,
+      );
       if (failure !== undefined) failing = { schedule, failure };
       return failure === undefined;
     },
   });
   const found = failing as Failing | undefined;
   if (keep !== undefined) writeKeptRuns(keep, name, corpus.best(KEPT_MAX));
-  const file = options.trace ?? join(tmpdir(), `synod-${name}-${seed}-${progress.runs}.jsonl`);
-  if (found !== undefined) progress.showShrinking();
+  const file = options.trace ?? join(tmpdir(), `synod-${name}-${seed}-${examined}.jsonl`);
+  if (found !== undefined) bar.describe(`${name}: found a violation; shrinking the run`);
   const explained =
     found && !signal.aborted ? await explain(found, { ...settings, file, signal }) : undefined;
-  progress[Symbol.dispose]();
-  const tally = { protocol: name, runs: progress.runs, states: corpus.reached, kept: corpus.size };
+  bar[Symbol.dispose]();
+  const seconds = (performance.now() - startedMs) / 1000;
+  const tally = { protocol: name, runs: examined, states: corpus.reached, kept: corpus.size };
   const violation = explained && { ...explained, trace: file };
   process.stdout.write(
     json
-      ? `${JSON.stringify({ ...tally, seconds: Number(progress.seconds.toFixed(1)), violation })}\n`
-      : `${[...(explained ? explanationOf(explained, replayCommandFor(protocol, file)) : []), lineOf(tally, progress.seconds, found)].join('\n')}\n`,
+      ? `${JSON.stringify({ ...tally, seconds: Number(seconds.toFixed(1)), violation })}\n`
+      : `${[...(explained ? explanationOf(explained, replayCommandFor(protocol, file)) : []), lineOf(tally, seconds, found)].join('\n')}\n`,
   );
   return found === undefined ? EXIT_OK : EXIT_FAILED;
 }

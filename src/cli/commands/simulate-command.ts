@@ -14,8 +14,8 @@ import type { Verdict } from '../../tools/simulation/swarm/examine.ts';
 import { type SwarmSettings, swarm } from '../../tools/simulation/swarm/swarm.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
-import { SimulateProgress } from '../output/simulate-progress.ts';
-import { showFailure, showResult, showTally, Tally } from '../output/simulate-report.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
+import { showFailure, showProgress, showResult, showTally, Tally } from '../output/simulate-report.ts';
 import { faultList, protocolOf, protocolReference, settingList } from '../simulate-options.ts';
 
 interface SimulateArguments extends InspectArguments {
@@ -110,16 +110,16 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
   const print = (text: string) => process.stdout.write(`${text}\n`);
   const seeds = seed === undefined ? (options.seeds ?? (until === undefined ? 1000 : undefined)) : 1;
   const tally = new Tally(name);
-  using progress = new SimulateProgress({ name, seeds, untilMs: until });
+  using bar = new ProgressBar(`${name}: starting`);
   let recorded = seed;
   const onVerdict = (verdict: Verdict) => {
     tally.add(verdict);
     if (verdict.failure !== undefined) recorded ??= verdict.seed;
-    if (verdict.failure !== undefined)
-      progress.withBarHidden(() => print(showFailure(verdict, commandsFor, json)));
+    if (verdict.failure !== undefined) bar.whileHidden(() => print(showFailure(verdict, commandsFor, json)));
     else if (seed !== undefined && verdict.result !== undefined)
-      progress.withBarHidden(() => print(showResult(name, verdict.result!, json)));
-    progress.update(tally);
+      bar.whileHidden(() => print(showResult(name, verdict.result!, json)));
+    const leftSeconds = tally.secondsLeft(seeds, until);
+    bar.update(tally.seconds / (tally.seconds + leftSeconds), showProgress(tally, leftSeconds));
   };
   await swarm({
     ...settings,
@@ -129,7 +129,7 @@ async function simulate(options: SimulateArguments, signal: AbortSignal): Promis
     signal,
     onVerdict,
   });
-  progress[Symbol.dispose]();
+  bar[Symbol.dispose]();
   if (seed === undefined) print(showTally(tally, json));
   if (trace !== undefined) await record(trace, { ...settings, seed: recorded, signal });
   return tally.violated === 0 ? EXIT_OK : EXIT_FAILED;

@@ -1,5 +1,6 @@
 import type { Explanation } from '../../tools/simulation/small-worlds/explanation.ts';
 import type { Explored } from '../../tools/simulation/small-worlds/explore.ts';
+import type { SearchProgress } from '../../tools/simulation/small-worlds/search.ts';
 
 interface World {
   readonly protocol: string;
@@ -12,13 +13,19 @@ interface World {
   readonly seconds: number;
 }
 
+/** Formats the text beside the progress bar. */
+export function showProgress(protocol: string, { states, depth, bySurprises }: SearchProgress): string {
+  const done = bySurprises.length === 0 ? '' : `, complete up to ${bySurprises.length - 1} surprises`;
+  return `${protocol}: ${states.toLocaleString('en-US')} states${done}, ${depth} events deep`;
+}
+
 /** Formats the result of an exploration: its size, whether it was complete, and what the bounds excluded. */
 export function showExplored(explored: Explored, world: World, json: boolean): string {
   const { states, events, depth, found } = explored;
   const { protocol, nodes, operations, seconds } = world;
   if (json) return jsonOf(explored, world);
-  const size = `${protocol}, ${count(nodes, 'node')}, ${count(operations, 'operation')}`;
-  const seen = `${count(states, 'state')}, ${count(events, 'event')}, maximum depth ${depth}`;
+  const size = `${protocol}, ${counted(nodes, 'node')}, ${counted(operations, 'operation')}`;
+  const seen = `${counted(states, 'state')}, ${counted(events, 'event')}, maximum depth ${depth}`;
   const lines = [`${size}: ${seen}; ${seconds.toFixed(1)} s`];
   if (found !== undefined) return [...lines, showExplanation(found.story)].join('\n');
   return [...lines, 'no violations', coverageOf(explored, world), ...leftOutOf(explored, world)].join('\n');
@@ -34,7 +41,7 @@ function coverageOf({ isWhole, bySurprises }: Explored, { anyOrder }: World): st
     return isWhole ? 'complete: every order within the bounds' : 'incomplete: some orders were not explored';
   if (bySurprises.length === 0) return 'incomplete: some runs without surprises were not explored';
   const each = bySurprises.map((states) => states.toLocaleString('en-US')).join(' + ');
-  const done = `every run with at most ${count(bySurprises.length - 1, 'surprise')} (${each} states)`;
+  const done = `every run with at most ${counted(bySurprises.length - 1, 'surprise')} (${each} states)`;
   return isWhole ? `complete: ${done}` : `incomplete: ${done}, and some runs with more`;
 }
 
@@ -42,7 +49,7 @@ function leftOutOf({ leftOut }: Explored, world: World): string[] {
   const bounds = (['timers', 'crashes', 'cuts'] as const).filter((bound) => leftOut[bound] > 0);
   return bounds.map(
     (bound) =>
-      `limited by --${bound} ${world[bound]}: events were skipped in ${count(leftOut[bound], 'state')}`,
+      `limited by --${bound} ${world[bound]}: events were skipped in ${counted(leftOut[bound], 'state')}`,
   );
 }
 
@@ -53,6 +60,7 @@ function jsonOf({ found, ...explored }: Explored, { anyOrder, seconds, ...world 
   return JSON.stringify({ protocol, bounds, ...explored, seconds: Number(seconds.toFixed(1)), violation });
 }
 
-function count(number: number, noun: string): string {
+/** Formats a number with its noun, such as `1,000 states`. */
+export function counted(number: number, noun: string): string {
   return `${number.toLocaleString('en-US')} ${noun}${number === 1 ? '' : 's'}`;
 }

@@ -48,6 +48,22 @@ export class Tally {
   get perSecond(): number {
     return this.#seeds / this.seconds;
   }
+
+  /** Estimates the time until the first of the two limits is reached. */
+  secondsLeft(
+    seedsMax: number = Number.POSITIVE_INFINITY,
+    untilMs: number = Number.POSITIVE_INFINITY,
+  ): number {
+    return Math.max(0, Math.min((seedsMax - this.#seeds) / this.perSecond, untilMs / 1000 - this.seconds));
+  }
+}
+
+/** Formats the text beside the progress bar. */
+export function showProgress({ protocol, seeds, perSecond, violated }: Tally, leftSeconds: number): string {
+  const rate = `${seeds.toLocaleString('en-US')} seeds, ${perSecond.toFixed(1)}/s`;
+  const seconds = Math.ceil(leftSeconds);
+  const left = seconds < 60 ? `${seconds}s` : `${Math.floor(seconds / 60)}m ${seconds % 60}s`;
+  return `${protocol}: ${rate}, ${left} left, ${violated === 0 ? 'no violations' : `${violated} VIOLATED`}`;
 }
 
 /** Formats a failing seed. `commandsFor` returns the commands that reproduce and inspect the run. */

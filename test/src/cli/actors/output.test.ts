@@ -8,7 +8,7 @@ import {
 import { descriptionLines } from '../../../../src/cli/actors/description.ts';
 import { withCommands } from '../../../../src/cli/actors/remedies.ts';
 import { aligned } from '../../../../src/cli/actors/table.ts';
-import { ActorsProgress } from '../../../../src/cli/output/actors-progress.ts';
+import { LoggedProgress } from '../../../../src/cli/output/progress-bar.ts';
 import { TimeoutError } from '../../../../src/errors.ts';
 import type { JsonDescription } from '../../../../src/tools/inspector/api/operator.ts';
 
@@ -59,7 +59,7 @@ describe('the output of synod actors', () => {
   it('stops the progress bar if the process exits while it is shown', () => {
     const listeners = process.listenerCount('exit');
     {
-      using _ = new ActorsProgress();
+      using _ = new LoggedProgress();
       expect(process.listenerCount('exit')).to.equal(listeners + 1);
     }
     expect(process.listenerCount('exit')).to.equal(listeners);
