@@ -1,12 +1,10 @@
+import stringWidth from 'string-width';
 import { inert, print, type Terminal } from './terminal.ts';
 
 /** The number of rows that are held back to determine the widths of the columns. */
 const BATCH_ROWS = 1000;
 /** A longer cell shifts the rest of its row. It is not cut, so that ids can be copied. */
 const WIDTH_MAX = 80;
-/** The common East Asian wide and fullwidth characters, and emoji. */
-const WIDE =
-  /[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff01-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}\p{Emoji_Presentation}]/gu;
 
 type Row = readonly string[];
 
@@ -15,7 +13,7 @@ export function aligned(rows: readonly Row[], widths: readonly number[] = widths
   return rows.map((row) =>
     row
       .map(inert)
-      .map((cell, column) => cell + ' '.repeat(Math.max(0, (widths[column] ?? 0) - widthOf(cell))))
+      .map((cell, column) => cell + ' '.repeat(Math.max(0, (widths[column] ?? 0) - stringWidth(cell))))
       .join('  ')
       .trimEnd(),
   );
@@ -45,14 +43,8 @@ export async function printTable<Item>(
   return count;
 }
 
-/** Returns the number of terminal columns that inert text occupies. */
-function widthOf(text: string): number {
-  if (/^[ -~]*$/.test(text)) return text.length;
-  return [...text.replace(/[\p{Mn}\p{Me}]/gu, '').replace(WIDE, '  ')].length;
-}
-
 function widthsOf(rows: readonly Row[]): number[] {
   return (rows[0] ?? []).map((_, column) =>
-    Math.min(WIDTH_MAX, Math.max(...rows.map((row) => widthOf(inert(row[column] ?? ''))))),
+    Math.min(WIDTH_MAX, Math.max(...rows.map((row) => stringWidth(inert(row[column] ?? ''))))),
   );
 }
