@@ -4,31 +4,21 @@ import { join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
-import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
+import { PROTOCOL_NAMES } from '../../cluster/protocols.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/create-transaction-cluster.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import {
   COMPARED_WORKLOADS,
-  type ComparedWorkload,
+  type ComparisonOptions,
   compareActors,
 } from '../../tools/bench/actors/comparison.ts';
 import { benchManyActors } from '../../tools/bench/actors/many-actors.ts';
 import { benchPartitions } from '../../tools/bench/actors/partitions.ts';
-import { benchSends, RATED_ACTORS, type RatedActors } from '../../tools/bench/actors/sends.ts';
-import {
-  BENCH_OPERATIONS,
-  BENCH_PEERS,
-  type BenchOperation,
-  type BenchPeer,
-  bench,
-} from '../../tools/bench/bench.ts';
-import {
-  benchEventual,
-  EVENTUAL_OPERATIONS,
-  type EventualOperation,
-} from '../../tools/bench/eventual-bench.ts';
+import { benchSends, RATED_ACTORS } from '../../tools/bench/actors/sends.ts';
+import { BENCH_OPERATIONS, BENCH_PEERS, type BenchPeer, bench } from '../../tools/bench/bench.ts';
+import { benchEventual, EVENTUAL_OPERATIONS } from '../../tools/bench/eventual-bench.ts';
 import { hasEtcd } from '../../tools/bench/peers/etcd.ts';
 import { drawPlot } from '../../tools/bench/plot.ts';
 import { RATED_OPERATIONS, type RateRow } from '../../tools/bench/rates.ts';
@@ -61,10 +51,10 @@ const VALUE_BYTES_MAX = 256 * 1024;
 
 const BENCH_PROTOCOLS = [...PROTOCOL_NAMES, '2pc', 'eventual', 'actors'] as const;
 type BenchProtocol = (typeof BENCH_PROTOCOLS)[number];
-/** An operation that can be measured for a log replication protocol. */
-type LogOperation = BenchOperation | 'simulation';
-type ActorOperation = ComparedWorkload | 'partitions' | RatedActors | 'many';
-type AnyOperation = LogOperation | EventualOperation | ActorOperation;
+const LOG_OPERATIONS = [...BENCH_OPERATIONS, 'simulation'] as const;
+const ACTOR_OPERATIONS = [...COMPARED_WORKLOADS, 'partitions', ...RATED_ACTORS, 'many'] as const;
+const ALL_OPERATIONS = [...LOG_OPERATIONS, 'workload', ...ACTOR_OPERATIONS] as const;
+type AnyOperation = (typeof ALL_OPERATIONS)[number];
 
 interface BenchArguments {
   readonly protocol: readonly BenchProtocol[];
@@ -87,14 +77,6 @@ interface BenchArguments {
   readonly json: boolean;
 }
 
-const LOG_OPERATIONS: readonly LogOperation[] = [...BENCH_OPERATIONS, 'simulation'];
-const ACTOR_OPERATIONS: readonly ActorOperation[] = [
-  ...COMPARED_WORKLOADS,
-  'partitions',
-  ...RATED_ACTORS,
-  'many',
-];
-const ALL_OPERATIONS: readonly AnyOperation[] = [...LOG_OPERATIONS, 'workload', ...ACTOR_OPERATIONS];
 /** These operations are measured only if `--operations` names them. */
 const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   'ycsb-a',
@@ -265,92 +247,66 @@ interface MeasuredKind {
   readonly coordinator?: CoordinatorKind;
 }
 
-type Dependencies = Pick<Parameters<typeof compareActors>[0], 'dataDir' | 'signal' | 'progress' | 'note'>;
+type Dependencies = Pick<ComparisonOptions, 'dataDir' | 'signal' | 'progress' | 'note'>;
 
-function rowsOf(
-  { protocol, coordinator }: MeasuredKind,
-  {
-    operations,
-    hosts,
-    nodes = hosts,
-    coordinator: _,
-    topologies,
-    commands,
-    valueBytes,
-    ...options
-  }: BenchArguments,
+async function* rowsOf(
+  { protocol, ...kind }: MeasuredKind,
+  { hosts, nodes = hosts, coordinator: _, ...options }: BenchArguments,
   dependencies: Dependencies,
 ): AsyncGenerator<AnyRow> {
-  if (protocol === 'actors')
-    return rowsOfActors(operationsOf(protocol, operations), {
-      ...options,
-      ...dependencies,
-      threads: nodes ?? 1,
+  const requested = operationsOf(protocol, options.operations);
+  const among = <Name extends AnyOperation>(names: readonly Name[]) =>
+    requested.filter((operation): operation is Name => names.some((name) => name === operation));
+  /** The arguments take precedence over the defaults of a benchmark. */
+  const planOf = (inFlight: readonly number[], seconds = SECONDS) => ({
+    inFlight,
+    seconds,
+    ...options,
+    ...dependencies,
+  });
+  if (protocol === 'actors') {
+    const threads = nodes ?? 1;
+    const [compared, rated] = [among(COMPARED_WORKLOADS), among(RATED_ACTORS)];
+    if (compared.length > 0)
+      yield* compareActors({
+        ...planOf(WORKLOADS_IN_FLIGHT, WORKLOAD_SECONDS),
+        threads,
+        operations: compared,
+      });
+    if (requested.includes('partitions'))
+      yield* benchPartitions({ ...planOf(PARTITIONS_IN_FLIGHT), threads });
+    if (rated.length > 0) yield* benchSends(rated, { ...planOf(SENDS_IN_FLIGHT), threads });
+    if (requested.includes('many')) yield* benchManyActors({ ...options, ...dependencies, threads });
+  } else if (protocol === 'eventual') {
+    const workloads = options.topologies.flatMap((topology) =>
+      options.commands.flatMap((commands) =>
+        options.valueBytes.map((valueBytes) => ({ topology, commands, valueBytes })),
+      ),
+    );
+    const operations = among(EVENTUAL_OPERATIONS);
+    yield* benchEventual({
+      ...planOf(IN_FLIGHT),
+      nodes: nodes ?? WORKLOAD_DEFAULTS.servers,
+      operations,
+      workloads,
     });
-  const all = { inFlight: IN_FLIGHT, seconds: SECONDS, ...options, ...dependencies };
-  if (protocol !== 'eventual') {
+  } else {
     const plan = {
-      ...all,
-      ...(coordinator === undefined ? {} : { coordinator }),
+      ...planOf(IN_FLIGHT),
+      ...kind,
       nodes: nodes ?? (protocol === '2pc' ? 4 : 3),
       hosts: hosts !== undefined,
     };
-    const requested = operationsOf(protocol, operations);
-    const measured = requested.filter((operation) => operation !== 'simulation');
-    return protocol === '2pc' || measured.length === requested.length
-      ? bench({ ...plan, protocol, operations: measured })
-      : rowsWithSimulation(protocol, { ...plan, operations: measured });
+    const operations = among(BENCH_OPERATIONS);
+    if (operations.length > 0) yield* bench({ ...plan, protocol, operations });
+    if (protocol !== '2pc' && requested.includes('simulation')) yield* benchSimulation(protocol, plan);
   }
-  const workloads = topologies.flatMap((topology) =>
-    commands.flatMap((count) =>
-      valueBytes.map((bytes) => ({ topology, commands: count, valueBytes: bytes })),
-    ),
-  );
-  return benchEventual({
-    ...all,
-    nodes: nodes ?? WORKLOAD_DEFAULTS.servers,
-    operations: operationsOf(protocol, operations),
-    workloads,
-  });
-}
-
-async function* rowsOfActors(
-  operations: readonly ActorOperation[],
-  plan: Pick<BenchArguments, 'inFlight' | 'seconds' | 'rounds' | 'actors'> &
-    Dependencies & { readonly threads: number },
-): AsyncGenerator<AnyRow> {
-  const among = <Name extends ActorOperation>(names: readonly Name[]) =>
-    operations.filter((operation): operation is Name => names.some((name) => name === operation));
-  const [compared, rated] = [among(COMPARED_WORKLOADS), among(RATED_ACTORS)];
-  const workloadPlan = { inFlight: WORKLOADS_IN_FLIGHT, seconds: WORKLOAD_SECONDS, ...plan };
-  if (compared.length > 0) yield* compareActors({ ...workloadPlan, operations: compared });
-  if (operations.includes('partitions'))
-    yield* benchPartitions({ inFlight: PARTITIONS_IN_FLIGHT, seconds: SECONDS, ...plan });
-  if (rated.length > 0) yield* benchSends(rated, { inFlight: SENDS_IN_FLIGHT, seconds: SECONDS, ...plan });
-  if (operations.includes('many')) yield* benchManyActors(plan);
-}
-
-async function* rowsWithSimulation(
-  protocol: ProtocolName,
-  plan: Omit<Parameters<typeof bench>[0], 'protocol'>,
-): AsyncGenerator<AnyRow> {
-  if (plan.operations.length > 0) yield* bench({ ...plan, protocol });
-  yield* benchSimulation(protocol, plan);
 }
 
 /**
  * Returns the operations to measure for a protocol.
  * @throws UsageError if the protocol does not support a requested operation.
  */
-function operationsOf(
-  protocol: 'eventual',
-  requested: BenchArguments['operations'],
-): readonly EventualOperation[];
-function operationsOf(protocol: 'actors', requested: BenchArguments['operations']): readonly ActorOperation[];
-function operationsOf(
-  protocol: BenchProtocol,
-  requested: BenchArguments['operations'],
-): readonly LogOperation[];
 function operationsOf(
   protocol: BenchProtocol,
   requested: BenchArguments['operations'],
