@@ -1,12 +1,10 @@
-import type { JournalKind } from '../../actors/storage/memory.ts';
 import { isError } from '../../actors/support/realms.ts';
 import { UnreadableTextError } from '../errors.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, EXIT_OK, UsageError } from '../support/exit-status.ts';
 import { drawComparison } from '../tools/scenario/compare.ts';
 import { BadScenarioError } from '../tools/scenario/errors.ts';
-import { runPair, type ScenarioPair, scenariosOf } from '../tools/scenario/folder.ts';
+import { type PairOptions, runPair, type ScenarioPair, scenariosOf } from '../tools/scenario/folder.ts';
 import type { ComparedLine } from '../tools/scenario/line-diff.ts';
-import type { Progress } from '../tools/scenario/run-script.ts';
 import { colorsFor } from '../tools/shell/terminal.ts';
 
 type Result = 'passed' | 'differs' | 'failed' | 'bad';
@@ -19,14 +17,9 @@ interface Outcome {
   readonly error?: string;
 }
 
-interface FolderOptions {
-  readonly protocol: string | undefined;
-  readonly journal: JournalKind;
-  readonly hosts: boolean;
+interface FolderOptions extends PairOptions {
   readonly json: boolean;
   readonly signal: AbortSignal;
-  readonly watch: ((progress: Progress) => void) | undefined;
-  warn(error: Error): void;
 }
 
 /** Runs every NAME.test in a folder against its NAME.sol. Prints one line per script, then the totals. */
@@ -47,18 +40,15 @@ export async function runFolder(folder: string, options: FolderOptions): Promise
   return tally.passed === pairs.length ? EXIT_OK : EXIT_FAILED;
 }
 
-async function runOne(
-  pair: ScenarioPair,
-  { protocol, journal, hosts, signal, watch, warn }: FolderOptions,
-): Promise<Outcome> {
+async function runOne(pair: ScenarioPair, options: FolderOptions): Promise<Outcome> {
   const startedMs = performance.now();
   const took = () => performance.now() - startedMs;
   try {
-    const comparison = await runPair(pair, { protocol, journal, hosts, signal, watch, warn });
+    const comparison = await runPair(pair, options);
     if (comparison === undefined) return { result: 'passed', tookMs: took() };
     return { result: 'differs', tookMs: took(), comparison };
   } catch (error) {
-    signal.throwIfAborted();
+    options.signal.throwIfAborted();
     const message = isError(error) ? error.message : String(error);
     const isBad = error instanceof BadScenarioError || error instanceof UnreadableTextError;
     return { result: isBad ? 'bad' : 'failed', tookMs: took(), error: message };

@@ -1,6 +1,7 @@
 import type { ActorGroup } from '../../actor-system/stored/actor-groups.ts';
 import type { ActorsReport, Cause } from '../../actor-system/stored/check-actors.ts';
 import { escaped, revealed } from '../../support/text.ts';
+import { actorsText } from '../actors/wording.ts';
 
 const ID_LENGTH_MAX = 60;
 
@@ -18,7 +19,7 @@ export function actorsReport(report: ActorsReport): string {
       'Would be stranded:',
       causes.flatMap((group) => linesOf(group, situationOf(group), group.cause)),
     ),
-    `${countOf(actors)} checked: ${counts.join(', ')}`,
+    `${actorsText(actors)} checked: ${counts.join(', ')}`,
   ];
   return lines.map((line) => `${revealed(line, escaped)}\n`).join('');
 }
@@ -36,14 +37,14 @@ function linesOf(
     JSON.stringify(id.length > ID_LENGTH_MAX ? `${id.slice(0, ID_LENGTH_MAX)}…` : id),
   );
   const more = count > ids.length ? ` and ${count - ids.length} more` : '';
-  return [`  ${machine}: ${countOf(count)}${situation}`, `    ${what}`, `    ids: ${ids.join(', ')}${more}`];
+  return [
+    `  ${machine}: ${actorsText(count)}${situation}`,
+    `    ${what}`,
+    `    ids: ${ids.join(', ')}${more}`,
+  ];
 }
 
 function situationOf({ state, version, newVersion }: Cause): string {
   if (state === null) return '';
   return ` in state ${JSON.stringify(state)}, from version ${version ?? 'none'} to ${newVersion ?? 'none'}`;
-}
-
-function countOf(actors: number): string {
-  return `${actors} ${actors === 1 ? 'actor' : 'actors'}`;
 }

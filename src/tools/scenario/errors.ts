@@ -47,6 +47,11 @@ export class LineError extends Error {}
 /** A missing or extra argument. The parser adds the command's usage. */
 export class UsageError extends LineError {}
 
+/** Returns whether an error is a SynodError with one of these codes. */
+export function hasCode(error: unknown, codes: readonly string[]): boolean {
+  return error instanceof SynodError && codes.includes(error.code);
+}
+
 function describe(file: string, { line, what }: Mistake): string {
   return line === undefined ? `${file}: ${what}` : `${file}:${line}: ${what}`;
 }

@@ -1,13 +1,12 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { UnreadableTextError } from '../../errors.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { readTextFile, whyUnreadable } from '../../support/text-file.ts';
 import { compareLines, expectedLines } from './compare.ts';
 import { BadScenarioError } from './errors.ts';
 import type { ComparedLine } from './line-diff.ts';
-import type { Progress } from './run-script.ts';
+import type { RunOptions } from './run-script.ts';
 import { parseScenario } from './scenario.ts';
 
 /** A script and its expected-output file. */
@@ -31,16 +30,8 @@ export function scenariosOf(folder: string): ScenarioPair[] {
 }
 
 /** Options for running a script and comparing its output. */
-export interface PairOptions {
+export interface PairOptions extends Omit<RunOptions, 'dataDir' | 'print'> {
   readonly protocol?: string | undefined;
-  /** The journal backend of the nodes. Defaults to `lmdb`. */
-  readonly journal?: JournalKind | undefined;
-  /** Whether to run each node in its own process, as if on a separate host. */
-  readonly hosts?: boolean | undefined;
-  readonly signal?: AbortSignal | undefined;
-  readonly watch?: ((progress: Progress) => void) | undefined;
-  /** Called when a server exits unexpectedly or a script line looks like a mistake. */
-  readonly warn?: ((error: Error) => void) | undefined;
 }
 
 /**
@@ -50,21 +41,13 @@ export interface PairOptions {
  */
 export async function runPair(
   pair: ScenarioPair,
-  options: PairOptions = {},
+  { protocol, ...options }: PairOptions = {},
 ): Promise<readonly ComparedLine[] | undefined> {
-  const scenario = parseScenario(pair.test, await readTextFile(pair.test), options.protocol);
+  const scenario = parseScenario(pair.test, await readTextFile(pair.test), protocol);
   const expected = await readExpected(pair.expected);
   const printed: string[] = [];
   await using folder = await temporaryFolder();
-  await scenario.run({
-    dataDir: folder.path,
-    journal: options.journal,
-    hosts: options.hosts,
-    print: (line) => void printed.push(line),
-    signal: options.signal,
-    watch: options.watch,
-    warn: options.warn,
-  });
+  await scenario.run({ ...options, dataDir: folder.path, print: (line) => void printed.push(line) });
   return compareLines(expected, printed);
 }
 

@@ -46,12 +46,7 @@ export function toMermaid(trace: Trace, selection: Selection): MermaidDrawing {
     ...[...participants].map(([location, id]) => `  participant ${id} as ${escaped(location)}`),
     ...records.map((record) => `  ${draw(record, participants)}`),
   ];
-  const everyone = [
-    ...new Set(
-      [...participants.values()].flatMap((id, at, { length }) => (at === 0 || at === length - 1 ? [id] : [])),
-    ),
-  ];
-  if (left > 0) lines.push(`  Note over ${everyone.join(',')}: ${left} more events`);
+  if (left > 0) lines.push(`  Note over ${everyone(participants)}: ${left} more events`);
   return { text: `${lines.join('\n')}\n`, left };
 }
 
@@ -68,9 +63,14 @@ function draw(record: Numbered, participants: ReadonlyMap<string, string>): stri
     return `${from}-x${to}: ${escaped(`${messages} (${record.reason})`)}`;
   }
   const location = locationOf(record);
-  const ids = [...participants.values()];
-  const over = location === WORLD ? [...new Set([ids[0], ids.at(-1)])].join(',') : idOf(location);
+  const over = location === WORLD ? everyone(participants) : idOf(location);
   return `Note over ${over}: ${escaped(describeEvent(record))}`;
+}
+
+/** Returns the range from the first participant to the last. */
+function everyone(participants: ReadonlyMap<string, string>): string {
+  const ids = [...participants.values()];
+  return [...new Set([ids[0], ids.at(-1)])].join(',');
 }
 
 /** Escapes Mermaid's special characters and its keyword `end`. */

@@ -1,5 +1,4 @@
 import { isBinary } from '../../../../actors/encoding/plain-data.ts';
-import { SynodError } from '../../../../actors/support/errors.ts';
 import { chatService } from '../../../applications/chat-service/application.ts';
 import type { ChatServiceClient } from '../../../applications/chat-service/client.ts';
 import { chatroom } from '../../../applications/chatroom/application.ts';
@@ -9,9 +8,12 @@ import { type KeyValueStore, openKeyValueStore } from '../../../applications/key
 import type { Client } from '../../../client/client.ts';
 import type { Cluster } from '../../../cluster/cluster.ts';
 import type { ProtocolName } from '../../../cluster/protocols.ts';
+import { hasCode } from '../errors.ts';
 import { creatorIn } from '../open-cluster.ts';
 import { type ScriptStore, unreachable } from '../shared-commands.ts';
 import type { ChatMember, ChatSystem, OpenChatSystem } from './chat-system.ts';
+
+const UNREACHABLE = ['SYNOD_NO_QUORUM', 'SYNOD_TIMEOUT'];
 
 /**
  * Returns a function that starts a real cluster for a script, running the chat room, the key-value store and
@@ -68,7 +70,7 @@ class ClusterSystem implements ChatSystem {
     try {
       await this.#cluster.crashLeaderAfter(messages);
     } catch (error) {
-      if (!isUnreachable(error)) throw error;
+      if (!hasCode(error, UNREACHABLE)) throw error;
     }
   }
 
@@ -109,11 +111,7 @@ async function orUnreachable<Value>(work: Promise<Value>): Promise<Value | typeo
   try {
     return await work;
   } catch (error) {
-    if (isUnreachable(error)) return unreachable;
+    if (hasCode(error, UNREACHABLE)) return unreachable;
     throw error;
   }
-}
-
-function isUnreachable(error: unknown): boolean {
-  return error instanceof SynodError && (error.code === 'SYNOD_NO_QUORUM' || error.code === 'SYNOD_TIMEOUT');
 }

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SynodError } from '../../../../actors/support/errors.ts';
 import type { EventualClient } from '../../../client/eventual/eventual-client.ts';
 import type { StoreValue } from '../../../client/eventual/steps.ts';
 import type { EventualCluster } from '../../../cluster/eventual/eventual-cluster.ts';
+import { hasCode } from '../errors.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import { creatorIn } from '../open-cluster.ts';
 import type { Connection } from './eventual-ids.ts';
@@ -191,7 +191,7 @@ export class EventualRun implements ScenarioRun {
     begin(client).then(
       () => this.#noteDone(),
       (cause: unknown) => {
-        if (isLostConnection(cause)) this.#environment.print(`${key}:ERR_CONN`);
+        if (hasCode(cause, LOST_CONNECTION)) this.#environment.print(`${key}:ERR_CONN`);
         else this.#failure ??= { cause };
         this.#noteDone();
       },
@@ -206,8 +206,8 @@ export class EventualRun implements ScenarioRun {
       const value = await client.get(key);
       return value === undefined ? 'ERR_KEY' : show(value);
     } catch (error) {
-      if (error instanceof SynodError && error.code === 'SYNOD_DEPENDENCY') return 'ERR_DEP';
-      if (isLostConnection(error)) return 'ERR_CONN';
+      if (hasCode(error, ['SYNOD_DEPENDENCY'])) return 'ERR_DEP';
+      if (hasCode(error, LOST_CONNECTION)) return 'ERR_CONN';
       throw error;
     }
   }
@@ -224,10 +224,6 @@ export class EventualRun implements ScenarioRun {
     if (this.#inFlight < below) return Promise.resolve();
     return new Promise((resolve) => this.#waiters.push({ below, resolve }));
   }
-}
-
-function isLostConnection(error: unknown): boolean {
-  return error instanceof SynodError && LOST_CONNECTION.includes(error.code);
 }
 
 function show(value: StoreValue): string {

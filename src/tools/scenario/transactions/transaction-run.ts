@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SynodError } from '../../../../actors/support/errors.ts';
 import type { RecordLine } from '../../../../machines/two-phase-commit/client-messages.ts';
 import type { Value } from '../../../../machines/two-phase-commit/transaction.ts';
 import { formatId } from '../../../../machines/two-phase-commit/transaction-id.ts';
@@ -9,9 +8,11 @@ import type {
   TransactionCluster,
   TransactionMessageType,
 } from '../../../cluster/transactions/transaction-cluster.ts';
+import { hasCode } from '../errors.ts';
 import type { Environment, ScenarioRun } from '../grammar.ts';
 import type { LinkRun } from '../link-commands.ts';
 import type { Placement } from '../open-cluster.ts';
+import { type Unreachable, unreachable } from '../shared-commands.ts';
 
 /** How long a read waits before the script checks whether any follower can serve it. */
 const UNANSWERED_MS = 50;
@@ -223,13 +224,6 @@ export class TransactionRun implements ScenarioRun, LinkRun {
       if (isWaiting && !(await this.#cluster.canRead(key)) && isWaiting) return unreachable;
     }
   }
-}
-
-const unreachable: unique symbol = Symbol('unreachable');
-type Unreachable = typeof unreachable;
-
-function hasCode(error: unknown, codes: readonly string[]): boolean {
-  return error instanceof SynodError && codes.includes(error.code);
 }
 
 function textOf(value: Value): string {
