@@ -4,7 +4,8 @@ import type {
   LoadApplication,
 } from '../../replication/application/load-applications.ts';
 import { replicatedProgram } from '../../replication/primary/replicated-program.ts';
-import { ActorRecords, fitsJournal, readableSnapshotOf } from '../data/records.ts';
+import { readableSnapshotOf } from '../data/actor-record.ts';
+import { fitsJournal } from '../data/records.ts';
 import type { MachinesSource } from '../executor/worker.ts';
 import type { Reply } from '../messages/client-messages.ts';
 import { FRAME_VERSION } from '../messages/executor-messages.ts';
@@ -12,6 +13,7 @@ import type { ActorKey } from '../messages/operations.ts';
 import { stopFrame } from '../shard/executors/executors.ts';
 import { type ActorSettings, actorSettings } from '../shard/settings.ts';
 import type { ShardSettings } from '../shard/shard-parts.ts';
+import { ActorRecords } from '../shard/storage/actor-records.ts';
 import { executorOf, shardProgram } from './local.ts';
 
 /** A query that reads an actor from a single replica, which may lag behind the leader. */

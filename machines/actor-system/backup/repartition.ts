@@ -4,15 +4,15 @@ import { BadOptionError } from '../../../actors/support/errors.ts';
 import type { StoredRecord } from '../data/backup-pages.ts';
 import { KEPT_TABLES } from '../data/backup-tables.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
-import { upgradeFromFormat4 } from '../legacy/format-4.ts';
 import type { Notice } from '../messages/client-messages.ts';
 import { type ActorKey, keyOf, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import type { Summary } from '../messages/summary.ts';
 import { RESTORED } from '../shard/delivery/restored-operations.ts';
+import { exchangesOf } from '../shard/delivery/sessions.ts';
+import { upgradeJournal } from '../shard/recovery.ts';
 import type { IndexProgress } from '../shard/state/index-records.ts';
 import { readMachineRecords } from '../shard/storage/machine-records.ts';
-import { exchangesOf } from './cut.ts';
 import { IndexBuilder } from './index-builder.ts';
 import { mergeMachines } from './merge-machines.ts';
 
@@ -85,7 +85,7 @@ export class Repartition {
     const sources = this.#sources;
     const nodes = sources.map((_, index) => String(index));
     for (const source of sources) {
-      for (const write of upgradeFromFormat4(source, nodes)) source.disk.write(write);
+      for (const write of upgradeJournal(source, nodes)) source.disk.write(write);
       for (const [, entry] of source.range([TABLES.mailbox])) this.#addEntry(entry);
     }
     this.#addOperationsInTransit(nodes);

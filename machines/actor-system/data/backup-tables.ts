@@ -34,7 +34,7 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   partitions: 'dropped',
 };
 
-/** The tables that `upgradeFromFormat4` reads. */
+/** The tables that `convertFormat4` reads. */
 const FORMAT_4_TABLES = ['inputs', 'client', 'sent', 'outbox'];
 
 /** The tables that a restore needs. */

@@ -1,12 +1,12 @@
 import type { EventObject } from 'xstate';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { isCommand } from '../api/commands.ts';
+import { FORMAT_4_INCARNATION } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';
 import { put, remove, TABLES } from '../data/records.ts';
+import { entryWrite } from '../data/stored-entry.ts';
 import { isOutcome } from '../messages/child-events.ts';
 import type { ActorKey, ChildPath, Operation } from '../messages/operations.ts';
-import { Sessions } from '../shard/delivery/sessions.ts';
-import { MailboxEntries } from '../shard/state/mailbox-entries.ts';
 
 /**
  * The key of a deliberately undecodable record. A release that supports only format 4 unpacks the whole
@@ -26,12 +26,18 @@ type LegacyEntry =
   | readonly [kind: 'stop', machine: string, id: string]
   | readonly [kind: 'input', machine: string, id: string, input: LegacyInput];
 
+export interface Conversion {
+  readonly writes: JournalWrite[];
+  /** Returns the number of the last operation that was received from another shard. */
+  lastFrom(node: string): number | undefined;
+}
+
 /**
- * Returns the writes that convert a format 4 journal or initialize an empty one. Returns no writes if the
- * journal is already current. Actor records are converted lazily, when they are read.
+ * Converts a format 4 journal or an empty one, except for the sessions of the other shards. Returns undefined if
+ * the journal is already current. Actor records are converted lazily, when they are read.
  */
-export function upgradeFromFormat4(journal: JournalView, nodes: readonly string[]): JournalWrite[] {
-  if (journal.get(FENCE) !== undefined) return [];
+export function convertFormat4(journal: JournalView): Conversion | undefined {
+  if (journal.get(FENCE) !== undefined) return undefined;
   const codec = new DataCodec();
   const writes: JournalWrite[] = [{ key: FENCE, value: TRUNCATED_LIST }, remove(['replay'])];
   const drainTable = (table: string) =>
@@ -42,16 +48,12 @@ export function upgradeFromFormat4(journal: JournalView, nodes: readonly string[
   const convert = (list: unknown) =>
     (list as readonly LegacyEntry[]).map((entry) => operationOf(entry, codec));
 
-  const mailbox = new MailboxEntries(journal);
-  for (const operation of drainTable('inputs').flatMap(({ value }) => convert(value)))
-    mailbox.create(operation, undefined, undefined, '');
-  mailbox.collect(writes);
+  // Format 4 has no `mailbox` table, so the numbers start at 1.
+  const operations = drainTable('inputs').flatMap(({ value }) => convert(value));
+  for (const [index, operation] of operations.entries())
+    writes.push(entryWrite(index + 1, { operation, caller: undefined, incarnation: FORMAT_4_INCARNATION }));
 
   const received = new Map(drainTable('client').map(({ key, value }) => [key[1], Number(value)]));
-  const sessions = new Sessions('shard', journal);
-  // A shard's session number is its 1-based position in `nodes`.
-  for (const node of nodes) sessions.open(received.get(`shard ${node}`));
-  sessions.collect(writes);
 
   const firstUnacknowledged = new Map(drainTable('sent').map(({ key, value }) => [key[1]!, Number(value)]));
   for (const { key, value } of drainTable('outbox')) {
@@ -61,7 +63,7 @@ export function upgradeFromFormat4(journal: JournalView, nodes: readonly string[
       writes.push(put([TABLES.forward, node, first + index], operation));
   }
   for (const [node, first] of firstUnacknowledged) writes.push(put([TABLES.forwarded, node], first - 1));
-  return writes;
+  return { writes, lastFrom: (node) => received.get(`shard ${node}`) };
 }
 
 /** Returns the number of operations that wait for an actor in a journal that has not been converted. */

@@ -3,8 +3,8 @@ import { addressOf, type Received } from '../../../actors/core/address.ts';
 import { awaitDurable, type Effect, type PersistedEvent, send } from '../../../actors/core/effects.ts';
 import type { ReadyToStop } from '../../../actors/core/program.ts';
 import type { Statechart } from '../../shared/statechart.ts';
-import { upgradeFromFormat4 } from '../legacy/format-4.ts';
 import { SHARD, type ToShard } from '../messages/client-messages.ts';
+import { upgradeJournal } from './recovery.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 
 /** State shared between the shard statechart and the program that runs it. */
@@ -63,7 +63,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
   },
   actions: {
     upgradeJournal({ context: { options } }: OnlyContext): Effect[] {
-      const writes = options.settings.isDurable ? upgradeFromFormat4(options.journal, options.nodes) : [];
+      const writes = options.settings.isDurable ? upgradeJournal(options.journal, options.nodes) : [];
       return [{ effect: 'persist', writes }, awaitDurable(0)];
     },
 

@@ -1,7 +1,7 @@
 import { nextTurn, realClock } from '../../../actors/platform/real-time.ts';
 import { NotExportedError } from '../../../machines/actor-system/api/errors.ts';
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
-import type { ActorRecord } from '../../../machines/actor-system/data/records.ts';
+import type { ActorRecord } from '../../../machines/actor-system/data/actor-record.ts';
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import {
   fromStored,

@@ -1,13 +1,7 @@
 import { nextTurn } from '../../../actors/platform/real-time.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
-import {
-  type ActorRecord,
-  ActorRecords,
-  fitsJournal,
-  readTable,
-  readValue,
-  TABLES,
-} from '../../../machines/actor-system/data/records.ts';
+import type { ActorRecord } from '../../../machines/actor-system/data/actor-record.ts';
+import { fitsJournal, readTable, readValue, TABLES } from '../../../machines/actor-system/data/records.ts';
 import { summaryOfStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { mailboxDepthInFormat4 } from '../../../machines/actor-system/legacy/format-4.ts';
 import type { Notice } from '../../../machines/actor-system/messages/client-messages.ts';
@@ -30,6 +24,7 @@ import { readHistory } from '../../../machines/actor-system/shard/state/historie
 import { type IndexProgress, newGroup } from '../../../machines/actor-system/shard/state/index-records.ts';
 import { pageOf, readPage, type Scanned } from '../../../machines/actor-system/shard/state/index-scans.ts';
 import { MailboxEntries } from '../../../machines/actor-system/shard/state/mailbox-entries.ts';
+import { ActorRecords } from '../../../machines/actor-system/shard/storage/actor-records.ts';
 import type { CallLimits } from '../client/call-limits.ts';
 import type { InquiredShard } from '../operating/actor-reader.ts';
 import type { ReplicatedJournal } from './replicated-journals.ts';

@@ -3,10 +3,11 @@ import { type ClusterFile, readClusterFile } from '../../../actors/storage/folde
 import { pathExists } from '../../../actors/storage/folder/files.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
-import { type ActorRecord, ActorRecords } from '../../../machines/actor-system/data/records.ts';
+import type { ActorRecord } from '../../../machines/actor-system/data/actor-record.ts';
 import { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import type { VersionHistory } from '../../../machines/actor-system/messages/versions.ts';
+import { ActorRecords } from '../../../machines/actor-system/shard/storage/actor-records.ts';
 import { readMachineRecords } from '../../../machines/actor-system/shard/storage/machine-records.ts';
 import { PROTOCOL_NAMES } from '../../cluster/protocols.ts';
 import { BadOptionError } from '../../errors.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { type AnyStateMachine, assign, createMachine, fromCallback, fromPromise, sendParent } from 'xstate';
+import { newRecord } from '../../../machines/actor-system/data/actor-record.ts';
 import { DataCodec } from '../../../machines/actor-system/data/codec/data-codec.ts';
-import { newRecord } from '../../../machines/actor-system/data/records.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { checkActors } from '../../../src/actor-system/stored/check-actors.ts';
 import type { StoredShard } from '../../../src/actor-system/stored/stored-actors.ts';

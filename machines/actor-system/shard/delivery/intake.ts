@@ -1,4 +1,5 @@
 import { fitsJournal } from '../../data/records.ts';
+import type { Caller } from '../../data/stored-entry.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
 import {
   detached,
@@ -12,7 +13,6 @@ import {
 import { holdResponse } from '../lifecycle/repairs.ts';
 import { rejectRequest } from '../lifecycle/requests.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { Caller } from '../responses/caller-map.ts';
 import type { Stream } from '../responses/streams.ts';
 import type { ShardParts } from '../shard-parts.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';

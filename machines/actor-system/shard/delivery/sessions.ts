@@ -6,6 +6,7 @@ import {
   SessionTable,
 } from '../../../replication/sessions/session-table.ts';
 import { put, readValue, TABLES, type Writes } from '../../data/records.ts';
+import type { Exchange } from '../../messages/backup-messages.ts';
 import type { Numbered, Result } from '../../messages/client-messages.ts';
 import type { Operation } from '../../messages/operations.ts';
 
@@ -82,4 +83,15 @@ export class Sessions {
     for (const [number, value] of dirty) writes.push({ key: [TABLES.session, this.#name, number], value });
     writes.push(put([TABLES.sessionCounters, this.#name], this.#table.counters));
   }
+}
+
+/** Returns a shard's exchange with each of `nodes`. */
+export function exchangesOf(journal: JournalView, nodes: readonly string[]): Exchange[] {
+  const sessions = new Sessions('shard', journal);
+  return nodes.map((node, index) => {
+    const acknowledged = readValue<number>(journal.get([TABLES.forwarded, node])) ?? 0;
+    let sent = acknowledged;
+    for (const [key] of journal.range([TABLES.forward, node])) sent = Number(key[2]);
+    return { acknowledged, sent, applied: sessions.lastOf(peerSessionOf(index)) };
+  });
 }

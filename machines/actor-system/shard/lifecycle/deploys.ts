@@ -1,10 +1,11 @@
 import { MachineMissingError } from '../../api/errors.ts';
-import { type ActorRecords, TABLES } from '../../data/records.ts';
+import { TABLES } from '../../data/records.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { ExecutorLink } from '../executors/executors.ts';
 import type { ShardParts } from '../shard-parts.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
 import type { MachineRecords } from '../storage/machine-records.ts';
 import type { Runner } from './runner.ts';
 import type { StrandedActors } from './stranded-actors.ts';

@@ -1,7 +1,8 @@
 import { isResponse, requesterOf } from '../../api/responses.ts';
 import { isRejection } from '../../api/retry/attempt.ts';
 import { eventOfOperation } from '../../data/event-type.ts';
-import { recoverFormat4Failure } from '../../legacy/format-4-failures.ts';
+import type { Retry } from '../../data/stored-entry.ts';
+import { recoverFormat4Failure } from '../../legacy/format-4-actors.ts';
 import type { Reply } from '../../messages/client-messages.ts';
 import { EVENT_CAUSE, type Load } from '../../messages/executor-messages.ts';
 import { SKIPPED } from '../../messages/history.ts';
@@ -18,7 +19,7 @@ import {
 import { NO_STATE } from '../../messages/summary.ts';
 import { traceOf, withTrace } from '../../messages/trace-context.ts';
 import type { ShardParts } from '../shard-parts.ts';
-import type { Entry, Retry } from '../state/mailbox-entries.ts';
+import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { linkOf, releaseLink } from './requests.ts';
 

@@ -1,6 +1,6 @@
 import { isResponse } from '../../api/responses.ts';
+import type { ActorRecord } from '../../data/actor-record.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
-import type { ActorRecord } from '../../data/records.ts';
 import { addressNameOf, isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
 import { storedSnapshotOf } from '../../data/stored-snapshot.ts';
 import { isSnapshotOfChild } from '../../messages/child-events.ts';

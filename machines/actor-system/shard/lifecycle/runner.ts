@@ -1,6 +1,6 @@
 import { requesterOf } from '../../api/responses.ts';
+import { FORMAT_4_INCARNATION, newRecord, readableSnapshotOf } from '../../data/actor-record.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
-import { newRecord, readableSnapshotOf } from '../../data/records.ts';
 import type { Change, Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import {
@@ -250,7 +250,8 @@ export class Runner {
       if (isRepeatedRequest(operation)) return;
       if (this.#mustWait(actor, entry)) return;
       if (!isForMachine(operation)) continue;
-      const origin = producer === activation ? 'live' : incarnation === '' ? 'format4' : 'stored';
+      const origin =
+        producer === activation ? 'live' : incarnation === FORMAT_4_INCARNATION ? 'format4' : 'stored';
       const sent = origin === 'live' ? withoutData(operation) : operation;
       const task = ['deliver', activation, sequence, sent, origin, streams.isObserved(name)] as const;
       executors.assign(

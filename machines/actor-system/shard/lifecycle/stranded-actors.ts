@@ -3,10 +3,11 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import { ManyUnreadableError } from '../../api/errors.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
-import { type ActorRecords, put, remove, TABLES, type Writes } from '../../data/records.ts';
+import { put, remove, TABLES, type Writes } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { ShardParts } from '../shard-parts.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
 
 /** This many actors of each machine get a warning of their own. The others are only counted. */
 const NAMED_MAX = 10;

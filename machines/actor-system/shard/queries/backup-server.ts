@@ -2,7 +2,6 @@ import type { Received } from '../../../../actors/core/address.ts';
 import type { Cancel, Clock } from '../../../../actors/core/world.ts';
 import type { Journal, JournalView } from '../../../../actors/storage/journal.ts';
 import { sizeMark } from '../../../shared/limits.ts';
-import { exchangesOf } from '../../backup/cut.ts';
 import { readPage } from '../../data/backup-pages.ts';
 import {
   type BackupRequest,
@@ -11,6 +10,7 @@ import {
   PAUSE_MS_MAX,
 } from '../../messages/backup-messages.ts';
 import type { Senders } from '../delivery/senders.ts';
+import { exchangesOf } from '../delivery/sessions.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
 /** An unread snapshot is freed after this long, because it prevents disk pages from being reused. */

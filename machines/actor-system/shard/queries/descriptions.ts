@@ -1,5 +1,5 @@
+import type { ActorRecord } from '../../data/actor-record.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
-import type { ActorRecord } from '../../data/records.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type { PackedDescription } from '../../messages/inquiries.ts';

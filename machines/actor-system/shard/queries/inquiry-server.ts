@@ -2,7 +2,8 @@ import type { Address, Received } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { sizeMark } from '../../../shared/limits.ts';
-import { type ActorRecord, type ActorRecords, fitsJournal } from '../../data/records.ts';
+import type { ActorRecord } from '../../data/actor-record.ts';
+import { fitsJournal } from '../../data/records.ts';
 import type { List, Listed } from '../../messages/client-messages.ts';
 import type {
   Inquire,
@@ -20,6 +21,7 @@ import type { ShardParts } from '../shard-parts.ts';
 import { readHistory } from '../state/histories.ts';
 import type { IndexRepair } from '../state/index-repair.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
 import { describeRecord } from './descriptions.ts';
 import { Lists } from './lists.ts';
 

@@ -4,9 +4,9 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import type { Caller } from '../../data/stored-entry.ts';
 import { bytesOfReply, type Replies as RepliesMessage, type Reply } from '../../messages/client-messages.ts';
 import type { Transaction } from '../storage/transaction.ts';
-import { type Caller, CallerMap } from './caller-map.ts';
 import { ReplyChannel } from './reply-channel.ts';
 
 /** Unacknowledged replies are discarded, oldest first, when they exceed this total size or this age. */
@@ -20,6 +20,30 @@ interface RetainedReply {
   readonly reply: Reply;
   readonly atMs: number;
   isStored: boolean;
+}
+
+/** A map whose keys are callers. It is nested, because building a string key costs more than two lookups. */
+class CallerMap<Value> {
+  readonly #sessions = new Map<number, Map<number, Value>>();
+
+  get(caller: Caller): Value | undefined {
+    return this.#sessions.get(caller[0])?.get(caller[1]);
+  }
+
+  set(caller: Caller, value: Value): void {
+    const operations = this.#sessions.get(caller[0]);
+    if (operations === undefined) this.#sessions.set(caller[0], new Map().set(caller[1], value));
+    else operations.set(caller[1], value);
+  }
+
+  delete(caller: Caller): void {
+    const operations = this.#sessions.get(caller[0]);
+    if (operations?.delete(caller[1]) && operations.size === 0) this.#sessions.delete(caller[0]);
+  }
+
+  valuesOf(session: number): Iterable<Value> {
+    return this.#sessions.get(session)?.values() ?? [];
+  }
 }
 
 /**

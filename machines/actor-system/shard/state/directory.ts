@@ -1,5 +1,6 @@
-import type { ActorRecords, Writes } from '../../data/records.ts';
+import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { IndexRepair } from './index-repair.ts';
 import type { MailboxEntries } from './mailbox-entries.ts';

@@ -1,5 +1,6 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
-import { type ActorRecord, put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import type { ActorRecord } from '../../data/actor-record.ts';
+import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { bytesOfStep, chunksOf, detailsOf, type History, type Step } from '../../messages/history.ts';
 import type { HistoryPage } from '../../messages/inquiries.ts';
 import type { ActorKey, MachineOperation, Revision } from '../../messages/operations.ts';

@@ -1,15 +1,10 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
-import {
-  type ActorRecord,
-  type ActorRecords,
-  put,
-  readValue,
-  TABLES,
-  type Writes,
-} from '../../data/records.ts';
+import type { ActorRecord } from '../../data/actor-record.ts';
+import { put, readValue, TABLES, type Writes } from '../../data/records.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
 import type { IndexProgress, RepairPosition } from './index-records.ts';

@@ -1,56 +1,15 @@
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
 import type { Journal, JournalView } from '../../../../actors/storage/journal.ts';
-import {
-  type ActorRecord,
-  put,
-  readTable,
-  readValue,
-  remove,
-  TABLES,
-  type Writes,
-} from '../../data/records.ts';
-import {
-  type ActorKey,
-  keyOf,
-  type MachineOperation,
-  type Operation,
-  uniqueName,
-} from '../../messages/operations.ts';
-import type { Caller } from '../responses/caller-map.ts';
+import type { ActorRecord } from '../../data/actor-record.ts';
+import { remove, TABLES, type Writes } from '../../data/records.ts';
+import { type Caller, entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry.ts';
+import { type ActorKey, keyOf, type Operation, uniqueName } from '../../messages/operations.ts';
 import type { Subscription } from '../responses/streams.ts';
 
-/** What a retry must remember until it has succeeded. */
-export interface Retry {
-  readonly isSkipping: boolean;
-  /** The error with which the actor had failed. */
-  readonly error: Uint8Array;
-  /** The operation that had failed, unless the entry repeats it. */
-  readonly unrepeated: MachineOperation | undefined;
-}
-
 /** An operation in the mailbox of its actor. */
-export interface Entry {
+export interface Entry extends StoredEntry {
   /** The position of the entry in the order of all entries of the shard. */
   readonly sequence: number;
-  operation: Operation;
-  /** Set while a client is waiting for a reply. */
-  caller: Caller | undefined;
-  /** The incarnation that a `start` creates. An empty string marks any entry converted from format 4. */
-  readonly incarnation: string | undefined;
-  /**
-   * Timers that were due before this time fire before the entry is processed. Set only if such timers may be
-   * missing from the mailbox, because the actor was not running when they became due.
-   */
-  readonly afterTimersMs?: number | undefined;
-  /**
-   * The children that the entry starts get numbers above this one. A backup does not know the numbers that were used
-   * after it was made, so without a floor a restored actor would repeat their idempotency keys.
-   */
-  childFloor?: number | undefined;
-  /** Set once a `retry` has resumed the actor. `operation` is then the one that had failed, or a read. */
-  retry?: Retry | undefined;
-
-  // The remaining fields are not stored.
 
   isStored: boolean;
   /** The subscription that a `subscribe` operation activates. */
@@ -62,15 +21,6 @@ export interface Entry {
   /** The crash reason. Set once the entry must not be processed again. */
   poison?: WorkerEnd['reason'];
 }
-
-type StoredEntry = readonly [
-  operation: Operation,
-  caller: Caller | undefined,
-  incarnation: string | undefined,
-  afterTimersMs?: number | undefined,
-  retry?: Entry['retry'],
-  childFloor?: number | undefined,
-];
 
 /** Identifies one run of a shard. */
 export interface ShardRun {
@@ -108,7 +58,8 @@ export class MailboxEntries {
   constructor(journal: JournalView, expect?: (caller: Caller) => void, run?: ShardRun) {
     this.#journal = journal;
     this.#run = run;
-    for (const [sequence, [operation, caller]] of readTable<StoredEntry>(journal, TABLES.mailbox)) {
+    for (const [[, sequence], bytes] of journal.range([TABLES.mailbox])) {
+      const { operation, caller } = readEntry(bytes);
       const [kind] = operation;
       const key = keyOf(operation);
       const mailbox = this.recovered.get(uniqueName(key)) ?? { key, sequences: [], isStopped: false };
@@ -128,12 +79,11 @@ export class MailboxEntries {
 
   /** Reads entries that are on disk. The default view has all of them, but may block. */
   read(sequences: readonly number[], journal: JournalView = this.#journal): Entry[] {
-    return sequences.map((sequence) => {
-      const [operation, caller, incarnation, afterTimersMs, retry, childFloor] = readValue<StoredEntry>(
-        journal.get([TABLES.mailbox, sequence]),
-      )!;
-      return { sequence, operation, caller, incarnation, afterTimersMs, retry, childFloor, isStored: true };
-    });
+    return sequences.map((sequence) => ({
+      sequence,
+      ...readEntry(journal.get([TABLES.mailbox, sequence])!),
+      isStored: true,
+    }));
   }
 
   /** The highest sequence number so far. */
@@ -181,13 +131,8 @@ export class MailboxEntries {
   collect(writes: Writes): void {
     for (const sequence of this.#processed) writes?.push(remove([TABLES.mailbox, sequence]));
     for (const entry of this.#unwritten) {
-      const { sequence, operation, caller, incarnation, afterTimersMs, retry, childFloor } = entry;
       entry.isStored = true;
-      const stored: StoredEntry =
-        (afterTimersMs ?? retry ?? childFloor) === undefined
-          ? [operation, caller, incarnation]
-          : [operation, caller, incarnation, afterTimersMs, retry, childFloor];
-      writes?.push(put([TABLES.mailbox, sequence], stored));
+      writes?.push(entryWrite(entry.sequence, entry));
     }
     this.#processed = [];
     this.#unwritten.clear();

@@ -1,15 +1,8 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
-import {
-  type ActorRecord,
-  actorWrite,
-  type FoundRecord,
-  put,
-  putOrRemove,
-  remove,
-  TABLES,
-} from '../../data/records.ts';
+import { type ActorRecord, actorWrite, type FoundRecord } from '../../data/actor-record.ts';
+import { put, putOrRemove, remove, TABLES } from '../../data/records.ts';
 import {
   type ActorKey,
   isEvent,

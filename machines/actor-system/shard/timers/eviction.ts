@@ -1,7 +1,7 @@
-import type { ActorRecords } from '../../data/records.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { ShardParts } from '../shard-parts.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
 import type { WakeUps } from './wake-ups.ts';
 
 /** The fraction of `inMemoryMax` to free when the limit is exceeded. */

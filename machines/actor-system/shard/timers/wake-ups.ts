@@ -1,11 +1,11 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
-import type { ActorRecords, DuePosition } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { Partition } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { ShardParts } from '../shard-parts.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { ActorRecords, DuePosition } from '../storage/actor-records.ts';
 
 /** The search for due actors pauses while this many wait for room in their partitions. */
 const POSTPONED_MAX = 100_000;

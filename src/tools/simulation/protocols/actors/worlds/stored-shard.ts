@@ -3,14 +3,9 @@ import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/ind
 import type { JournalKey, JournalView } from '../../../../../../actors/storage/journal.ts';
 import type { MemoryDisk } from '../../../../../../actors/storage/memory-journal.ts';
 import { ACTORS } from '../../../../../../machines/actor-system/backends/replicated.ts';
+import type { ActorRecord } from '../../../../../../machines/actor-system/data/actor-record.ts';
 import { DataCodec } from '../../../../../../machines/actor-system/data/codec/data-codec.ts';
-import {
-  type ActorRecord,
-  ActorRecords,
-  readTable,
-  readValue,
-  TABLES,
-} from '../../../../../../machines/actor-system/data/records.ts';
+import { readTable, readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
 import type { SavedMachine } from '../../../../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored } from '../../../../../../machines/actor-system/data/stored-snapshot.ts';
 import { chunksOf, type Step } from '../../../../../../machines/actor-system/messages/history.ts';
@@ -25,6 +20,7 @@ import {
   type Summary,
   stateTextOf,
 } from '../../../../../../machines/actor-system/messages/summary.ts';
+import { ActorRecords } from '../../../../../../machines/actor-system/shard/storage/actor-records.ts';
 import { ApplicationStore } from '../../../../../../machines/replication/application/application-store.ts';
 import { ReplicatedRecords } from '../../../../../../machines/replication/primary/journal-operations.ts';
 import { decodeHeader, HEADER_KEY } from '../../../../../../machines/replication/state-records.ts';

@@ -1,0 +1,153 @@
+import { packPooled } from '../../../actors/encoding/codec.ts';
+import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import type { Reservation } from '../messages/executor-messages.ts';
+import type { History } from '../messages/history.ts';
+import type {
+  ActorKey,
+  EndOperation,
+  EventOperation,
+  MachineOperation,
+  Watcher,
+} from '../messages/operations.ts';
+import { readValue, TABLES } from './records.ts';
+
+/** The incarnation of the actors and mailbox entries that were converted from format 4, which has none. */
+export const FORMAT_4_INCARNATION = '';
+
+/** The durable state of an actor. */
+export interface ActorRecord {
+  /** Distinguishes this actor from earlier actors with the same id. See also {@link FORMAT_4_INCARNATION}. */
+  readonly incarnation: string;
+  /** Undefined until the machine has initialized. */
+  snapshot: Uint8Array | undefined;
+  steps: number;
+  /**
+   * The time from which the actor must be in memory (see the `due` table), or 0 if it has running children.
+   */
+  dueMs: number | undefined;
+  /** Set once the actor has failed permanently. */
+  error: Uint8Array | undefined;
+  /**
+   * The number of consecutive supervised restarts, and the time of the latest, which may be in the future.
+   */
+  restarts: number;
+  restartMs: number;
+  /** What has caused these restarts. See `noteFailure`. */
+  restartCauses?: readonly string[] | undefined;
+  /** The highest child number used by a step that threw. */
+  lastChild: number;
+  reservations?: readonly Reservation[] | undefined;
+  history?: History | undefined;
+  /**
+   * The state in which initialization has failed. Callers read it with the error, as under `createActor`. The
+   * actor never resumes from it.
+   */
+  failedStart?: Uint8Array | undefined;
+
+  // The remaining fields are stored as separate records.
+
+  readonly watchers: Watcher[];
+  /** The operation that made the actor fail permanently, if any. `retry` repeats it. */
+  failedOperation?: MachineOperation | undefined;
+  heldResponses?: readonly (EventOperation | EndOperation)[] | undefined;
+}
+
+export function newRecord(incarnation: string): ActorRecord {
+  return {
+    incarnation,
+    snapshot: undefined,
+    steps: 0,
+    dueMs: undefined,
+    error: undefined,
+    restarts: 0,
+    restartMs: 0,
+    lastChild: 0,
+    watchers: [],
+  };
+}
+
+/** Returns the snapshot that a read of the actor yields. */
+export function readableSnapshotOf({ snapshot, error, failedStart }: ActorRecord): Uint8Array | undefined {
+  return snapshot ?? (error && failedStart);
+}
+
+/** MessagePack never uses this byte, so no format 4 record starts with it. */
+const FORMAT_5 = 0xc1;
+
+type PackedRecord = readonly [
+  incarnation: string,
+  snapshot: Uint8Array | undefined,
+  steps: number,
+  dueMs: number | undefined,
+  error: Uint8Array | undefined,
+  restarts: number,
+  restartMs: number,
+  lastChild: number,
+  watchers: number,
+  // Earlier releases lack the remaining fields, and ignore them.
+  reservations?: readonly Reservation[] | undefined,
+  history?: readonly [end: number, chunks: History['chunks'], tail: History['tail']] | undefined,
+  heldResponses?: number,
+  restartCauses?: readonly string[] | undefined,
+  failedStart?: Uint8Array | undefined,
+];
+
+export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
+  const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
+  const { reservations, history, heldResponses, restartCauses } = record;
+  const fields: PackedRecord = [
+    incarnation,
+    snapshot,
+    steps,
+    dueMs,
+    error,
+    restarts,
+    restartMs,
+    lastChild,
+    watchers.length,
+    reservations,
+    history && [history.end, history.chunks, history.tail],
+    heldResponses?.length ?? 0,
+    restartCauses,
+    error && record.failedStart,
+  ];
+  // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
+  const value = packPooled([fields]);
+  value[0] = FORMAT_5;
+  return { key: [TABLES.actor, machine, id], value };
+}
+
+export interface FoundRecord {
+  readonly record: ActorRecord;
+  /** The number of watchers that are stored as separate records. Always 0 in format 4. */
+  readonly storedWatchers: number;
+}
+
+/** Decodes the value of an actor's record, and reads the records that it refers to. Returns undefined for format 4. */
+export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array): FoundRecord | undefined {
+  if (bytes[0] !== FORMAT_5) return undefined;
+  const list = <Value>(table: string, length: number): Value[] =>
+    Array.from({ length }, (_, index) => readValue<Value>(journal.get([table, ...key, index]))!);
+  const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, ...later] =
+    readValue<PackedRecord>(bytes.subarray(1))!;
+  const [reservations, history, held, restartCauses, failedStart] = later;
+  const watchers = list<Watcher>(TABLES.watcher, count);
+  const record: ActorRecord = {
+    incarnation,
+    snapshot,
+    steps,
+    dueMs,
+    error,
+    restarts,
+    restartMs,
+    lastChild,
+    watchers,
+  };
+  if (reservations) record.reservations = reservations;
+  if (restartCauses) record.restartCauses = restartCauses;
+  if (history) record.history = { end: history[0], chunks: history[1], tail: history[2] };
+  if (failedStart) record.failedStart = failedStart;
+  if (held) record.heldResponses = list(TABLES.heldResponse, held);
+  if (error) record.failedOperation = readValue(journal.get([TABLES.failedOperation, ...key]));
+  return { record, storedWatchers: count };
+}

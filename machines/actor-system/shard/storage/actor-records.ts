@@ -1,0 +1,82 @@
+import type { Journal, JournalView } from '../../../../actors/storage/journal.ts';
+import { type FoundRecord, readActor } from '../../data/actor-record.ts';
+import { readValue, TABLES } from '../../data/records.ts';
+import { fromFormat4 } from '../../legacy/format-4-actors.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import type { Summary } from '../../messages/summary.ts';
+
+/** A position in the `due` table: a time, optionally followed by an actor key. */
+export type DuePosition = readonly [dueMs: number, ...actor: readonly string[]];
+
+/** Reads actors from the journal of a shard. */
+export class ActorRecords {
+  readonly #journal: JournalView;
+  readonly #settled: JournalView;
+
+  constructor(journal: JournalView & Pick<Partial<Journal>, 'settled'>) {
+    this.#journal = journal;
+    this.#settled = journal.settled ?? journal;
+  }
+
+  /** Ensures that {@link actor} and {@link due} reflect all writes that are durable now. May block. */
+  settle(): void {
+    this.#journal.get([TABLES.reported]);
+  }
+
+  /** Reads an actor as of the last {@link settle}, or later. */
+  actor(key: ActorKey): FoundRecord | undefined {
+    const bytes = this.#settled.get([TABLES.actor, ...key]);
+    if (bytes === undefined) return undefined;
+    return (
+      readActor(this.#settled, key, bytes) ?? {
+        record: fromFormat4(new Uint8Array(bytes)),
+        storedWatchers: 0,
+      }
+    );
+  }
+
+  /** Reads the summary of an actor as of the last {@link settle}, or later. */
+  summary(key: ActorKey): Summary | undefined {
+    return readValue<Summary>(this.#settled.get([TABLES.summary, ...key]));
+  }
+
+  /**
+   * Yields the actors that have a due time, earliest first. Reflects at least the state at the last
+   * {@link settle}.
+   */
+  *due(from: DuePosition): IterableIterator<readonly [dueMs: number, actor: ActorKey]> {
+    for (const [[, dueMs, machine, id]] of this.#settled.range([TABLES.due], [TABLES.due, ...from]))
+      yield [Number(dueMs), [String(machine), String(id)]];
+  }
+
+  /** Returns the run of the shard that last failed to load an actor, as of the last {@link settle}. */
+  strandedIn(key: ActorKey): string | undefined {
+    return readValue<string>(this.#settled.get([TABLES.stranded, ...key]));
+  }
+
+  /** Returns the names of the machines that have actors, without reading all those actors. */
+  machines(): string[] {
+    const names: string[] = [];
+    for (;;) {
+      const from = names.length === 0 ? undefined : [TABLES.actor, `${names.at(-1)}\0`];
+      const [first] = this.#settled.range([TABLES.actor], from);
+      if (first === undefined) return names;
+      names.push(String(first[0][1]));
+    }
+  }
+
+  /** Returns a page of the ids that a table has for a machine, in sorted order, starting after `after`. */
+  ids(table: string, machine: string, after: string | undefined, countMax: number): string[] {
+    const ids: string[] = [];
+    const from = after === undefined ? undefined : [table, machine, after];
+    for (const [[, , id]] of this.#settled.range([table, machine], from))
+      if (id !== after && ids.push(String(id)) === countMax) break;
+    return ids;
+  }
+
+  /** Yields the actor keys of a table in sorted order, starting after `after`. */
+  *keys(table: string = TABLES.actor, after?: ActorKey): IterableIterator<ActorKey> {
+    for (const [[, machine, id]] of this.#journal.range([table], after && [table, ...after]))
+      if (machine !== after?.[0] || id !== after?.[1]) yield [String(machine), String(id)];
+  }
+}
