@@ -10,6 +10,7 @@ const SOURCE_FOLDERS = ['actors', 'machines', 'src'];
 /** A file may import only from its own layer and from the layers before it. See docs/architecture.md. */
 const LAYERS = [
   'actors/support/',
+  'actors/xstate/',
   'actors/encoding/',
   'actors/core/',
   'actors/platform/',

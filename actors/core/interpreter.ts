@@ -1,5 +1,6 @@
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import { isError } from '../support/realms.ts';
+import { createPureScope, type MicrostepTransition, type ResolvedAction } from '../xstate/pure-scope.ts';
 import { takeResult } from './action-results.ts';
 import { type Address, roleOf } from './address.ts';
 import type { Effect } from './effects.ts';
@@ -29,20 +30,6 @@ export interface ActionSink {
   ): void;
 }
 
-export interface MicrostepTransition {
-  readonly eventType: string;
-  readonly source: { readonly id: string };
-  readonly target?: readonly { readonly id: string }[];
-}
-
-/** An action as XState passes it to an actor scope. `exec` is its implementation. */
-interface PlannedAction {
-  readonly type: string;
-  readonly info: object;
-  readonly params: unknown;
-  readonly exec: ((info: unknown, params: unknown) => unknown) | undefined;
-}
-
 /** The resolved parameters of XState's `raise` and `sendTo`. */
 interface Delivery {
   readonly to?: unknown;
@@ -66,26 +53,14 @@ export class Interpreter {
   readonly #deferred: EventObject[] = [];
 
   constructor() {
-    const scope = {
-      self: undefined,
-      id: '',
-      sessionId: '',
-      logger: (...values: unknown[]) => console.log(...values),
-      defer: (run: () => void) => run(),
-      emit: () => {},
-      stopChild: () => {},
-      system: {
-        // Only child actors can have a `systemId`.
-        get: () => undefined,
-        getAll: () => ({}),
-        // XState calls this first when it creates a child actor.
-        _bookId: () => this.#reject('spawn'),
-        _sendInspectionEvent: (event: InspectedMicrostep) => this.#microstep(event),
+    this.#scope = createPureScope({
+      executeAction: (action) => this.#execute(action),
+      rejectChild: () => this.#reject('spawn'),
+      microstep: (event, snapshot, transitions) => {
+        this.#afterMicrostep?.();
+        this.#sink?.microstep?.(event, snapshot, transitions);
       },
-      actionExecutor: (action: PlannedAction) => this.#execute(action),
-    };
-    // XState's scope type includes a whole actor system, but `transition` uses only the members above.
-    this.#scope = scope as unknown as AnyActorScope;
+    });
   }
 
   /** Creates the `self` of a new actor, which identifies it in {@link start} and {@link step}. */
@@ -179,7 +154,7 @@ export class Interpreter {
     }
   }
 
-  #execute({ type, info, params, exec }: PlannedAction): void {
+  #execute({ type, info, params, exec }: ResolvedAction): void {
     const sink = this.#sink!;
     switch (type) {
       case 'xstate.raise':
@@ -209,12 +184,6 @@ export class Interpreter {
     const { id } = this.#self!;
     throw unsupported(roleOf(id), id, feature);
   }
-
-  #microstep(event: InspectedMicrostep): void {
-    if (event.type !== '@xstate.microstep') return;
-    this.#afterMicrostep?.();
-    this.#sink?.microstep?.(event.event, event.snapshot, event._transitions);
-  }
 }
 
 function quietEventsOf(machine: AnyStateMachine): QuietEvents {
@@ -223,11 +192,4 @@ function quietEventsOf(machine: AnyStateMachine): QuietEvents {
   const quiet = new QuietEvents(machine);
   quietEvents.set(machine, quiet);
   return quiet;
-}
-
-interface InspectedMicrostep {
-  readonly type: string;
-  readonly event: EventObject;
-  readonly snapshot: AnyMachineSnapshot;
-  readonly _transitions: readonly MicrostepTransition[];
 }

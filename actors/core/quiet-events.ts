@@ -7,13 +7,8 @@ import type {
   StateValue,
   StateValueMap,
 } from 'xstate';
-
+import { asBuiltInAction, enteredStatesOf, type Guard, passes, statesOf } from '../xstate/machines.ts';
 import { isWithin, type PlainAction, reentered, timerAction } from './reentries.ts';
-
-/** A guard function. XState's `and`, `or` and `not` also have a `check` method, which needs the snapshot. */
-type Guard = ((args: GuardArguments, params: undefined) => boolean) & {
-  readonly check?: (snapshot: AnyMachineSnapshot, args: GuardArguments, guard: Guard) => boolean;
-};
 
 /** A transition that an event may trigger. */
 interface Candidate {
@@ -22,11 +17,6 @@ interface Candidate {
   readonly actions: readonly PlainAction[] | undefined;
   /** The states that the transition exits and re-enters, if any. */
   readonly chain: readonly AnyStateNode[] | undefined;
-}
-
-interface GuardArguments {
-  readonly context: unknown;
-  readonly event: EventObject;
 }
 
 /**
@@ -52,7 +42,7 @@ export class QuietEvents {
 
   constructor(machine: AnyStateMachine) {
     this.#machine = machine;
-    const nodes = withDescendants(machine.root);
+    const nodes = statesOf(machine.root);
     this.#hasHistory = nodes.some(({ type }) => type === 'history');
     for (const node of nodes) this.#read(node);
     for (const type of this.#types.keys()) this.#types.set(type, this.#candidatesOf(type, nodes));
@@ -72,7 +62,7 @@ export class QuietEvents {
     const takenAt = (node: AnyStateNode) =>
       candidates.get(node)?.find(({ guard }) => guard === undefined || passes(guard, snapshot, args));
     // Usually only one active state handles the event, so no selection is needed.
-    const active = snapshot._nodes.filter((node) => candidates.has(node));
+    const active = enteredStatesOf(snapshot).filter((node) => candidates.has(node));
     const taken =
       active.length === 1 && !this.#hasHistory
         ? listOf(takenAt(active[0]!))
@@ -92,7 +82,7 @@ export class QuietEvents {
   isStable(snapshot: AnyMachineSnapshot, event: EventObject): boolean {
     if (this.#eventless.size === 0) return true;
     const args = { context: snapshot.context, event };
-    for (const node of snapshot._nodes) {
+    for (const node of enteredStatesOf(snapshot)) {
       for (const guard of this.#eventless.get(node) ?? [])
         if (guard === undefined || passes(guard, snapshot, args)) return false;
     }
@@ -109,8 +99,11 @@ export class QuietEvents {
     }
   }
 
-  #hasActiveWildcard({ _nodes: nodes }: AnyMachineSnapshot): boolean {
-    return this.#wildcardStates.size > 0 && nodes.some((node) => this.#wildcardStates.has(node));
+  #hasActiveWildcard(snapshot: AnyMachineSnapshot): boolean {
+    return (
+      this.#wildcardStates.size > 0 &&
+      enteredStatesOf(snapshot).some((node) => this.#wildcardStates.has(node))
+    );
   }
 
   #candidatesOf(type: string, nodes: readonly AnyStateNode[]): Map<AnyStateNode, readonly Candidate[]> {
@@ -141,12 +134,12 @@ export class QuietEvents {
   }
 
   /**
-   * Resolves a named action. Returns undefined for XState's built-in actions, which have a `resolve` method.
+   * Resolves a named action. Returns undefined for XState's built-in actions.
    */
   #namedAction(type: unknown): PlainAction | undefined {
     if (typeof type !== 'string') return undefined;
     const exec: unknown = this.#machine.implementations.actions[type];
-    if (typeof exec !== 'function' || 'resolve' in exec) return undefined;
+    if (typeof exec !== 'function' || asBuiltInAction(exec) !== undefined) return undefined;
     return { type, exec: exec as PlainAction['exec'] };
   }
 
@@ -185,14 +178,6 @@ function selectInside<Taken>(
   return taken;
 }
 
-function passes(guard: Guard, snapshot: AnyMachineSnapshot, args: GuardArguments): boolean {
-  return guard.check === undefined ? guard(args, undefined) : guard.check(snapshot, args, guard);
-}
-
 function hasNoTarget({ target = [] }: AnyTransitionDefinition): boolean {
   return target.length === 0;
-}
-
-export function withDescendants(node: AnyStateNode): AnyStateNode[] {
-  return [node, ...Object.values<AnyStateNode>(node.states).flatMap(withDescendants)];
 }

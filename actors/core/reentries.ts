@@ -1,4 +1,5 @@
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { asBuiltInAction, enteredStatesOf } from '../xstate/machines.ts';
 
 /**
  * Returns the states that a self-transition exits and re-enters, outermost first. Such a transition only
@@ -24,7 +25,7 @@ export function reentered(transition: AnyTransitionDefinition): readonly AnyStat
  * affected.
  */
 export function isWithin(snapshot: AnyMachineSnapshot, chain: readonly AnyStateNode[]): boolean {
-  return chain.every((node) => snapshot._nodes.includes(node));
+  return chain.every((node) => enteredStatesOf(snapshot).includes(node));
 }
 
 /** Returns the transition domain as SCXML defines it, or undefined if the whole machine is re-entered. */
@@ -55,14 +56,10 @@ export interface PlainAction {
  * others.
  */
 export function timerAction(machine: AnyStateMachine, action: unknown): PlainAction | undefined {
-  if (typeof action !== 'function' || !('type' in action)) return undefined;
-  if (action.type === 'xstate.cancel' && 'sendId' in action && typeof action.sendId === 'string') {
-    const { sendId } = action;
-    return { type: 'xstate.cancel', exec: undefined, params: () => ({ sendId }) };
-  }
-  if (action.type !== 'xstate.raise' || !('event' in action) || !('delay' in action) || !('id' in action))
-    return undefined;
-  const { event, id, delay } = action;
+  const { type, sendId, event, id, delay } = asBuiltInAction(action) ?? {};
+  if (type === 'xstate.cancel' && typeof sendId === 'string')
+    return { type, exec: undefined, params: () => ({ sendId }) };
+  if (type !== 'xstate.raise') return undefined;
   if (typeof event !== 'object' || typeof id !== 'string') return undefined;
   const known: unknown = typeof delay === 'string' ? machine.implementations.delays[delay] : delay;
   if (typeof known !== 'number' && typeof known !== 'function') return undefined;

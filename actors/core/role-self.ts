@@ -1,4 +1,5 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import { persistedReferenceTo } from '../xstate/actors.ts';
 import { type Address, roleOf } from './address.ts';
 import { unsupported } from './role-support.ts';
 
@@ -40,7 +41,7 @@ export class RoleSelf {
   }
 
   toJSON(): object {
-    return { xstate$$type: 1, id: this.id };
+    return persistedReferenceTo(this.id);
   }
 
   static {

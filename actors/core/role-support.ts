@@ -1,7 +1,8 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { RoleUnsupportedError } from '../support/errors.ts';
 import { isObject } from '../support/realms.ts';
-import { withDescendants } from './quiet-events.ts';
+import { asBuiltInAction, statesOf } from '../xstate/machines.ts';
+import { checkMachinesOf } from '../xstate/support.ts';
 
 const NO_CHILDREN = 'but a role cannot have XState child actors';
 const USE_SPAWN = 'Make the child a role, and return spawn(role, key, input) from an action';
@@ -39,13 +40,15 @@ const checked = new WeakSet<AnyStateMachine>();
 /**
  * Checks what the definition of a role reveals. The interpreter detects what its functions do when they run.
  * @throws RoleUnsupportedError if the role is not a machine, or uses a feature that roles cannot use.
+ * @throws XStateUnsupportedError if the role comes from a version of XState that Synod cannot run.
  */
 export function checkRole(role: string, machine: AnyStateMachine): void {
   if (checked.has(machine)) return;
   if (!isObject(machine) || !isObject(machine.root))
     throw new RoleUnsupportedError(role, 'it is not a state machine. Pass the result of createMachine()');
+  checkMachinesOf(machine, `the XState that created the role "${role}"`);
   if (takesSpawn(machine.config.context)) throw unsupported(role, 'its context', 'spawn');
-  for (const node of withDescendants(machine.root)) {
+  for (const node of statesOf(machine.root)) {
     const where = node === machine.root ? 'its root state' : `the state "${node.path.join('.')}"`;
     if (node.invoke.length > 0) throw unsupported(role, where, 'invoke');
     for (const action of actionsOf(node)) {
@@ -68,8 +71,7 @@ function implementationOf({ implementations }: AnyStateMachine, action: unknown)
 }
 
 function featureOf(action: unknown): UnsupportedFeature | undefined {
-  if (typeof action !== 'function') return undefined;
-  const { type, to, assignment } = action as { type?: string; to?: unknown; assignment?: object };
+  const { type, to, assignment } = asBuiltInAction(action) ?? {};
   switch (type) {
     case 'xstate.spawnChild':
       return 'spawn';

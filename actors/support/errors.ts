@@ -174,6 +174,17 @@ export class RoleUnsupportedError extends SynodError {
   }
 }
 
+/** A copy of XState lacks something that Synod depends on. */
+export class XStateUnsupportedError extends SynodError {
+  constructor(source: string, problem: string, range: string) {
+    super(
+      'SYNOD_XSTATE_UNSUPPORTED',
+      `Synod cannot run ${source}: ${problem}. Synod supports xstate ${range}. Run \`npm install "xstate@${range}"\`, ` +
+        'and check with `npm ls xstate` that your machines and Synod use that version',
+    );
+  }
+}
+
 /** A module that the nodes or a test need cannot be imported. */
 export class ModuleFailedError extends SynodError {
   /** @param diagnosis The problem and its remedy, if they are known. */

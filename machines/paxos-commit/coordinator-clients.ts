@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import type { Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import type {
   Commit,
   CoordinatorStatus,

@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { addressOf } from '../../actors/core/address.ts';
 import { type Effect, send, sendLazily } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import type { Collect } from '../paxos/messages.ts';
 import { actions as plain, guards as plainGuards } from '../two-phase-commit/coordinator/groups.ts';
 import type { Arguments, OnlyContext } from './coordinator-context.ts';

@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { addressOf, nodeOf } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import { compareBallots } from '../paxos/ballot.ts';
 import { others } from '../paxos/leader/elections.ts';
 import type { StatusRequest } from '../two-phase-commit/client-messages.ts';

@@ -1,5 +1,5 @@
-import { assertEvent } from 'xstate';
 import { type Effect, spawn, stop } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import type { Pvalue, Slot } from '../paxos/ballot.ts';
 import type { CommanderInput } from '../paxos/leader/commander.ts';
 import { keyOf } from '../paxos/leader/elections.ts';

@@ -1,4 +1,4 @@
-import { setup } from 'xstate';
+import { setup } from '../../actors/xstate/library.ts';
 import { electionStates, sendingHeartbeats } from '../paxos/leader/election-states.ts';
 import * as elections from '../paxos/leader/elections.ts';
 import type { Statechart } from '../shared/statechart.ts';

@@ -1,6 +1,6 @@
-import { assertEvent, setup } from 'xstate';
 import { addressOf, nodeOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
+import { assertEvent, setup } from '../../actors/xstate/library.ts';
 import { compareBallots } from '../paxos/ballot.ts';
 import { type AckSet, addAck, isMajority, NO_ACKS } from '../paxos/leader/ack-set.ts';
 import type { Statechart } from '../shared/statechart.ts';

@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { addressOf, nodeOf } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import type { EndReq } from '../two-phase-commit/messages.ts';
 import { actions as plain } from '../two-phase-commit/participant/groups.ts';
 import { participant } from '../two-phase-commit/participant/participant.ts';

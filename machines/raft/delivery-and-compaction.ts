@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import type { Message } from '../../actors/core/address.ts';
 import { awaitDurable, type Effect, persist, send, sendLazily } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import { bytesOf } from '../replication/sessions/batch.ts';
 import { compact, configurationAt, entriesFrom, lastIndex, logAfter, termAt, unload } from './log.ts';
 import type { CaughtUp, Committed } from './messages.ts';

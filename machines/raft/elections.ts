@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { nodeOf } from '../../actors/core/address.ts';
 import { type Effect, persist, send, sendEarly } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import type { Leadership } from '../replication/replica-messages.ts';
 import { NO_OP, nothingPending } from '../replication/sessions/batch.ts';
 import { isVoter, type Member } from './configuration.ts';

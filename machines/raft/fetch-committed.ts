@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { nodeOf } from '../../actors/core/address.ts';
 import { type Effect, persist, send } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import { commitUpTo } from './delivery-and-compaction.ts';
 import { storeEntries } from './follower-append-entries.ts';
 import { configurationIndex, entriesFrom, termAt } from './log.ts';

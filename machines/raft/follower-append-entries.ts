@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { type Effect, persist, send, sendEarly } from '../../actors/core/effects.ts';
 import type { JournalWrite } from '../../actors/storage/journal.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import type { ChangeReport } from '../replication/replica-digests.ts';
 import { commitUpTo } from './delivery-and-compaction.ts';
 import { append, type Entry, lastIndex, termAt, truncate } from './log.ts';

@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { type Effect, persist, send } from '../../actors/core/effects.ts';
 import type { RefusedMessage } from '../../actors/core/node.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import { bytesOf, enqueue, takeBatch } from '../replication/sessions/batch.ts';
 import { latestOf, type Member, membersOf, nodeOfMember } from './configuration.ts';
 import { commitUpTo, notifyCaughtUp } from './delivery-and-compaction.ts';

@@ -1,5 +1,5 @@
-import { assertEvent } from 'xstate';
 import { type Effect, send, sendLazily } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import { warnOfDifferences } from '../replication/replica-digests.ts';
 import type { ReadConfirmed } from '../replication/replica-messages.ts';
 import { type Member, nodeOfMember } from './configuration.ts';

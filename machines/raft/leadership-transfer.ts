@@ -1,5 +1,5 @@
-import { assertEvent } from 'xstate';
 import { type Effect, send } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import { isVoter, latestOf, type Member } from './configuration.ts';
 import { configurationIndex, configurationOf, lastIndex } from './log.ts';
 import type { TimeoutNow } from './messages.ts';

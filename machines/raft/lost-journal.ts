@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { nodeOf } from '../../actors/core/address.ts';
 import { type Effect, persist, send } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import { latestOf, membersOf, nextIncarnationOf, nodeOfMember } from './configuration.ts';
 import { configurationOf } from './log.ts';
 import type { Forgot, Welcome } from './messages.ts';

@@ -1,5 +1,5 @@
-import { assertEvent } from 'xstate';
 import { type Effect, send } from '../../actors/core/effects.ts';
+import { assertEvent } from '../../actors/xstate/library.ts';
 import { NO_OP } from '../replication/sessions/batch.ts';
 import type { LeaderStatus } from '../replication/sessions/client-messages.ts';
 import {

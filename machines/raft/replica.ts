@@ -1,6 +1,6 @@
-import { assertEvent, setup } from 'xstate';
 import { addressOf, type Received } from '../../actors/core/address.ts';
 import { type Effect, send } from '../../actors/core/effects.ts';
+import { assertEvent, setup } from '../../actors/xstate/library.ts';
 import * as clients from '../replication/replica-clients.ts';
 import {
   newReplicaContext,

@@ -1,4 +1,4 @@
-import { setup } from 'xstate';
+import { setup } from '../../actors/xstate/library.ts';
 import type { Statechart } from '../shared/statechart.ts';
 import * as deliveryAndCompaction from './delivery-and-compaction.ts';
 import * as elections from './elections.ts';

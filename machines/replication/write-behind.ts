@@ -1,5 +1,5 @@
-import { and, not } from 'xstate';
 import { type Effect, persistBehind } from '../../actors/core/effects.ts';
+import { and, not } from '../../actors/xstate/library.ts';
 import type { ReplicaArguments, ReplicaContext } from './replica-context.ts';
 import type { ReplicaSettings } from './settings.ts';
 import { isSwitching } from './snapshots/replica-snapshots.ts';

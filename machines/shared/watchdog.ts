@@ -1,4 +1,4 @@
-import { assertEvent, assign, fromPromise, setup } from 'xstate';
+import { assertEvent, assign, fromPromise, setup } from '../../actors/xstate/library.ts';
 import type { Statechart } from './statechart.ts';
 
 /** The timing of a watchdog's restarts. */

@@ -95,12 +95,17 @@ const program = new Command('synod')
   .hook('preAction', (_, command) => rejectEmptyPaths(command))
   .exitOverride()
   .showHelpAfterError('(run synod --help or synod COMMAND --help for usage)');
-const [requested = ''] = process.argv.slice(2);
-for (const name of commandsFor(requested)) {
-  const command = await COMMANDS[name]!();
-  program.addCommand(command(setExitStatus).copyInheritedSettings(program));
+
+/** Loading a command can fail too, for example with an unsupported version of XState. */
+async function run([requested = '']: readonly string[]): Promise<void> {
+  for (const name of commandsFor(requested)) {
+    const command = await COMMANDS[name]!();
+    program.addCommand(command(setExitStatus).copyInheritedSettings(program));
+  }
+  await program.parseAsync();
 }
-program.parseAsync().then(
+
+run(process.argv.slice(2)).then(
   () => exit(status),
   (error: unknown) => exit(statusOf(error)),
 );

@@ -1,6 +1,6 @@
-import { createActor } from 'xstate';
 import type { Cancel, Clock } from '../../actors/core/world.ts';
 import { isSynodError } from '../../actors/support/errors.ts';
+import { createActor } from '../../actors/xstate/library.ts';
 import {
   WATCHDOG_DEFAULTS,
   type WatchdogInput,

@@ -1,4 +1,5 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import { linkTo, takenTransitions } from '../../xstate/inspection.ts';
 import { type Address, roleOf } from '../address.ts';
 import type { ActionSink } from '../interpreter.ts';
 import type { World } from '../world.ts';
@@ -70,11 +71,13 @@ export class ActorReports {
             value: snapshot.value,
             context: inspectable(snapshot.context),
           },
-          _transitions: transitions.map(({ eventType, source, target }) => ({
-            eventType,
-            source: source.id,
-            target: target?.map(({ id }) => id) ?? [],
-          })),
+          ...takenTransitions(
+            transitions.map(({ eventType, source, target }) => ({
+              eventType,
+              source: source.id,
+              target: target?.map(({ id }) => id) ?? [],
+            })),
+          ),
         }),
     };
   }
@@ -102,7 +105,7 @@ export class ActorReports {
       id: address.slice(`${this.#node}/${role}/`.length) || role,
       src: roleOf(address),
       node: this.#node,
-      ...(parent !== undefined && { _parent: { sessionId: parent } }),
+      ...(parent !== undefined && linkTo({ sessionId: parent })),
     };
     this.#world.inspect?.({ rootId: this.#node, actorRef, ...event });
   }

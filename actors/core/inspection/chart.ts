@@ -1,4 +1,5 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { asBuiltInAction, HOOK, operandsOf } from '../../xstate/machines.ts';
 
 /*
  * A statechart as plain data, which can be sent between threads and drawn by a web page. XState's
@@ -123,14 +124,12 @@ function triggerOf(
   return { trigger: outcome as 'done' | 'error', label };
 }
 
-/**
- * Returns a label for a guard. XState's `not`, `and` and `or` are functions with their operands in a `guards`
- * property.
- */
+/** Returns a label for a guard. */
 function guardOf(guard: unknown): string {
   if (typeof guard !== 'function') return nameOf(guard);
-  if (!('guards' in guard) || !Array.isArray(guard.guards)) return sourceOf(guard) ?? nameOf(guard);
-  const inner = guard.guards.map((item) => {
+  const operands = operandsOf(guard);
+  if (operands === undefined) return sourceOf(guard) ?? nameOf(guard);
+  const inner = operands.map((item) => {
     const name = guardOf(item);
     return / (and|or) /.test(name) ? `(${name})` : name;
   });
@@ -150,9 +149,9 @@ function actionsOf(actions: readonly unknown[]): string[] {
 
 /** Returns whether XState added the action for a delay, or an actor system added it to observe the machine. */
 function isImplicit(action: unknown): boolean {
-  if (typeof action !== 'function' || !('type' in action)) return false;
-  if (action.type === 'xstate.synod.hook') return true;
-  const timer = 'id' in action ? action.id : 'sendId' in action ? action.sendId : undefined;
+  const { type, id, sendId } = asBuiltInAction(action) ?? {};
+  if (type === HOOK) return true;
+  const timer = id ?? sendId;
   return typeof timer === 'string' && timer.startsWith('xstate.after.');
 }
 

@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { unpack } from '../../encoding/codec.ts';
 import { isBinary } from '../../encoding/plain-data.ts';
 import { isError } from '../../support/realms.ts';
+import type { ParentLink, TakenTransitions } from '../../xstate/inspection.ts';
 import type { Address } from '../address.ts';
 import type { Chart } from './chart.ts';
 
@@ -9,15 +10,13 @@ import type { Chart } from './chart.ts';
  * Identifies an actor in inspection events. Contains the fields of an actor reference that the XState
  * inspector reads.
  */
-export interface InspectedActor {
+export interface InspectedActor extends ParentLink<{ readonly sessionId: Address }> {
   readonly sessionId: Address;
   /** The actor's key, or its role if it has no key. */
   readonly id: string;
   /** The actor's role. */
   readonly src: string;
   readonly node: string;
-  /** The actor that spawned this one. */
-  readonly _parent?: { readonly sessionId: Address };
   /** Marks a user's actor or its child. Its `src` names its machine, and its `node` is empty, because it can move. */
   readonly isHosted?: true;
   /** The chart of a child machine of a user's actor. */
@@ -49,17 +48,11 @@ export type InspectionEvent = {
       readonly event: { readonly type: string };
       readonly snapshot: InspectedSnapshot;
     }
-  | {
+  | (TakenTransitions & {
       readonly type: '@xstate.microstep';
       readonly event: { readonly type: string };
       readonly snapshot: InspectedSnapshot;
-      readonly _transitions: readonly {
-        readonly eventType: string;
-        /** The id of the source state. */
-        readonly source: string;
-        readonly target: readonly string[];
-      }[];
-    }
+    })
   | {
       readonly type: '@xstate.action';
       readonly action: { readonly type: string; readonly params: unknown };

@@ -7,11 +7,11 @@ import {
   required,
   text,
 } from '../../../actors/support/options.ts';
+import { isActor, rootOf } from '../../../actors/xstate/actors.ts';
 import { ACTOR_ID } from './actor-id.ts';
 import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
-import { localMachineName, localReference, rootOf } from './local-actors.ts';
-import { isActor } from './references.ts';
+import { localMachineName, localReference } from './local-actors.ts';
 import type { RemoteActor } from './remote-actor.ts';
 
 type InputOf<Target> = [Target] extends [AnyActorLogic] ? InputFrom<Target> : unknown;

@@ -1,13 +1,7 @@
-import {
-  type AnyActor,
-  type AnyActorRef,
-  type AnyActorScope,
-  type AnyStateMachine,
-  type AnyStateNode,
-  createActor,
-} from 'xstate';
+import type { AnyActor, AnyActorRef, AnyStateMachine, AnyStateNode } from 'xstate';
 import { freshId } from '../../../actors/platform/real-time.ts';
-import { watchEntries } from './entry-hooks.ts';
+import { checkXStateOf, createActor } from '../../../actors/xstate/library.ts';
+import { watchCreations, watchEntries } from '../../../actors/xstate/machines.ts';
 import type { Outgoing, RemoteActor } from './remote-actor.ts';
 import type { AttemptHost } from './retry/attempt-host.ts';
 
@@ -74,19 +68,10 @@ const gated = new WeakSet<AnyStateMachine>();
 /** Makes a machine report to the gate of each actor that runs it. Outside an actor system, its behaviour is unchanged. */
 export function gateMachine(machine: AnyStateMachine): AnyStateMachine {
   if (gated.has(machine)) return machine;
+  checkXStateOf(machine);
   gated.add(machine);
-  watchEntries(machine.root, (actor, state, context) =>
-    gates.get(actor.system)?.noteEntry(actor, state, context),
-  );
-  const { getInitialSnapshot, restoreSnapshot } = machine;
-  machine.getInitialSnapshot = (scope, input) => {
-    attachGate(scope);
-    return getInitialSnapshot(scope, input);
-  };
-  machine.restoreSnapshot = (snapshot, scope) => {
-    attachGate(scope);
-    return restoreSnapshot(snapshot, scope);
-  };
+  watchEntries(machine, (actor, state, context) => gates.get(actor.system)?.noteEntry(actor, state, context));
+  watchCreations(machine, attachGate);
   return machine;
 }
 
@@ -103,15 +88,10 @@ export function createGated(gate: EventGate, machine: AnyStateMachine, options: 
   }
 }
 
-function attachGate({ self, system }: AnyActorScope): void {
+function attachGate(root: AnyActorRef): undefined {
   const gate = nextGate;
   nextGate = undefined;
   if (gate === undefined) return;
-  Object.defineProperty(system, GATE, { value: gate });
-  gate.attach(self);
-}
-
-/** Returns whether a value is an XState machine. Works across copies of XState. */
-export function isMachine(logic: unknown): logic is AnyStateMachine {
-  return typeof logic === 'object' && logic !== null && 'getStateNodeById' in logic && 'provide' in logic;
+  Object.defineProperty(root.system, GATE, { value: gate });
+  gate.attach(root);
 }

@@ -1,5 +1,5 @@
 import type { AnyActorRef, AnyStateMachine } from 'xstate';
-import { isActor } from './references.ts';
+import { isActor, logicOf, rootOf } from '../../../actors/xstate/actors.ts';
 import { type Outgoing, type RemoteActor, referenceTo } from './remote-actor.ts';
 
 // Under plain `createActor`, the XState actor with the `systemId` MACHINE/ID stands in for an actor of a system.
@@ -7,13 +7,9 @@ import { type Outgoing, type RemoteActor, referenceTo } from './remote-actor.ts'
 /** The `Outgoing` of each XState system. */
 const outgoings = new WeakMap<object, Outgoing>();
 
-export function rootOf(actor: AnyActorRef): AnyActorRef {
-  return actor._parent === undefined ? actor : rootOf(actor._parent);
-}
-
 /** Returns the name by which a root actor's references address it: the id of its machine. */
 export function localMachineName(root: AnyActorRef): string {
-  return (root as { readonly logic?: Partial<AnyStateMachine> }).logic?.id ?? '(logic)';
+  return (logicOf(root) as Partial<AnyStateMachine> | undefined)?.id ?? '(logic)';
 }
 
 /** Returns a reference that looks up its receiver for each event, and drops the event if there is none. */

@@ -1,13 +1,9 @@
 import { types } from 'node:util';
 import type { AnyActorRef } from 'xstate';
 import { isObjectLiteral } from '../../../actors/support/realms.ts';
+import { isActor } from '../../../actors/xstate/actors.ts';
 import { gates } from './gated-machine.ts';
 import { RemoteActor } from './remote-actor.ts';
-
-/** Returns whether a value is an XState actor. Works across copies of XState. */
-export function isActor(value: object): value is AnyActorRef {
-  return 'sessionId' in value && 'send' in value && 'ref' in value && 'system' in value;
-}
 
 /** Returns the address of an actor, or undefined if it is not part of an actor system. */
 export function addressOfActor(actor: AnyActorRef): RemoteActor | undefined {

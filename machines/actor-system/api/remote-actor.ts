@@ -1,4 +1,5 @@
 import type { AnyActorLogic, AnyEventObject, EventFromLogic, EventObject } from 'xstate';
+import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import type { ActorKey, ChildPath } from '../messages/operations.ts';
 import { SendTarget } from './send-target.ts';
 
@@ -72,7 +73,7 @@ export class RemoteActor<Target = unknown, Event extends EventObject = EventOf<T
   }
 
   /** Called by XState to implement `sendTo`. */
-  _send(event: EventObject): void {
+  [RECEIVE](event: EventObject): void {
     this.send(event as Event);
   }
 }

@@ -1,5 +1,6 @@
 import type { ActorLogic, AnyActorLogic, AnyActorRef, EventObject, OutputFrom, Snapshot } from 'xstate';
 import { checkOption, optionsOf, type Rule, required } from '../../../actors/support/options.ts';
+import { afterParentActions, isActor, RECEIVE } from '../../../actors/xstate/actors.ts';
 import type { ActorKey } from '../messages/operations.ts';
 import {
   ActorEndedError,
@@ -10,7 +11,6 @@ import {
 import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
 import { findLocalActor, onLocalEnd } from './local-actors.ts';
-import { isActor } from './references.ts';
 import type { EventOf, RemoteActor } from './remote-actor.ts';
 import { AN_EVENT, REPLY_TO, RESPONSE, type Response, WAITING_AT } from './responses.ts';
 import { addressOfTarget } from './watch.ts';
@@ -46,7 +46,7 @@ const BEGIN = 'synod.begin';
 const TO = required({
   expected: 'a reference to a top-level actor, such as the result of `actorOf`',
   accepts(value) {
-    if (typeof value !== 'object' || value === null || !('_send' in value)) return false;
+    if (typeof value !== 'object' || value === null || !(RECEIVE in value)) return false;
     return (
       (isActor(value) && !gates.has(value.system)) || addressOfTarget(value as RemoteActor).path?.length === 0
     );
@@ -115,6 +115,8 @@ function createLogic(rule: Rule, success: 'reply' | 'done'): ActorLogic<State, E
     start(state, { self }) {
       // Only a transition can change the snapshot, which has to record that the request was sent.
       if (state.status !== 'active' || state[WAITING_AT] !== undefined) return;
+      // XState starts the children of an initial state before its entry actions, so a request would otherwise
+      // overtake a `startActor` in them.
       afterParentActions(self, () => self.getSnapshot().status === 'active' && self.send({ type: BEGIN }));
     },
     transition(state, event, { self }) {
@@ -138,17 +140,6 @@ function createLogic(rule: Rule, success: 'reply' | 'done'): ActorLogic<State, E
     getPersistedSnapshot: (state) => state,
     restoreSnapshot: (state) => state,
   };
-}
-
-/**
- * Calls `run` after the actions that the parent has yet to execute in this step. XState starts the children of
- * an initial state before its entry actions, so a request would otherwise overtake a `startActor` in them.
- */
-function afterParentActions({ _parent: parent }: AnyActorRef, run: () => unknown): void {
-  const pending = (parent as { readonly _deferred?: (() => unknown)[] } | undefined)?._deferred ?? [];
-  if (pending.length === 0) run();
-  // A deferred `sendTo` defers its delivery once more when it runs.
-  else pending.push(() => pending.push(run));
 }
 
 function begin(self: AnyActorRef, state: State, { to, event }: Input): State {

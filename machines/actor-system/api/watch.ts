@@ -1,9 +1,10 @@
 import type { AnyActorRef, EventObject } from 'xstate';
+import { isActor } from '../../../actors/xstate/actors.ts';
 import type { EndOperation } from '../messages/operations.ts';
 import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
 import { findLocalActor, onLocalEnd } from './local-actors.ts';
-import { addressOfActor, isActor } from './references.ts';
+import { addressOfActor } from './references.ts';
 import { type RemoteActor, referenceTo } from './remote-actor.ts';
 
 /**

@@ -11,6 +11,7 @@ import {
   text,
   whole,
 } from '../../../actors/support/options.ts';
+import { checkXStateOf } from '../../../actors/xstate/library.ts';
 import { APPLICATION_NAME } from '../../replication/application/applications.ts';
 import type { AnyProvide, ProvideOne } from '../api/provide.ts';
 import { CODECS_RULE, type Codecs } from '../data/codec/data-codec.ts';
@@ -94,6 +95,7 @@ export function fromMachine<Machine extends AnyStateMachine, Config = undefined>
   options: FromMachineOptions<Machine, Config>,
 ): MachineApplication<Machine> {
   checkOption(MACHINE, machine, 'machine');
+  checkXStateOf(machine);
   checkOptions(OPTIONS, options);
   const { module, name = machine.id, migrate, codecs, provide, strictData = false } = options;
   checkOption(required(NAME), name, 'name');

@@ -5,11 +5,13 @@ import type {
   InspectedSnapshot,
   InspectionEvent,
 } from '../../../actors/core/inspection/inspection.ts';
-import { isMachine } from '../api/gated-machine.ts';
+import { logicOf, parentOf, rootOf } from '../../../actors/xstate/actors.ts';
+import { inspectAsHost } from '../../../actors/xstate/host.ts';
+import { linkTo } from '../../../actors/xstate/inspection.ts';
+import { isMachine } from '../../../actors/xstate/machines.ts';
 import { DataCopier } from '../data/data-copier.ts';
 import { INIT } from '../messages/child-events.ts';
 import type { InspectionBatch, InspectionSender } from '../messages/inspection-channel.ts';
-import { inspectAsHost } from './actor-hooks.ts';
 import { descendantsOf, isStopped } from './children.ts';
 import type { Instance } from './instance.ts';
 import { isTask } from './logic-kinds.ts';
@@ -134,8 +136,8 @@ export class ActivationInspector {
     const childCharts = new Map<string, string>();
     const events = noted.map((item): InspectionEvent => {
       const common = { rootId: this.#identity.sessionId, actorRef: this.#identityOf(item.actor) };
-      const machine = item.actor === this.#root ? undefined : machineOf(item.actor);
-      if (machine !== undefined) childCharts.set(common.actorRef.sessionId, chartTextOf(machine));
+      const logic = item.actor === this.#root ? undefined : logicOf(item.actor);
+      if (isMachine(logic)) childCharts.set(common.actorRef.sessionId, chartTextOf(logic));
       if (item.type === '@xstate.actor') return { type: item.type, ...common };
       const event = copier.copy(item.event);
       if (item.type === '@xstate.snapshot')
@@ -150,7 +152,8 @@ export class ActivationInspector {
   }
 
   #identityOf(actor: AnyActorRef): InspectedActor {
-    if (actor._parent === undefined) return this.#identity;
+    const parent = parentOf(actor);
+    if (parent === undefined) return this.#identity;
     // A child without a number has not outlived the step that created it.
     const number = this.#instance()?.knownNumberOf(actor) ?? actor.sessionId;
     return {
@@ -158,18 +161,14 @@ export class ActivationInspector {
       sessionId: `${this.#identity.sessionId}/${number}`,
       id: actor.id,
       src: typeof actor.src === 'string' ? actor.src : actor.id,
-      _parent: { sessionId: this.#identityOf(actor._parent).sessionId },
+      ...linkTo({ sessionId: this.#identityOf(parent).sessionId }),
     };
   }
 
   /** Returns false for a reference to another actor of the system, which reports its own events. */
   #isLocal(actor: AnyActorRef): boolean {
-    return actor === this.#root || (actor._parent !== undefined && this.#isLocal(actor._parent));
+    return rootOf(actor) === this.#root;
   }
-}
-
-function machineOf(actor: AnyActorRef): AnyStateMachine | undefined {
-  return 'logic' in actor && isMachine(actor.logic) ? actor.logic : undefined;
 }
 
 function chartTextOf(machine: AnyStateMachine): string {

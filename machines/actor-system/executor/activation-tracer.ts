@@ -1,10 +1,10 @@
 import type { AnyActorRef, StateValue } from 'xstate';
+import { subscribeAsHost } from '../../../actors/xstate/host.ts';
 import { ATTEMPT_ENDED, type AttemptTrace } from '../api/retry/attempt-host.ts';
 import type { SavedInstance } from '../data/saved-machine.ts';
 import { isOutcome } from '../messages/child-events.ts';
 import type { ActorKey } from '../messages/operations.ts';
 import type { TraceContext } from '../messages/trace-context.ts';
-import { subscribeAsHost } from './actor-hooks.ts';
 import type { Input } from './family.ts';
 import type { ExecutorTracing } from './tracing/executor-tracing.ts';
 import type { ActorSpan } from './tracing/types.ts';

@@ -1,4 +1,5 @@
 import type { AnyActorRef, EventObject } from 'xstate';
+import { parentOf } from '../../../actors/xstate/actors.ts';
 import { addressOfActor, withActors } from '../api/references.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../api/remote-actor.ts';
 import { waitingAddressOf } from '../api/responses.ts';
@@ -14,7 +15,7 @@ export class Addresses {
   /** Undefined until a child has a name other than its id. */
   #aliases: WeakMap<AnyActorRef, ChildAlias> | undefined;
   /** The alias for the next child that is created. */
-  nextAlias: ChildAlias | undefined;
+  #nextAlias: ChildAlias | undefined;
   /** The root actor. Undefined until it has been created. */
   root: AnyActorRef | undefined;
 
@@ -37,15 +38,19 @@ export class Addresses {
     this.#aliases.set(child, alias);
   }
 
+  aliasNextChild(alias: ChildAlias): void {
+    this.#nextAlias = alias;
+  }
+
   /**
    * Gives a new child a name that no sibling has. A sibling that has ended gives up its name. A running one keeps it,
    * because other actors may have its address.
    */
   name(child: AnyActorRef, numberOf: (child: AnyActorRef) => number): void {
-    if (this.nextAlias !== undefined) this.setAlias(child, this.nextAlias);
-    this.nextAlias = undefined;
+    if (this.#nextAlias !== undefined) this.setAlias(child, this.#nextAlias);
+    this.#nextAlias = undefined;
     const name = this.nameOf(child);
-    for (const sibling of childrenOf(child._parent!)) {
+    for (const sibling of childrenOf(parentOf(child)!)) {
       if (sibling === child || this.nameOf(sibling) !== name) continue;
       const renamed = hasEnded(sibling) ? sibling : child;
       this.setAlias(renamed, { ...this.aliasOf(renamed), name: `${name}#${numberOf(renamed)}` });
@@ -63,7 +68,7 @@ export class Addresses {
   /** Returns the child names that lead from the root to an actor. */
   pathOf(actor: AnyActorRef): string[] {
     const path: string[] = [];
-    for (let current = actor; current._parent !== undefined; current = current._parent)
+    for (let current = actor; parentOf(current) !== undefined; current = parentOf(current)!)
       path.unshift(this.nameOf(current));
     return path;
   }

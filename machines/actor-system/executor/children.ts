@@ -1,5 +1,6 @@
 import type { AnyActorRef, AnyStateMachine, AnyStateNode } from 'xstate';
-import { isActor, objectsIn } from '../api/references.ts';
+import { hasFinalStatus, isActor, logicOf, parentOf, stopActor } from '../../../actors/xstate/actors.ts';
+import { objectsIn } from '../api/references.ts';
 import { isMachineSnapshot } from './logic-kinds.ts';
 
 /*
@@ -13,12 +14,11 @@ const CHILDREN = Symbol('children');
 const STOPPED = Symbol('stopped');
 const NONE: ReadonlySet<AnyActorRef> = new Set();
 
-/** `_stop` is the only way in which XState lets anyone but the parent stop a child. */
-type Member = AnyActorRef & { [CHILDREN]?: Set<AnyActorRef>; [STOPPED]?: true; _stop(): void };
+type Member = AnyActorRef & { [CHILDREN]?: Set<AnyActorRef>; [STOPPED]?: true };
 
 /** Adds a child to the tree. */
 export function adopt(child: AnyActorRef): void {
-  const parent = child._parent as Member;
+  const parent = parentOf(child) as Member;
   parent[CHILDREN] ??= new Set();
   parent[CHILDREN].add(child);
 }
@@ -57,21 +57,16 @@ export function markStopped(child: AnyActorRef): void {
  * that had not started, stays active. The events of a stopped child that are still in the mailbox are ignored.
  */
 export function isStopped(child: AnyActorRef): boolean {
-  return STOPPED in child || (child._parent !== undefined && isStopped(child._parent));
+  const parent = parentOf(child);
+  return STOPPED in child || (parent !== undefined && isStopped(parent));
 }
 
 export function hasEnded(child: AnyActorRef): boolean {
-  // A child has no snapshot while it initializes.
-  const { _snapshot: snapshot } = child as { readonly _snapshot?: { readonly status: string } };
-  return (snapshot !== undefined && snapshot.status !== 'active') || isStopped(child);
-}
-
-export function stop(child: AnyActorRef): void {
-  (child as Member)._stop();
+  return hasFinalStatus(child) || isStopped(child);
 }
 
 export function stopDescendantsOf(ancestor: AnyActorRef): void {
-  for (const child of descendantsOf(ancestor)) stop(child);
+  for (const child of descendantsOf(ancestor)) stopActor(child);
 }
 
 /**
@@ -98,14 +93,14 @@ export function forgetUnreachable(
   const reach = (actor: AnyActorRef): void => {
     if (!unreached.delete(actor)) return;
     pending.push(actor);
-    reach(actor._parent!);
+    reach(parentOf(actor)!);
   };
   const search = (value: unknown): void => {
     if (unreached.size > 0) for (const object of objectsIn(value)) if (isActor(object)) reach(object);
   };
   search(unreached.size > 0 && holders());
   for (const actor of pending) search(actor.getSnapshot());
-  for (const child of unreached) (child._parent as Member)[CHILDREN]!.delete(child);
+  for (const child of unreached) (parentOf(child) as Member)[CHILDREN]!.delete(child);
 }
 
 /**
@@ -119,9 +114,9 @@ export function staticPathOf(
   child: AnyActorRef,
   previousNameOf?: (child: AnyActorRef) => string | undefined,
 ): string[] {
-  const parent = child._parent;
+  const parent = parentOf(child);
   if (parent === undefined) return [];
-  const root = (parent as { readonly logic?: Partial<AnyStateMachine> }).logic?.root;
+  const root = (logicOf(parent) as Partial<AnyStateMachine> | undefined)?.root;
   const isInvoked = root !== undefined && invokes(root, child.id);
   const name = isInvoked ? child.id : typeof child.src === 'string' ? child.src : 'child';
   return [...staticPathOf(parent, previousNameOf), previousNameOf?.(child) ?? name];

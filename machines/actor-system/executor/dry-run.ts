@@ -1,5 +1,6 @@
-import type { AnyActor, AnyActorScope, InspectionEvent } from 'xstate';
-import { isMachine } from '../api/gated-machine.ts';
+import type { AnyActorRef, InspectionEvent } from 'xstate';
+import { interceptActions, logicOf } from '../../../actors/xstate/actors.ts';
+import { isMachine } from '../../../actors/xstate/machines.ts';
 import type { SavedInstance } from '../data/saved-machine.ts';
 import { Instance, type InstanceOptions } from './instance.ts';
 import type { Reconciled } from './reconcile/reconcile.ts';
@@ -37,14 +38,12 @@ export function dryRun(
 /** XState announces each actor before it computes the actor's initial snapshot. */
 function disableEffects({ type, actorRef }: InspectionEvent): void {
   if (type !== '@xstate.actor') return;
-  const actor = actorRef as AnyActor;
-  if (!isMachine(actor.logic)) {
+  const actor = actorRef as AnyActorRef;
+  if (!isMachine(logicOf(actor))) {
     actor.start = () => actor;
     return;
   }
-  const { _actorScope: scope } = actor as unknown as { readonly _actorScope: AnyActorScope };
-  const { actionExecutor } = scope;
-  scope.actionExecutor = (action) => {
-    if (action.type.startsWith('xstate.')) actionExecutor(action);
-  };
+  interceptActions(actor, (action, execute) => {
+    if (action.type.startsWith('xstate.')) execute(action);
+  });
 }

@@ -1,6 +1,9 @@
-import type { AnyActor, AnyActorRef, EventObject } from 'xstate';
-import { gateMachine, isMachine } from '../api/gated-machine.ts';
-import type { Outgoing, RemoteActor } from '../api/remote-actor.ts';
+import type { AnyActorRef, EventObject, Subscription } from 'xstate';
+import { hasStarted, logicOf, parentOf, setIds } from '../../../actors/xstate/actors.ts';
+import { ActorHooks, type ActorHost } from '../../../actors/xstate/host.ts';
+import { isMachine } from '../../../actors/xstate/machines.ts';
+import { gateMachine } from '../api/gated-machine.ts';
+import { type Outgoing, RemoteActor } from '../api/remote-actor.ts';
 import { waitingAddressOf } from '../api/responses.ts';
 import { isLastResult } from '../api/retry/attempt.ts';
 import { hasReferences } from '../data/codec/data-codec.ts';
@@ -16,14 +19,21 @@ import {
 import type { Reservation } from '../messages/executor-messages.ts';
 import { outcomeCause } from '../messages/executor-messages.ts';
 import type { ActorKey, ChildPath } from '../messages/operations.ts';
-import { ActorHooks, type HookHandlers } from './actor-hooks.ts';
 import { Addresses } from './addresses.ts';
 import { ChildNumbers } from './child-numbers.ts';
 import { ChildTable } from './child-table.ts';
-import { childrenOf, descendantsOf, forgetUnreachable, hasEnded, isStopped } from './children.ts';
-import type { Listeners } from './listeners.ts';
+import {
+  adopt,
+  childrenOf,
+  descendantsOf,
+  forgetUnreachable,
+  hasEnded,
+  isStopped,
+  markStopped,
+  stopDescendantsOf,
+} from './children.ts';
 import { isMachineSnapshot, isPromise, isTask, runsOnStart } from './logic-kinds.ts';
-import { completeActors, endAgain, type Restored, setIds, startInOrder } from './restore.ts';
+import { completeActors, endAgain, type Restored, startInOrder } from './restore.ts';
 
 /** An event or a due timer for one of the machines of an instance. */
 export type Input = {
@@ -81,11 +91,19 @@ export interface FamilyStart {
   readonly senders?: readonly number[] | undefined;
 }
 
+/** A function that user code has passed to `on`, `subscribe` or `inspect`. It cannot be saved. */
+interface Listener {
+  /** The actor whose end removes the listener. */
+  readonly target: AnyActorRef;
+  /** Whether the code that added the listener is known not to run again after a restart. */
+  readonly isLost: boolean;
+}
+
 /**
  * The XState actors of an instance. Gives each child an identity that survives restarts, and decides whether an
  * event is processed in the current step or passes through the mailbox.
  */
-export class Family implements HookHandlers {
+export class Family implements ActorHost {
   readonly addresses: Addresses;
   readonly numbers: ChildNumbers;
   /** Creating or restoring the actors is part of the first step. */
@@ -96,6 +114,7 @@ export class Family implements HookHandlers {
   readonly #hooks = new ActorHooks(this);
   /** Created on demand, because most actors have no children. */
   #childTable: ChildTable | undefined;
+  #listeners: Set<Listener> | undefined;
   #held: (readonly [child: AnyActorRef, start: AnyActorRef['start']])[] | undefined;
   /** The children that are being resumed, with their stored snapshots. Their parents have already seen these. */
   #resuming: Map<AnyActorRef, object> | undefined;
@@ -116,8 +135,10 @@ export class Family implements HookHandlers {
     if (start?.senders !== undefined) this.#childTable = new ChildTable(this.numbers, start.senders);
   }
 
-  get listeners(): Listeners['current'] {
-    return this.#hooks.listeners?.current ?? [];
+  get listeners(): Listener[] {
+    for (const listener of this.#listeners ?? [])
+      if (hasEnded(listener.target)) this.#listeners!.delete(listener);
+    return [...(this.#listeners ?? [])];
   }
 
   /**
@@ -202,7 +223,7 @@ export class Family implements HookHandlers {
       ending = child;
       // The child has run again after a restart, or its outcome is being retried.
       if (child !== input.between?.sender) endAgain(child, endingOf(event));
-    } else if (sender?._parent === receiver && isSnapshotOfChild(event)) {
+    } else if (isChildOf(sender, receiver) && isSnapshotOfChild(event)) {
       event = withSnapshotId(event, sender.id);
     }
     this.numbers.beginStep(ending && outcomeCause(this.numberOf(ending)));
@@ -233,7 +254,9 @@ export class Family implements HookHandlers {
   }
 
   created(child: AnyActorRef): void {
-    const { logic, id, sessionId } = child as AnyActor;
+    adopt(child);
+    const { id, sessionId } = child;
+    const logic = logicOf(child);
     if (isMachine(logic)) gateMachine(logic);
     if (this.#isRestoring) return;
     // XState takes both ids from a counter of the thread, so they would change when a step is repeated.
@@ -241,7 +264,7 @@ export class Family implements HookHandlers {
     this.addresses.name(child, (renamed) => this.numberOf(renamed));
     if (this.#numbersLazily) return;
     this.#identify(child);
-    if (this.#mode !== 'early' || child._parent !== this.addresses.root) return;
+    if (this.#mode !== 'early' || parentOf(child) !== this.addresses.root) return;
     this.#held ??= [];
     this.#held.push([child, child.start]);
     child.start = () => child;
@@ -253,10 +276,19 @@ export class Family implements HookHandlers {
     this.#children.noteStart(child);
   }
 
+  stopping(child: AnyActorRef): void {
+    markStopped(child);
+  }
+
+  /** XState leaves the children that it has lost track of running, and all children of an actor that throws. */
+  ended(child: AnyActorRef): void {
+    stopDescendantsOf(child);
+  }
+
   admits(receiver: AnyActorRef, event: EventObject, source: AnyActorRef | undefined): boolean {
     const { acting } = this.#hooks;
     // XState knows no source if a callback calls `send` on its parent instead of `sendBack`.
-    const sender = source ?? (acting?._parent === receiver && runsOnStart(acting) ? acting : undefined);
+    const sender = source ?? (isChildOf(acting, receiver) && runsOnStart(acting) ? acting : undefined);
     if (isSnapshotOfChild(event) && sender && this.#resuming?.get(sender) === event.snapshot) return false;
     const isDue = this.isInStep && !this.#wouldOvertake(receiver, sender);
     if (isDue) this.hasChanged = true;
@@ -269,12 +301,24 @@ export class Family implements HookHandlers {
     return false;
   }
 
-  isGone(reference: RemoteActor): boolean {
-    return this.addresses.isOwn(reference);
+  isGone(target: unknown): boolean {
+    return target instanceof RemoteActor && this.addresses.isOwn(target);
   }
 
-  listenerAdded(): void {
+  subscribed(target: AnyActorRef, subscription: Subscription): Subscription {
+    const { acting } = this.#hooks;
+    // An actor that initializes has no snapshot yet.
+    const listener = {
+      target,
+      isLost: acting !== undefined && (!hasStarted(acting) || !runsOnStart(acting)),
+    };
+    this.#listeners = (this.#listeners ?? new Set()).add(listener);
     if (!this.isInStep) this.#options.listenerAdded?.();
+    const unsubscribe = (): void => {
+      this.#listeners!.delete(listener);
+      subscription.unsubscribe();
+    };
+    return { ...subscription, unsubscribe };
   }
 
   /** Returns whether an event within a step must wait behind earlier events of the same child or of its last run. */
@@ -282,14 +326,14 @@ export class Family implements HookHandlers {
     const { acting } = this.#hooks;
     if (acting !== undefined && acting !== receiver && this.#resuming?.has(acting) && runsOnStart(acting))
       return true;
-    return sender?._parent === receiver && this.#children.hasQueuedEvents(sender);
+    return isChildOf(sender, receiver) && this.#children.hasQueuedEvents(sender);
   }
 
   /** Returns the input with which an event passes through the mailbox. */
   inputOf(receiver: AnyActorRef, event: EventObject, sender: AnyActorRef | undefined): Input {
     const path = this.addresses.pathOf(receiver);
     const between = { sender, receiver };
-    if (sender?._parent !== receiver)
+    if (!isChildOf(sender, receiver))
       return {
         path,
         event,
@@ -347,6 +391,10 @@ export class Family implements HookHandlers {
     for (const child of childrenOf(parent)) if (this.knownNumberOf(child) === number) return child;
     return undefined;
   }
+}
+
+function isChildOf(actor: AnyActorRef | undefined, parent: AnyActorRef): actor is AnyActorRef {
+  return actor !== undefined && parentOf(actor) === parent;
 }
 
 /** Returns whether an event carries the outcome of the child that receives it. */

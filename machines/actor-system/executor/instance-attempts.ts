@@ -1,5 +1,6 @@
-import type { AnyActor, AnyActorRef, EventObject } from 'xstate';
+import type { AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
+import { logicOf, scheduledEventsOf } from '../../../actors/xstate/actors.ts';
 import type { AttemptHost, AttemptTrace } from '../api/retry/attempt-host.ts';
 import type { Claim } from '../messages/executor-messages.ts';
 import type { ActorKey } from '../messages/operations.ts';
@@ -82,7 +83,7 @@ export class InstanceAttempts implements AttemptHost {
   resumeBackOff(child: AnyActorRef, _schedule: () => void, due: EventObject): void {
     const restored: unknown = child.getSnapshot();
     void Promise.resolve().then(() => {
-      const timers = Object.values(child.system.getSnapshot()._scheduledEvents);
+      const timers = scheduledEventsOf(child);
       if (child.getSnapshot() === restored && !timers.some(({ source }) => source === child))
         this.post(child, due);
     });
@@ -94,8 +95,6 @@ export class InstanceAttempts implements AttemptHost {
    */
   #poolOf(child: AnyActorRef): string {
     const { key, logic } = this.#options;
-    return (
-      logic.locationOf((child as AnyActor).logic).place || ['', key[0], ...staticPathOf(child)].join('/')
-    );
+    return logic.locationOf(logicOf(child)!).place || ['', key[0], ...staticPathOf(child)].join('/');
   }
 }

@@ -1,9 +1,7 @@
-import type { AnyActor } from 'xstate';
+import type { AnyActorRef } from 'xstate';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
+import { cancelTimer, type ScheduledEvent, scheduledEventsOf } from '../../../actors/xstate/actors.ts';
 import { BadDelayError } from '../api/errors.ts';
-
-/** A delayed event in XState's scheduler. */
-export type ScheduledEvent = ReturnType<AnyActor['system']['getSnapshot']>['_scheduledEvents'][string];
 
 /** The part of a timer that survives a restart. */
 interface PersistentTimer {
@@ -27,7 +25,7 @@ interface Timer extends Omit<PersistentTimer, 'isForgotten'> {
 }
 
 export interface InstanceTimersOptions {
-  readonly system: AnyActor['system'];
+  readonly root: AnyActorRef;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
   /** Called when a timer is due. The timer stays pending until it is fired or cancelled. */
@@ -58,9 +56,8 @@ export class InstanceTimers {
    * @throws BadDelayError if the delay is NaN.
    */
   start(run: () => void, ms: number): Cancel {
-    const { system, timeMs } = this.#options;
-    const events = Object.values(system.getSnapshot()._scheduledEvents);
-    const scheduled = events.findLast((event) => !this.#timers.has(event))!;
+    const { root, timeMs } = this.#options;
+    const scheduled = scheduledEventsOf(root).findLast((event) => !this.#timers.has(event))!;
     if (Number.isNaN(ms)) throw new BadDelayError(scheduled.event.type, ms);
     const { dueMs, number } = this.#resuming ?? { dueMs: timeMs() + Math.max(0, ms), number: ++this.#last };
     const fire = () => {
@@ -87,7 +84,7 @@ export class InstanceTimers {
     for (const timer of stored.toSorted((a, b) => a.number - b.number)) {
       this.#resuming = timer;
       const source = schedule(timer);
-      if (source !== undefined && timer.isForgotten) this.#options.system.scheduler.cancel(source, timer.id);
+      if (source !== undefined && timer.isForgotten) cancelTimer(source, timer.id);
     }
     this.#resuming = undefined;
     const unarmed = [...this.#timers.values()].filter(({ cancelAlarm }) => cancelAlarm === undefined);
@@ -108,7 +105,7 @@ export class InstanceTimers {
 
   get current(): CurrentTimer[] {
     if (this.#timers.size === 0) return [];
-    const tracked = new Set(Object.values(this.#options.system.getSnapshot()._scheduledEvents));
+    const tracked = new Set(scheduledEventsOf(this.#options.root));
     return Array.from(this.#timers.values(), ({ scheduled, dueMs, number }) => ({
       scheduled,
       dueMs,

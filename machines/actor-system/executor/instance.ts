@@ -8,6 +8,13 @@ import type {
   InspectionEvent,
 } from 'xstate';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
+import {
+  parentOf,
+  resumeTimersWith,
+  type ScheduledEvent,
+  scheduleTimer,
+} from '../../../actors/xstate/actors.ts';
+import { listenAsHost, subscribeAsHost } from '../../../actors/xstate/host.ts';
 import { createGated, type EventGate } from '../api/gated-machine.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../api/remote-actor.ts';
 import type { ChildAlias, SavedInstance, SavedMachine, SavedTimer } from '../data/saved-machine.ts';
@@ -15,7 +22,6 @@ import type { Claim, Reservation } from '../messages/executor-messages.ts';
 import { timerCause } from '../messages/executor-messages.ts';
 import type { ChildPath } from '../messages/operations.ts';
 import { invocationPath } from '../messages/operations.ts';
-import { listenAsHost, subscribeAsHost } from './actor-hooks.ts';
 import type { Addresses } from './addresses.ts';
 import {
   childrenOf,
@@ -27,7 +33,7 @@ import {
 } from './children.ts';
 import { Family, type FamilyOptions, type FamilyStart, type Input, type StepMode } from './family.ts';
 import { InstanceAttempts, type InstanceAttemptsOptions } from './instance-attempts.ts';
-import { type CurrentTimer, InstanceTimers, type ScheduledEvent } from './instance-timers.ts';
+import { type CurrentTimer, InstanceTimers } from './instance-timers.ts';
 import { isIdle, isMachineSnapshot, isPendingPromise } from './logic-kinds.ts';
 import type { LogicLocator } from './logic-locator.ts';
 import { catchUp } from './reconcile/catch-up.ts';
@@ -110,9 +116,9 @@ export class Instance implements EventGate, KnownChildren {
         this.#entriesOf(actor, snapshot.machine).restore(snapshot, part);
     }
     const timers = saved?.timers ?? [];
-    // XState calls this first when it starts, so the deferred actions of a catch-up can cancel resumed timers.
+    // Timers resume first, so the deferred actions of a catch-up can cancel them.
     if (timers.length > 0)
-      this.#root.system.start = () => this.#ownTimers.resume(timers, (timer) => this.#schedule(timer));
+      resumeTimersWith(this.#root, () => this.#ownTimers.resume(timers, (timer) => this.#schedule(timer)));
     listenAsHost(this.#root, (event) => options.emitted(event));
     subscribeAsHost<AnyMachineSnapshot>(this.#root, {
       next: (snapshot) => {
@@ -317,7 +323,7 @@ export class Instance implements EventGate, KnownChildren {
   childKey(child: AnyActorRef): string {
     const { key, incarnation } = this.#options;
     const number =
-      child._parent === undefined ? 0 : (this.aliasOf(child)?.keyNumber ?? this.#family.numberOf(child));
+      parentOf(child) === undefined ? 0 : (this.aliasOf(child)?.keyNumber ?? this.#family.numberOf(child));
     if (incarnation === '') return `${key.join('/')}/${this.#addresses.pathOf(child).join('/')}#${number}`;
     const path = staticPathOf(child, (member) => this.aliasOf(member)?.keyName);
     return `${key.join('/')}/${path.join('/')}#${number}@${incarnation}`;
@@ -371,7 +377,7 @@ export class Instance implements EventGate, KnownChildren {
     const { alarm, timeMs } = this.#options;
     this.#timers ??= new InstanceTimers(
       {
-        system: this.#root.system,
+        root: this.#root,
         alarm,
         timeMs,
         due: (scheduled, timer) => this.#options.arrived(this.#inputOfTimer(scheduled, timer)),
@@ -386,7 +392,7 @@ export class Instance implements EventGate, KnownChildren {
   }
 
   #entriesOf(actor: AnyActorRef, machine: AnyStateMachine): StateEntries {
-    if (actor._parent === undefined) return this.#rootEntries;
+    if (parentOf(actor) === undefined) return this.#rootEntries;
     this.#childEntries ??= new WeakMap();
     const entries =
       this.#childEntries.get(actor) ??
@@ -416,7 +422,7 @@ export class Instance implements EventGate, KnownChildren {
     if (from === undefined) return undefined;
     const to = target === undefined ? from : (this.#addresses.actorOf(target) as AnyActorRef);
     const delayMs = Math.max(0, dueMs - this.#options.timeMs());
-    this.#root.system.scheduler.schedule(from, to, this.#addresses.withActors(event), delayMs, id);
+    scheduleTimer(from, to, this.#addresses.withActors(event), delayMs, id);
     return from;
   }
 }

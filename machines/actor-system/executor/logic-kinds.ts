@@ -1,20 +1,15 @@
-import {
-  type AnyActorLogic,
-  type AnyActorRef,
-  type AnyMachineSnapshot,
-  type AnyStateMachine,
-  createActor,
-  fromPromise,
-} from 'xstate';
-import { isMachine } from '../api/gated-machine.ts';
+import type { AnyActorLogic, AnyActorRef, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { logicOf } from '../../../actors/xstate/actors.ts';
+import { createActor, fromPromise } from '../../../actors/xstate/library.ts';
+import { isMachine } from '../../../actors/xstate/machines.ts';
 import { waitingAddressOf } from '../api/responses.ts';
 
 // XState does not label its kinds of logic, so these functions infer them.
 
 type Logic = Partial<AnyActorLogic> & { isIdle?(self: AnyActorRef): boolean };
 
-function logicOf(actor: AnyActorRef): Logic {
-  return (actor as { readonly logic?: Logic }).logic ?? {};
+function partsOf(actor: AnyActorRef): Logic {
+  return logicOf(actor) ?? {};
 }
 
 export function isMachineSnapshot(snapshot: object): snapshot is AnyMachineSnapshot {
@@ -23,12 +18,12 @@ export function isMachineSnapshot(snapshot: object): snapshot is AnyMachineSnaps
 
 /** Returns whether a child runs code of its own when it starts, and again when it is restored. */
 export function runsOnStart(child: AnyActorRef): boolean {
-  return logicOf(child).start !== undefined && !isMachineSnapshot(child.getSnapshot());
+  return partsOf(child).start !== undefined && !isMachineSnapshot(child.getSnapshot());
 }
 
 /** Returns whether a child is a promise, a callback or an observable. Its progress is not saved. */
 export function isTask(child: AnyActorRef): boolean {
-  const { config, start } = logicOf(child);
+  const { config, start } = partsOf(child);
   return typeof config === 'function' && start !== undefined;
 }
 
@@ -38,18 +33,18 @@ export function isTask(child: AnyActorRef): boolean {
  * that wait for another actor, and for logic whose `isIdle` method says so.
  */
 export function isIdle(child: AnyActorRef): boolean {
-  const { start } = logicOf(child);
+  const { start } = partsOf(child);
   if (start === undefined || start === child.getSnapshot().machine?.start) return true;
   return waitingAddressOf(child) !== undefined || saysIdle(child);
 }
 
 export function saysIdle(child: AnyActorRef): boolean {
-  return logicOf(child).isIdle?.(child) === true;
+  return partsOf(child).isIdle?.(child) === true;
 }
 
 /** Returns whether an active child is a promise, or runs an attempt of `withRetry`. */
 export function isPendingPromise(child: AnyActorRef): boolean {
-  return isPromise(child) || logicOf(child).isIdle?.(child) === false;
+  return isPromise(child) || partsOf(child).isIdle?.(child) === false;
 }
 
 const PROMISE_START = String(fromPromise(async () => {}).start);
@@ -60,7 +55,7 @@ const promiseStarts = new WeakMap<object, boolean>();
  * XState version.
  */
 export function isPromise(child: AnyActorRef): boolean {
-  const { start } = logicOf(child);
+  const { start } = partsOf(child);
   if (typeof start !== 'function') return false;
   if (!promiseStarts.has(start)) promiseStarts.set(start, String(start) === PROMISE_START);
   return promiseStarts.get(start)!;

@@ -1,17 +1,11 @@
-import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
-import { HOOK } from '../api/entry-hooks.ts';
+import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition, EventObject } from 'xstate';
+import { asBuiltInAction, HOOK, statesOf } from '../../../actors/xstate/machines.ts';
 import { INIT } from '../messages/child-events.ts';
 
 /** Built-in actions whose effects stay within the actor, or become visible only with its next snapshot. */
 const PURE_ACTIONS: ReadonlySet<string> = new Set(['xstate.assign', 'xstate.cancel', 'xstate.emit', HOOK]);
 /** Limits the cache size, because callers can send any number of distinct event types. */
 const CACHED_TYPES_MAX = 1000;
-
-interface BuiltInAction {
-  readonly type: string;
-  readonly event?: unknown;
-  readonly delay?: unknown;
-}
 
 /**
  * Determines which events are pure, meaning that they cannot trigger an action with side effects in any
@@ -25,7 +19,7 @@ export class PureEvents {
 
   constructor(machine: AnyStateMachine) {
     this.#machine = machine;
-    this.#nodes = withDescendants(machine.root);
+    this.#nodes = statesOf(machine.root);
   }
 
   has(type: string): boolean {
@@ -77,20 +71,17 @@ export class PureEvents {
 
   #arePureActions(actions: readonly unknown[], seen: Set<unknown>): boolean {
     return actions.every((action) => {
-      const name = typeof action === 'string' ? action : (action as BuiltInAction).type;
+      const name = typeof action === 'string' ? action : (action as { readonly type: string }).type;
       const resolved = typeof action === 'function' ? action : this.#machine.implementations.actions[name];
       if (resolved === undefined) return true;
-      if (!('resolve' in Object(resolved))) return false;
-      const { type, event, delay } = resolved as unknown as BuiltInAction;
+      const builtIn = asBuiltInAction(resolved);
+      if (builtIn === undefined) return false;
+      const { type, event, delay } = builtIn;
       if (type !== 'xstate.raise') return PURE_ACTIONS.has(type);
       // A non-numeric delay may resolve to undefined, in which case the event is raised within the same step.
       if (typeof delay === 'number') return true;
-      const raised = typeof event === 'object' ? (event as BuiltInAction | null)?.type : undefined;
+      const raised = typeof event === 'object' ? (event as EventObject | null)?.type : undefined;
       return raised === undefined ? this.#arePureWhere(() => true, seen) : this.#isPureEvent(raised, seen);
     });
   }
-}
-
-function withDescendants(node: AnyStateNode): AnyStateNode[] {
-  return [node, ...Object.values<AnyStateNode>(node.states).flatMap(withDescendants)];
 }

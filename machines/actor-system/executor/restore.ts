@@ -1,22 +1,15 @@
-import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot } from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot } from 'xstate';
+import { parentOf, replaceSnapshot, setIds, stopActor, whenStarting } from '../../../actors/xstate/actors.ts';
+import { enteredStatesOf, setEnteredStates, statesOf } from '../../../actors/xstate/machines.ts';
 import { withActors } from '../api/references.ts';
 import { isEmpty, type SavedChild, type SavedMachine } from '../data/saved-machine.ts';
 import type { Addresses } from './addresses.ts';
-import { adopt, isStopped, listedIn, stop } from './children.ts';
+import { adopt, isStopped, listedIn } from './children.ts';
 import { isMachineSnapshot } from './logic-kinds.ts';
-import { statesOf } from './reconcile/state-tree.ts';
 import { statesOfParallel } from './save-actor.ts';
 
 /** An actor that XState has restored, and what was saved of it. */
 export type Restored = readonly [actor: AnyActorRef, entry: SavedChild];
-
-/** The members of an XState actor that have no public API. */
-interface Internals {
-  id: string;
-  sessionId: string;
-  _snapshot: object;
-  readonly _actorScope: AnyActorScope;
-}
 
 /**
  * Returns the snapshot to pass to XState. If there are no children, the context is omitted and
@@ -84,12 +77,6 @@ function arrange(actor: AnyActorRef, entry: SavedChild, addresses: Addresses, fa
   snapshot.children = listed;
 }
 
-/** Replaces the ids of an actor that has not started. */
-export function setIds(actor: AnyActorRef, ids: Partial<Pick<Internals, 'id' | 'sessionId'>>): void {
-  Object.assign(actor, ids);
-  Object.assign((actor as unknown as Internals)._actorScope, ids);
-}
-
 /**
  * Starts restored children with their parents, in the given order. XState would start only those that a snapshot
  * lists, in the order of their ids, and would omit one that a catch-up has finished, although it has yet to report that.
@@ -98,7 +85,7 @@ export function startInOrder(children: readonly AnyActorRef[]): void {
   for (const child of children) {
     const { start } = child;
     child.start = () => child;
-    (child._parent as unknown as Internals)._actorScope.defer(() => {
+    whenStarting(parentOf(child)!, () => {
       child.start = start;
       if (!isStopped(child)) child.start();
     });
@@ -121,11 +108,11 @@ export function endAgain(
 ): void {
   const snapshot = child.getSnapshot();
   child.start = () => child;
-  stop(child);
+  stopActor(child);
   if (snapshot.status === ending.status && snapshot.output === ending.output) return;
   const { status, output, error } = ending;
   const input = 'input' in snapshot && { input: undefined };
-  (child as unknown as Internals)._snapshot = { ...snapshot, status, output, error, ...input };
+  replaceSnapshot(child, { ...snapshot, status, output, error, ...input });
 }
 
 /** Restores the order in which the states were entered, unless the machine's states have changed. */
@@ -137,9 +124,9 @@ function reorder(
   const states = statesOfParallel(snapshot.machine);
   if (states?.length !== order.of) return;
   const entered = order.entered.flatMap((index) => states[index] ?? []);
-  if (entered.length !== snapshot._nodes.length) return;
-  if (!entered.every((state) => snapshot._nodes.includes(state))) return;
-  snapshot._nodes = entered;
+  const active = enteredStatesOf(snapshot);
+  if (entered.length !== active.length || !entered.every((state) => active.includes(state))) return;
+  setEnteredStates(snapshot, entered);
   // The saved state value lists the parallel regions in the same order.
   snapshot.value = value as never;
 }

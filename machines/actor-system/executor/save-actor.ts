@@ -1,6 +1,12 @@
-import type { AnyActor, AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from 'xstate';
 import { isObject } from '../../../actors/support/realms.ts';
-import { isMachine } from '../api/gated-machine.ts';
+import {
+  childOptionsOf,
+  isPersistedReference,
+  logicOf,
+  persistedSnapshotOf,
+} from '../../../actors/xstate/actors.ts';
+import { enteredStatesOf, isMachine, statesOf } from '../../../actors/xstate/machines.ts';
 import { objectsIn } from '../api/references.ts';
 import {
   type ChildAlias,
@@ -12,11 +18,6 @@ import {
 import { childrenOf, hasEnded, isStopped, listedIn, someRunning } from './children.ts';
 import { isMachineSnapshot, isTask } from './logic-kinds.ts';
 import { providedGuards } from './module/provided-guards.ts';
-
-/** The options with which XState has created a child. The public type omits `syncSnapshot`. */
-interface Configured {
-  readonly options: Pick<SavedChild, 'systemId' | 'syncSnapshot'>;
-}
 
 /** The information about an instance's children that is needed to save them. */
 export interface KnownChildren {
@@ -45,7 +46,7 @@ export function saveActor(
   snapshot: object = actor.getSnapshot(),
 ): SavedMachine {
   if (!isMachineSnapshot(snapshot)) return saveOther(actor, childInfo);
-  const isWrapped = !isMachine((actor as AnyActor).logic);
+  const isWrapped = !isMachine(logicOf(actor));
   const wrapper = isWrapped ? additionsOf(actor, snapshot) : undefined;
   if (isWrapped && wrapper === undefined) return saveOther(actor, childInfo);
   const { status, value, context, output, error, machine } = snapshot;
@@ -63,11 +64,8 @@ export function saveActor(
 
 /** Persists an actor with the method of its logic. */
 export function persist(actor: AnyActorRef): SavedMachine {
-  const { logic } = actor as AnyActor;
-  const snapshot = actor.getSnapshot();
-  const opaque: unknown =
-    logic.getPersistedSnapshot?.(snapshot, { __unsafeAllowInlineActors: true }) ?? snapshot;
-  const { status, output, error } = snapshot;
+  const { status, output, error } = actor.getSnapshot();
+  const opaque = persistedSnapshotOf(actor);
   const isPlain =
     isObject(opaque) && Object(opaque).status === status && !('children' in opaque || 'opaque' in opaque);
   return isPlain ? (opaque as SavedMachine) : { status, output, error, opaque };
@@ -77,9 +75,9 @@ function saveOther(actor: AnyActorRef, childInfo: KnownChildren): SavedMachine {
   const saved = childInfo.unsettledState(actor) ?? persist(actor);
   // A task creates its children again when it restarts.
   if (isTask(actor) || hasEnded(actor)) return saved;
-  const isReducer = typeof (actor as AnyActor).logic.config === 'function';
-  // XState marks the references that it persists in this way, and restores only some of them.
-  const hasReferences = !isReducer && [...objectsIn(saved)].some((part) => 'xstate$$type' in part);
+  const isReducer = typeof logicOf(actor)!.config === 'function';
+  // XState restores only some of the references that it persists.
+  const hasReferences = !isReducer && [...objectsIn(saved)].some(isPersistedReference);
   if (hasReferences || someRunning(actor, () => true)) childInfo.noteHidden(actor);
   return saved;
 }
@@ -92,7 +90,7 @@ function additionsOf(actor: AnyActorRef, snapshot: AnyMachineSnapshot): object |
   const marker = {};
   try {
     const hollow = { ...snapshot, context: marker, children: {} };
-    const persisted = (actor as AnyActor).logic.getPersistedSnapshot(hollow);
+    const persisted = logicOf(actor)!.getPersistedSnapshot(hollow) as AnyMachineSnapshot;
     const { status, value, context, output, error, children, historyValue, ...additions } = persisted;
     return context === marker && value === snapshot.value ? additions : undefined;
   } catch {
@@ -127,7 +125,7 @@ function saveChildren(
 /** Unnamed logic stays in `src` until `LogicLocator` replaces it. */
 function saveChild(child: AnyActorRef, childInfo: KnownChildren): SavedChild {
   const snapshot = saveActor(child, childInfo);
-  const { systemId, syncSnapshot } = (child as Partial<Configured>).options ?? {};
+  const { systemId, syncSnapshot } = childOptionsOf(child);
   const alias = childInfo.aliasOf(child);
   // Another child may have taken over the `systemId` of one that has ended.
   const holder = systemId === undefined ? undefined : child.system.get(systemId);
@@ -159,20 +157,13 @@ const parallelMachines = new WeakMap<AnyStateMachine, readonly AnyStateNode[] | 
 export function statesOfParallel(machine: AnyStateMachine): readonly AnyStateNode[] | undefined {
   if (!parallelMachines.has(machine)) {
     const states: AnyStateNode[] = [];
-    for (const state of [machine.root, ...statesBelow(machine.root)]) states[state.order] = state;
+    for (const state of statesOf(machine.root)) states[state.order] = state;
     parallelMachines.set(machine, states.some(({ type }) => type === 'parallel') ? states : undefined);
   }
   return parallelMachines.get(machine);
 }
 
-function* statesBelow({ states }: AnyStateNode): Iterable<AnyStateNode> {
-  for (const state of Object.values<AnyStateNode>(states)) {
-    yield state;
-    yield* statesBelow(state);
-  }
-}
-
-function orderOf({ machine, _nodes: nodes }: AnyMachineSnapshot): SavedMachine['order'] {
-  const states = statesOfParallel(machine);
-  return states && { entered: nodes.map(({ order }) => order), of: states.length };
+function orderOf(snapshot: AnyMachineSnapshot): SavedMachine['order'] {
+  const states = statesOfParallel(snapshot.machine);
+  return states && { entered: enteredStatesOf(snapshot).map(({ order }) => order), of: states.length };
 }

@@ -1,4 +1,5 @@
 import type { AnyMachineSnapshot, AnyStateNode } from 'xstate';
+import { enteredStatesOf } from '../../../actors/xstate/machines.ts';
 import type { SavedMachine, VersionLabel } from '../data/saved-machine.ts';
 import { DelayContexts } from './delay-contexts.ts';
 import { declaredBy, hasComputedDelay } from './reconcile/declarations.ts';
@@ -39,7 +40,9 @@ export class StateEntries {
       this.note(states[index]!, timeMs, context, changedContext);
   }
 
-  save({ machine, value, context, _nodes: nodes }: AnyMachineSnapshot): SavedEntries {
+  save(snapshot: AnyMachineSnapshot): SavedEntries {
+    const { machine, value, context } = snapshot;
+    const nodes = enteredStatesOf(snapshot);
     if (this.#saved === undefined || this.#savedFor !== nodes) {
       const states = activeStatesOf(machine.root, value);
       const entered = states.map(({ order }) => this.#enteredMs[order] ?? this.#createdMs);

@@ -1,7 +1,7 @@
-import { setup } from 'xstate';
 import { addressOf, type Received } from '../../../actors/core/address.ts';
 import { awaitDurable, type Effect, type PersistedEvent, send } from '../../../actors/core/effects.ts';
 import type { ReadyToStop } from '../../../actors/core/program.ts';
+import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { SHARD, type ToShard } from '../messages/client-messages.ts';
 import { upgradeJournal } from './recovery.ts';

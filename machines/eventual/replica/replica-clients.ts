@@ -1,7 +1,7 @@
-import { assertEvent } from 'xstate';
 import { type Effect, persist, send, sendEarly } from '../../../actors/core/effects.ts';
 import { estimateBytes, isBinary, isWellFormedString } from '../../../actors/encoding/plain-data.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import type {
   Attached,
   Behind,

@@ -1,4 +1,4 @@
-import { not, setup } from 'xstate';
+import { not, setup } from '../../../actors/xstate/library.ts';
 import { writeBehind } from '../../replication/write-behind.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import * as clients from './replica-clients.ts';

@@ -1,6 +1,6 @@
-import { assertEvent, setup } from 'xstate';
 import type { Received } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
+import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { RunWriter } from '../encoding/run.ts';
 import { type Post, type Receipt, routerOf, type SyncNext, type SyncPiece } from '../messages.ts';

@@ -1,6 +1,6 @@
-import { assertEvent, setup } from 'xstate';
 import { type Address, type Message, nodeOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, send, sendEarly, warn } from '../../../actors/core/effects.ts';
+import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { BadGossipError } from '../errors.ts';
 import {

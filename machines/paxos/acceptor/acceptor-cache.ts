@@ -1,5 +1,5 @@
-import { assertEvent } from 'xstate';
 import { awaitDurable, type Effect, send } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import { bytesOf, isLoaded } from '../../replication/sessions/batch.ts';
 import type { Pvalue, Slot } from '../ballot.ts';
 import type { Unloading } from '../messages.ts';

@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { type Address, addressOf, nodeOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, send } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { ConfirmRead, WriteStore } from '../../replication/replica-messages.ts';
 import { bytesOf } from '../../replication/sessions/batch.ts';
 import { highestBallot } from '../ballot.ts';

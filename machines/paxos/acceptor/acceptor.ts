@@ -1,6 +1,6 @@
-import { assertEvent, setup } from 'xstate';
 import { addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, send, sendEarly } from '../../../actors/core/effects.ts';
+import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import { bytesOf } from '../../replication/sessions/batch.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { compareBallots, LOWEST_BALLOT, type Pvalue, type Slot } from '../ballot.ts';

@@ -1,6 +1,6 @@
-import { assign, setup } from 'xstate';
 import { addressOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, send, sendEarly, sendLazily } from '../../../actors/core/effects.ts';
+import { assign, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from '../ballot.ts';
 import type { CommanderMessage, Decision, P2a } from '../messages.ts';

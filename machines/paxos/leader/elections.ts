@@ -1,9 +1,9 @@
-import { assertEvent } from 'xstate';
 import type { Received } from '../../../actors/core/address.ts';
 import { type Address, addressOf, nodeOf, roleOf } from '../../../actors/core/address.ts';
 import type { DoneEvent } from '../../../actors/core/effects.ts';
 import { type Effect, send, sendEarly, spawn, stop } from '../../../actors/core/effects.ts';
 import type { PeerDown } from '../../../actors/core/program.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { Leadership } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import {

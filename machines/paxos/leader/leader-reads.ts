@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { type Address, addressOf } from '../../../actors/core/address.ts';
 import { type Effect, send, sendEarly } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { ReadConfirmed } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';
 import type { ReadCheck } from '../messages.ts';

@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { type Effect, send, spawn, stop } from '../../../actors/core/effects.ts';
 import type { RefusedMessage } from '../../../actors/core/node.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import { enqueue } from '../../replication/sessions/batch.ts';
 import { compareBallots } from '../ballot.ts';
 import type { OpenSlots } from '../messages.ts';

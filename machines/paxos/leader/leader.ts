@@ -1,5 +1,5 @@
-import { assertEvent, setup } from 'xstate';
 import { type Effect, send } from '../../../actors/core/effects.ts';
+import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { LeaderStatus } from '../../replication/sessions/client-messages.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { electionStates, sendingHeartbeats } from './election-states.ts';

@@ -1,6 +1,6 @@
-import { assign, setup } from 'xstate';
 import { type Address, addressOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
+import { assign, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { advancesCursor, type Cursor, FIRST_PAGE } from '../acceptor/pvalue-pages.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from '../ballot.ts';

@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { addressOf, nodeOf } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import { warnOfDifferences } from '../../replication/replica-digests.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';

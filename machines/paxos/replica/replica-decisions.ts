@@ -1,5 +1,5 @@
-import { assertEvent } from 'xstate';
 import type { Effect } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import { answerWaiting, applyNext, report } from '../../replication/replica-clients.ts';
 import * as writing from '../../replication/write-behind.ts';
 import type { Pvalue } from '../ballot.ts';

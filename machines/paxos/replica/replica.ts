@@ -1,5 +1,5 @@
-import { setup } from 'xstate';
 import { addressOf } from '../../../actors/core/address.ts';
+import { setup } from '../../../actors/xstate/library.ts';
 import * as clients from '../../replication/replica-clients.ts';
 import { type LogSize, newReplicaContext, UNWRITTEN_SHARE } from '../../replication/replica-context.ts';
 import { majorityOf } from '../../replication/sessions/batch.ts';

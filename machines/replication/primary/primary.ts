@@ -1,6 +1,6 @@
-import { setup } from 'xstate';
 import type { Address, Received } from '../../../actors/core/address.ts';
 import { type Effect, type PersistedEvent, send } from '../../../actors/core/effects.ts';
+import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { Leadership, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';

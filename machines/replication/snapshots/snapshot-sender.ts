@@ -1,6 +1,6 @@
-import { assertEvent, setup } from 'xstate';
 import type { Address, Received } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
+import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { OfferAgain, SnapshotOffer, SnapshotPiece, SnapshotRequest } from '../replica-messages.ts';
 import type { SnapshotSource } from './snapshot.ts';

@@ -1,7 +1,7 @@
-import { assertEvent } from 'xstate';
 import type { Address } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import type { RefusedMessage } from '../../../actors/core/node.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { CoordinatorStatus, JournalPage, Opened, Outcome, Outcomes } from '../client-messages.ts';
 import { BadTransactionError } from '../errors.ts';
 import { journalPage } from '../journal-page.ts';

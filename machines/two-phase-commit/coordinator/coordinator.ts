@@ -1,7 +1,7 @@
-import { setup } from 'xstate';
 import { addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist } from '../../../actors/core/effects.ts';
 import type { Random } from '../../../actors/core/world.ts';
+import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { checks } from '../client-checks.ts';
 import type { GroupJournal } from '../journal.ts';

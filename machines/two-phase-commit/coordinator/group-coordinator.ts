@@ -1,7 +1,7 @@
-import { assertEvent, setup } from 'xstate';
 import { type Address, addressOf, nodeOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, persist, send } from '../../../actors/core/effects.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
+import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { Outcomes } from '../client-messages.ts';
 import { type GroupJournal, recordOf } from '../journal.ts';

@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, send, spawn } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { Outcome } from '../client-messages.ts';
 import type { Asked, End } from '../messages.ts';
 import { type Decision, decisionMessage, presumed } from '../presumption.ts';

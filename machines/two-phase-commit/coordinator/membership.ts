@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { addressOf, nodeOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, persist, send } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { AskToJoin, Challenge, Invite, Teach, Welcome } from '../messages.ts';
 import {
   type Arguments,

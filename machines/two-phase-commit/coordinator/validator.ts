@@ -1,6 +1,6 @@
-import { assertEvent, setup } from 'xstate';
 import { addressOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
+import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { AbortReason, Outcome } from '../client-messages.ts';
 import type { ValidatorMessage, VoteReq } from '../messages.ts';

@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { type Address, addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, send } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import { recordOf } from '../journal.ts';
 import type { AbortGroup, Ack, DecisionReq, Refusals, Uncertain, VoteNo, VoteYes } from '../messages.ts';
 import { ABORTED, isAcknowledged, presumed } from '../presumption.ts';

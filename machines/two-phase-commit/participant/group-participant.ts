@@ -1,5 +1,5 @@
-import { setup } from 'xstate';
 import { nodeOf } from '../../../actors/core/address.ts';
+import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { presumed } from '../presumption.ts';
 import { retryAfterMs } from '../settings.ts';

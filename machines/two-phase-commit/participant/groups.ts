@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { type Address, addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, send, spawn } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import { type GroupJournal, type JournalRecord, recordOf } from '../journal.ts';
 import { keysOfAll } from '../locks.ts';
 import type { Ack, GroupParticipantMessage, Refusals, Uncertain, VoteNo } from '../messages.ts';

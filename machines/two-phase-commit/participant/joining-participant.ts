@@ -1,4 +1,3 @@
-import { assertEvent, setup } from 'xstate';
 import { addressOf, type Received } from '../../../actors/core/address.ts';
 import {
   type Effect,
@@ -7,6 +6,7 @@ import {
   persistBehind,
   send,
 } from '../../../actors/core/effects.ts';
+import { assertEvent, setup } from '../../../actors/xstate/library.ts';
 import type { WriteStore } from '../../replication/replica-messages.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { Ack, AskToJoin, Fetch, Joined, JoiningMessage, Learning, Taught } from '../messages.ts';

@@ -1,5 +1,5 @@
-import { setup } from 'xstate';
 import { addressOf } from '../../../actors/core/address.ts';
+import { setup } from '../../../actors/xstate/library.ts';
 import { writeBehind } from '../../replication/write-behind.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { checks } from '../client-checks.ts';

@@ -1,7 +1,7 @@
-import { assertEvent } from 'xstate';
 import { type Address, addressOf } from '../../../actors/core/address.ts';
 import { type Effect, send } from '../../../actors/core/effects.ts';
 import type { RefusedMessage } from '../../../actors/core/node.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import type { Page, Read, Unavailable, Values } from '../client-messages.ts';
 import { keysOfAll } from '../locks.ts';
 import type { EndReq, Fetched, Refusals, VoteRead } from '../messages.ts';

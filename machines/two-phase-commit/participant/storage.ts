@@ -1,6 +1,6 @@
-import { assertEvent } from 'xstate';
 import { addressOf } from '../../../actors/core/address.ts';
 import { type Effect, persist, persistBehind, send } from '../../../actors/core/effects.ts';
+import { assertEvent } from '../../../actors/xstate/library.ts';
 import { PART_BYTES } from '../../replication/write-behind.ts';
 import type { JournalPage, Noted, ParticipantStatus } from '../client-messages.ts';
 import { journalPage } from '../journal-page.ts';

@@ -1,4 +1,5 @@
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { enteredStatesOf, setEnteredStates } from '../../../actors/xstate/machines.ts';
 import { isEmpty, type SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 
 /*
@@ -50,7 +51,7 @@ function copyOf(template: AnyMachineSnapshot, saved: SavedMachine): AnyMachineSn
   snapshot.error = saved.error;
   snapshot.context = saved.context;
   snapshot.value = saved.value;
-  snapshot._nodes = template._nodes.slice();
+  setEnteredStates(snapshot as AnyMachineSnapshot, enteredStatesOf(template).slice());
   snapshot.tags = template.tags.size === 0 ? new Set() : new Set(template.tags);
   snapshot.children = {};
   snapshot.historyValue = {};

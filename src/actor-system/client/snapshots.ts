@@ -1,4 +1,5 @@
-import { type AnyMachineSnapshot, type AnyStateMachine, createActor } from 'xstate';
+import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { createActor } from '../../../actors/xstate/library.ts';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { Addresses } from '../../../machines/actor-system/executor/addresses.ts';

@@ -1,5 +1,6 @@
-import { type AnyActorLogic, type AnyMachineSnapshot, type AnyStateMachine, createMachine } from 'xstate';
-import { isMachine } from '../../../machines/actor-system/api/gated-machine.ts';
+import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { createMachine } from '../../../actors/xstate/library.ts';
+import { isMachine } from '../../../actors/xstate/machines.ts';
 import {
   isEmpty,
   type SavedChild,

@@ -7,6 +7,7 @@ import type {
 } from '../../../actors/core/inspection/inspection.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import { having, type Rule } from '../../../actors/support/options.ts';
+import { linkedParentOf, linkTo, type ParentLink } from '../../../actors/xstate/inspection.ts';
 import { bytesOf, jsonDataOf, withJson } from './json-data.ts';
 import { configOf, type FittedChart, fitChart } from './machine-config.ts';
 
@@ -29,12 +30,11 @@ export const INSPECT_RULE: Rule = {
 };
 
 /** The subset of an actor that XState inspectors read. */
-interface ActorLike {
+interface ActorLike extends ParentLink<{ readonly sessionId: string } | undefined> {
   readonly id: string;
   readonly sessionId: string;
   readonly src: string;
   readonly node: string;
-  readonly _parent: { readonly sessionId: string } | undefined;
   readonly logic: Logic;
   getSnapshot(): unknown;
 }
@@ -115,13 +115,14 @@ export class ObserverAdapter {
   }
 
   #create(inspected: InspectedActor, rootId: string): Registration {
-    const { sessionId, id, src, node, _parent, isHosted = false } = inspected;
-    const parent = _parent && this.#actors.get(_parent.sessionId);
-    const chart = isHosted && _parent !== undefined ? inspected.chart : this.#chartOf(src);
+    const { sessionId, id, src, node, isHosted = false } = inspected;
+    const spawner = linkedParentOf(inspected);
+    const parent = spawner && this.#actors.get(spawner.sessionId);
+    const chart = isHosted && spawner !== undefined ? inspected.chart : this.#chartOf(src);
     const { logic, fitValue } = this.#logicOf(chart, src);
     const name = isHosted ? id : id === src ? `${src} ${node}` : `${src} ${id} of ${node}`;
     const getSnapshot = () => actor.shown;
-    const ref = { id: name, sessionId, src, node, _parent: parent?.ref ?? _parent, logic, getSnapshot };
+    const ref = { id: name, sessionId, src, node, ...linkTo(parent?.ref ?? spawner), logic, getSnapshot };
     const shown = { status: 'active' };
     const actor: Registration = { ref, rootId, isHosted, fitValue, parent, shown, bytes: 0 };
     if (isHosted && parent !== undefined) parent.children = (parent.children ?? new Set()).add(actor);
@@ -152,7 +153,7 @@ export class ObserverAdapter {
     const shownEvent = withJson(event, () => jsonDataOf(event));
     this.#emit({ type: '@xstate.snapshot', rootId, actorRef, event: shownEvent, snapshot });
     // A user's actor that is done or failed stays in its system, and can be loaded again.
-    const staysStored = actor.isHosted && actorRef._parent === undefined && status !== 'stopped';
+    const staysStored = actor.isHosted && linkedParentOf(actorRef) === undefined && status !== 'stopped';
     if (isOver && !staysStored) this.#forget(actor);
     else this.#resize(actor, REGISTRATION_BYTES + bytesOf(received));
   }

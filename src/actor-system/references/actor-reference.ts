@@ -14,6 +14,7 @@ import {
   text,
   whole,
 } from '../../../actors/support/options.ts';
+import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
 import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { ActorKey, Operation } from '../../../machines/actor-system/messages/operations.ts';
@@ -147,7 +148,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * Called by XState when a machine in this thread targets the reference with `sendTo`. An event that is not
    * processed is reported as a dead letter.
    */
-  override _send(event: EventObject): void {
+  override [RECEIVE](event: EventObject): void {
     this.#client.sent(this.#key, event, ROOT);
   }
 

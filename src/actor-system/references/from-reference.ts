@@ -1,5 +1,6 @@
 import type { ActorLogic, AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
 import { callback, checkOption, required } from '../../../actors/support/options.ts';
+import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { UNKNOWN_SNAPSHOT } from '../client/snapshots.ts';
 import type { EventFromLogic, SnapshotFrom, Subscription } from '../client/types.ts';
 import type { ActorReference } from './actor-reference.ts';
@@ -63,7 +64,7 @@ export function fromReference<Machine extends AnyStateMachine>(
         unsubscribe(self);
         return { ...(snapshot as object), status: 'stopped' } as typeof snapshot;
       }
-      reference._send(event);
+      reference[RECEIVE](event);
       return snapshot;
     },
     // Nothing needs to be persisted: a restored actor subscribes again and receives the current snapshot.

@@ -1,8 +1,9 @@
 import { types } from 'node:util';
-import type { AnyActor, AnyActorRef, AnyActorScope, AnyStateMachine, InspectionEvent } from 'xstate';
-import { isMachine } from '../../../machines/actor-system/api/gated-machine.ts';
+import type { AnyActorRef, AnyStateMachine, InspectionEvent } from 'xstate';
+import { interceptActions, logicOf, parentOf } from '../../../actors/xstate/actors.ts';
+import { inspectAsHost } from '../../../actors/xstate/host.ts';
+import { isMachine, watchCreations } from '../../../actors/xstate/machines.ts';
 import { ATTEMPT_STARTED } from '../../../machines/actor-system/api/retry/attempt-host.ts';
-import { inspectAsHost } from '../../../machines/actor-system/executor/actor-hooks.ts';
 import { isStopped } from '../../../machines/actor-system/executor/children.ts';
 import { saysIdle } from '../../../machines/actor-system/executor/logic-kinds.ts';
 import { beginTask } from './machine-scope.ts';
@@ -43,24 +44,14 @@ export class Activity {
 
   /** Observes the top-level actors of a machine. Modifies the machine, so it must be a private copy. */
   observe(name: string, machine: AnyStateMachine): void {
-    const { getInitialSnapshot, restoreSnapshot } = machine;
-    const inspect = (scope: AnyActorScope, kind: 'started' | 'resumed'): void => {
-      const { self } = scope;
-      if (self._parent !== undefined) return;
-      const actor = `${name}/${self.id}`;
+    watchCreations(machine, (root, isRestored) => {
+      if (parentOf(root) !== undefined) return;
+      const actor = `${name}/${root.id}`;
       this.#states.delete(actor);
-      this.#listener({ actor, kind });
-      this.#observeActions(actor, scope);
-      inspectAsHost(self, (event) => this.#note(actor, self, event));
-    };
-    machine.getInitialSnapshot = (scope, input) => {
-      inspect(scope, 'started');
-      return getInitialSnapshot(scope, input);
-    };
-    machine.restoreSnapshot = (snapshot, scope) => {
-      inspect(scope, 'resumed');
-      return restoreSnapshot(snapshot, scope);
-    };
+      this.#listener({ actor, kind: isRestored ? 'resumed' : 'started' });
+      this.#observeActions(actor, root);
+      inspectAsHost(root, (event) => this.#note(actor, root, event));
+    });
   }
 
   /** Returns whether any promise, callback or observable is running. */
@@ -88,11 +79,10 @@ export class Activity {
   }
 
   /** Wraps the actions of a machine, because the inspection API reports neither their end nor their result. */
-  #observeActions(actor: string, scope: AnyActorScope): void {
-    const { actionExecutor } = scope;
-    scope.actionExecutor = (action) => {
+  #observeActions(actor: string, subject: AnyActorRef): void {
+    interceptActions(subject, (action, execute) => {
       const { type: name, exec } = action;
-      if (name.startsWith('xstate.')) return actionExecutor(action);
+      if (name.startsWith('xstate.')) return execute(action);
       const observed = (info: typeof action.info, params: typeof action.params): void => {
         const inputs = [info.event, info.context, params];
         const deed: Deed = { actor, kind: 'action', name, task: beginTask(), inputs };
@@ -106,15 +96,14 @@ export class Activity {
           beginTask();
         }
       };
-      actionExecutor({ ...action, exec: observed } as typeof action);
-    };
+      execute({ ...action, exec: observed } as typeof action);
+    });
   }
 
   #note(actor: string, root: AnyActorRef, event: InspectionEvent): void {
     const subject = event.actorRef as AnyActorRef;
     if (event.type === '@xstate.actor') {
-      const { logic, _actorScope } = subject as unknown as { logic: unknown; _actorScope: AnyActorScope };
-      if (subject !== root && isMachine(logic)) this.#observeActions(actor, _actorScope);
+      if (subject !== root && isMachine(logicOf(subject))) this.#observeActions(actor, subject);
     } else if (event.type === '@xstate.action') {
       if (event.action.type === ATTEMPT_STARTED) this.#noteInvocation(actor, subject);
     } else if (event.type === '@xstate.event') {
@@ -145,7 +134,7 @@ export class Activity {
 
 /** Returns whether an actor calls a function of the user when it starts, unlike a machine or a reducer. */
 function runsCode(actor: AnyActorRef): boolean {
-  const { logic } = actor as AnyActor;
+  const logic = logicOf(actor);
   return !isMachine(logic) && typeof logic?.config === 'function' && !('context' in actor.getSnapshot());
 }
 

@@ -1,5 +1,6 @@
 import type { AnyActorScope, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
+import { announceAction } from '../../../../actors/xstate/actors.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import { describeThrown } from '../thrown.ts';
@@ -99,7 +100,7 @@ export class Attempt {
     const { self, system, emit } = scope;
     const controller = new AbortController();
     this.#controller = controller;
-    announceAttempt(scope, number);
+    announceAction(scope, { type: ATTEMPT_STARTED, params: { attempt: number } });
     if (policy.timeoutMs !== Number.POSITIVE_INFINITY)
       this.#cancelTimeout = host.after(self, policy.timeoutMs, () => {
         if (!this.#end()) return;
@@ -159,13 +160,6 @@ function describeError(error: unknown): AttemptError {
   } catch {
     return { message };
   }
-}
-
-/** Shows the start of an attempt to XState's inspectors. XState has no public API for custom logic to do so. */
-function announceAttempt({ self, system }: AnyActorScope, attempt: number): void {
-  const action = { type: ATTEMPT_STARTED, params: { attempt } };
-  const inspected = system as unknown as { _sendInspectionEvent(event: object): void };
-  inspected._sendInspectionEvent({ type: '@xstate.action', actorRef: self, action });
 }
 
 /** Returns whether an event reports that a promise, or the last attempt of `withRetry`, has rejected. */

@@ -1,5 +1,6 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
+import { clockOf } from '../../../../actors/xstate/actors.ts';
 import type { AttemptHost } from './attempt-host.ts';
 
 interface Request {
@@ -12,7 +13,8 @@ export class PlainHost implements AttemptHost {
   readonly #waiting = new Set<Request>();
   readonly #holding = new Set<Request>();
 
-  after({ system: { _clock: clock } }: AnyActorRef, ms: number, run: () => void): Cancel {
+  after(actor: AnyActorRef, ms: number, run: () => void): Cancel {
+    const clock = clockOf(actor);
     const { setTimeout: start, clearTimeout: clear } = clock;
     const timer: unknown = start.call(clock, run, Math.min(ms, DELAY_MS_MAX));
     return () => clear.call(clock, timer);

@@ -7,6 +7,7 @@ import type {
   PromiseSnapshot,
 } from 'xstate';
 import { checkOption, type Rule } from '../../../../actors/support/options.ts';
+import { scheduleTimer } from '../../../../actors/xstate/actors.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
 import { Attempt, type AttemptEnded, type AttemptError, type PromiseCreator } from './attempt.ts';
 import { ATTEMPT_ENDED, type AttemptHost } from './attempt-host.ts';
@@ -98,9 +99,9 @@ export function withRetry<Output, Input, Emitted extends EventObject = EventObje
     attempts.delete(self);
   };
 
-  const beginBackOff = (failedAttempt: number, { self, system }: AnyActorScope): void => {
+  const beginBackOff = (failedAttempt: number, { self }: AnyActorScope): void => {
     const delayMs = backOffAfter(policy, idempotencyKey(self), failedAttempt);
-    system.scheduler.schedule(self, self, { type: BACK_OFF_ENDED }, delayMs, BACK_OFF_ENDED);
+    scheduleTimer(self, self, { type: BACK_OFF_ENDED }, delayMs, BACK_OFF_ENDED);
   };
 
   const afterAttempt = (snapshot: Snapshot, event: AttemptEnded, scope: AnyActorScope): Snapshot => {

@@ -1,6 +1,7 @@
 import { types } from 'node:util';
 import { type BuiltInClass, isError, isPrototypeOfBuiltIn } from '../../../../actors/support/realms.ts';
-import { addressOfActor, isActor } from '../../api/references.ts';
+import { isActor } from '../../../../actors/xstate/actors.ts';
+import { addressOfActor } from '../../api/references.ts';
 import { RemoteActor } from '../../api/remote-actor.ts';
 import { type Binary, binaryClassOf, bytesOf } from './binaries.ts';
 import { DATE, describeInstance, isExactly } from './classes.ts';

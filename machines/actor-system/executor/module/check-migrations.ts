@@ -1,6 +1,6 @@
 import { SynodError } from '../../../../actors/support/errors.ts';
 import { isObjectLiteral } from '../../../../actors/support/realms.ts';
-import { isMachine } from '../../api/gated-machine.ts';
+import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { describeType } from './config.ts';
 import type { UserCode } from './machines-module.ts';
 

@@ -1,7 +1,8 @@
 import type { AnyStateMachine } from 'xstate';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { checkOption } from '../../../../actors/support/options.ts';
-import { isMachine } from '../../api/gated-machine.ts';
+import { checkXStateOf } from '../../../../actors/xstate/library.ts';
+import { isMachine } from '../../../../actors/xstate/machines.ts';
 import type { AnyProvide } from '../../api/provide.ts';
 import { CODECS_RULE, type Codecs } from '../../data/codec/data-codec.ts';
 import { describeType } from './config.ts';
@@ -62,9 +63,14 @@ export function userCodeOf(exported: ModuleExports): UserCode {
   };
 }
 
-/** Returns the machines that a module exports, keyed by export name. */
+/**
+ * Returns the machines that a module exports, keyed by export name.
+ * @throws XStateUnsupportedError if a machine comes from a version of XState that Synod cannot run.
+ */
 export function machinesOf(exported: ModuleExports): Record<string, AnyStateMachine> {
-  return Object.fromEntries(
-    Object.entries(exported).filter((entry): entry is [string, AnyStateMachine] => isMachine(entry[1])),
+  const entries = Object.entries(exported).filter((entry): entry is [string, AnyStateMachine] =>
+    isMachine(entry[1]),
   );
+  for (const [, machine] of entries) checkXStateOf(machine);
+  return Object.fromEntries(entries);
 }

@@ -1,4 +1,6 @@
-import type { AnyActor, AnyActorRef, AnyActorScope, AnyStateMachine } from 'xstate';
+import type { AnyStateMachine } from 'xstate';
+import { logicOf, rootOf } from '../../../../actors/xstate/actors.ts';
+import { watchCreations } from '../../../../actors/xstate/machines.ts';
 import { gateMachine } from '../../api/gated-machine.ts';
 
 /** Maps each exported machine to its copy with provided implementations. */
@@ -29,18 +31,8 @@ export function providedLogicOf<Logic>(root: AnyStateMachine, logic: Logic): Log
 function redirect(machine: AnyStateMachine): void {
   if (redirected.has(machine)) return;
   redirected.add(machine);
-  const { getInitialSnapshot, restoreSnapshot } = machine;
-  machine.getInitialSnapshot = (scope, input) =>
-    (switchMachine(machine, scope)?.getInitialSnapshot ?? getInitialSnapshot)(scope, input);
-  machine.restoreSnapshot = (snapshot, scope) =>
-    (switchMachine(machine, scope)?.restoreSnapshot ?? restoreSnapshot)(snapshot, scope);
-}
-
-/** Switches a new actor to the replacement of its machine, if there is one, and returns the replacement. */
-function switchMachine(machine: AnyStateMachine, { self }: AnyActorScope): AnyStateMachine | undefined {
-  let root: AnyActorRef = self;
-  while (root._parent !== undefined) root = root._parent;
-  const replacement = replacementsByRoot.get((root as AnyActor).logic)?.get(machine);
-  if (replacement !== undefined) (self as AnyActor).logic = gateMachine(replacement);
-  return replacement;
+  watchCreations(machine, (actor) => {
+    const replacement = replacementsByRoot.get(logicOf(rootOf(actor))!)?.get(machine);
+    return replacement && gateMachine(replacement);
+  });
 }

@@ -1,8 +1,9 @@
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { statesOf } from '../../../../actors/xstate/machines.ts';
 import { machineOf } from '../logic-kinds.ts';
 import { providedLogicOf } from '../module/provided-children.ts';
 import { kindOf, type LogicKind, profileOf, signatureOf } from './signatures.ts';
-import { alwaysExits, isComplete, statesOf } from './state-tree.ts';
+import { alwaysExits, isComplete } from './state-tree.ts';
 
 /** XState derives such an id from the position of the invocation. */
 export const GENERATED_ID = /^\d+\./;

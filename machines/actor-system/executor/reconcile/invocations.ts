@@ -1,4 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
+import { statesOf } from '../../../../actors/xstate/machines.ts';
 import { UnsafeEditError } from '../../api/errors.ts';
 import { addressNameOf, type ChildAlias, type SavedChild } from '../../data/saved-machine.ts';
 import { invokedLogicOf } from './declarations.ts';
@@ -12,7 +13,6 @@ import {
 } from './invocation-pairs.ts';
 import type { Comparison, PendingInvocation, Plan } from './plan.ts';
 import { hasSameOutline, hasSameShape, hasSameText } from './signatures.ts';
-import { statesOf } from './state-tree.ts';
 import { describeState } from './state-value.ts';
 
 export interface ReconciledInvocations {

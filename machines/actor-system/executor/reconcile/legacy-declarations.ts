@@ -1,4 +1,5 @@
 import type { AnyStateNode } from 'xstate';
+import { statesOf } from '../../../../actors/xstate/machines.ts';
 import type { SavedChild } from '../../data/saved-machine.ts';
 import {
   type Declaration,
@@ -11,7 +12,6 @@ import {
 import { AFTER, delayEventOf } from './delays.ts';
 import type { PastState } from './past-states.ts';
 import type { Comparison, Plan } from './plan.ts';
-import { statesOf } from './state-tree.ts';
 
 /** Equals no signature. */
 const UNKNOWN = '?';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import { isMachine, statesOf } from '../../../../actors/xstate/machines.ts';
 import { NotExportedError, UnsafeEditError } from '../../api/errors.ts';
-import { isMachine } from '../../api/gated-machine.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import {
   addressNameOf,
@@ -25,7 +25,7 @@ import { inferDeclarations } from './legacy-declarations.ts';
 import { applyMigration, childVersioningOf, markedChildrenOf, originOf } from './migrations.ts';
 import { enteredMsOf, pastStatesOf } from './past-states.ts';
 import { type CatchUp, type Comparison, Plan } from './plan.ts';
-import { activeStatesOf, isComplete, statesOf } from './state-tree.ts';
+import { activeStatesOf, isComplete } from './state-tree.ts';
 import { describeState, fitValue } from './state-value.ts';
 
 export interface ReconcileOptions {

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { AnyActorLogic } from 'xstate';
 import { isObjectLiteral } from '../../../../actors/support/realms.ts';
-import { isMachine } from '../../api/gated-machine.ts';
+import { argumentsOfBuiltIn, isMachine } from '../../../../actors/xstate/machines.ts';
 
 /** Bounds the description of a value, which may be circular. */
 const DEPTH_MAX = 7;
@@ -81,9 +81,8 @@ function hashOf(value: unknown, reduce: Reduce): string {
 
 function describe(value: unknown, depth: number, reduce: Reduce): string {
   if (typeof value === 'function') {
-    // The built-in actions and guards keep their arguments in properties.
-    const isBuiltIn = 'resolve' in value || 'check' in value;
-    return isBuiltIn ? describeProperties(value, depth, reduce) : reduce(String(value));
+    const builtIn = argumentsOfBuiltIn(value);
+    return builtIn === undefined ? reduce(String(value)) : describeProperties(builtIn, depth, reduce);
   }
   if (typeof value !== 'object' || value === null) return String(value);
   if (isMachine(value))
@@ -95,9 +94,5 @@ function describe(value: unknown, depth: number, reduce: Reduce): string {
 
 function describeProperties(value: object, depth: number, reduce: Reduce): string {
   if (depth <= 0) return '';
-  // These functions belong to XState, and differ between its versions and builds.
-  const isInternal = (key: string) =>
-    typeof value === 'function' && ['resolve', 'retryResolve', 'execute', 'check'].includes(key);
-  const parts = Object.entries(value).filter(([key]) => !isInternal(key));
-  return `{${parts.map(([key, part]) => `${key}:${describe(part, depth - 1, reduce)}`)}}`;
+  return `{${Object.entries(value).map(([key, part]) => `${key}:${describe(part, depth - 1, reduce)}`)}}`;
 }

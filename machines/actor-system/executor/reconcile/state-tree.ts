@@ -1,9 +1,5 @@
 import type { AnyStateNode, AnyTransitionDefinition } from 'xstate';
 
-export function statesOf(state: AnyStateNode): AnyStateNode[] {
-  return [state, ...Object.values<AnyStateNode>(state.states).flatMap(statesOf)];
-}
-
 /** Returns the child states that can be active, which excludes history states. */
 export function substatesOf({ states }: AnyStateNode): AnyStateNode[] {
   return Object.values<AnyStateNode>(states).filter(({ type }) => type !== 'history');

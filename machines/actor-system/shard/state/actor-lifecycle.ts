@@ -1,4 +1,5 @@
-import { type MachineContext, type NonReducibleUnknown, type SnapshotFrom, setup, transition } from 'xstate';
+import type { MachineContext, NonReducibleUnknown, SnapshotFrom } from 'xstate';
+import { setup, transition } from '../../../../actors/xstate/library.ts';
 import type { Statechart } from '../../../shared/statechart.ts';
 
 export type LifecycleEvent =

@@ -1,8 +1,8 @@
-import { setup } from 'xstate';
 import { addressOf, nodeOf, type Received } from '../../../../actors/core/address.ts';
 import { type Effect, sendEarly } from '../../../../actors/core/effects.ts';
 import type { ProgramContext } from '../../../../actors/core/program.ts';
 import type { NodeWorker } from '../../../../actors/core/worker.ts';
+import { setup } from '../../../../actors/xstate/library.ts';
 import type { Statechart } from '../../../shared/statechart.ts';
 import type { SharedWorkers } from '../../application/application.ts';
 import type { Leadership } from '../../replica-messages.ts';

@@ -1,5 +1,5 @@
-import { createActor } from 'xstate';
 import { isError } from '../../../../actors/support/realms.ts';
+import { createActor } from '../../../../actors/xstate/library.ts';
 import { toggler } from './workload-machines.ts';
 
 /** In-memory actors that a library runs in this thread. */

@@ -1,8 +1,10 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { type AnyActorRef, createActor, fromPromise, toPromise } from 'xstate';
+import type { AnyActorRef } from 'xstate';
 import { type Deferred, deferred } from '../../../../actors/platform/worker-threads.ts';
 import { isError } from '../../../../actors/support/realms.ts';
+import { parentOf } from '../../../../actors/xstate/actors.ts';
+import { createActor, fromPromise, toPromise } from '../../../../actors/xstate/library.ts';
 import type { Runtime } from './runtime.ts';
 import { blocker, cart, counter, workflow } from './workload-machines.ts';
 
@@ -45,7 +47,7 @@ export function openSqliteBaseline(file: string, workingDir: string): Runtime | 
 function baselineOn(table: SnapshotTable): Runtime {
   // As in a durable actor, a step starts only when the state that invokes it is on disk.
   const step = fromPromise<number, number>(async ({ input, self }) => {
-    await table.save(self._parent!);
+    await table.save(parentOf(self)!);
     return input + 1;
   });
   const savingWorkflow = workflow.provide({ actors: { step } });

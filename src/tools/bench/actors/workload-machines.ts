@@ -1,4 +1,5 @@
-import { type AnyEventObject, assign, fromPromise, type MachineContext, setup } from 'xstate';
+import type { AnyEventObject, MachineContext } from 'xstate';
+import { assign, fromPromise, setup } from '../../../../actors/xstate/library.ts';
 import type { Statechart } from '../../../../machines/shared/statechart.ts';
 
 type Increment = { type: 'increment' };

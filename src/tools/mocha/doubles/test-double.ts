@@ -1,8 +1,8 @@
-import { assertEvent, assign, setup } from 'xstate';
 import type { Message, Received } from '../../../../actors/core/address.ts';
 import { type Address, addressOf, nodeOf, roleOf } from '../../../../actors/core/address.ts';
 import { type Effect, send, spawn } from '../../../../actors/core/effects.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
+import { assertEvent, assign, setup } from '../../../../actors/xstate/library.ts';
 import type { Statechart } from '../../../../machines/shared/statechart.ts';
 import {
   COORDINATOR,

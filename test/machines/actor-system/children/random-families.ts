@@ -8,7 +8,7 @@ import {
   setup,
 } from 'xstate';
 import type { Random } from '../../../../actors/core/world.ts';
-import { rootOf } from '../../../../machines/actor-system/api/local-actors.ts';
+import { rootOf } from '../../../../actors/xstate/actors.ts';
 import { isRepeatable, LEAF_KINDS, leafLogic, WRAPPERS, wrapped } from './child-logic.ts';
 import type { OutsideWorld } from './outside-world.ts';
 

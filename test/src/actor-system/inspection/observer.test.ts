@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { type AnyStateMachine, createActor, createMachine } from 'xstate';
 import { type Chart, type ChartState, chartOf } from '../../../../actors/core/inspection/chart.ts';
 import type { InspectionEvent } from '../../../../actors/core/inspection/inspection.ts';
-import { isMachine } from '../../../../machines/actor-system/api/gated-machine.ts';
+import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { DataCopier } from '../../../../machines/actor-system/data/data-copier.ts';
 import {
   InspectionSender,

@@ -1,4 +1,5 @@
-import { assign, setup } from 'xstate';
+import { scheduleTimer } from '../../../../../../actors/xstate/actors.ts';
+import { assign, setup } from '../../../../../../actors/xstate/library.ts';
 import {
   actorOf,
   fromOutput,
@@ -35,7 +36,7 @@ export const teller = setup({
           // The id keeps XState from drawing a random one.
           ({ self, event }) => {
             const due = { type: 'due', request: event };
-            self.system.scheduler.schedule(self, self, due, event.replyAfterMs, event.id);
+            scheduleTimer(self, self, due, event.replyAfterMs, event.id);
           },
         ],
       },

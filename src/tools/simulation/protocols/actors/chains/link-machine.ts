@@ -1,4 +1,5 @@
-import { type AnyActorRef, assign, fromPromise, setup } from 'xstate';
+import type { AnyActorRef } from 'xstate';
+import { assign, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
 import {
   actorOf,
   fromOutput,

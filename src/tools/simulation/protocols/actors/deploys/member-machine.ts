@@ -1,4 +1,5 @@
-import { type AnyStateMachine, assign, createMachine } from 'xstate';
+import type { AnyStateMachine } from 'xstate';
+import { assign, createMachine } from '../../../../../../actors/xstate/library.ts';
 import { actorOf } from '../../../../../../machines/actor-system/index.ts';
 import { clockOf } from '../simulated-machines.ts';
 

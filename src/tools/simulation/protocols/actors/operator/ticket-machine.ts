@@ -1,4 +1,5 @@
-import { type AnyActorRef, assign, fromCallback, fromPromise, setup } from 'xstate';
+import type { AnyActorRef } from 'xstate';
+import { assign, fromCallback, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
 import {
   actorOf,
   attemptOf,

@@ -1,4 +1,5 @@
-import { createActor, SimulatedClock } from 'xstate';
+import { RECEIVE } from '../../../../../../actors/xstate/actors.ts';
+import { createActor, SimulatedClock } from '../../../../../../actors/xstate/library.ts';
 import { type Observed, observed } from './history.ts';
 import {
   CHARGE,
@@ -22,7 +23,7 @@ const machine: Recorder = createRecorder({
   idempotencyKey: () => '',
 });
 
-const NULL_RECIPIENT = { send: (): void => {}, _send: (): void => {} };
+const NULL_RECIPIENT = { send: (): void => {}, [RECEIVE]: (): void => {} };
 const LONGER_THAN_ANY_DELAY_MS = 1e9;
 
 /**

@@ -1,4 +1,5 @@
-import { type AnyActorRef, assign, fromPromise, sendTo, setup } from 'xstate';
+import type { AnyActorRef } from 'xstate';
+import { assign, fromPromise, sendTo, setup } from '../../../../../../actors/xstate/library.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
 import type { Payload } from './payload.ts';
 

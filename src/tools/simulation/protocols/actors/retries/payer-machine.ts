@@ -1,4 +1,5 @@
-import { assign, type EventObject, fromPromise, setup } from 'xstate';
+import type { EventObject } from 'xstate';
+import { assign, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
 import { attemptOf, idempotencyKey, withRetry } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
 

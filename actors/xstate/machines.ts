@@ -1,0 +1,123 @@
+// Reads and extends the definitions and snapshots of machines.
+import type {
+  AnyActorRef,
+  AnyActorScope,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyStateNode,
+  EventObject,
+} from 'xstate';
+
+/** Returns whether a value is an XState machine. Works across copies of XState. */
+export function isMachine(logic: unknown): logic is AnyStateMachine {
+  return typeof logic === 'object' && logic !== null && 'getStateNodeById' in logic && 'provide' in logic;
+}
+
+/** Returns a state and its descendants, parents first. */
+export function statesOf(state: AnyStateNode): AnyStateNode[] {
+  return [state, ...Object.values<AnyStateNode>(state.states).flatMap(statesOf)];
+}
+
+/** Returns the active states in the order of their entry. Snapshots share the array until a state is entered. */
+export function enteredStatesOf(snapshot: AnyMachineSnapshot): readonly AnyStateNode[] {
+  return snapshot._nodes;
+}
+
+export function setEnteredStates(snapshot: AnyMachineSnapshot, states: AnyStateNode[]): void {
+  snapshot._nodes = states;
+}
+
+/** One of XState's own actions, with the arguments that it was created with. */
+export interface BuiltInAction {
+  readonly type: string;
+  /** These three belong to `raise` and `sendTo`. */
+  readonly event?: unknown;
+  readonly delay?: unknown;
+  readonly id?: unknown;
+  /** The target of `sendTo`. */
+  readonly to?: unknown;
+  /** The timer that `cancel` cancels. */
+  readonly sendId?: unknown;
+  /** The argument of `assign`. */
+  readonly assignment?: object;
+}
+
+/** Returns undefined for a name, and for an action that the user has implemented. */
+export function asBuiltInAction(action: unknown): BuiltInAction | undefined {
+  return typeof action === 'function' && 'resolve' in action
+    ? (action as unknown as BuiltInAction)
+    : undefined;
+}
+
+/** These functions belong to XState, and differ between its versions and builds. */
+const IMPLEMENTATION_KEYS = ['resolve', 'retryResolve', 'execute', 'check'];
+
+/** Returns the type and the arguments of a built-in action or guard, or undefined for any other function. */
+export function argumentsOfBuiltIn(builtIn: object): object | undefined {
+  if (!('resolve' in builtIn || 'check' in builtIn)) return undefined;
+  return Object.fromEntries(Object.entries(builtIn).filter(([key]) => !IMPLEMENTATION_KEYS.includes(key)));
+}
+
+export interface GuardArguments {
+  readonly context: unknown;
+  readonly event: EventObject;
+}
+
+/** A guard function. XState's `and`, `or` and `not` also have a `check` method, which needs the snapshot. */
+export type Guard = ((args: GuardArguments, params: undefined) => boolean) & {
+  readonly check?: (snapshot: AnyMachineSnapshot, args: GuardArguments, guard: Guard) => boolean;
+};
+
+export function passes(guard: Guard, snapshot: AnyMachineSnapshot, args: GuardArguments): boolean {
+  return guard.check === undefined ? guard(args, undefined) : guard.check(snapshot, args, guard);
+}
+
+/** Returns the operands of `and`, `or` or `not`, or undefined for any other guard. */
+export function operandsOf(guard: object): readonly unknown[] | undefined {
+  return 'guards' in guard && Array.isArray(guard.guards) ? guard.guards : undefined;
+}
+
+export const HOOK = 'xstate.synod.hook';
+
+/**
+ * Creates an action that XState runs while it computes a step, as it does `assign`. `run` may return the next
+ * snapshot. Unlike a custom action, a hook is not deferred, and XState does not report it to inspectors.
+ */
+export function hook(
+  run: (scope: AnyActorScope, snapshot: AnyMachineSnapshot) => AnyMachineSnapshot | undefined,
+): unknown {
+  const resolve = (scope: AnyActorScope, snapshot: AnyMachineSnapshot) => [run(scope, snapshot) ?? snapshot];
+  return Object.assign(() => {}, { type: HOOK, resolve });
+}
+
+/**
+ * Calls `entered` whenever an actor enters a state of a machine. Comparing snapshots would miss a state that is
+ * exited and entered again in one step.
+ */
+export function watchEntries(
+  machine: AnyStateMachine,
+  entered: (actor: AnyActorRef, state: AnyStateNode, context: unknown) => void,
+): void {
+  for (const state of statesOf(machine.root))
+    state.entry.push(hook(({ self }, { context }) => void entered(self, state, context)) as never);
+}
+
+/**
+ * Calls `created` for each new actor of a machine, before the actor has a snapshot. If `created` returns another
+ * machine, the actor runs that one instead.
+ */
+export function watchCreations(
+  machine: AnyStateMachine,
+  created: (actor: AnyActorRef, isRestored: boolean) => AnyStateMachine | undefined,
+): void {
+  const { getInitialSnapshot, restoreSnapshot } = machine;
+  const replacementFor = ({ self }: AnyActorScope, isRestored: boolean): AnyStateMachine | undefined => {
+    const logic = created(self, isRestored);
+    if (logic !== undefined) Object.assign(self, { logic });
+    return logic;
+  };
+  machine.getInitialSnapshot = (scope, input) =>
+    (replacementFor(scope, false)?.getInitialSnapshot ?? getInitialSnapshot)(scope, input);
+  machine.restoreSnapshot = (snapshot, scope) =>
+    (replacementFor(scope, true)?.restoreSnapshot ?? restoreSnapshot)(snapshot, scope);
+}

@@ -1,0 +1,146 @@
+/*
+ * This folder is the only code that uses XState's private or undocumented members. Its functions are named after
+ * what Synod needs done, so that another major version of XState can implement them in its own way. This file lists
+ * the members, says why each is needed, and checks that a copy of XState has them.
+ */
+import type { AnyActor, AnyActorLogic, AnyStateMachine } from 'xstate';
+import { XStateUnsupportedError } from '../support/errors.ts';
+import { isError } from '../support/realms.ts';
+
+/** Equals the range in `peerDependencies`. */
+export const SUPPORTED_RANGE = '^5.20.0';
+
+const MEMBERS = {
+  machine: [
+    // Resolves the names of actions, guards, delays and logic, to analyse a machine without running it.
+    'implementations',
+    // Is replaced for one call, so that a restored machine runs the actions that a deploy has added.
+    'getTransitionData',
+    // These are the first calls that reveal a new actor, so a host attaches in them.
+    'getInitialSnapshot',
+    'restoreSnapshot',
+  ],
+  // Lists the active states in the order of their entry, which decides the order of their exit actions.
+  snapshot: ['_nodes'],
+  // Distinguishes XState's own actions, which run while a step is computed, from those with side effects.
+  action: ['resolve'],
+  actor: [
+    // Gives each child a path, and so an address that survives restarts.
+    '_parent',
+    // Receives every event, however it was sent, so that events between steps can go through the mailbox.
+    '_send',
+    // Stops a child. The public `stop` works only on a root.
+    '_stop',
+    // Is replaced to restore how a child ended, and to take a step before the actor starts.
+    '_snapshot',
+    // Tells whether the actor has started, which its snapshot does not.
+    '_processingStatus',
+    // Distinguishes the subscription behind `onSnapshot` from those of the user, which cannot be saved.
+    '_syncSnapshot',
+    // Holds the actions that wait for the start of the actor. A request must not overtake them.
+    '_deferred',
+    // Holds the members below, and a second copy of the actor's ids.
+    '_actorScope',
+  ],
+  scope: [
+    // Executes each action, so a host can observe or suppress it.
+    'actionExecutor',
+    // Starts restored children in their original order.
+    'defer',
+  ],
+  system: [
+    // Reveals new children and the sender of each event, at less cost than `inspect`.
+    '_sendInspectionEvent',
+    // Releases the `systemId` of a child that is stopped before it starts.
+    '_unregister',
+    // Is the first call for a new child, at which a role that spawns one is rejected.
+    '_bookId',
+    // Lets the timeouts of `withRetry` follow a simulated clock outside an actor system.
+    '_clock',
+    // Resumes stored timers under the ids by which the machine cancels them.
+    'scheduler',
+  ],
+  // Lists the pending delayed events, which XState does not persist.
+  'system snapshot': ['_scheduledEvents'],
+} as const;
+
+type MachineClass = new (config: object) => AnyStateMachine;
+
+/** A program can have several copies of XState. Each has its own class of machines. */
+const withCheckedMachines = new WeakSet<MachineClass>();
+const withCheckedActors = new WeakSet<MachineClass>();
+
+/** Has a timer, so that XState generates a built-in action, and a child, which XState creates with its own class. */
+const PROBE = {
+  after: { 1: {} },
+  invoke: { id: 'child', src: { getInitialSnapshot: () => ({ status: 'active' }), transition: () => {} } },
+};
+
+/**
+ * Checks that a node can run the machines of the copy of XState that created this one.
+ * @throws XStateUnsupportedError if it cannot.
+ */
+export function checkMachinesOf(machine: AnyStateMachine, source: string): void {
+  checkOnce(withCheckedMachines, machine, source, (Machine) => {
+    requireMembers('machine', machine, source);
+    const probe = new Machine(PROBE);
+    requireMembers('snapshot', probe.resolveState({ value: {}, context: {} }), source);
+    requireMembers('action', probe.root.entry[0], source);
+  });
+}
+
+/**
+ * Checks that an executor can also run the actors of that copy. The probe is never started.
+ * @throws XStateUnsupportedError if it cannot.
+ */
+export function checkActorsOf(
+  machine: AnyStateMachine,
+  source: string,
+  createActor: (logic: AnyActorLogic) => AnyActor,
+): void {
+  checkMachinesOf(machine, source);
+  checkOnce(withCheckedActors, machine, source, (Machine) => {
+    const { status, error, children } = createActor(new Machine(PROBE)).getSnapshot();
+    if (status === 'error') throw error;
+    const { child } = children;
+    requireMembers('actor', child, source);
+    requireMembers('scope', child._actorScope, source);
+    requireMembers('system', child.system, source);
+    requireMembers('system snapshot', child.system.getSnapshot(), source);
+  });
+}
+
+export function unsupportedXState(source: string, problem: string): XStateUnsupportedError {
+  return new XStateUnsupportedError(source, problem, SUPPORTED_RANGE);
+}
+
+function checkOnce(
+  checked: WeakSet<MachineClass>,
+  machine: AnyStateMachine,
+  source: string,
+  check: (Machine: MachineClass) => void,
+): void {
+  const Machine = classOf(machine);
+  if (Machine === undefined || checked.has(Machine)) return;
+  try {
+    check(Machine);
+  } catch (error) {
+    if (error instanceof XStateUnsupportedError) throw error;
+    throw unsupportedXState(source, `a minimal machine fails (${isError(error) ? error.message : error})`);
+  }
+  checked.add(Machine);
+}
+
+/** Skips subclasses, whose constructors may take other arguments. Returns undefined for an imitation of a machine. */
+function classOf(machine: object): MachineClass | undefined {
+  const prototype: object | null = Object.getPrototypeOf(machine);
+  if (prototype === null) return undefined;
+  const isXStateClass =
+    Object.hasOwn(prototype, 'constructor') && Object.hasOwn(prototype, 'getStateNodeById');
+  return isXStateClass ? (prototype.constructor as MachineClass) : classOf(prototype);
+}
+
+function requireMembers(owner: keyof typeof MEMBERS, value: unknown, source: string): void {
+  const missing = MEMBERS[owner].filter((member) => !(member in Object(value)));
+  if (missing.length > 0) throw unsupportedXState(source, `its ${owner}s lack ${missing.join(', ')}`);
+}
