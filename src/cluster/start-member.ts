@@ -16,7 +16,7 @@ import {
   text,
   whole,
 } from '../../actors/support/options.ts';
-import { receiveSpans } from '../../machines/actor-system/executor/tracing/span-channel.ts';
+import { receiveSpans } from '../../machines/actor-system/executor/monitoring/tracing/span-channel.ts';
 import { BadOptionError } from '../errors.ts';
 import type { AnyCluster } from './connect-cluster.ts';
 import { MetricsServer, parseMetricsAddress } from './metrics/metrics-server.ts';

@@ -6,7 +6,7 @@ import { JOURNAL_KINDS, type JournalKind } from '../../actors/storage/memory.ts'
 import { isSynodError } from '../../actors/support/errors.ts';
 import { isolatedCallback } from '../../actors/support/isolated-callback.ts';
 import { flag, number, oneOf, type Rules, text, whole } from '../../actors/support/options.ts';
-import { receiveSpans } from '../../machines/actor-system/executor/tracing/span-channel.ts';
+import { receiveSpans } from '../../machines/actor-system/executor/monitoring/tracing/span-channel.ts';
 import { BadOptionError } from '../errors.ts';
 import { temporaryFolder } from '../support/temporary-folder.ts';
 import { TraceFile } from '../traces/trace-file.ts';

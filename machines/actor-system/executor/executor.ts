@@ -20,15 +20,20 @@ import { Totals } from '../messages/measurements.ts';
 import type { ActorKey, ChildPath } from '../messages/operations.ts';
 import { placeAmong } from '../messages/placement.ts';
 import { type TraceContext, traceOf, withTrace } from '../messages/trace-context.ts';
-import { Activation, type ActivationHost, type Delivery, type MachineEntry } from './activation.ts';
-import { DeployedVersions } from './deployed-versions.ts';
-import { LogicLocator } from './logic-locator.ts';
+import {
+  Activation,
+  type ActivationHost,
+  type Delivery,
+  type MachineEntry,
+} from './activation/activation.ts';
+import { checkActorKey, reportOfSent } from './activation/sent-events.ts';
+import { DeployedVersions } from './definitions/deployed-versions.ts';
+import { LogicLocator } from './definitions/logic-locator.ts';
+import { PureEvents } from './definitions/pure-events.ts';
+import { Successors } from './instance/successors.ts';
 import { checkMigrations } from './module/check-migrations.ts';
 import type { UserCode } from './module/machines-module.ts';
-import { PureEvents } from './pure-events.ts';
-import { checkActorKey, reportOfSent } from './sent-events.ts';
-import { Successors } from './successors.ts';
-import { ExecutorTracing } from './tracing/executor-tracing.ts';
+import { ExecutorTracing } from './monitoring/tracing/executor-tracing.ts';
 
 /**
  * The time slice. When it is used up, the executor posts its reports and yields so that promises and timers

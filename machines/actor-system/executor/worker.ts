@@ -8,7 +8,7 @@ import { Executor, type ExecutorSettings } from './executor.ts';
 import { unpackConfig } from './module/config.ts';
 import { type UserCode, userCodeOf } from './module/machines-module.ts';
 import { provideCode } from './module/provide-code.ts';
-import { prepareThreadSdk } from './tracing/thread-sdk.ts';
+import { prepareThreadSdk } from './monitoring/tracing/thread-sdk.ts';
 
 /** The URL of a machines module, or an application whose `code` property holds the machines. */
 export type MachinesSource = string | ApplicationReference;

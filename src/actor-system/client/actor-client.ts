@@ -9,7 +9,7 @@ import { type CodecSource, hasReferences } from '../../../machines/actor-system/
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { EVENT, type PackOptions, UserData } from '../../../machines/actor-system/data/user-data.ts';
-import { activeTrace } from '../../../machines/actor-system/executor/tracing/open-telemetry.ts';
+import { activeTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
 import {
   type Notice,
   type Reply,

@@ -6,8 +6,8 @@ import {
   type SavedChild,
   type SavedMachine,
 } from '../../../machines/actor-system/data/saved-machine.ts';
-import { machineOf } from '../../../machines/actor-system/executor/logic-kinds.ts';
-import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
+import { machineOf } from '../../../machines/actor-system/executor/definitions/logic-kinds.ts';
+import { LogicLocator } from '../../../machines/actor-system/executor/definitions/logic-locator.ts';
 import { logicOf } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
 import { fitValue } from '../../../machines/actor-system/executor/reconcile/state-value.ts';
 import { StateUnknownError } from './errors.ts';

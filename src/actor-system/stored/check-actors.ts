@@ -10,9 +10,9 @@ import {
   toStored,
 } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { UserData } from '../../../machines/actor-system/data/user-data.ts';
-import { DeployedVersions } from '../../../machines/actor-system/executor/deployed-versions.ts';
-import { dryRun } from '../../../machines/actor-system/executor/dry-run.ts';
-import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
+import { DeployedVersions } from '../../../machines/actor-system/executor/definitions/deployed-versions.ts';
+import { LogicLocator } from '../../../machines/actor-system/executor/definitions/logic-locator.ts';
+import { dryRun } from '../../../machines/actor-system/executor/instance/dry-run.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { reconcile } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';

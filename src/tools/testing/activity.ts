@@ -4,8 +4,8 @@ import { interceptActions, logicOf, parentOf } from '../../../actors/xstate/acto
 import { inspectAsHost } from '../../../actors/xstate/host.ts';
 import { isMachine, watchCreations } from '../../../actors/xstate/machines.ts';
 import { ATTEMPT_STARTED } from '../../../machines/actor-system/api/retry/attempt-host.ts';
-import { isStopped } from '../../../machines/actor-system/executor/children.ts';
-import { saysIdle } from '../../../machines/actor-system/executor/logic-kinds.ts';
+import { saysIdle } from '../../../machines/actor-system/executor/definitions/logic-kinds.ts';
+import { isStopped } from '../../../machines/actor-system/executor/instance/children.ts';
 import { beginTask } from './machine-scope.ts';
 import type { Task } from './task.ts';
 

@@ -7,12 +7,12 @@ import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts'
 import { DataCodec } from '../../../machines/actor-system/data/codec/data-codec.ts';
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored, toStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
-import { DeployedVersions } from '../../../machines/actor-system/executor/deployed-versions.ts';
-import type { Input } from '../../../machines/actor-system/executor/family.ts';
-import { Instance, type InstanceStart } from '../../../machines/actor-system/executor/instance.ts';
-import { LogicLocator } from '../../../machines/actor-system/executor/logic-locator.ts';
+import { DeployedVersions } from '../../../machines/actor-system/executor/definitions/deployed-versions.ts';
+import { LogicLocator } from '../../../machines/actor-system/executor/definitions/logic-locator.ts';
+import { PureEvents } from '../../../machines/actor-system/executor/definitions/pure-events.ts';
+import type { Input } from '../../../machines/actor-system/executor/instance/family.ts';
+import { Instance, type InstanceStart } from '../../../machines/actor-system/executor/instance/instance.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import { PureEvents } from '../../../machines/actor-system/executor/pure-events.ts';
 import { reconcile } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
 import { INIT } from '../../../machines/actor-system/messages/child-events.ts';
 import { legacyOf } from './reconcile/deployed-actor.ts';

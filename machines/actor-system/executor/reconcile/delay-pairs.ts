@@ -1,11 +1,11 @@
 import type { AnyStateNode } from 'xstate';
 import { UnsafeEditError } from '../../api/errors.ts';
 import type { SavedTimer } from '../../data/saved-machine.ts';
-import { type DeclaredDelay, declarationOf } from './declarations.ts';
+import { type DeclaredDelay, declarationOf } from '../definitions/declarations.ts';
+import { hasSameOutline, hasSameText } from '../definitions/signatures.ts';
 import { Pairs, type Rule } from './pairs.ts';
 import type { PastState } from './past-states.ts';
 import type { Comparison } from './plan.ts';
-import { hasSameOutline, hasSameText } from './signatures.ts';
 import { describeState } from './state-value.ts';
 
 export interface OldDelay extends DeclaredDelay {

@@ -1,7 +1,7 @@
 import type { AnyStateNode } from 'xstate';
 import { UnsafeEditError } from '../../api/errors.ts';
 import type { SavedTimer } from '../../data/saved-machine.ts';
-import { durationOf } from './declarations.ts';
+import { durationOf } from '../definitions/declarations.ts';
 import { type NewDelay, type OldDelay, pairDelays } from './delay-pairs.ts';
 import { asOf, evaluate, type Failure, notComputable, withoutProperties } from './evaluate.ts';
 import { enteredMsOf } from './past-states.ts';

@@ -1,7 +1,7 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { statesOf } from '../../../../actors/xstate/machines.ts';
+import { isWithin } from '../definitions/state-tree.ts';
 import type { PastState } from './past-states.ts';
-import { isWithin } from './state-tree.ts';
 
 /** The ids of the states that each history state remembers. */
 type HistoryValue = Readonly<Record<string, readonly { readonly id: string }[]>>;

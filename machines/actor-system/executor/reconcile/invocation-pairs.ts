@@ -1,12 +1,17 @@
 import type { AnyStateNode } from 'xstate';
 import { UnsafeEditError } from '../../api/errors.ts';
 import type { SavedChild } from '../../data/saved-machine.ts';
-import { type DeclaredInvocation, declarationOf, GENERATED_ID, statesInvoking } from './declarations.ts';
+import {
+  type DeclaredInvocation,
+  declarationOf,
+  GENERATED_ID,
+  statesInvoking,
+} from '../definitions/declarations.ts';
+import { hasSameOutline, hasSameShape, hasSameText } from '../definitions/signatures.ts';
 import { originOf } from './migrations.ts';
 import { Pairs, type Rule } from './pairs.ts';
 import type { PastState } from './past-states.ts';
 import type { Comparison } from './plan.ts';
-import { hasSameOutline, hasSameShape, hasSameText } from './signatures.ts';
 import { describeState } from './state-value.ts';
 
 export interface OldInvocation extends DeclaredInvocation {

@@ -2,7 +2,8 @@ import type { AnyStateMachine } from 'xstate';
 import { statesOf } from '../../../../actors/xstate/machines.ts';
 import { UnsafeEditError } from '../../api/errors.ts';
 import { addressNameOf, type ChildAlias, type SavedChild } from '../../data/saved-machine.ts';
-import { invokedLogicOf } from './declarations.ts';
+import { invokedLogicOf } from '../definitions/declarations.ts';
+import { hasSameOutline, hasSameShape, hasSameText } from '../definitions/signatures.ts';
 import { evaluate, notComputable } from './evaluate.ts';
 import {
   hasSameName,
@@ -12,7 +13,6 @@ import {
   pairInvocations,
 } from './invocation-pairs.ts';
 import type { Comparison, PendingInvocation, Plan } from './plan.ts';
-import { hasSameOutline, hasSameShape, hasSameText } from './signatures.ts';
 import { describeState } from './state-value.ts';
 
 export interface ReconciledInvocations {

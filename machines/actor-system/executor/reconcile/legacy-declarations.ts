@@ -8,7 +8,7 @@ import {
   declarationOf,
   decodeDeclaration,
   durationOf,
-} from './declarations.ts';
+} from '../definitions/declarations.ts';
 import { AFTER, delayEventOf } from './delays.ts';
 import type { PastState } from './past-states.ts';
 import type { Comparison, Plan } from './plan.ts';

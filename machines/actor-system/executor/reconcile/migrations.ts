@@ -3,7 +3,7 @@ import type { AnyStateMachine } from 'xstate';
 import { describeValue } from '../../../../actors/support/wording.ts';
 import type { SavedChild, SavedMachine, VersionLabel } from '../../data/saved-machine.ts';
 import { compareNumbers } from '../../messages/versions.ts';
-import type { DeployedVersions } from '../deployed-versions.ts';
+import type { DeployedVersions } from '../definitions/deployed-versions.ts';
 import type { Migrate, UserCode } from '../module/machines-module.ts';
 import { fitValue } from './state-value.ts';
 

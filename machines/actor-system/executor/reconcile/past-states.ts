@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateNode } from 'xstate';
 import type { SavedMachine } from '../../data/saved-machine.ts';
-import { type Declaration, decodeDeclaration } from './declarations.ts';
+import { type Declaration, decodeDeclaration } from '../definitions/declarations.ts';
+import { branchesOf, isWithin } from '../definitions/state-tree.ts';
 import { Pairs } from './pairs.ts';
-import { branchesOf, isWithin } from './state-tree.ts';
 
 /** A state that was active when the actor was saved. */
 export interface PastState {

@@ -12,12 +12,13 @@ import {
 } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { NewerVersionError } from '../../messages/versions.ts';
-import type { DeployedVersions } from '../deployed-versions.ts';
-import { machineOf } from '../logic-kinds.ts';
-import type { LogicLocator } from '../logic-locator.ts';
+import { declarationOf, declaredBy, hasOnDone, invokedLogicOf } from '../definitions/declarations.ts';
+import type { DeployedVersions } from '../definitions/deployed-versions.ts';
+import { machineOf } from '../definitions/logic-kinds.ts';
+import type { LogicLocator } from '../definitions/logic-locator.ts';
+import { activeStatesOf, isComplete } from '../definitions/state-tree.ts';
 import type { Migrate, UserCode } from '../module/machines-module.ts';
 import { providedLogicOf } from '../module/provided-children.ts';
-import { declarationOf, declaredBy, hasOnDone, invokedLogicOf } from './declarations.ts';
 import { reconcileDelays } from './delays.ts';
 import { fitHistory } from './history.ts';
 import { reconcileInvocations } from './invocations.ts';
@@ -25,7 +26,6 @@ import { inferDeclarations } from './legacy-declarations.ts';
 import { applyMigration, childVersioningOf, markedChildrenOf, originOf } from './migrations.ts';
 import { enteredMsOf, pastStatesOf } from './past-states.ts';
 import { type CatchUp, type Comparison, Plan } from './plan.ts';
-import { activeStatesOf, isComplete } from './state-tree.ts';
 import { describeState, fitValue } from './state-value.ts';
 
 export interface ReconcileOptions {

@@ -1,5 +1,5 @@
 import type { AnyStateNode } from 'xstate';
-import { branchesOf, substatesOf } from './state-tree.ts';
+import { branchesOf, substatesOf } from '../definitions/state-tree.ts';
 
 export interface FittedValue {
   readonly value: unknown;

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { type AnyStateMachine, createMachine, setup } from 'xstate';
 import type { SavedMachine } from '../../../../machines/actor-system/data/saved-machine.ts';
-import type { Instance } from '../../../../machines/actor-system/executor/instance.ts';
+import type { Instance } from '../../../../machines/actor-system/executor/instance/instance.ts';
 import { actorOf, fromOutput, fromRequest } from '../../../../machines/actor-system/index.ts';
 import type { MachineRecords } from '../../../../machines/actor-system/shard/storage/machine-records.ts';
 import { patch } from '../../../src/tools/simulation/support/actor-bugs.ts';
@@ -61,7 +61,7 @@ describe('the reload after a deploy', () => {
     });
 
   it('stores the entry times of sleeping actors that an earlier release saved', async () => {
-    const instance = await prototypeOf<Instance>('executor/instance', 'Instance');
+    const instance = await prototypeOf<Instance>('executor/instance/instance', 'Instance');
     const { save } = instance;
     const withoutEntries = patch(instance, {
       save(this: Instance, snapshot) {

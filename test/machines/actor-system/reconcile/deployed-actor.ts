@@ -4,10 +4,13 @@ import { idempotencyKey } from '../../../../machines/actor-system/api/gated-mach
 import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
 import type { SavedMachine } from '../../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored, toStored } from '../../../../machines/actor-system/data/stored-snapshot.ts';
-import { DeployedVersions } from '../../../../machines/actor-system/executor/deployed-versions.ts';
-import type { Input } from '../../../../machines/actor-system/executor/family.ts';
-import { Instance, type InstanceStart } from '../../../../machines/actor-system/executor/instance.ts';
-import { LogicLocator } from '../../../../machines/actor-system/executor/logic-locator.ts';
+import { DeployedVersions } from '../../../../machines/actor-system/executor/definitions/deployed-versions.ts';
+import { LogicLocator } from '../../../../machines/actor-system/executor/definitions/logic-locator.ts';
+import type { Input } from '../../../../machines/actor-system/executor/instance/family.ts';
+import {
+  Instance,
+  type InstanceStart,
+} from '../../../../machines/actor-system/executor/instance/instance.ts';
 import { userCodeOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import {
   type Reconciled,

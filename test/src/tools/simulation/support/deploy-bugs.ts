@@ -1,4 +1,4 @@
-import type { DeployedVersions } from '../../../../../machines/actor-system/executor/deployed-versions.ts';
+import type { DeployedVersions } from '../../../../../machines/actor-system/executor/definitions/deployed-versions.ts';
 import type { Executor } from '../../../../../machines/actor-system/executor/executor.ts';
 import type { Plan } from '../../../../../machines/actor-system/executor/reconcile/plan.ts';
 import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
@@ -11,7 +11,7 @@ import { prototypeOf } from './retry-bugs.ts';
 
 const settings = { deploys: true, retries: false, addressing: false, mode: 'durable' };
 const versionsPrototype = () =>
-  prototypeOf<DeployedVersions>('executor/deployed-versions', 'DeployedVersions');
+  prototypeOf<DeployedVersions>('executor/definitions/deployed-versions', 'DeployedVersions');
 
 export const DEPLOY_BUGS: readonly ActorBug[] = [
   {

@@ -1,5 +1,5 @@
 import { TABLES } from '../../../../../machines/actor-system/data/records.ts';
-import type { Activation } from '../../../../../machines/actor-system/executor/activation.ts';
+import type { Activation } from '../../../../../machines/actor-system/executor/activation/activation.ts';
 import type { Load } from '../../../../../machines/actor-system/messages/executor-messages.ts';
 import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
 import type { Lists } from '../../../../../machines/actor-system/shard/queries/lists.ts';
@@ -32,7 +32,7 @@ export function bugIn<Class extends object>(
 }
 
 function loadBug(what: string, invariant: string, change: (load: Load) => Partial<Load>): ActorBug {
-  return bugIn<Activation>(['executor/activation', 'Activation'], what, invariant, (original) => ({
+  return bugIn<Activation>(['executor/activation/activation', 'Activation'], what, invariant, (original) => ({
     load(load, previous) {
       original.load.call(this, load.retry === undefined ? load : { ...load, ...change(load) }, previous);
     },

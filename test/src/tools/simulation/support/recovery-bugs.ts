@@ -1,5 +1,5 @@
 import type { Repartition } from '../../../../../machines/actor-system/backup/repartition.ts';
-import type { Activation } from '../../../../../machines/actor-system/executor/activation.ts';
+import type { Activation } from '../../../../../machines/actor-system/executor/activation/activation.ts';
 import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
 import type {
   Entry,
@@ -37,7 +37,7 @@ function retryBug(
 
 export const RECOVERY_BUGS: readonly ActorBug[] = [
   bugIn<Activation>(
-    ['executor/activation', 'Activation'],
+    ['executor/activation/activation', 'Activation'],
     'a restored actor numbers its children from where the backup stopped',
     'A restore issues no key twice',
     () => ({ setChildFloor() {} }),

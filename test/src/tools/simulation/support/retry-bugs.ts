@@ -1,7 +1,7 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
 import type { SavedMachine } from '../../../../../machines/actor-system/data/saved-machine.ts';
-import type { Instance } from '../../../../../machines/actor-system/executor/instance.ts';
-import type { InstanceTimers } from '../../../../../machines/actor-system/executor/instance-timers.ts';
+import type { Instance } from '../../../../../machines/actor-system/executor/instance/instance.ts';
+import type { InstanceTimers } from '../../../../../machines/actor-system/executor/instance/instance-timers.ts';
 import { attemptOf } from '../../../../../machines/actor-system/index.ts';
 import type { PermitLedger } from '../../../../../machines/actor-system/shard/executors/permit-ledger.ts';
 import type { Permits } from '../../../../../machines/actor-system/shard/executors/permits.ts';
@@ -16,7 +16,7 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Attempts share one key'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<Instance>('executor/instance', 'Instance');
+      const prototype = await prototypeOf<Instance>('executor/instance/instance', 'Instance');
       const { childKey } = prototype;
       return patch(prototype, {
         childKey(this: Instance, child) {
@@ -30,7 +30,7 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Attempts are limited'],
     settings: { ...settings, idleMs: 1, inMemoryMax: 1 },
     async plant() {
-      const prototype = await prototypeOf<Instance>('executor/instance', 'Instance');
+      const prototype = await prototypeOf<Instance>('executor/instance/instance', 'Instance');
       const { save } = prototype;
       return patch(prototype, {
         save(this: Instance, snapshot) {
@@ -49,7 +49,10 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Back-off is respected'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<InstanceTimers>('executor/instance-timers', 'InstanceTimers');
+      const prototype = await prototypeOf<InstanceTimers>(
+        'executor/instance/instance-timers',
+        'InstanceTimers',
+      );
       const { start } = prototype;
       return patch(prototype, {
         // Of the delays in the workload, only those with jitter are fractional.

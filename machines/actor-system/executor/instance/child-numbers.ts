@@ -1,0 +1,90 @@
+import type { AnyActorRef } from 'xstate';
+import type { SavedInstance } from '../../data/saved-machine.ts';
+import { EVENT_CAUSE, outcomeCause, type Reservation, timerCause } from '../../messages/executor-messages.ts';
+import { staticPathOf } from './children.ts';
+
+const NONE: readonly Reservation[] = [];
+
+/**
+ * Assigns the numbers that make idempotency keys unique.
+ *
+ * A step that is rolled back may have started promises, so no other step may use its numbers. However, a
+ * restart repeats timers and outcomes, possibly after other inputs, and `retry` repeats any event. The repeated
+ * step must produce the same keys, so its numbers are reserved for it.
+ */
+export class ChildNumbers {
+  /** The highest number assigned so far. */
+  last: number;
+  /** New numbers are above this one. It belongs to the current input, so it is the same if a step is repeated. */
+  floor = 0;
+  /** The reservations that the current step has not used, including those of other steps. */
+  #reserved: readonly Reservation[];
+  /** The input of the current step, or undefined between steps. */
+  #cause: string | undefined;
+  #assigned: (readonly [child: AnyActorRef, number: number])[] | undefined;
+
+  constructor(saved: SavedInstance | undefined, reservations: readonly Reservation[] | undefined) {
+    this.last = saved?.lastChild ?? 0;
+    this.#reserved = saved && reservations ? stillPossible(reservations, saved) : NONE;
+  }
+
+  /** The reservations to store if the current step is rolled back. */
+  get reservations(): readonly Reservation[] {
+    const assigned = this.#assigned ?? [];
+    return [
+      ...assigned.map(([child, number]): Reservation => [this.#cause!, pathOf(child), number]),
+      ...this.#reserved,
+    ];
+  }
+
+  /** @param cause From {@link timerCause} or {@link outcomeCause}. Undefined for any other input. */
+  beginStep(cause: string | undefined): void {
+    this.#cause = cause ?? EVENT_CAUSE;
+    this.#assigned = undefined;
+  }
+
+  /** Ends a step that has succeeded. A retried event is the first step, so no later step is its repetition. */
+  endStep(): void {
+    this.#cause = undefined;
+    this.#assigned = undefined;
+    if (this.#reserved.length > 0) this.#reserved = this.#reserved.filter(([cause]) => cause !== EVENT_CAUSE);
+  }
+
+  assign(child: AnyActorRef): number {
+    if (this.#cause === undefined) return this.#next();
+    const number = this.#takeReserved(child) ?? this.#next();
+    this.#assigned ??= [];
+    this.#assigned.push([child, number]);
+    return number;
+  }
+
+  #next(): number {
+    this.last = Math.max(this.last, this.floor) + 1;
+    return this.last;
+  }
+
+  #takeReserved(child: AnyActorRef): number | undefined {
+    if (this.#reserved.length === 0) return undefined;
+    const ownPath = pathOf(child);
+    const found = this.#reserved.find(([cause, path]) => cause === this.#cause && path === ownPath);
+    if (found !== undefined) this.#reserved = this.#reserved.filter((other) => other !== found);
+    return found?.[2];
+  }
+}
+
+function pathOf(child: AnyActorRef): string {
+  return staticPathOf(child).join('/');
+}
+
+/** Drops the reservations whose timer or child no longer exists. */
+function stillPossible(
+  reservations: readonly Reservation[],
+  { timers, children = [] }: SavedInstance,
+): Reservation[] {
+  const causes = new Set([
+    EVENT_CAUSE,
+    ...timers.map(({ number }) => timerCause(number)),
+    ...children.map(([, number]) => outcomeCause(number)),
+  ]);
+  return reservations.filter(([cause]) => causes.has(cause));
+}

@@ -1,0 +1,131 @@
+import type { AnyActorRef, AnyStateMachine, AnyStateNode } from 'xstate';
+import { hasFinalStatus, isActor, logicOf, parentOf, stopActor } from '../../../../actors/xstate/actors.ts';
+import { objectsIn } from '../../api/references.ts';
+import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
+
+/*
+ * The tree of an actor's descendants. A machine's snapshot lists only some of its children: XState drops a child from
+ * the list when another one is spawned with the same id, or without an id, although the first one keeps running. A
+ * stopped child is dropped too, although a context may still refer to it.
+ */
+
+// As the value of a `WeakMap`, a set of children would keep the whole actor alive until a full garbage collection.
+const CHILDREN = Symbol('children');
+const STOPPED = Symbol('stopped');
+const NONE: ReadonlySet<AnyActorRef> = new Set();
+
+type Member = AnyActorRef & { [CHILDREN]?: Set<AnyActorRef>; [STOPPED]?: true };
+
+/** Adds a child to the tree. */
+export function adopt(child: AnyActorRef): void {
+  const parent = parentOf(child) as Member;
+  parent[CHILDREN] ??= new Set();
+  parent[CHILDREN].add(child);
+}
+
+/** Returns the children of an actor, whether or not its snapshot lists them. */
+export function childrenOf(actor: AnyActorRef): ReadonlySet<AnyActorRef> {
+  return (actor as Member)[CHILDREN] ?? NONE;
+}
+
+/** Returns the children that a snapshot lists. XState lists an invocation without an implementation as undefined. */
+export function listedIn(snapshot: object): Readonly<Record<string, AnyActorRef | undefined>> {
+  return isMachineSnapshot(snapshot) ? snapshot.children : {};
+}
+
+/** Yields the descendants of an actor, parents first. */
+export function* descendantsOf(actor: AnyActorRef): Iterable<AnyActorRef> {
+  for (const child of childrenOf(actor)) {
+    yield child;
+    yield* descendantsOf(child);
+  }
+}
+
+/** Returns whether a descendant that has not ended satisfies a condition. */
+export function someRunning(actor: AnyActorRef, condition: (child: AnyActorRef) => boolean): boolean {
+  for (const child of childrenOf(actor))
+    if (!hasEnded(child) && (condition(child) || someRunning(child, condition))) return true;
+  return false;
+}
+
+export function markStopped(child: AnyActorRef): void {
+  (child as Member)[STOPPED] = true;
+}
+
+/**
+ * Returns whether a child or an ancestor was stopped. The snapshot does not tell: that of a reducer, or of a child
+ * that had not started, stays active. The events of a stopped child that are still in the mailbox are ignored.
+ */
+export function isStopped(child: AnyActorRef): boolean {
+  const parent = parentOf(child);
+  return STOPPED in child || (parent !== undefined && isStopped(parent));
+}
+
+export function hasEnded(child: AnyActorRef): boolean {
+  return hasFinalStatus(child) || isStopped(child);
+}
+
+export function stopDescendantsOf(ancestor: AnyActorRef): void {
+  for (const child of descendantsOf(ancestor)) stopActor(child);
+}
+
+/**
+ * Removes the children from the tree that have ended, and to which nothing refers any longer.
+ *
+ * @param isAwaited Returns whether the parent has yet to process the outcome of a child.
+ * @param holders Returns the values outside the snapshots that may refer to children.
+ */
+export function forgetUnreachable(
+  root: AnyActorRef,
+  isAwaited: (child: AnyActorRef) => boolean,
+  holders: () => unknown[],
+): void {
+  const unreached = new Set<AnyActorRef>();
+  const pending = [root];
+  for (const actor of [root, ...descendantsOf(root)]) {
+    const listed =
+      childrenOf(actor).size === 0 ? NONE : new Set(Object.values(listedIn(actor.getSnapshot())));
+    for (const child of childrenOf(actor))
+      if (unreached.has(actor) || !(listed.has(child) || !hasEnded(child) || isAwaited(child)))
+        unreached.add(child);
+      else pending.push(child);
+  }
+  const reach = (actor: AnyActorRef): void => {
+    if (!unreached.delete(actor)) return;
+    pending.push(actor);
+    reach(parentOf(actor)!);
+  };
+  const search = (value: unknown): void => {
+    if (unreached.size > 0) for (const object of objectsIn(value)) if (isActor(object)) reach(object);
+  };
+  search(unreached.size > 0 && holders());
+  for (const actor of pending) search(actor.getSnapshot());
+  for (const child of unreached) (parentOf(child) as Member)[CHILDREN]!.delete(child);
+}
+
+/**
+ * Returns a path to a child that uses only names from the machine definitions: invocation ids and the names
+ * of spawned logic. The id of a spawned child is not used, because it may be random and change when its step
+ * reruns after a crash.
+ *
+ * @param previousNameOf Returns the name that a child had before its parent's machine changed, if that differs.
+ */
+export function staticPathOf(
+  child: AnyActorRef,
+  previousNameOf?: (child: AnyActorRef) => string | undefined,
+): string[] {
+  const parent = parentOf(child);
+  if (parent === undefined) return [];
+  const root = (logicOf(parent) as Partial<AnyStateMachine> | undefined)?.root;
+  const isInvoked = root !== undefined && invokes(root, child.id);
+  const name = isInvoked ? child.id : typeof child.src === 'string' ? child.src : 'child';
+  return [...staticPathOf(parent, previousNameOf), previousNameOf?.(child) ?? name];
+}
+
+/** Returns whether a state or any of its descendants has an invocation with this id. */
+function invokes({ invoke, states }: AnyStateNode, id: string): boolean {
+  return (
+    invoke.some((invocation) => invocation.id === id) ||
+    Object.values<AnyStateNode>(states).some((state) => invokes(state, id))
+  );
+}

@@ -1,0 +1,403 @@
+import type { AnyActorRef, EventObject, Subscription } from 'xstate';
+import { hasStarted, logicOf, parentOf, setIds } from '../../../../actors/xstate/actors.ts';
+import { ActorHooks, type ActorHost } from '../../../../actors/xstate/host.ts';
+import { isMachine } from '../../../../actors/xstate/machines.ts';
+import { gateMachine } from '../../api/gated-machine.ts';
+import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
+import { waitingAddressOf } from '../../api/responses.ts';
+import { isLastResult } from '../../api/retry/attempt.ts';
+import { hasReferences } from '../../data/codec/data-codec.ts';
+import { isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
+import {
+  endingOf,
+  isOutcome,
+  isOwnProgress,
+  isSnapshotOfChild,
+  withActorId,
+  withSnapshotId,
+} from '../../messages/child-events.ts';
+import type { Reservation } from '../../messages/executor-messages.ts';
+import { outcomeCause } from '../../messages/executor-messages.ts';
+import type { ActorKey, ChildPath } from '../../messages/operations.ts';
+import { isMachineSnapshot, isPromise, isTask, runsOnStart } from '../definitions/logic-kinds.ts';
+import { Addresses } from './addresses.ts';
+import { ChildNumbers } from './child-numbers.ts';
+import { ChildTable } from './child-table.ts';
+import {
+  adopt,
+  childrenOf,
+  descendantsOf,
+  forgetUnreachable,
+  hasEnded,
+  isStopped,
+  markStopped,
+  stopDescendantsOf,
+} from './children.ts';
+import { completeActors, endAgain, type Restored, startInOrder } from './restore.ts';
+
+/** An event or a due timer for one of the machines of an instance. */
+export type Input = {
+  readonly path: ChildPath;
+  /** The sending and receiving XState actors. Present only if the input was not restored from packed data. */
+  readonly between?: { readonly sender?: AnyActorRef | undefined; readonly receiver: AnyActorRef };
+} & (
+  | {
+      readonly event: EventObject;
+      /** The number of the child that sent the event. */
+      readonly child?: number | undefined;
+      /** The number of the receiving child, if the sender is unknown. A later child may have the same path. */
+      readonly receiver?: number | undefined;
+    }
+  | {
+      readonly timer: number;
+      /** The delayed event. Used only for reporting, because the timer delivers the event itself. */
+      readonly delayed?: EventObject;
+    }
+);
+
+/**
+ * How a step treats the children that it creates.
+ *
+ * - `normal`: children start immediately, as in XState.
+ * - `early`: the input is not on disk yet, so children wait for {@link Family.startHeld}.
+ * - `format4`: children are numbered when they first request their idempotency key, as they were before the
+ *   upgrade from format 4.
+ */
+export type StepMode = 'normal' | 'early' | 'format4';
+
+export interface FamilyOptions {
+  readonly key: ActorKey;
+  /**
+   * Distinguishes successive actors with the same id. Empty for actors started in format 4, whose idempotency
+   * keys must not change.
+   */
+  readonly incarnation: string;
+  readonly outgoing: Outgoing;
+  /**
+   * Called with an input that occurs between steps. The instance ignores the input until it is passed to
+   * `deliver`.
+   */
+  arrived(input: Input): void;
+  /** Called before a new or restored child starts. */
+  noteChild?(child: AnyActorRef, number: number): void;
+  /** Called if asynchronous code adds a listener, which cannot be saved. */
+  listenerAdded?(): void;
+}
+
+export interface FamilyStart {
+  readonly saved: SavedInstance;
+  readonly reservations?: readonly Reservation[] | undefined;
+  /** The number of the sending child for each event that is in the mailbox. */
+  readonly senders?: readonly number[] | undefined;
+}
+
+/** A function that user code has passed to `on`, `subscribe` or `inspect`. It cannot be saved. */
+interface Listener {
+  /** The actor whose end removes the listener. */
+  readonly target: AnyActorRef;
+  /** Whether the code that added the listener is known not to run again after a restart. */
+  readonly isLost: boolean;
+}
+
+/**
+ * The XState actors of an instance. Gives each child an identity that survives restarts, and decides whether an
+ * event is processed in the current step or passes through the mailbox.
+ */
+export class Family implements ActorHost {
+  readonly addresses: Addresses;
+  readonly numbers: ChildNumbers;
+  /** Creating or restoring the actors is part of the first step. */
+  isInStep = true;
+  /** Whether any actor has processed an event. */
+  hasChanged = false;
+  readonly #options: FamilyOptions;
+  readonly #hooks = new ActorHooks(this);
+  /** Created on demand, because most actors have no children. */
+  #childTable: ChildTable | undefined;
+  #listeners: Set<Listener> | undefined;
+  #held: (readonly [child: AnyActorRef, start: AnyActorRef['start']])[] | undefined;
+  /** The children that are being resumed, with their stored snapshots. Their parents have already seen these. */
+  #resuming: Map<AnyActorRef, object> | undefined;
+  /** The inputs that the current step has put behind the mailbox. */
+  #queuedInStep: Input[] | undefined;
+  #isRestoring: boolean;
+  #mode: StepMode;
+  /** Whether new children get their numbers only when they need them. See {@link StepMode}. */
+  #numbersLazily: boolean;
+
+  constructor(options: FamilyOptions, mode: StepMode, start: FamilyStart | undefined) {
+    this.#options = options;
+    this.#mode = mode;
+    this.#numbersLazily = mode === 'format4';
+    this.#isRestoring = start !== undefined;
+    this.addresses = new Addresses(options.key, options.outgoing);
+    this.numbers = new ChildNumbers(start?.saved, start?.reservations);
+    if (start?.senders !== undefined) this.#childTable = new ChildTable(this.numbers, start.senders);
+  }
+
+  get listeners(): Listener[] {
+    for (const listener of this.#listeners ?? [])
+      if (hasEnded(listener.target)) this.#listeners!.delete(listener);
+    return [...(this.#listeners ?? [])];
+  }
+
+  /**
+   * The kind of children that an early step has held back. Unlike promises, other logic can affect its parent
+   * synchronously when it starts.
+   */
+  get held(): 'none' | 'promises' | 'others' {
+    if (this.#held === undefined) return 'none';
+    return this.#held.every(([child]) => isPromise(child) || isStopped(child)) ? 'promises' : 'others';
+  }
+
+  numberOf(child: AnyActorRef): number {
+    return this.#children.numberOf(child);
+  }
+
+  knownNumberOf(child: AnyActorRef): number | undefined {
+    return this.#childTable?.knownNumberOf(child);
+  }
+
+  unsettledState(child: AnyActorRef): SavedMachine | undefined {
+    return this.#children.unsettledState(child);
+  }
+
+  /**
+   * Completes the actors that XState has created or restored, before they start. Returns the restored ones.
+   * @throws Error if XState could not restore an actor.
+   */
+  complete(saved: SavedInstance | undefined): Restored[] {
+    this.#hooks.acting = undefined;
+    this.#isRestoring = false;
+    if (saved?.snapshot === undefined) return [];
+    const restored = completeActors(this.addresses, saved.snapshot as SavedMachine);
+    for (const [actor, entry] of restored) {
+      const { status, error } = actor.getSnapshot();
+      if (status === 'error' && entry.snapshot.status !== 'error') throw error;
+    }
+    if (restored.length > 1) this.#resumeChildren(restored.slice(1), saved);
+    return restored;
+  }
+
+  /** @param holders Returns the values outside the snapshots that may refer to children. */
+  step(mode: StepMode, run: () => void, holders: () => unknown): void {
+    const root = this.addresses.root!;
+    this.#mode = mode;
+    if (!this.isInStep) this.#numbersLazily = mode === 'format4' && childrenOf(root).size === 0;
+    this.isInStep = true;
+    try {
+      run();
+    } finally {
+      this.isInStep = false;
+      this.#resuming = undefined;
+    }
+    if (childrenOf(root).size === 0) return;
+    forgetUnreachable(
+      root,
+      (child) => this.#children.isAwaited(child),
+      () => [holders(), this.#queuedInStep],
+    );
+    if (this.#numbersLazily) for (const child of descendantsOf(root)) this.numberOf(child);
+  }
+
+  /**
+   * Prepares the step for an event from the mailbox. Returns undefined if the receiver no longer exists, or if the
+   * sender was stopped.
+   */
+  accept(
+    input: Extract<Input, { event: unknown }>,
+  ): { receiver: AnyActorRef; event: EventObject } | undefined {
+    if (input.child !== undefined) this.#children.countQueued(input.child, -1);
+    const receiver = input.between?.receiver ?? this.addresses.receiverAt(input.path);
+    if (receiver === undefined || hasEnded(receiver)) return undefined;
+    if (input.receiver !== undefined && input.receiver !== this.knownNumberOf(receiver)) return undefined;
+    const sender = input.between?.sender ?? this.#childNumbered(receiver, input.child);
+    if (sender === undefined ? input.child !== undefined : isStopped(sender)) return undefined;
+    let event = hasReferences(input.event) ? this.addresses.withActors(input.event) : input.event;
+    let ending = receiver !== this.addresses.root && isEndedBy(receiver, event) ? receiver : undefined;
+    if (isOutcome(event) && !('actor' in event)) {
+      const child = sender ?? this.addresses.childNamed(receiver, String(event.actorId));
+      if (child === undefined || this.#children.isSettled(child)) return undefined;
+      this.#children.noteOutcome(child, 'delivered');
+      event = withActorId(event, child.id);
+      ending = child;
+      // The child has run again after a restart, or its outcome is being retried.
+      if (child !== input.between?.sender) endAgain(child, endingOf(event));
+    } else if (isChildOf(sender, receiver) && isSnapshotOfChild(event)) {
+      event = withSnapshotId(event, sender.id);
+    }
+    this.numbers.beginStep(ending && outcomeCause(this.numberOf(ending)));
+    return { receiver, event };
+  }
+
+  /** Starts the children that an early step held back, unless they have been stopped since. */
+  startHeld(): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const [child, original] of held) {
+      child.start = original;
+      if (!isStopped(child)) child.start();
+    }
+  }
+
+  /** Reports the inputs that the last step has queued. Call it only if the step is not rolled back. */
+  postQueued(): void {
+    const inputs = this.#queuedInStep;
+    this.#queuedInStep = undefined;
+    for (const input of inputs ?? []) this.#options.arrived(input);
+  }
+
+  attach(root: AnyActorRef): void {
+    this.addresses.root = root;
+    setIds(root, { sessionId: this.#sessionIdOf(0) });
+    this.#hooks.attach(root);
+  }
+
+  created(child: AnyActorRef): void {
+    adopt(child);
+    const { id, sessionId } = child;
+    const logic = logicOf(child);
+    if (isMachine(logic)) gateMachine(logic);
+    if (this.#isRestoring) return;
+    // XState takes both ids from a counter of the thread, so they would change when a step is repeated.
+    if (id === sessionId) setIds(child, { id: this.#sessionIdOf(this.numberOf(child)) });
+    this.addresses.name(child, (renamed) => this.numberOf(renamed));
+    if (this.#numbersLazily) return;
+    this.#identify(child);
+    if (this.#mode !== 'early' || parentOf(child) !== this.addresses.root) return;
+    this.#held ??= [];
+    this.#held.push([child, child.start]);
+    child.start = () => child;
+  }
+
+  starting(child: AnyActorRef): void {
+    const snapshot = child.getSnapshot();
+    if (isMachineSnapshot(snapshot)) gateMachine(snapshot.machine);
+    this.#children.noteStart(child);
+  }
+
+  stopping(child: AnyActorRef): void {
+    markStopped(child);
+  }
+
+  /** XState leaves the children that it has lost track of running, and all children of an actor that throws. */
+  ended(child: AnyActorRef): void {
+    stopDescendantsOf(child);
+  }
+
+  admits(receiver: AnyActorRef, event: EventObject, source: AnyActorRef | undefined): boolean {
+    const { acting } = this.#hooks;
+    // XState knows no source if a callback calls `send` on its parent instead of `sendBack`.
+    const sender = source ?? (isChildOf(acting, receiver) && runsOnStart(acting) ? acting : undefined);
+    if (isSnapshotOfChild(event) && sender && this.#resuming?.get(sender) === event.snapshot) return false;
+    const isDue = this.isInStep && !this.#wouldOvertake(receiver, sender);
+    if (isDue) this.hasChanged = true;
+    // No saved state depends on the remaining events.
+    if (isDue || hasEnded(receiver) || isTask(receiver) || (sender === receiver && isOwnProgress(event)))
+      return true;
+    const input = this.inputOf(receiver, event, sender);
+    if (this.isInStep) this.#queuedInStep = [...(this.#queuedInStep ?? []), input];
+    else this.#options.arrived(input);
+    return false;
+  }
+
+  isGone(target: unknown): boolean {
+    return target instanceof RemoteActor && this.addresses.isOwn(target);
+  }
+
+  subscribed(target: AnyActorRef, subscription: Subscription): Subscription {
+    const { acting } = this.#hooks;
+    // An actor that initializes has no snapshot yet.
+    const listener = {
+      target,
+      isLost: acting !== undefined && (!hasStarted(acting) || !runsOnStart(acting)),
+    };
+    this.#listeners = (this.#listeners ?? new Set()).add(listener);
+    if (!this.isInStep) this.#options.listenerAdded?.();
+    const unsubscribe = (): void => {
+      this.#listeners!.delete(listener);
+      subscription.unsubscribe();
+    };
+    return { ...subscription, unsubscribe };
+  }
+
+  /** Returns whether an event within a step must wait behind earlier events of the same child or of its last run. */
+  #wouldOvertake(receiver: AnyActorRef, sender: AnyActorRef | undefined): boolean {
+    const { acting } = this.#hooks;
+    if (acting !== undefined && acting !== receiver && this.#resuming?.has(acting) && runsOnStart(acting))
+      return true;
+    return isChildOf(sender, receiver) && this.#children.hasQueuedEvents(sender);
+  }
+
+  /** Returns the input with which an event passes through the mailbox. */
+  inputOf(receiver: AnyActorRef, event: EventObject, sender: AnyActorRef | undefined): Input {
+    const path = this.addresses.pathOf(receiver);
+    const between = { sender, receiver };
+    if (!isChildOf(sender, receiver))
+      return {
+        path,
+        event,
+        between,
+        receiver: receiver === this.addresses.root ? undefined : this.numberOf(receiver),
+      };
+    const child = this.numberOf(sender);
+    this.#children.countQueued(child, 1);
+    if (!isOutcome(event)) return { path, event, between, child };
+    this.#children.noteOutcome(sender, 'queued');
+    return { path, event: withActorId(event, this.addresses.nameOf(sender)), between, child };
+  }
+
+  #identify(child: AnyActorRef): void {
+    const number = this.numberOf(child);
+    setIds(child, { sessionId: this.#sessionIdOf(number) });
+    if (this.#mode !== 'format4') this.#options.noteChild?.(child, number);
+  }
+
+  #sessionIdOf(number: number): string {
+    return `x:${number}.${this.#options.incarnation}`;
+  }
+
+  get #children(): ChildTable {
+    this.#childTable ??= new ChildTable(this.numbers);
+    return this.#childTable;
+  }
+
+  #resumeChildren(children: readonly Restored[], saved: SavedInstance): void {
+    for (const [path, number] of saved.children ?? []) {
+      const child = this.addresses.find(path);
+      if (child !== undefined) this.#children.restoreNumber(child, number);
+    }
+    this.#resuming = new Map();
+    for (const child of descendantsOf(this.addresses.root!)) {
+      this.#identify(child);
+      this.#resuming.set(child, child.getSnapshot());
+    }
+    const running = children.filter(([, entry]) => isRunning(entry)).map(([child]) => child);
+    startInOrder(running.sort((one, other) => this.numberOf(one) - this.numberOf(other)));
+    for (const [child, entry] of children) {
+      const { snapshot } = entry;
+      if (isRunning(entry)) continue;
+      if (snapshot.hasResult) {
+        child.start = () => child;
+      } else {
+        this.#children.noteOutcome(child, 'delivered');
+        endAgain(child, snapshot);
+      }
+    }
+  }
+
+  #childNumbered(parent: AnyActorRef, number: number | undefined): AnyActorRef | undefined {
+    if (number === undefined) return undefined;
+    for (const child of childrenOf(parent)) if (this.knownNumberOf(child) === number) return child;
+    return undefined;
+  }
+}
+
+function isChildOf(actor: AnyActorRef | undefined, parent: AnyActorRef): actor is AnyActorRef {
+  return actor !== undefined && parentOf(actor) === parent;
+}
+
+/** Returns whether an event carries the outcome of the child that receives it. */
+function isEndedBy(child: AnyActorRef, event: EventObject): boolean {
+  return isLastResult(event) || waitingAddressOf(child) !== undefined;
+}

@@ -1,0 +1,185 @@
+import type { AnyActorRef, StateValue } from 'xstate';
+import { subscribeAsHost } from '../../../../actors/xstate/host.ts';
+import { ATTEMPT_ENDED, type AttemptTrace } from '../../api/retry/attempt-host.ts';
+import type { SavedInstance } from '../../data/saved-machine.ts';
+import { isOutcome } from '../../messages/child-events.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import type { TraceContext } from '../../messages/trace-context.ts';
+import type { Input } from '../instance/family.ts';
+import type { ExecutorTracing } from './tracing/executor-tracing.ts';
+import type { ActorSpan } from './tracing/types.ts';
+
+interface Invocation {
+  /** The step that created the child. Unlike the child's own span, its span is not lost in a crash. */
+  readonly cause: TraceContext;
+  span?: ActorSpan;
+}
+
+/** Creates the spans of an activation, and remembers the trace in which each timer and child was started. */
+export class ActivationTracer {
+  readonly #key: ActorKey;
+  readonly #tracing: ExecutorTracing;
+  /** The span of the current step, or between steps that of the last one. */
+  #step: ActorSpan | undefined;
+  // Most actors are not traced, so these are created on demand.
+  #timers: Map<number, TraceContext> | undefined;
+  #children: Map<number, TraceContext> | undefined;
+  #invocations: WeakMap<AnyActorRef, Invocation> | undefined;
+  #open: Set<ActorSpan> | undefined;
+  /** Timers with higher numbers were started by the current step. */
+  #lastTimer = 0;
+
+  constructor(key: ActorKey, tracing: ExecutorTracing) {
+    this.#key = key;
+    this.#tracing = tracing;
+  }
+
+  /** The context for the events that the current step sends. */
+  get stepTrace(): TraceContext | undefined {
+    return this.#step?.context;
+  }
+
+  restore({ traces, lastTimer = 0 }: SavedInstance): void {
+    this.#lastTimer = lastTimer;
+    this.#timers = traces && new Map(traces.timers);
+    this.#children = traces && new Map(traces.children);
+  }
+
+  beginStep(eventType: string, cause: TraceContext | undefined): void {
+    this.#step =
+      cause &&
+      this.#tracing.startSpan(
+        `${this.#key[0]} ${eventType}`,
+        'consumer',
+        cause,
+        this.#with({ 'synod.event.type': eventType }),
+      );
+  }
+
+  /** Runs a part of the current step. */
+  inStep<Result>(code: () => Result): Result {
+    return this.#tracing.run(this.#step, code);
+  }
+
+  endStep(value: StateValue): void {
+    this.#step?.setAttribute('synod.state', typeof value === 'string' ? value : JSON.stringify(value)).end();
+  }
+
+  failStep(error: unknown): void {
+    this.#step?.fail(error);
+    this.#step?.end();
+  }
+
+  /** Returns the saved state with the traces of its timers and children, if any of them has one. */
+  save(saved: SavedInstance): SavedInstance {
+    if (this.#step === undefined && this.#timers === undefined && this.#children === undefined) {
+      this.#lastTimer = saved.lastTimer ?? 0;
+      return saved;
+    }
+    const timers = tracesOf(
+      saved.timers.map(({ number }) => number),
+      (number) => this.traceOfTimer(number),
+    );
+    const children = tracesOf(saved.children?.map(([, number]) => number) ?? [], (number) =>
+      this.#children?.get(number),
+    );
+    const traced = timers.length + children.length === 0 ? saved : { ...saved, traces: { timers, children } };
+    this.restore(traced);
+    return traced;
+  }
+
+  /** Returns the trace of an input that originates inside the actor. */
+  traceOfArrived(input: Input): TraceContext | undefined {
+    if ('timer' in input) return this.traceOfTimer(input.timer);
+    const { event, between } = input;
+    if (event.type === ATTEMPT_ENDED) return this.traceOfChild(between?.receiver);
+    if (between?.sender === undefined || !isOutcome(event)) return this.#tracing.active;
+    return this.#invocations?.get(between.sender)?.span?.context;
+  }
+
+  traceOfChild(child: AnyActorRef | undefined): TraceContext | undefined {
+    return child && this.#invocations?.get(child)?.cause;
+  }
+
+  /** Gives a new or restored child a span from its start to its end, if it belongs to a trace. */
+  noteChild(child: AnyActorRef, number: number): void {
+    const cause = this.#children?.get(number) ?? this.stepTrace;
+    if (cause === undefined) return;
+    const invocation: Invocation = { cause };
+    this.#children = (this.#children ?? new Map()).set(number, cause);
+    this.#invocations = (this.#invocations ?? new WeakMap()).set(child, invocation);
+    const start = child.start.bind(child);
+    child.start = () => {
+      if (child.getSnapshot().status === 'active') invocation.span ??= this.#startInvocation(child, cause);
+      return this.#inChild(child, start);
+    };
+  }
+
+  /** An attempt has its own span, because that of the invocation is exported only after all back-offs. */
+  traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace {
+    const parent = this.#invocations?.get(child)?.span?.context;
+    const span =
+      parent && this.#startChildSpan('attempt', child, parent).setAttribute('synod.attempt', attempt);
+    return {
+      run: (code) => this.#inChild(child, code),
+      fail: (error) => span?.fail(error),
+      end: () => span?.end(),
+    };
+  }
+
+  #inChild<Result>(child: AnyActorRef, code: () => Result): Result {
+    return this.#tracing.run(this.#invocations?.get(child)?.span, code);
+  }
+
+  /** Ends the spans of the children that are waiting while the actor leaves memory. Each gets a new span on load. */
+  release(): void {
+    for (const span of this.#open ?? []) span.setAttribute('synod.invocation.status', 'suspended').end();
+    this.#open = undefined;
+  }
+
+  #startChildSpan(verb: 'invoke' | 'attempt', child: AnyActorRef, cause: TraceContext): ActorSpan {
+    // XState names inline logic after the state that invokes it.
+    const name = `${this.#key[0]} ${verb} ${typeof child.src === 'string' ? child.src : 'child'}`;
+    return this.#tracing.startSpan(
+      name,
+      'internal',
+      cause,
+      this.#with({ 'synod.invocation.id': String(child.id) }),
+    );
+  }
+
+  #startInvocation(child: AnyActorRef, cause: TraceContext): ActorSpan {
+    const span = this.#startChildSpan('invoke', child, cause);
+    const end = (status: string): void => {
+      this.#open?.delete(span);
+      span.setAttribute('synod.invocation.status', status).end();
+    };
+    this.#open = (this.#open ?? new Set<ActorSpan>()).add(span);
+    subscribeAsHost(child, {
+      complete: () => end(child.getSnapshot().status === 'done' ? 'done' : 'stopped'),
+      error(error) {
+        span.fail(error);
+        end('error');
+      },
+    });
+    return span;
+  }
+
+  traceOfTimer(number: number): TraceContext | undefined {
+    return number > this.#lastTimer ? this.stepTrace : this.#timers?.get(number);
+  }
+
+  #with(attributes: Record<string, string>): Record<string, string> {
+    return { 'synod.machine': this.#key[0], 'synod.actor.id': this.#key[1], ...attributes };
+  }
+}
+
+function tracesOf(
+  numbers: readonly number[],
+  traceOf: (number: number) => TraceContext | undefined,
+): (readonly [number, TraceContext])[] {
+  return numbers.flatMap((number) => {
+    const trace = traceOf(number);
+    return trace === undefined ? [] : [[number, trace] as const];
+  });
+}

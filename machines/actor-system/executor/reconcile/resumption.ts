@@ -1,0 +1,66 @@
+import type { AnyStateMachine, EventObject } from 'xstate';
+import { isLastResult } from '../../api/retry/attempt.ts';
+import { addressNameOf, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
+import { isOutcome } from '../../messages/child-events.ts';
+import type { Load } from '../../messages/executor-messages.ts';
+import { type InputOperation, invocationNumberOf, isInput } from '../../messages/operations.ts';
+import { activeStatesOf } from '../definitions/state-tree.ts';
+
+/**
+ * The number of child numbers that a skip leaves unused. A step that has crashed its thread could not report
+ * which numbers it had assigned, and later steps must not reuse its idempotency keys.
+ */
+const SKIPPED_CHILD_NUMBERS = 1000;
+
+/** Format 4 stored the error of a failed actor in its last good snapshot. */
+export function withoutError<Saved extends SavedInstance>(saved: Saved): Saved {
+  const snapshot = saved.snapshot as SavedMachine | undefined;
+  if (snapshot?.status !== 'error') return saved;
+  return { ...saved, snapshot: { ...snapshot, status: 'active', error: undefined } };
+}
+
+/**
+ * Returns whether an active state invokes anything. Format 4 dropped a child that had failed, along with its
+ * idempotency key, so such an invocation could only start again under a new key.
+ */
+export function hasInvocations({ root }: AnyStateMachine, { snapshot }: SavedInstance): boolean {
+  return activeStatesOf(root, (snapshot as SavedMachine).value).some(({ invoke }) => invoke.length > 0);
+}
+
+/**
+ * Prepares the last good state of a failed actor for a retry. That state still has the timer or the child whose
+ * event made the actor fail. The child must not run again, because its outcome is stored, and a skipped timer must
+ * not fire again.
+ */
+export function forRetry<Saved extends SavedInstance>(
+  saved: Saved,
+  [isSkipping, input]: NonNullable<Load['retry']>,
+  eventOf: (input: InputOperation) => EventObject,
+): Saved {
+  const base = isSkipping ? { ...saved, lastChild: (saved.lastChild ?? 0) + SKIPPED_CHILD_NUMBERS } : saved;
+  if (input === undefined || input[0] === 'start') return base;
+  if (input[0] === 'timer')
+    return isSkipping ? { ...base, timers: base.timers.filter(({ number }) => number !== input[5]) } : base;
+  const event = input[0] === 'outcome' && input[3] !== undefined ? eventOf(input) : undefined;
+  const isAttempt = event !== undefined && isLastResult(event);
+  const source = !isInput(input) ? invocationNumberOf(input[4]) : event && isOutcome(event) && input[5];
+  const child = isAttempt ? input[4] : base.children?.find(([, number]) => number === source)?.[0];
+  if (child === undefined) return base;
+  // `withRetry` receives its own result, so it has to stay active.
+  const changes = isSkipping
+    ? { status: 'done' }
+    : { hasResult: true, ...(!isAttempt && { status: 'done' }) };
+  const snapshot = withChanges(base.snapshot as SavedMachine, child, changes);
+  return { ...base, snapshot };
+}
+
+function withChanges(saved: SavedMachine, [name, ...rest]: readonly string[], changes: object): SavedMachine {
+  if (name === undefined) return { ...saved, ...changes };
+  const children = Object.entries(saved.children ?? {}).map(([id, child]) => [
+    id,
+    addressNameOf(id, child) === name
+      ? { ...child, snapshot: withChanges(child.snapshot, rest, changes) }
+      : child,
+  ]);
+  return { ...saved, children: Object.fromEntries(children) };
+}
