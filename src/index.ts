@@ -52,9 +52,14 @@ export type {
   ApplicationState,
   ReadableState,
 } from '../machines/replication/application/application.ts';
-export type { ActorSystem } from './actor-system/actor-system.ts';
-export type { ActorBackup, BackUpOptions, Backups } from './actor-system/backends/back-up.ts';
-export type { ReplicateMemberOptions, ReplicateOptions } from './actor-system/backends/start-replicated.ts';
+export type {
+  ReplicatedActorSystem,
+  ReplicatedActorSystemStatus,
+} from './actor-system/backends/replicated/replicated-backend.ts';
+export type {
+  ReplicateMemberOptions,
+  ReplicateOptions,
+} from './actor-system/backends/replicated/start-replicated.ts';
 export * from './actor-system/client/errors.ts';
 export type {
   SnapshotObserver,
@@ -79,10 +84,8 @@ export { type MachineActors, type OpenActorsOptions, openActors } from './actor-
 export type * from './actor-system/operating/types.ts';
 export type { ActorReference } from './actor-system/references/actor-reference.ts';
 export { fromReference } from './actor-system/references/from-reference.ts';
-export type {
-  ReplicatedActorSystem,
-  ReplicatedActorSystemStatus,
-} from './actor-system/replicated-actor-system.ts';
+export type { ActorSystem } from './actor-system/system/actor-system.ts';
+export type { ActorBackup, BackUpOptions, Backups } from './actor-system/system/back-up.ts';
 export { chatService } from './applications/chat-service/application.ts';
 export { ChatStatus } from './applications/chat-service/chat-status.ts';
 export {

@@ -7,12 +7,12 @@ import {
   connectAny,
   connectRules,
 } from '../cluster/connect-cluster.ts';
-import type { ActorSystemEvents } from './actor-system.ts';
-import { openSystem } from './backends/start-replicated.ts';
-import { loadMachines, URL_RULE } from './machines-module.ts';
+import type { ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
+import { openSystem } from './backends/replicated/start-replicated.ts';
+import { loadMachines, URL_RULE } from './client/machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
-import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
+import type { ActorSystemEvents } from './system/actor-system.ts';
 
 /** Options for {@link connectActorSystem}. */
 export interface ConnectActorSystemOptions

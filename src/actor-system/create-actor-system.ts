@@ -23,14 +23,14 @@ import {
 } from '../../machines/actor-system/shard/settings.ts';
 import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
 import { startOnThreads, THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
-import { ActorSystem, type ActorSystemEvents } from './actor-system.ts';
-import type { ReplicateMemberOptions, ReplicateOptions } from './backends/start-replicated.ts';
+import type { ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
+import type { ReplicateMemberOptions, ReplicateOptions } from './backends/replicated/start-replicated.ts';
+import { loadMachines, type MachinesModule, URL_RULE } from './client/machines-module.ts';
 import { INSPECT_RULE, type Inspect, ObserverAdapter } from './inspection/observer.ts';
 import { InspectionReceiver } from './inspection/receiver.ts';
-import { loadMachines, type MachinesModule, URL_RULE } from './machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
-import type { ReplicatedActorSystem } from './replicated-actor-system.ts';
+import { ActorSystem, type ActorSystemEvents } from './system/actor-system.ts';
 
 /** Options for {@link createActorSystem}. */
 export interface CreateActorSystemOptions<Config = never>
@@ -68,7 +68,7 @@ export interface CreateReplicatedActorSystemOptions<Config = never> extends Crea
 }
 
 /** Only a system with `replicate` loads the replication protocols. */
-const loadReplication = () => import('./backends/start-replicated.ts');
+const loadReplication = () => import('./backends/replicated/start-replicated.ts');
 
 const optionsRule = (replicate: Rule): Rule =>
   required(

@@ -12,7 +12,7 @@ import type { MachineApplication } from '../../machines/actor-system/backends/fr
 import type { DeadLetterReason } from '../../machines/actor-system/messages/dead-letters.ts';
 import type { Client } from '../client/client.ts';
 import { CLIENT } from '../client/client-options.ts';
-import { connectActors } from './backends/replicated-actors.ts';
+import { connectActors } from './backends/replicated/connect-actors.ts';
 import type { StartOptions, WaitOptions } from './client/types.ts';
 import type { ActorFilter, ActorOperations } from './operating/types.ts';
 import type { ActorReference } from './references/actor-reference.ts';

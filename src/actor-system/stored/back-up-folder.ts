@@ -6,7 +6,7 @@ import { readPage } from '../../../machines/actor-system/data/backup-pages.ts';
 import { type ThreadPage, writeBackup } from '../../cluster/backup/backup-file.ts';
 import { checkTarget } from '../../cluster/backup/backup-target.ts';
 import { BadOptionError } from '../../errors.ts';
-import type { ActorBackup } from '../backends/back-up.ts';
+import type { ActorBackup } from '../system/back-up.ts';
 import { type CopyOptions, FolderCopy } from './folder-copy.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import { ACTORS, type ActorsApplication } from '../../../machines/actor-system/backends/replicated.ts';
-import { connectActors } from '../../actor-system/backends/replicated-actors.ts';
+import { connectActors } from '../../actor-system/backends/replicated/connect-actors.ts';
 import { openStoredActors, type StoredActors } from '../../actor-system/stored/stored-actors.ts';
 import type { Client } from '../../client/client.ts';
 import type { Cluster } from '../../cluster/cluster.ts';

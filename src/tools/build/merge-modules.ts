@@ -27,7 +27,7 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   cluster: [
     'src/cluster/create-cluster',
     'src/cluster/join-cluster',
-    'src/actor-system/backends/start-replicated',
+    'src/actor-system/backends/replicated/start-replicated',
     'src/actor-system/connect-actor-system',
   ],
   cli: [CLI],

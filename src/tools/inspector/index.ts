@@ -1,7 +1,8 @@
 /** The inspector: a web page that animates the statecharts of a running system and lets you inject faults. */
-import { ActorSystem } from '../../actor-system/actor-system.ts';
+
+import { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import type { Actors } from '../../actor-system/references/actors.ts';
-import { ReplicatedActorSystem } from '../../actor-system/replicated-actor-system.ts';
+import { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';

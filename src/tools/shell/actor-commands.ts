@@ -1,6 +1,6 @@
 import type { EventObject } from 'xstate';
-import type { ActorSystem } from '../../actor-system/actor-system.ts';
-import type { ReplicatedActorSystem } from '../../actor-system/replicated-actor-system.ts';
+import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
+import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import { type Argument, type Commands, command, word } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
 import type { ShellOutput, ShellScope } from './shell-language.ts';

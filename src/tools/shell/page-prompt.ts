@@ -1,5 +1,5 @@
-import type { ActorSystem } from '../../actor-system/actor-system.ts';
-import type { ReplicatedActorSystem } from '../../actor-system/replicated-actor-system.ts';
+import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
+import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import type { AnyCluster } from '../../cluster/connect-cluster.ts';
 import type { Commands } from '../scenario/command.ts';
 import { actorCommands } from './actor-commands.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../../actors/support/options.ts';
 import { machinesOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { ACTOR_RULES } from '../../../machines/actor-system/shard/settings.ts';
-import { REPLICATE_RULE } from '../../actor-system/backends/start-replicated.ts';
+import { REPLICATE_RULE } from '../../actor-system/backends/replicated/start-replicated.ts';
 import type { AnyTestOptions, TestCode } from './types.ts';
 
 const MACHINES: Rule = required({

@@ -5,9 +5,9 @@ import { checkOption, checkOptions, milliseconds, required } from '../../../acto
 import { actorSystemProgram } from '../../../machines/actor-system/backends/local.ts';
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
 import { actorSettings } from '../../../machines/actor-system/shard/settings.ts';
-import { ActorSystem } from '../../actor-system/actor-system.ts';
-import { openSystem, settingsInProcess } from '../../actor-system/backends/start-replicated.ts';
+import { openSystem, settingsInProcess } from '../../actor-system/backends/replicated/start-replicated.ts';
 import { ActorReference } from '../../actor-system/references/actor-reference.ts';
+import { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import { CallScope } from '../../cluster/call-scope.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';

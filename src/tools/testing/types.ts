@@ -1,9 +1,9 @@
 import type { AnyStateMachine } from 'xstate';
 import type { ConfigOf, Provided } from '../../../machines/actor-system/api/provide.ts';
 import type { ActorSettings } from '../../../machines/actor-system/shard/settings.ts';
-import type { ActorSystem, ActorSystemEvents } from '../../actor-system/actor-system.ts';
-import type { ReplicateOptions } from '../../actor-system/backends/start-replicated.ts';
-import type { ReplicatedActorSystem } from '../../actor-system/replicated-actor-system.ts';
+import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
+import type { ReplicateOptions } from '../../actor-system/backends/replicated/start-replicated.ts';
+import type { ActorSystem, ActorSystemEvents } from '../../actor-system/system/actor-system.ts';
 
 /** The code that a test system runs. */
 export interface TestCode<Module> {

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import { importModule } from '../../../actors/support/import-module.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
-import { loadMachines } from '../../../src/actor-system/machines-module.ts';
+import { loadMachines } from '../../../src/actor-system/client/machines-module.ts';
 import { COMPILED } from '../../files.ts';
 import { needs } from '../../requirements.ts';
 import { rejectionOf } from '../../src/actor-system/harness.ts';

@@ -4,7 +4,10 @@ import { SimulatedHost } from '../../../actors/hosts/simulated/simulated-host.ts
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
 import { Executor, type ExecutorSettings } from '../../../machines/actor-system/executor/executor.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import { openSystem, settingsInProcess } from '../../../src/actor-system/backends/start-replicated.ts';
+import {
+  openSystem,
+  settingsInProcess,
+} from '../../../src/actor-system/backends/replicated/start-replicated.ts';
 import { Cluster } from '../../../src/cluster/cluster.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../../../src/cluster/protocols.ts';
 

@@ -1,5 +1,5 @@
 import { extname } from 'node:path';
-import type { ActorSystem } from '../../../actor-system/actor-system.ts';
+import type { ActorSystem } from '../../../actor-system/system/actor-system.ts';
 import type { NodeGroup } from '../../../cluster/node-group.ts';
 import type { BenchOptions } from '../bench.ts';
 import type { TurnOptions } from '../turns.ts';

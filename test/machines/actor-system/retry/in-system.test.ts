@@ -3,7 +3,7 @@ import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { machinesOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import type { ActorSettings } from '../../../../machines/actor-system/shard/settings.ts';
-import { ActorSystem } from '../../../../src/actor-system/actor-system.ts';
+import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { moduleBeside } from '../../../files.ts';
 import * as machines from './retry-machines.ts';
 

@@ -8,9 +8,12 @@ import { mergeMachines } from '../../../../machines/actor-system/backup/merge-ma
 import { PAUSE_MS_MAX } from '../../../../machines/actor-system/messages/backup-messages.ts';
 import type { VersionHistory } from '../../../../machines/actor-system/messages/versions.ts';
 import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
-import { ActorSystem } from '../../../../src/actor-system/actor-system.ts';
-import { readThreads } from '../../../../src/actor-system/backends/read-threads.ts';
-import { openSystem, settingsInProcess } from '../../../../src/actor-system/backends/start-replicated.ts';
+import {
+  openSystem,
+  settingsInProcess,
+} from '../../../../src/actor-system/backends/replicated/start-replicated.ts';
+import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
+import { readThreads } from '../../../../src/actor-system/system/read-shards.ts';
 import type { ThreadPage } from '../../../../src/cluster/backup/backup-file.ts';
 import {
   FIRST_POSITION,

@@ -5,8 +5,11 @@ import { replicatedSystem } from '../../../../machines/actor-system/backends/rep
 import { Executor, type ExecutorSettings } from '../../../../machines/actor-system/executor/executor.ts';
 import { userCodeOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import { actorOf } from '../../../../machines/actor-system/index.ts';
-import { openSystem, settingsInProcess } from '../../../../src/actor-system/backends/start-replicated.ts';
-import type { ReplicatedActorSystem } from '../../../../src/actor-system/replicated-actor-system.ts';
+import type { ReplicatedActorSystem } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
+import {
+  openSystem,
+  settingsInProcess,
+} from '../../../../src/actor-system/backends/replicated/start-replicated.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 

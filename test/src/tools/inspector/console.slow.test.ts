@@ -1,8 +1,8 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import type { Browser, Locator, Page } from 'playwright-core';
-import type { ActorSystem } from '../../../../src/actor-system/actor-system.ts';
 import { createActorSystem } from '../../../../src/actor-system/create-actor-system.ts';
+import type { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { type TemporaryFolder, temporaryFolder } from '../../../../src/support/temporary-folder.ts';
 import { type InspectorServer, openInspector } from '../../../../src/tools/inspector/index.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';

@@ -3,7 +3,7 @@ import { createActor } from 'xstate';
 import { pause } from '../../../../actors/core/world.ts';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
-import { connectActors } from '../../../../src/actor-system/backends/replicated-actors.ts';
+import { connectActors } from '../../../../src/actor-system/backends/replicated/connect-actors.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
 import { moduleBeside } from '../../../files.ts';

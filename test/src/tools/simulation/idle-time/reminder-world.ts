@@ -6,7 +6,7 @@ import {
   type TraceRecord,
 } from '../../../../../actors/hosts/simulated/index.ts';
 import { actorSystemProgram } from '../../../../../machines/actor-system/backends/local.ts';
-import { ActorSystem } from '../../../../../src/actor-system/actor-system.ts';
+import { ActorSystem } from '../../../../../src/actor-system/system/actor-system.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { reminder, reminders, SUPERVISION } from './reminder.ts';
 

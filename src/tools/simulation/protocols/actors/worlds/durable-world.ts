@@ -1,9 +1,9 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import { actorSystemProgram } from '../../../../../../machines/actor-system/backends/local.ts';
 import { SHARD } from '../../../../../../machines/actor-system/messages/client-messages.ts';
-import { ActorSystem } from '../../../../../actor-system/actor-system.ts';
-import { readThreads } from '../../../../../actor-system/backends/read-threads.ts';
 import { Actors } from '../../../../../actor-system/references/actors.ts';
+import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
+import { readThreads } from '../../../../../actor-system/system/read-shards.ts';
 import type { ThreadPage } from '../../../../../cluster/backup/backup-file.ts';
 import { threadsToThreads } from '../../../../../cluster/backup/restore-actors.ts';
 import { CallScope } from '../../../../../cluster/call-scope.ts';

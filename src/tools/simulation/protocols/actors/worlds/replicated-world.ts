@@ -1,8 +1,8 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import { ACTORS, replicatedSystem } from '../../../../../../machines/actor-system/backends/replicated.ts';
 import type { ExecutorStatus } from '../../../../../../machines/actor-system/messages/client-messages.ts';
-import { connectActors } from '../../../../../actor-system/backends/replicated-actors.ts';
-import { ReplicatedActorSystem } from '../../../../../actor-system/replicated-actor-system.ts';
+import { connectActors } from '../../../../../actor-system/backends/replicated/connect-actors.ts';
+import { ReplicatedActorSystem } from '../../../../../actor-system/backends/replicated/replicated-backend.ts';
 import { Client } from '../../../../../client/client.ts';
 import { NodeSilentError, readSnapshot } from '../../../../../cluster/backup/read-snapshot.ts';
 import { restoredWrites } from '../../../../../cluster/backup/restore-backup.ts';

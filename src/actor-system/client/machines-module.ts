@@ -1,14 +1,14 @@
 import type { AnyStateMachine } from 'xstate';
-import type { Cancel } from '../../actors/core/world.ts';
-import { realClock } from '../../actors/platform/real-time.ts';
-import { ModuleFailedError } from '../../actors/support/errors.ts';
-import { importModule } from '../../actors/support/import-module.ts';
-import { moduleUrlOf, pathOf } from '../../actors/support/module-files.ts';
-import type { Rule } from '../../actors/support/options.ts';
-import type { AnyProvide } from '../../machines/actor-system/api/provide.ts';
-import type { Codecs } from '../../machines/actor-system/data/codec/data-codec.ts';
-import { machinesOf, userCodeOf } from '../../machines/actor-system/executor/module/machines-module.ts';
-import { BadOptionError } from '../errors.ts';
+import type { Cancel } from '../../../actors/core/world.ts';
+import { realClock } from '../../../actors/platform/real-time.ts';
+import { ModuleFailedError } from '../../../actors/support/errors.ts';
+import { importModule } from '../../../actors/support/import-module.ts';
+import { moduleUrlOf, pathOf } from '../../../actors/support/module-files.ts';
+import type { Rule } from '../../../actors/support/options.ts';
+import type { AnyProvide } from '../../../machines/actor-system/api/provide.ts';
+import type { Codecs } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import { machinesOf, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import { BadOptionError } from '../../errors.ts';
 
 const IMPORT_MS_MAX = 15_000;
 

@@ -1,18 +1,15 @@
 import type { AnyStateMachine } from 'xstate';
-import { ACTORS } from '../../machines/actor-system/backends/replicated.ts';
-import type { ExecutorStatus } from '../../machines/actor-system/messages/client-messages.ts';
-import { HOSTED } from '../../machines/replication/primary/hosted-node.ts';
-import type { Client } from '../client/client.ts';
-import type { Cluster } from '../cluster/cluster.ts';
-import type { ClusterStatus } from '../cluster/cluster-status.ts';
-import { NodeGroup } from '../cluster/node-group.ts';
-import type { ActorSystemEvents, ActorSystemStatus } from './actor-system.ts';
-import { type ActorBackup, type BackUpOptions, type Backups, backUpReplicated } from './backends/back-up.ts';
-import { connectActors } from './backends/replicated-actors.ts';
-import type { ClientSettings } from './client/actor-client.ts';
-import type { MachineName, MachineOf, StartOptions, WaitOptions } from './client/types.ts';
-import { SystemMetrics } from './monitoring/system-metrics.ts';
-import type { ActorMetrics, MetricsRegistry, RegisterMetricsOptions } from './monitoring/types.ts';
+import { ACTORS } from '../../../../machines/actor-system/backends/replicated.ts';
+import type { ExecutorStatus } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { HOSTED } from '../../../../machines/replication/primary/hosted-node.ts';
+import type { Client } from '../../../client/client.ts';
+import type { Cluster } from '../../../cluster/cluster.ts';
+import type { ClusterStatus } from '../../../cluster/cluster-status.ts';
+import { NodeGroup } from '../../../cluster/node-group.ts';
+import type { ClientSettings } from '../../client/actor-client.ts';
+import type { MachineName, MachineOf, StartOptions, WaitOptions } from '../../client/types.ts';
+import { SystemMetrics } from '../../monitoring/system-metrics.ts';
+import type { ActorMetrics, MetricsRegistry, RegisterMetricsOptions } from '../../monitoring/types.ts';
 import type {
   ActorCounts,
   ActorFilter,
@@ -22,8 +19,16 @@ import type {
   DeadLetterFilter,
   RetryAllOptions,
   RetryCounts,
-} from './operating/types.ts';
-import type { Actors, Reference } from './references/actors.ts';
+} from '../../operating/types.ts';
+import type { Actors, Reference } from '../../references/actors.ts';
+import type { ActorSystemEvents, ActorSystemStatus } from '../../system/actor-system.ts';
+import {
+  type ActorBackup,
+  type BackUpOptions,
+  type Backups,
+  backUpReplicated,
+} from '../../system/back-up.ts';
+import { connectActors } from './connect-actors.ts';
 
 const STATUS_MS = 1000;
 

@@ -1,12 +1,12 @@
 import type { AnyStateMachine } from 'xstate';
-import type { Message } from '../../../actors/core/address.ts';
-import type { ActorsApplication } from '../../../machines/actor-system/backends/replicated.ts';
-import { SHARD, type ToShard } from '../../../machines/actor-system/messages/client-messages.ts';
-import { isReadOnly } from '../../../machines/actor-system/messages/operations.ts';
-import { Client } from '../../client/client.ts';
-import { CallScope } from '../../cluster/call-scope.ts';
-import type { ClientSettings } from '../client/actor-client.ts';
-import { Actors } from '../references/actors.ts';
+import type { Message } from '../../../../actors/core/address.ts';
+import type { ActorsApplication } from '../../../../machines/actor-system/backends/replicated.ts';
+import { SHARD, type ToShard } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { isReadOnly } from '../../../../machines/actor-system/messages/operations.ts';
+import { Client } from '../../../client/client.ts';
+import { CallScope } from '../../../cluster/call-scope.ts';
+import type { ClientSettings } from '../../client/actor-client.ts';
+import { Actors } from '../../references/actors.ts';
 
 export interface ConnectOptions extends ClientSettings {
   /** The name of the application. */

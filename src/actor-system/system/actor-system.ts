@@ -1,12 +1,11 @@
 import type { AnyStateMachine } from 'xstate';
-import type { Host } from '../../actors/core/host.ts';
-import { SHARD, SYSTEM_NAME } from '../../machines/actor-system/messages/client-messages.ts';
-import { NodeGroup, type NodeGroupOptions } from '../cluster/node-group.ts';
-import { type ActorBackup, type BackUpOptions, type Backups, backUpThreads } from './backends/back-up.ts';
-import type { ActorFailedHandler, ClientSettings, DeadLetterHandler } from './client/actor-client.ts';
-import type { MachineName, MachineOf, StartOptions, WaitOptions } from './client/types.ts';
-import { SystemMetrics } from './monitoring/system-metrics.ts';
-import type { ActorMetrics, MetricsRegistry, RegisterMetricsOptions } from './monitoring/types.ts';
+import type { Host } from '../../../actors/core/host.ts';
+import { SHARD, SYSTEM_NAME } from '../../../machines/actor-system/messages/client-messages.ts';
+import { NodeGroup, type NodeGroupOptions } from '../../cluster/node-group.ts';
+import type { ActorFailedHandler, ClientSettings, DeadLetterHandler } from '../client/actor-client.ts';
+import type { MachineName, MachineOf, StartOptions, WaitOptions } from '../client/types.ts';
+import { SystemMetrics } from '../monitoring/system-metrics.ts';
+import type { ActorMetrics, MetricsRegistry, RegisterMetricsOptions } from '../monitoring/types.ts';
 import type {
   ActorCounts,
   ActorFilter,
@@ -16,8 +15,9 @@ import type {
   DeadLetterFilter,
   RetryAllOptions,
   RetryCounts,
-} from './operating/types.ts';
-import { Actors, type Reference } from './references/actors.ts';
+} from '../operating/types.ts';
+import { Actors, type Reference } from '../references/actors.ts';
+import { type ActorBackup, type BackUpOptions, type Backups, backUpThreads } from './back-up.ts';
 
 const STATUS_MS = 1000;
 

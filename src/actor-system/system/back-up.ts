@@ -7,7 +7,7 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import { limitsOf } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
 import type { Actors } from '../references/actors.ts';
-import { readThreads, type ThreadsLink } from './read-threads.ts';
+import { readThreads, type ThreadsLink } from './read-shards.ts';
 
 /**
  * Options for `system.backUp`. `timeoutMs` limits each wait for a thread, a majority or a node, not the whole

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { AnyStateMachine } from 'xstate';
-import type { ProgramReference } from '../../../actors/core/program.ts';
+import type { ProgramReference } from '../../../../actors/core/program.ts';
 import {
   anything,
   checkOption,
@@ -9,36 +9,36 @@ import {
   type Rule,
   required,
   whole,
-} from '../../../actors/support/options.ts';
+} from '../../../../actors/support/options.ts';
 import {
   ACTORS,
   type ActorsApplication,
   type ReplicatedSystemOptions,
   replicatedSystem,
-} from '../../../machines/actor-system/backends/replicated.ts';
-import { PARTITIONS_RULE } from '../../../machines/actor-system/shard/settings.ts';
-import { PAXOS_RULE } from '../../../machines/paxos/settings.ts';
-import { RAFT_RULE } from '../../../machines/raft/settings.ts';
-import { Cluster } from '../../cluster/cluster.ts';
-import { NODES_MAX } from '../../cluster/cluster-options.ts';
-import { settingsBetweenHosts } from '../../cluster/network/multi-host-settings.ts';
+} from '../../../../machines/actor-system/backends/replicated.ts';
+import { PARTITIONS_RULE } from '../../../../machines/actor-system/shard/settings.ts';
+import { PAXOS_RULE } from '../../../../machines/paxos/settings.ts';
+import { RAFT_RULE } from '../../../../machines/raft/settings.ts';
+import { Cluster } from '../../../cluster/cluster.ts';
+import { NODES_MAX } from '../../../cluster/cluster-options.ts';
+import { settingsBetweenHosts } from '../../../cluster/network/multi-host-settings.ts';
 import {
   PROTOCOL_NAMES,
   PROTOCOLS,
   type ProtocolName,
   type ProtocolSettings,
-} from '../../cluster/protocols.ts';
+} from '../../../cluster/protocols.ts';
 import {
   initialMembersOf,
   type LogMemberPlace,
   memberRules,
   startMember,
-} from '../../cluster/start-member.ts';
-import { type GroupOptions, startOnThreads, type ThreadOptions } from '../../cluster/start-on-threads.ts';
-import { BadOptionError } from '../../errors.ts';
-import type { ClientSettings } from '../client/actor-client.ts';
-import type { ListenMetricsOptions } from '../monitoring/types.ts';
-import { ReplicatedActorSystem } from '../replicated-actor-system.ts';
+} from '../../../cluster/start-member.ts';
+import { type GroupOptions, startOnThreads, type ThreadOptions } from '../../../cluster/start-on-threads.ts';
+import { BadOptionError } from '../../../errors.ts';
+import type { ClientSettings } from '../../client/actor-client.ts';
+import type { ListenMetricsOptions } from '../../monitoring/types.ts';
+import { ReplicatedActorSystem } from './replicated-backend.ts';
 
 interface ReplicationOptions<Name extends ProtocolName> {
   readonly protocol: Name;
