@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { callback, checkOptions, flag, optionsOf, required } from '../../actors/support/options.ts';
 import type { ActorSettings } from '../../machines/actor-system/shard/settings.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -7,8 +8,7 @@ import {
   connectAny,
   connectRules,
 } from '../cluster/connect-cluster.ts';
-import type { ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
-import { openSystem } from './backends/replicated/start-replicated.ts';
+import { openReplicated, type ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
 import { loadMachines, URL_RULE } from './client/machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
@@ -68,7 +68,9 @@ export async function connectActorSystem<Module>(
     check: (found) => assertProtocol(undefined, found),
     followsRestore: false,
   });
-  return openSystem(cluster as Cluster, machines, {
+  return openReplicated(cluster as Cluster, {
+    machines,
+    clientId: randomUUID(),
     ...settings,
     ...(listenMetrics !== undefined && { listenMetrics }),
   });

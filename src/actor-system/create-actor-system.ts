@@ -1,8 +1,6 @@
 import { randomUUID } from 'node:crypto';
-import { availableParallelism } from 'node:os';
 import { type Chart, chartOf } from '../../actors/core/inspection/chart.ts';
 import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-host.ts';
-import { readClusterFile } from '../../actors/storage/folder/cluster-file.ts';
 import {
   anything,
   callback,
@@ -14,7 +12,6 @@ import {
 } from '../../actors/support/options.ts';
 import { shallowCopyOf } from '../../actors/support/shallow-copy.ts';
 import type { ConfigOf } from '../../machines/actor-system/api/provide.ts';
-import { actorSystemProgram, executorOf } from '../../machines/actor-system/backends/local.ts';
 import { packConfig } from '../../machines/actor-system/executor/module/config.ts';
 import {
   ACTOR_RULES,
@@ -22,9 +19,11 @@ import {
   actorSettings,
 } from '../../machines/actor-system/shard/settings.ts';
 import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
-import { startOnThreads, THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
+import { THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
+import { startLocal } from './backends/local/start-local.ts';
 import type { ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
 import type { ReplicateMemberOptions, ReplicateOptions } from './backends/replicated/start-replicated.ts';
+import type { StartOptions } from './backends/start-options.ts';
 import { loadMachines, type MachinesModule, URL_RULE } from './client/machines-module.ts';
 import { INSPECT_RULE, type Inspect, ObserverAdapter } from './inspection/observer.ts';
 import { InspectionReceiver } from './inspection/receiver.ts';
@@ -137,7 +136,7 @@ export async function createActorSystem<Module>(
   }
   try {
     const system = await startSystem<Module>(options, module, receiver);
-    const group = 'cluster' in system ? system.cluster : system;
+    const group = ActorSystem.groupOf<Module>(system);
     NodeGroup.inspectHostedWith(group, (listener) => receiver.listen('method', listener));
     NodeGroup.monitoringOf(group).onClose(() => receiver.close());
     return system;
@@ -155,45 +154,27 @@ async function startSystem<Module>(
   // Only the executors receive `config`.
   const { config, listenMetrics, ...options } = given;
   const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, strictData, replicate } = options;
-  const isDurable = dataDir !== undefined;
-  const settings = {
-    machines: url,
-    config: packConfig(config, provide),
-    inspection,
-    ...actorSettings(options),
+  const start: StartOptions = {
+    shards: {
+      machines: url,
+      config: packConfig(config, provide),
+      inspection,
+      threads,
+      ...actorSettings(options),
+    },
+    host: { ...options, ...(dataDir === undefined && { journal: 'memory' }) },
+    system: {
+      machines,
+      clientId: randomUUID(),
+      codecs,
+      strictData,
+      onActorFailed,
+      onDeadLetter,
+      onWarning,
+      ...(listenMetrics !== undefined && { listenMetrics }),
+    },
   };
-  const client = { codecs, strictData, onActorFailed, onDeadLetter };
-  const hosted = { ...options, ...(!isDurable && { journal: 'memory' as const }) };
-  if (replicate !== undefined) {
-    const replicated = { replicate, machines, settings: { ...settings, threads }, threads: hosted };
-    const { startReplicated } = await loadReplication();
-    return startReplicated<Module>({
-      ...replicated,
-      client: { ...client, onWarning, ...(listenMetrics !== undefined && { listenMetrics }) },
-    });
-  }
-  return startOnThreads(
-    {
-      protocol: 'actors',
-      nodes: Array.from({ length: threads ?? defaultThreads(dataDir) }, (_, number) => String(number)),
-      program: actorSystemProgram({ ...settings, isDurable }),
-      preloadedWorker: executorOf(url, { ...settings, isDurable }).module,
-      usesStore: false,
-      // Each actor is stored by only one thread, so there is no replica from which to recover lost data.
-      damaged: 'refuse',
-      events: options,
-      threads: hosted,
-    },
-    (host, group, afterClose) =>
-      new ActorSystem<Module>(host, machines, randomUUID(), { ...group, ...client }, afterClose),
-    async (system) => {
-      await system.startThreads();
-      await ActorSystem.metricsOf(system).listen(listenMetrics);
-    },
-  );
-}
-
-function defaultThreads(dataDir: string | undefined): number {
-  const stored = dataDir === undefined ? undefined : readClusterFile(dataDir);
-  return stored?.nodes.length ?? Math.max(1, availableParallelism() - 1);
+  return replicate === undefined
+    ? startLocal(start)
+    : (await loadReplication()).startReplicated(start, replicate);
 }

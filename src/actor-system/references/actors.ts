@@ -111,16 +111,18 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     return retryActors(this.client, this.reader, filter, options);
   }
 
-  /** Resolves with the counters of a shard, or undefined if it does not respond in time. */
-  counters(node: string, timeoutMs: number): Promise<Counted | undefined> {
-    return this.#requests.ask(node, (id): Count => ({ type: 'count', id }), 'counted', timeoutMs);
+  /** Resolves with the counters of each shard, which are undefined if it does not respond in time. */
+  counters(timeoutMs: number): Promise<(Counted | undefined)[]> {
+    const request = (id: number): Count => ({ type: 'count', id });
+    return Promise.all(
+      this.#options.nodes.map((node) => this.#requests.ask(node, request, 'counted', timeoutMs)),
+    );
   }
 
   /** Resolves with the shards that do not respond in time. */
   async silentShards(timeoutMs: number): Promise<string[]> {
-    const { nodes } = this.#options;
-    const counters = await Promise.all(nodes.map((node) => this.counters(node, timeoutMs)));
-    return nodes.filter((_, index) => counters[index] === undefined);
+    const counters = await this.counters(timeoutMs);
+    return this.#options.nodes.filter((_, index) => counters[index] === undefined);
   }
 
   /** Resolves with the metrics of each shard, which are undefined if it does not respond in time. */

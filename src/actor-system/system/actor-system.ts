@@ -1,11 +1,14 @@
 import type { AnyStateMachine } from 'xstate';
-import type { Host } from '../../../actors/core/host.ts';
-import { SHARD, SYSTEM_NAME } from '../../../machines/actor-system/messages/client-messages.ts';
 import { NodeGroup, type NodeGroupOptions } from '../../cluster/node-group.ts';
-import type { ActorFailedHandler, ClientSettings, DeadLetterHandler } from '../client/actor-client.ts';
+import type { ActorFailedHandler, DeadLetterHandler } from '../client/actor-client.ts';
 import type { MachineName, MachineOf, StartOptions, WaitOptions } from '../client/types.ts';
 import { SystemMetrics } from '../monitoring/system-metrics.ts';
-import type { ActorMetrics, MetricsRegistry, RegisterMetricsOptions } from '../monitoring/types.ts';
+import type {
+  ActorMetrics,
+  ListenMetricsOptions,
+  MetricsRegistry,
+  RegisterMetricsOptions,
+} from '../monitoring/types.ts';
 import type {
   ActorCounts,
   ActorFilter,
@@ -16,8 +19,10 @@ import type {
   RetryAllOptions,
   RetryCounts,
 } from '../operating/types.ts';
-import { Actors, type Reference } from '../references/actors.ts';
-import { type ActorBackup, type BackUpOptions, type Backups, backUpThreads } from './back-up.ts';
+import type { Actors, Reference } from '../references/actors.ts';
+import type { ActorBackup, BackUpOptions, Backups } from './back-up.ts';
+import type { Backend, ClientOptions } from './backend.ts';
+import { NodeControls } from './node-controls.ts';
 
 const STATUS_MS = 1000;
 
@@ -47,72 +52,55 @@ export interface ActorSystemStatus {
   }[];
 }
 
+export interface SystemOptions extends ClientOptions, ListenMetricsOptions {}
+
 /**
  * Runs XState machines as actors on worker threads. Each actor is identified by the name of its machine and
- * an id. Create a system with `createActorSystem`.
- *
- * Close the system with `await using` or `system[Symbol.asyncDispose]()`. Closing rejects pending calls with
- * `ClosedError` and stops the threads. The data on disk is kept, and unfinished work resumes at the next
- * start.
+ * an id. Create a system with `createActorSystem`, and close it with `await using` or {@link close}.
  */
-export class ActorSystem<Module = Record<string, AnyStateMachine>>
-  extends NodeGroup
-  implements ActorOperations<MachineName<Module>>, ActorMetrics, Backups
+export class ActorSystem<Module = Record<string, AnyStateMachine>, Status = ActorSystemStatus>
+  extends NodeControls
+  implements ActorOperations<MachineName<Module>>, ActorMetrics, Backups, AsyncDisposable
 {
-  readonly #machines: Readonly<Record<string, AnyStateMachine>>;
-  readonly #clientId: string;
-  readonly #settings: ClientSettings;
-  #actors: Actors<Module> | undefined;
-  #metrics: SystemMetrics | undefined;
+  readonly #backend: Backend<Status>;
+  readonly #actors: Actors<Module>;
+  readonly #metrics: SystemMetrics;
 
-  /** Not for direct use. Call `createActorSystem`, which also starts the threads. */
-  constructor(
-    host: Host,
-    machines: Readonly<Record<string, AnyStateMachine>>,
-    clientId: string,
-    options: NodeGroupOptions & Omit<ClientSettings, 'onWarning'> = {},
-    afterClose?: () => Promise<void>,
-  ) {
-    super(host, SHARD, options, afterClose);
-    this.#settings = options;
-    this.#machines = machines;
-    this.#clientId = clientId;
+  private constructor(backend: Backend<Status>, actors: Actors<Module>) {
+    super(backend.group);
+    this.#backend = backend;
+    this.#actors = actors;
+    this.#metrics = new SystemMetrics(actors, NodeGroup.monitoringOf(backend.group));
   }
 
-  /** Not for direct use. */
-  static metricsOf<Module>(system: ActorSystem<Module>): SystemMetrics {
-    system.#metrics ??= new SystemMetrics(system.#started, NodeGroup.monitoringOf(system));
-    return system.#metrics;
+  /** Not for direct use. Opens the system on a backend, and closes the backend if that fails. */
+  static async open<Module, Status>(
+    backend: Backend<Status>,
+    { listenMetrics, ...client }: SystemOptions,
+  ): Promise<ActorSystem<Module, Status>> {
+    try {
+      const system = new ActorSystem(backend, await backend.open<Module>(client));
+      await system.#metrics.listen(listenMetrics);
+      return system;
+    } catch (error) {
+      await backend.group.close();
+      throw error;
+    }
   }
 
   /** Not for direct use. Lets tools address actors whose machine this process does not have. */
-  static actorsOf(system: ActorSystem): Actors {
-    return system.#started;
+  static actorsOf<Module>(system: ActorSystem<Module, unknown>): Actors<Module> {
+    return system.#actors;
+  }
+
+  /** Not for direct use. */
+  static groupOf<Module>(system: ActorSystem<Module, unknown>): NodeGroup {
+    return system.#backend.group;
   }
 
   /**
-   * Starts the threads, which then resume the stored actors. Rejects with the error of the first thread that
-   * fails to start.
-   */
-  async startThreads(): Promise<void> {
-    await this.host.open();
-    const { nodes } = this.host;
-    this.#actors = new Actors({
-      ...this.#settings,
-      gateway: this.gateway,
-      name: SYSTEM_NAME,
-      clientId: this.#clientId,
-      nodes,
-      machines: this.#machines,
-      calls: this.calls,
-    });
-    const [failure] = (await this.startNodes(nodes)).values();
-    if (failure !== undefined) throw failure;
-  }
-
-  /**
-   * Starts an actor and resolves with a reference to it once the start is on disk, or, in an in-memory
-   * system, once it has been processed.
+   * Starts an actor and resolves with a reference to it once the start is stored: on disk, or with `replicate`, on a
+   * majority of the nodes. An in-memory system resolves once it has processed the start.
    *
    * Starting is idempotent, so it is safe to retry. If the machine already has an actor with this id, the
    * call returns that actor and ignores `input`. If the machine throws while it initializes, the error goes
@@ -129,7 +117,7 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>>
     machine: Name,
     options: StartOptions<MachineOf<Module, Name>>,
   ): Promise<Reference<Module, Name>> {
-    return this.#started.start(machine, options);
+    return this.#actors.start(machine, options);
   }
 
   /**
@@ -139,65 +127,63 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>>
    * @throws BadOptionError if the machine is unknown or the id is invalid.
    */
   get<Name extends MachineName<Module>>(machine: Name, id: string): Reference<Module, Name> {
-    return this.#started.get(machine, id);
+    return this.#actors.get(machine, id);
   }
 
   list(
     filter?: ActorFilter<MachineName<Module>>,
     options?: WaitOptions,
   ): AsyncGenerator<ActorSummary<MachineName<Module>>> {
-    return this.#started.reader.list(filter, options) as AsyncGenerator<ActorSummary<MachineName<Module>>>;
+    return this.#actors.reader.list(filter, options) as AsyncGenerator<ActorSummary<MachineName<Module>>>;
   }
 
   count(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): Promise<ActorCounts> {
-    return this.#started.reader.count(filter, options);
+    return this.#actors.reader.count(filter, options);
   }
 
   deadLetters(
     filter?: DeadLetterFilter,
     options?: WaitOptions,
   ): AsyncGenerator<DeadLetter<MachineName<Module>>> {
-    return this.#started.reader.deadLetters(filter, options) as AsyncGenerator<
+    return this.#actors.reader.deadLetters(filter, options) as AsyncGenerator<
       DeadLetter<MachineName<Module>>
     >;
   }
 
   retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {
-    return this.#started.retry(filter, options);
+    return this.#actors.retry(filter, options);
   }
 
   async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {
-    const { host, gateway, calls } = this;
-    return backUpThreads({ host, gateway, calls, actors: this.#started as unknown as Actors }, file, options);
+    return this.#backend.backUp(file, options);
   }
 
   get metricsAddress(): string | undefined {
-    return this.#metrics?.address;
+    return this.#metrics.address;
   }
 
   registerMetrics(registry: MetricsRegistry, options?: RegisterMetricsOptions): () => void {
-    return ActorSystem.metricsOf(this).register(registry, options);
+    return this.#metrics.register(registry, options);
   }
 
-  /** Reports for each thread whether it is up, and its numbers of actors in memory and of dead letters. */
-  status(): Promise<ActorSystemStatus> {
-    return this.calls.run('the status request', async () => {
-      const threads = this.host.nodes.map(async (node) => {
-        const { inMemory, deadLetters } = (await this.#started.counters(node, STATUS_MS)) ?? {};
-        return { thread: Number(node), up: this.topology.isUp(node), inMemory, deadLetters };
-      });
-      return { threads: await Promise.all(threads) };
-    });
+  /**
+   * Reports which threads or nodes are up, and the numbers of actors in memory and of dead letters. A number is
+   * undefined if its thread or the leader does not respond in time.
+   */
+  status(): Promise<Status> {
+    return this.#backend.status(() => this.#actors.counters(STATUS_MS));
   }
 
-  /** Closes the system. Actors get up to `closeGraceMs` to process queued events, finish promises and clean up. */
-  override async close(): Promise<void> {
-    this.#actors?.close();
-    await super.close();
+  /**
+   * Closes the system, and stops the threads or nodes that run in this process. Pending calls reject with
+   * `ClosedError`. Actors get up to `closeGraceMs` to process queued events, finish promises and clean up. The data
+   * on disk is kept, and unfinished work resumes at the next start. Closing again is safe.
+   */
+  close(): Promise<void> {
+    return this.#backend.group.close();
   }
 
-  get #started(): Actors<Module> {
-    if (this.#actors === undefined) throw new Error('the actor system has not been started');
-    return this.#actors;
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }

@@ -1,13 +1,10 @@
-import type { Host } from '../../../actors/core/host.ts';
 import { timeMs } from '../../../actors/platform/real-time.ts';
 import { checkOption, required, text } from '../../../actors/support/options.ts';
 import { writeBackup } from '../../cluster/backup/backup-file.ts';
 import { checkTarget } from '../../cluster/backup/backup-target.ts';
-import type { Cluster } from '../../cluster/cluster.ts';
 import { limitsOf } from '../client/call-limits.ts';
 import type { WaitOptions } from '../client/types.ts';
-import type { Actors } from '../references/actors.ts';
-import { readThreads, type ThreadsLink } from './read-shards.ts';
+import { readShards, type ShardsLink } from './read-shards.ts';
 
 /**
  * Options for `system.backUp`. `timeoutMs` limits each wait for a thread, a majority or a node, not the whole
@@ -41,28 +38,15 @@ export interface Backups {
   backUp(file: string, options?: BackUpOptions): Promise<ActorBackup>;
 }
 
-export function backUpThreads(
-  system: ThreadsLink & { readonly host: Host; readonly actors: Actors },
-  file: string,
-  options?: BackUpOptions,
-): Promise<ActorBackup> {
-  return system.calls.run('the backup', async () => {
+/** Writes a backup of shards that each have their own journal. */
+export function backUpShards(link: ShardsLink, file: string, options?: BackUpOptions): Promise<ActorBackup> {
+  return link.calls.run('the backup', async () => {
     checkOption(required(text), file, 'file');
     const limits = limitsOf(options);
     checkTarget(file);
     const time = new Date(timeMs()).toISOString();
-    const header = { threads: system.host.nodes.length, time };
-    await readThreads(system, limits, (pages) => writeBackup(file, header, pages, limits.signal));
+    const header = { threads: link.gateway.nodes.length, time };
+    await readShards(link, limits, (pages) => writeBackup(file, header, pages, limits.signal));
     return { time };
   });
-}
-
-export async function backUpReplicated(
-  { cluster }: { readonly cluster: Cluster; readonly actors: Actors },
-  file: string,
-  options?: BackUpOptions,
-): Promise<ActorBackup> {
-  const { signal } = limitsOf(options);
-  const { time } = await cluster.backUp(file, { signal, timeoutMs: options?.timeoutMs ?? options?.timeout });
-  return { time };
 }

@@ -21,7 +21,7 @@ const WHAT = 'the backup';
 const RETRY_MS = 100;
 const TRANSFERS_MAX = 5;
 
-export interface ThreadsLink {
+export interface ShardsLink {
   readonly gateway: Gateway;
   readonly calls: CallScope;
 }
@@ -33,8 +33,8 @@ class InterruptedError extends Error {}
  * Passes the pages of a consistent cut of all threads to `consume`. If a thread restarts meanwhile, the pages
  * throw, and `consume` is called again with a new cut.
  */
-export async function readThreads<Result>(
-  link: ThreadsLink,
+export async function readShards<Result>(
+  link: ShardsLink,
   limits: CallLimits,
   consume: (pages: AsyncIterable<ThreadPage>) => Promise<Result>,
 ): Promise<Result> {
@@ -63,13 +63,13 @@ export async function readThreads<Result>(
 
 /** One attempt to read all threads. Disposing of it ends its pauses and frees its snapshots. */
 class Attempt implements Disposable {
-  readonly #link: ThreadsLink;
+  readonly #link: ShardsLink;
   readonly #limits: CallLimits;
   readonly #ticket: string;
   readonly #requests: Requests<BackupResponse>;
   readonly #abort = (): void => this.#requests.close();
 
-  constructor(link: ThreadsLink, limits: CallLimits) {
+  constructor(link: ShardsLink, limits: CallLimits) {
     const { gateway } = link;
     this.#link = link;
     this.#limits = limits;

@@ -1,8 +1,8 @@
 /** The inspector: a web page that animates the statecharts of a running system and lets you inject faults. */
 
-import { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import type { Actors } from '../../actor-system/references/actors.ts';
 import { ActorSystem } from '../../actor-system/system/actor-system.ts';
+import type { NodeControls } from '../../actor-system/system/node-controls.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
@@ -20,7 +20,7 @@ export type { InspectorOptions, InspectorServer } from './server.ts';
 export { type InspectionObserver, toStately } from './to-stately.ts';
 
 /** A system that {@link openInspector} can show: the result of `startProgram`, `createCluster` or `createActorSystem`. */
-export type InspectedSystem = NodeGroup | { readonly cluster: Cluster };
+export type InspectedSystem = NodeGroup | NodeControls | { readonly cluster: Cluster };
 
 /**
  * Starts a web server that shows the statecharts of a running system and lets you inject faults. Open the
@@ -40,26 +40,20 @@ export async function openInspector(
   system: InspectedSystem,
   options: InspectorOptions = {},
 ): Promise<InspectorServer> {
-  const actors = actorsOf(system);
-  return InspectorServer.open(await sessionOf(system, actors), options, actors && new ApiRoutes(actors));
+  if (!(system instanceof ActorSystem)) return InspectorServer.open(await clusterSession(system), options);
+  const actors = ActorSystem.actorsOf(system);
+  return InspectorServer.open(await actorSession(system, actors), options, new ApiRoutes(actors));
 }
 
-function actorsOf(system: InspectedSystem): Actors | undefined {
-  if (system instanceof ReplicatedActorSystem) return ReplicatedActorSystem.actorsOf(system);
-  return system instanceof ActorSystem ? ActorSystem.actorsOf(system) : undefined;
+async function actorSession(system: ActorSystem, actors: Actors): Promise<LiveSession> {
+  const cluster = ActorSystem.groupOf(system);
+  const prompt = actorPrompt(system);
+  if (cluster instanceof Cluster) return liveClusterSession(cluster, prompt, actors);
+  const introduction = { title: 'Actors', subtitle: 'live', view: viewOf('Actors', []) };
+  return new LiveSession({ introduction, cluster, prompt, actors });
 }
 
-async function sessionOf(system: InspectedSystem, actors: Actors | undefined): Promise<LiveSession> {
-  if (system instanceof ReplicatedActorSystem)
-    return liveClusterSession(system.cluster, actorPrompt(system), actors);
-  if (system instanceof ActorSystem) {
-    return new LiveSession({
-      introduction: { title: 'Actors', subtitle: 'live', view: viewOf('Actors', []) },
-      cluster: system,
-      prompt: actorPrompt(system),
-      actors,
-    });
-  }
+async function clusterSession(system: InspectedSystem): Promise<LiveSession> {
   if (system instanceof Cluster || system instanceof TransactionCluster || system instanceof EventualCluster)
     return liveClusterSession(system, pagePrompt(system));
   if (system instanceof ProgramCluster) {

@@ -5,7 +5,9 @@ import { checkOption, checkOptions, milliseconds, required } from '../../../acto
 import { actorSystemProgram } from '../../../machines/actor-system/backends/local.ts';
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
 import { actorSettings } from '../../../machines/actor-system/shard/settings.ts';
-import { openSystem, settingsInProcess } from '../../actor-system/backends/replicated/start-replicated.ts';
+import { LocalBackend } from '../../actor-system/backends/local/local-backend.ts';
+import { openReplicated } from '../../actor-system/backends/replicated/replicated-backend.ts';
+import { settingsInProcess } from '../../actor-system/backends/replicated/start-replicated.ts';
 import { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import { CallScope } from '../../cluster/call-scope.ts';
@@ -45,7 +47,7 @@ export class TestWorld {
   readonly #realWork: RealWork;
   readonly #scope: Scope;
   readonly #calls = new CallScope();
-  readonly #group: ActorSystem | Cluster;
+  readonly #group: LocalBackend | Cluster;
   /** The host's time at `startMs`. */
   #originMs = 0;
   /** Resolves when all requested restarts have finished. */
@@ -92,10 +94,10 @@ export class TestWorld {
     this.#driver = new Driver(this.host, realWork, replicate === undefined ? 0 : ELECTION_MS_MAX);
     const onNodeEnded = (_node: number, error: Error | undefined) =>
       error === undefined ? this.onInterrupted?.() : this.#driver.fail(error);
-    const events = { ...this.#clientSettings, onWarning, onNodeEnded };
+    const events = { onWarning, onNodeEnded };
     this.#group =
       replicate === undefined
-        ? new ActorSystem(this.host, this.#deployment.machines, CLIENT_ID, events)
+        ? new LocalBackend(this.host, events)
         : new Cluster(replicate.protocol, this.host, events);
   }
 
@@ -156,24 +158,24 @@ export class TestWorld {
     return this.#closing;
   }
 
-  get #clientSettings() {
-    const { strictData, onActorFailed, onDeadLetter, onWarning } = this.#options;
-    return {
-      codecs: this.#deployment.codecs,
-      strictData,
-      onActorFailed,
-      onDeadLetter,
-      ...(onWarning && { onWarning }),
-    };
-  }
-
   async #start(): Promise<object> {
     // A shard treats the due time 0 as "must stay in memory".
     await pause(this.host.clock, 1);
     const group = this.#group;
-    if (group instanceof ActorSystem) return group.startThreads().then(() => group);
+    const { strictData, onActorFailed, onDeadLetter, onWarning } = this.#options;
+    const { machines, codecs } = this.#deployment;
+    const options = {
+      machines,
+      clientId: CLIENT_ID,
+      codecs,
+      strictData,
+      onActorFailed,
+      onDeadLetter,
+      onWarning,
+    };
+    if (group instanceof LocalBackend) return ActorSystem.open(group, options);
     await group.start();
-    const system = await openSystem(group, this.#deployment.machines, this.#clientSettings, CLIENT_ID);
+    const system = await openReplicated(group, options);
     // Elections leave the clock at a fraction of a millisecond.
     const nowMs = this.host.clock.now();
     await pause(this.host.clock, Math.ceil(nowMs) - nowMs);

@@ -3,6 +3,7 @@ import { SimulatedHost } from '../../../actors/hosts/simulated/index.ts';
 import { actorSystemProgram } from '../../../machines/actor-system/backends/local.ts';
 import { machinesOf, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import type { ActorSettings } from '../../../machines/actor-system/shard/settings.ts';
+import { LocalBackend } from '../../../src/actor-system/backends/local/local-backend.ts';
 import { ActorSystem, type ActorSystemEvents } from '../../../src/actor-system/system/actor-system.ts';
 import { moduleBeside } from '../../files.ts';
 import * as machines from './shard-machines.ts';
@@ -19,7 +20,8 @@ export interface ShardWorldOptions extends ActorSettings, ActorSystemEvents {
  */
 export class ShardWorld implements AsyncDisposable {
   readonly host: SimulatedHost;
-  readonly system: ActorSystem<typeof machines>;
+  system!: ActorSystem<typeof machines>;
+  readonly #open: () => Promise<ActorSystem<typeof machines>>;
   /** The types of the messages that the client has sent. */
   readonly sent: string[] = [];
   /** Returns whether to drop a message to or from the client. */
@@ -50,15 +52,14 @@ export class ShardWorld implements AsyncDisposable {
       attach({ ...handlers, receive: (envelopes, from) => handlers.receive(undropped(envelopes), from) });
     this.host = host;
     const callbacks = { onActorFailed, onDeadLetter, ...(onWarning && { onWarning }) };
-    this.system = new ActorSystem(host, machinesOf(machines), 'test', {
-      ...callbacks,
-      codecs: userCodeOf(machines).codecs,
-    });
+    const { codecs } = userCodeOf(machines);
+    const client = { machines: machinesOf(machines), clientId: 'test', codecs, ...callbacks };
+    this.#open = () => ActorSystem.open(new LocalBackend(host, callbacks), client);
   }
 
   static async start(options: ShardWorldOptions = {}): Promise<ShardWorld> {
     const world = new ShardWorld(options);
-    await world.until(world.system.startThreads());
+    world.system = await world.until(world.#open());
     await world.pass(100);
     return world;
   }

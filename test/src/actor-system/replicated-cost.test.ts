@@ -4,10 +4,8 @@ import { SimulatedHost } from '../../../actors/hosts/simulated/simulated-host.ts
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
 import { Executor, type ExecutorSettings } from '../../../machines/actor-system/executor/executor.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import {
-  openSystem,
-  settingsInProcess,
-} from '../../../src/actor-system/backends/replicated/start-replicated.ts';
+import { openReplicated } from '../../../src/actor-system/backends/replicated/replicated-backend.ts';
+import { settingsInProcess } from '../../../src/actor-system/backends/replicated/start-replicated.ts';
 import { Cluster } from '../../../src/cluster/cluster.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../../../src/cluster/protocols.ts';
 
@@ -44,7 +42,7 @@ async function open(protocol: ProtocolName) {
   const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 60_000);
   const cluster = new Cluster(protocol, host, {});
   await run(cluster.start());
-  const system = await run(openSystem<typeof machines>(cluster, machines, {}));
+  const system = await run(openReplicated<typeof machines>(cluster, { machines, clientId: 'client' }));
   const applied = async () => {
     await run(cluster.settled());
     return (await run(cluster.report(0)))!.replica.applied;

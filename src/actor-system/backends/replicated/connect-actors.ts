@@ -1,19 +1,15 @@
-import type { AnyStateMachine } from 'xstate';
 import type { Message } from '../../../../actors/core/address.ts';
 import type { ActorsApplication } from '../../../../machines/actor-system/backends/replicated.ts';
 import { SHARD, type ToShard } from '../../../../machines/actor-system/messages/client-messages.ts';
 import { isReadOnly } from '../../../../machines/actor-system/messages/operations.ts';
 import { Client } from '../../../client/client.ts';
 import { CallScope } from '../../../cluster/call-scope.ts';
-import type { ClientSettings } from '../../client/actor-client.ts';
 import { Actors } from '../../references/actors.ts';
+import type { ClientOptions } from '../../system/backend.ts';
 
-export interface ConnectOptions extends ClientSettings {
+export interface ConnectOptions extends ClientOptions {
   /** The name of the application. */
   readonly application: string;
-  readonly machines: Readonly<Record<string, AnyStateMachine>>;
-  /** Must be unique among the clients of the application. */
-  readonly clientId: string;
 }
 
 /**

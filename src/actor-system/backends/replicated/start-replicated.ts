@@ -1,5 +1,3 @@
-import { randomUUID } from 'node:crypto';
-import type { AnyStateMachine } from 'xstate';
 import type { ProgramReference } from '../../../../actors/core/program.ts';
 import {
   anything,
@@ -10,12 +8,7 @@ import {
   required,
   whole,
 } from '../../../../actors/support/options.ts';
-import {
-  ACTORS,
-  type ActorsApplication,
-  type ReplicatedSystemOptions,
-  replicatedSystem,
-} from '../../../../machines/actor-system/backends/replicated.ts';
+import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import { PARTITIONS_RULE } from '../../../../machines/actor-system/shard/settings.ts';
 import { PAXOS_RULE } from '../../../../machines/paxos/settings.ts';
 import { RAFT_RULE } from '../../../../machines/raft/settings.ts';
@@ -34,11 +27,11 @@ import {
   memberRules,
   startMember,
 } from '../../../cluster/start-member.ts';
-import { type GroupOptions, startOnThreads, type ThreadOptions } from '../../../cluster/start-on-threads.ts';
+import { startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { BadOptionError } from '../../../errors.ts';
-import type { ClientSettings } from '../../client/actor-client.ts';
 import type { ListenMetricsOptions } from '../../monitoring/types.ts';
-import { ReplicatedActorSystem } from './replicated-backend.ts';
+import type { StartOptions } from '../start-options.ts';
+import { openReplicated, type ReplicatedActorSystem } from './replicated-backend.ts';
 
 interface ReplicationOptions<Name extends ProtocolName> {
   readonly protocol: Name;
@@ -112,37 +105,26 @@ export function settingsInProcess({
   return Object.keys(defaults).some((name) => name in settings) ? settings : { ...defaults, ...settings };
 }
 
-interface StartOptions {
-  readonly replicate: ReplicateOptions | ReplicateMemberOptions;
-  readonly machines: Readonly<Record<string, AnyStateMachine>>;
-  readonly settings: ReplicatedSystemOptions;
-  readonly client: ClientSettings & ListenMetricsOptions;
-  readonly threads: ThreadOptions & GroupOptions['events'];
-}
-
 /**
  * Starts a replicated actor system: either all of its nodes, or the single node that runs in this process.
  */
-export async function startReplicated<Module>({
-  replicate,
-  machines,
-  settings,
-  client,
-  threads,
-}: StartOptions): Promise<ReplicatedActorSystem<Module>> {
+export async function startReplicated<Module>(
+  { shards, host, system }: StartOptions,
+  replicate: ReplicateOptions | ReplicateMemberOptions,
+): Promise<ReplicatedActorSystem<Module>> {
   const { protocol, partitions } = replicate;
   const programOf = (nodes: readonly string[]) =>
     PROTOCOLS[protocol].program({
       nodes,
-      applications: [replicatedSystem({ ...settings, partitions })],
+      applications: [replicatedSystem({ ...shards, partitions })],
       settings: isMember(replicate)
         ? settingsBetweenHosts(protocol, replicate.settings)
         : settingsInProcess(replicate),
     });
   const cluster = isMember(replicate)
-    ? await startNode(withListenMetrics(replicate, client), programOf, threads)
-    : await startNodes(replicate, programOf, threads);
-  return openSystem(cluster, machines, client);
+    ? await startNode(withListenMetrics(replicate, system), programOf, host)
+    : await startNodes(replicate, programOf, host);
+  return openReplicated(cluster, system);
 }
 
 /** A member serves its metrics while it waits for the other nodes, so the node opens the server. */
@@ -163,7 +145,7 @@ function withListenMetrics(
 function startNodes(
   { protocol, nodes }: ReplicateOptions,
   programOf: (nodes: readonly string[]) => ProgramReference,
-  threads: StartOptions['threads'],
+  threads: StartOptions['host'],
 ): Promise<Cluster> {
   const names = Array.from({ length: nodes }, (_, node) => String(node));
   return startOnThreads(
@@ -176,7 +158,7 @@ function startNodes(
 function startNode(
   member: ReplicateMemberOptions,
   programOf: (nodes: readonly string[]) => ProgramReference,
-  { dataDir, ref, ...threads }: StartOptions['threads'],
+  { dataDir, ref, ...threads }: StartOptions['host'],
 ): Promise<Cluster> {
   if (ref !== undefined)
     throw new BadOptionError('ref', ref, 'no value, because a cluster member runs until it is closed,');
@@ -188,35 +170,4 @@ function startNode(
     program: programOf(initialMembersOf(nodes, member)),
     make: (host, group, afterClose) => new Cluster(protocol, host, group, afterClose),
   }));
-}
-
-/**
- * Connects to the actor system that a cluster runs. Closes the cluster if connecting fails.
- * @throws UnknownApplicationError if the cluster does not run an actor system.
- */
-export async function openSystem<Module>(
-  cluster: Cluster,
-  machines: Readonly<Record<string, AnyStateMachine>>,
-  { listenMetrics, ...settings }: ClientSettings & ListenMetricsOptions,
-  clientId: string = randomUUID(),
-): Promise<ReplicatedActorSystem<Module>> {
-  try {
-    const client = await cluster.client();
-    // This probe fails immediately if the nodes do not run an actor system.
-    await client.query({ name: ACTORS } as ActorsApplication, ['look', ['', '']], { consistency: 'stale' });
-    const system = new ReplicatedActorSystem<Module>(
-      cluster,
-      client,
-      machines,
-      clientId,
-      settings.onActorFailed,
-      settings.onDeadLetter,
-      settings,
-    );
-    await ReplicatedActorSystem.metricsOf(system).listen(listenMetrics);
-    return system;
-  } catch (error) {
-    await cluster[Symbol.asyncDispose]();
-    throw error;
-  }
 }

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ProcessHost } from '../../../../actors/hosts/processes/process-host.ts';
 import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import type { ReplicatedActorSystem } from '../../../actor-system/backends/replicated/replicated-backend.ts';
-import { openSystem } from '../../../actor-system/backends/replicated/start-replicated.ts';
+import { openReplicated } from '../../../actor-system/backends/replicated/replicated-backend.ts';
 import { loadMachines } from '../../../actor-system/client/machines-module.ts';
 import { Cluster } from '../../../cluster/cluster.ts';
 import { settingsBetweenHosts } from '../../../cluster/network/multi-host-settings.ts';
@@ -97,7 +97,7 @@ async function openHosts(hosts: number, { threads, dataDir, signal }: ActorBench
   const cluster = new Cluster(PROTOCOL, host, {}, async () => {});
   try {
     await cluster.start();
-    const system = await openSystem<WorkloadMachines>(cluster, machines, {});
+    const system = await openReplicated<WorkloadMachines>(cluster, { machines, clientId: 'bench' });
     await untilBalanced(system, hosts * threads, signal);
     return runtimeOf(system, cluster);
   } catch (error) {

@@ -4,7 +4,11 @@ import { importModule } from '../../../../actors/support/import-module.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import type { ActorSettings } from '../../../../machines/actor-system/shard/settings.ts';
-import { ReplicatedActorSystem } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
+import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
+import {
+  openReplicated,
+  type ReplicatedActorSystem,
+} from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
@@ -54,7 +58,7 @@ export class DeployWorld implements AsyncDisposable {
   }
 
   get group(): ActorSystem<Module> | Cluster {
-    return this.system instanceof ActorSystem ? this.system : this.system.cluster;
+    return 'cluster' in this.system ? this.system.cluster : this.system;
   }
 
   until<Value>(promise: Promise<Value>): Promise<Value> {
@@ -98,14 +102,16 @@ export class DeployWorld implements AsyncDisposable {
     const onActorFailed = (_: unknown, error: unknown) => void this.failures.push(error);
     const onDeadLetter = (_: unknown, { type }: { readonly type: string }, reason: string) =>
       void this.deadLetters.push(`${type} ${reason}`);
+    const options = { machines: MACHINES, clientId: 'test', onActorFailed, onDeadLetter };
     if (isReplicated) {
       const cluster = new Cluster('raft', this.host, { onWarning });
       await cluster.start();
-      const client = await cluster.client();
-      this.system = new ReplicatedActorSystem(cluster, client, MACHINES, 'test', onActorFailed, onDeadLetter);
+      this.system = await openReplicated(cluster, options);
     } else {
-      this.system = new ActorSystem(this.host, MACHINES, 'test', { onWarning, onActorFailed, onDeadLetter });
-      await this.system.startThreads();
+      this.system = await ActorSystem.open(new LocalBackend(this.host, { onWarning }), {
+        ...options,
+        onWarning,
+      });
     }
   }
 }

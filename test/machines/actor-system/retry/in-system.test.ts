@@ -3,6 +3,7 @@ import { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { machinesOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import type { ActorSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { moduleBeside } from '../../../files.ts';
 import * as machines from './retry-machines.ts';
@@ -31,10 +32,12 @@ async function open({
     }),
   });
   const quiet = { onActorFailed: () => {}, onWarning: () => {} };
-  const system = new ActorSystem<typeof machines>(host, machinesOf(machines), 'test', quiet);
+  const options = { machines: machinesOf(machines), clientId: 'test', ...quiet };
   const until = <Value>(promise: Promise<Value>) => host.runWhile(promise, 600_000);
   const pass = (ms = 1000) => host.run(host.clock.now() + ms);
-  await until(system.startThreads());
+  const system: ActorSystem<typeof machines> = await until(
+    ActorSystem.open(new LocalBackend(host, quiet), options),
+  );
   return {
     host,
     calls,

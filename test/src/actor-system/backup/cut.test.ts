@@ -8,12 +8,11 @@ import { mergeMachines } from '../../../../machines/actor-system/backup/merge-ma
 import { PAUSE_MS_MAX } from '../../../../machines/actor-system/messages/backup-messages.ts';
 import type { VersionHistory } from '../../../../machines/actor-system/messages/versions.ts';
 import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
-import {
-  openSystem,
-  settingsInProcess,
-} from '../../../../src/actor-system/backends/replicated/start-replicated.ts';
+import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
+import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
+import { settingsInProcess } from '../../../../src/actor-system/backends/replicated/start-replicated.ts';
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
-import { readThreads } from '../../../../src/actor-system/system/read-shards.ts';
+import { readShards } from '../../../../src/actor-system/system/read-shards.ts';
 import type { ThreadPage } from '../../../../src/cluster/backup/backup-file.ts';
 import {
   FIRST_POSITION,
@@ -43,7 +42,9 @@ function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, number) => String(number));
 }
 
-class Game extends ActorSystem<Machines> {
+class Game extends LocalBackend {
+  system!: ActorSystem<Machines>;
+  readonly #clientId: string;
   readonly world: SimulatedHost;
 
   constructor(seed: number, threads = THREADS, isDurable = true) {
@@ -53,8 +54,13 @@ class Game extends ActorSystem<Machines> {
       seed,
       network: { latencyMsMin: 0, latencyMsMax: 20 },
     });
-    super(host, { player }, `client ${seed}`, { onNodeEnded: () => {} });
+    super(host, { onNodeEnded: () => {} });
     this.world = host;
+    this.#clientId = `client ${seed}`;
+  }
+
+  async startThreads(): Promise<void> {
+    this.system = await ActorSystem.open(this, { machines: { player }, clientId: this.#clientId });
   }
 
   run<Result>(work: () => Promise<Result>): Promise<Result> {
@@ -63,10 +69,12 @@ class Game extends ActorSystem<Machines> {
 
   async deal(): Promise<void> {
     await this.startThreads();
-    await Promise.all(numbered(PLAYERS).map((n) => this.start('player', { id: `p${n}`, input: Number(n) })));
+    await Promise.all(
+      numbered(PLAYERS).map((n) => this.system.start('player', { id: `p${n}`, input: Number(n) })),
+    );
     await Promise.all(
       numbered(TOKENS).map((n) =>
-        this.get('player', `p${n}`).send({ type: 'token', token: Number(n), hops: HOPS }),
+        this.system.get('player', `p${n}`).send({ type: 'token', token: Number(n), hops: HOPS }),
       ),
     );
   }
@@ -75,7 +83,7 @@ class Game extends ActorSystem<Machines> {
     limits: { timeoutMs: number; signal?: AbortSignal } = PATIENT,
     consume = all<ThreadPage>,
   ): Promise<ThreadPage[]> {
-    return readThreads({ gateway: this.gateway, calls: this.calls }, limits, consume);
+    return readShards({ gateway: this.gateway, calls: this.calls }, limits, consume);
   }
 
   /** Pauses every thread, as a client does that dies in the middle of a backup. */
@@ -136,7 +144,7 @@ async function finishOnThreads(pages: readonly ThreadPage[], threads: number): P
     await pause(game.world.clock, 100);
     await game.crash(0);
     await game.restart(0);
-    return finalHops(game, game.world);
+    return finalHops(game.system, game.world);
   });
 }
 
@@ -156,7 +164,10 @@ async function finishReplicated(pages: readonly ThreadPage[], protocol: Protocol
   await using cluster = new Cluster(protocol, host, {});
   const finish = async (): Promise<string[]> => {
     await cluster.start();
-    return finalHops(await openSystem<Machines>(cluster, { player }, {}, 'client'), host);
+    return finalHops(
+      await openReplicated<Machines>(cluster, { machines: { player }, clientId: 'client' }),
+      host,
+    );
   };
   return await host.runWhile(finish(), LIMIT_MS);
 }
@@ -169,7 +180,7 @@ async function checkSeed(seed: number): Promise<void> {
     game.staggerBackups();
     const reads = [0, 10, 150, 400].map((ms) => pause(game.world.clock, ms).then(() => game.read()));
     const [, ...pages] = await Promise.all([game.crashRepeatedly(seed % 4), ...reads]);
-    expect(await finalHops(game, game.world)).to.deep.equal(EVERY_HOP);
+    expect(await finalHops(game.system, game.world)).to.deep.equal(EVERY_HOP);
     return pages;
   });
   const shapes = [1, 5, 3, seed % 2 === 0 ? 'raft' : 'paxos'] as const;
@@ -232,8 +243,8 @@ describe('a backup of several threads', () => {
       await game.deal();
       game.abandonBackup();
       await pause(game.world.clock, PAUSE_MS_MAX - 500);
-      expect((await hopsSeen(game)).length).to.be.below(EVERY_HOP.length);
-      expect(await finalHops(game, game.world)).to.deep.equal(EVERY_HOP);
+      expect((await hopsSeen(game.system)).length).to.be.below(EVERY_HOP.length);
+      expect(await finalHops(game.system, game.world)).to.deep.equal(EVERY_HOP);
     });
   });
 
@@ -252,7 +263,7 @@ describe('a backup of several threads', () => {
 
   it('rejects in an in-memory system', async () => {
     await using game = new Game(1, 2, false);
-    const error = await game.run(() => game.startThreads().then(() => errorOf(game.backUp('unused'))));
+    const error = await game.run(() => game.startThreads().then(() => errorOf(game.system.backUp('unused'))));
     expect(error)
       .to.include({ code: 'SYNOD_UNSUPPORTED' })
       .and.have.property('message')

@@ -6,11 +6,10 @@ import { actorSystemProgram } from '../../../../machines/actor-system/backends/l
 import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import { Executor, type ExecutorSettings } from '../../../../machines/actor-system/executor/executor.ts';
 import { userCodeOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
+import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
 import type { ReplicatedActorSystem } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
-import {
-  openSystem,
-  settingsInProcess,
-} from '../../../../src/actor-system/backends/replicated/start-replicated.ts';
+import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
+import { settingsInProcess } from '../../../../src/actor-system/backends/replicated/start-replicated.ts';
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
@@ -34,7 +33,7 @@ export interface Job {
 /** An actor system on virtual time whose promises take virtual time, and whose nodes can close one by one. */
 export class ClosingWorld implements AsyncDisposable {
   readonly host: SimulatedHost;
-  readonly group: ActorSystem | Cluster;
+  readonly group: LocalBackend | Cluster;
   system!: ActorSystem | ReplicatedActorSystem;
   /** The nodes on which each job has started, in order. */
   readonly starts = new Map<string, string[]>();
@@ -64,20 +63,18 @@ export class ClosingWorld implements AsyncDisposable {
         return this.executors.get(node)!;
       },
     });
-    this.group =
-      protocol === undefined
-        ? new ActorSystem(this.host, this.#machinesOn('client', this.host.clock), 'test')
-        : new Cluster(protocol, this.host);
+    this.group = protocol === undefined ? new LocalBackend(this.host) : new Cluster(protocol, this.host);
   }
 
   static async open(layout: Layout): Promise<ClosingWorld> {
     const world = new ClosingWorld(layout);
     const { group, host } = world;
-    await world.run(group instanceof Cluster ? group.start() : group.startThreads());
+    const options = { machines: world.#machinesOn('client', host.clock), clientId: 'test' };
+    if (group instanceof Cluster) await world.run(group.start());
     world.system =
       group instanceof Cluster
-        ? await world.run(openSystem(group, world.#machinesOn('client', host.clock), {}))
-        : group;
+        ? await world.run(openReplicated(group, options))
+        : await world.run(ActorSystem.open(group, options));
     await world.advance(100);
     return world;
   }

@@ -6,10 +6,8 @@ import { Executor, type ExecutorSettings } from '../../../../machines/actor-syst
 import { userCodeOf } from '../../../../machines/actor-system/executor/module/machines-module.ts';
 import { actorOf } from '../../../../machines/actor-system/index.ts';
 import type { ReplicatedActorSystem } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
-import {
-  openSystem,
-  settingsInProcess,
-} from '../../../../src/actor-system/backends/replicated/start-replicated.ts';
+import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
+import { settingsInProcess } from '../../../../src/actor-system/backends/replicated/start-replicated.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
 
@@ -62,11 +60,10 @@ export class Hosts implements AsyncDisposable {
     const hosts = new Hosts(options);
     await hosts.run(hosts.cluster.start());
     hosts.system = await hosts.run(
-      openSystem(
-        hosts.cluster,
-        { counter: hosts.#counterOn('client'), sleeper: hosts.#sleeperOn('client') },
-        {},
-      ),
+      openReplicated(hosts.cluster, {
+        machines: { counter: hosts.#counterOn('client'), sleeper: hosts.#sleeperOn('client') },
+        clientId: 'client',
+      }),
     );
     await hosts.advance(100);
     return hosts;

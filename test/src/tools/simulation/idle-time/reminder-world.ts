@@ -6,7 +6,7 @@ import {
   type TraceRecord,
 } from '../../../../../actors/hosts/simulated/index.ts';
 import { actorSystemProgram } from '../../../../../machines/actor-system/backends/local.ts';
-import { ActorSystem } from '../../../../../src/actor-system/system/actor-system.ts';
+import { LocalBackend } from '../../../../../src/actor-system/backends/local/local-backend.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { reminder, reminders, SUPERVISION } from './reminder.ts';
 
@@ -39,15 +39,18 @@ function durable(options: WorldOptions & { readonly seed: number }) {
   const machines = moduleBeside('./reminder', import.meta.url).href;
   const program = actorSystemProgram({ machines, isDurable: true, supervision: SUPERVISION });
   const world = new SimulatedHost({ ...options, nodes: ['0', '1'], program });
-  const system = new ActorSystem<{ reminder: typeof reminder }>(world, { reminder }, 'test', {
+  const group = new LocalBackend(world);
+  const opened = group.open<{ reminder: typeof reminder }>({
+    machines: { reminder },
+    clientId: 'test',
     onActorFailed: () => {},
   });
   return {
     world,
-    group: system,
-    started: system.startThreads(),
+    group,
+    started: opened,
     leader: async () => 0,
-    start: (id: string): Promise<Reminder> => system.start('reminder', { id }),
+    start: async (id: string): Promise<Reminder> => (await opened).start('reminder', { id }),
   };
 }
 

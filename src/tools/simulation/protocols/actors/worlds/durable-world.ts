@@ -1,9 +1,10 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import { actorSystemProgram } from '../../../../../../machines/actor-system/backends/local.ts';
 import { SHARD } from '../../../../../../machines/actor-system/messages/client-messages.ts';
+import { LocalBackend } from '../../../../../actor-system/backends/local/local-backend.ts';
 import { Actors } from '../../../../../actor-system/references/actors.ts';
 import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
-import { readThreads } from '../../../../../actor-system/system/read-shards.ts';
+import { readShards } from '../../../../../actor-system/system/read-shards.ts';
 import type { ThreadPage } from '../../../../../cluster/backup/backup-file.ts';
 import { threadsToThreads } from '../../../../../cluster/backup/restore-actors.ts';
 import { CallScope } from '../../../../../cluster/call-scope.ts';
@@ -27,19 +28,19 @@ import { collect } from './collect.ts';
 
 /** A durable actor system with one shard on each node. */
 export class DurableWorld extends ActorWorld {
-  readonly group: ActorSystem<RecorderModule>;
+  readonly group: LocalBackend;
   readonly executors = 1;
+  #owner: ActorSystem<RecorderModule> | undefined;
 
   constructor(options: SystemOptions, settings: ActorExperimentSettings, rollout?: Rollout) {
     const programOf = (node: string) =>
       actorSystemProgram({ ...programOptions(settings, rollout?.codeOf(node)), isDurable: true });
     super(options, settings, programOf, options.instruments);
-    const events = { ...this.groupOptions, ...this.history.listener(OWNER) };
-    this.group = new ActorSystem<RecorderModule>(this.host, MACHINES, OWNER, events);
+    this.group = new LocalBackend(this.host, this.groupOptions);
   }
 
   get owner(): ActorClient {
-    return this.group;
+    return this.#owner!;
   }
 
   start(): Promise<void> {
@@ -51,7 +52,7 @@ export class DurableWorld extends ActorWorld {
     const link = { gateway: this.addLink(BACKUP_TOOL, SHARD).gateway, calls: new CallScope() };
     for (; ; await pause(host.clock, BACKUP_PAUSE_MS)) {
       try {
-        const pages = await readThreads(link, { timeoutMs: BACKUP_WAIT_MS }, collect<ThreadPage>);
+        const pages = await readShards(link, { timeoutMs: BACKUP_WAIT_MS }, collect<ThreadPage>);
         return async () => {
           for await (const batch of threadsToThreads(pages, nodes.length, nodes.length))
             for (const [thread, writes] of batch.entries())
@@ -76,7 +77,7 @@ export class DurableWorld extends ActorWorld {
   }
 
   async countInMemory(): Promise<number | undefined> {
-    const { threads } = await this.group.status();
+    const { threads } = await this.#owner!.status();
     if (threads.some(({ inMemory }) => inMemory === undefined)) return undefined;
     return threads.reduce((sum, { inMemory = 0 }) => sum + inMemory, 0);
   }
@@ -87,11 +88,17 @@ export class DurableWorld extends ActorWorld {
     if (!wasUp) for (const { gateway } of this.links.values()) gateway.nodeStarted(node);
   }
 
-  protected openOwner(): Promise<void> {
-    return this.group.startThreads();
+  protected async openOwner(): Promise<void> {
+    const { onWarning } = this.groupOptions;
+    this.#owner = await ActorSystem.open(this.group, {
+      machines: MACHINES,
+      clientId: OWNER,
+      onWarning,
+      ...this.history.listener(OWNER),
+    });
   }
 
   protected async closeOwner(): Promise<void> {
-    ActorSystem.actorsOf(this.group as unknown as ActorSystem).close();
+    ActorSystem.actorsOf(this.#owner!).close();
   }
 }

@@ -2,7 +2,11 @@ import { pause } from '../../../../../../actors/core/world.ts';
 import { ACTORS, replicatedSystem } from '../../../../../../machines/actor-system/backends/replicated.ts';
 import type { ExecutorStatus } from '../../../../../../machines/actor-system/messages/client-messages.ts';
 import { connectActors } from '../../../../../actor-system/backends/replicated/connect-actors.ts';
-import { ReplicatedActorSystem } from '../../../../../actor-system/backends/replicated/replicated-backend.ts';
+import {
+  type ReplicatedActorSystemStatus,
+  ReplicatedBackend,
+} from '../../../../../actor-system/backends/replicated/replicated-backend.ts';
+import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
 import { Client } from '../../../../../client/client.ts';
 import { NodeSilentError, readSnapshot } from '../../../../../cluster/backup/read-snapshot.ts';
 import { restoredWrites } from '../../../../../cluster/backup/restore-backup.ts';
@@ -45,7 +49,7 @@ export class ReplicatedWorld extends ActorWorld {
   readonly group: Cluster;
   readonly executors: number;
   readonly #leaderships: readonly Leadership[];
-  #owner: ReplicatedActorSystem<RecorderModule> | undefined;
+  #owner: ActorSystem<RecorderModule, ReplicatedActorSystemStatus> | undefined;
   #ownerClient: Client | undefined;
   #leadershipsSeen: number | undefined;
 
@@ -156,9 +160,12 @@ export class ReplicatedWorld extends ActorWorld {
 
   protected async openOwner(): Promise<void> {
     const client = await this.group.client({ timeoutMs: LONG_TIMEOUT_MS });
-    const { onActorFailed, onDeadLetter } = this.history.listener(OWNER);
     this.#ownerClient = client;
-    this.#owner = new ReplicatedActorSystem(this.group, client, MACHINES, OWNER, onActorFailed, onDeadLetter);
+    this.#owner = await ActorSystem.open(new ReplicatedBackend(this.group, client), {
+      machines: MACHINES,
+      clientId: OWNER,
+      ...this.history.listener(OWNER),
+    });
   }
 
   protected closeOwner(): Promise<void> {

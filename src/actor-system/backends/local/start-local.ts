@@ -1,0 +1,42 @@
+import { availableParallelism } from 'node:os';
+import { readClusterFile } from '../../../../actors/storage/folder/cluster-file.ts';
+import { actorSystemProgram, executorOf } from '../../../../machines/actor-system/backends/local.ts';
+import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import { startOnThreads } from '../../../cluster/start-on-threads.ts';
+import { ActorSystem } from '../../system/actor-system.ts';
+import type { StartOptions } from '../start-options.ts';
+import { LocalBackend } from './local-backend.ts';
+
+/** Starts a system whose shards run on threads of this process, in memory or on a data folder. */
+export async function startLocal<Module>({
+  shards,
+  host,
+  system,
+}: StartOptions): Promise<ActorSystem<Module>> {
+  const { threads = defaultThreads(host.dataDir), ...given } = shards;
+  const settings = { ...given, ...actorSettings(given), isDurable: host.dataDir !== undefined };
+  let opened: ActorSystem<Module> | undefined;
+  await startOnThreads(
+    {
+      protocol: 'actors',
+      nodes: Array.from({ length: threads }, (_, number) => String(number)),
+      program: actorSystemProgram(settings),
+      preloadedWorker: executorOf(settings.machines, settings).module,
+      usesStore: false,
+      // Each actor is stored by only one thread, so there is no replica from which to recover lost data.
+      damaged: 'refuse',
+      events: host,
+      threads: host,
+    },
+    (...args) => new LocalBackend(...args),
+    async (backend) => {
+      opened = await ActorSystem.open(backend, system);
+    },
+  );
+  return opened!;
+}
+
+function defaultThreads(dataDir: string | undefined): number {
+  const stored = dataDir === undefined ? undefined : readClusterFile(dataDir);
+  return stored?.nodes.length ?? Math.max(1, availableParallelism() - 1);
+}

@@ -1,0 +1,23 @@
+import type { Counted } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { NodeGroup } from '../../cluster/node-group.ts';
+import type { ActorClientOptions } from '../client/actor-client.ts';
+import type { Actors } from '../references/actors.ts';
+import type { ActorBackup, BackUpOptions } from './back-up.ts';
+
+/** The options of a client that do not depend on where the shards run. */
+export type ClientOptions = Omit<ActorClientOptions, 'gateway' | 'name' | 'nodes'>;
+
+/**
+ * Decides where the journals of a system's shards live, and how a client reaches those shards. Everything else about
+ * an `ActorSystem` is the same for all backends. Each implementation has its own folder in `../backends`.
+ */
+export interface Backend<Status> {
+  /** The nodes that host the shards. Closing the group closes the backend and its clients. */
+  readonly group: NodeGroup;
+  /** Resolves with a client once the shards can serve it. */
+  open<Module>(options: ClientOptions): Promise<Actors<Module>>;
+  /** @param count Resolves with the counters of each shard, which are undefined if it does not respond in time. */
+  status(count: () => Promise<readonly (Counted | undefined)[]>): Promise<Status>;
+  /** Writes a consistent copy of all journals. Shards that have a journal each can use `backUpShards`. */
+  backUp(file: string, options: BackUpOptions | undefined): Promise<ActorBackup>;
+}

@@ -1,0 +1,80 @@
+import type { NodeGroup } from '../../cluster/node-group.ts';
+
+type Control = Exclude<keyof NodeGroup, 'nodes' | 'id' | 'close' | typeof Symbol.asyncDispose>;
+
+/** Inspects the nodes that host an actor system, and injects faults into them. Without `replicate`, each thread is a node. */
+export class NodeControls implements Pick<NodeGroup, Control | 'nodes' | 'id'> {
+  readonly #group: NodeGroup;
+
+  constructor(group: NodeGroup) {
+    this.#group = group;
+  }
+
+  get nodes(): NodeGroup['nodes'] {
+    return this.#group.nodes;
+  }
+
+  get id(): NodeGroup['id'] {
+    return this.#group.id;
+  }
+
+  crash(...args: Parameters<NodeGroup['crash']>): ReturnType<NodeGroup['crash']> {
+    return this.#group.crash(...args);
+  }
+
+  restart(...args: Parameters<NodeGroup['restart']>): ReturnType<NodeGroup['restart']> {
+    return this.#group.restart(...args);
+  }
+
+  disconnect(...args: Parameters<NodeGroup['disconnect']>): ReturnType<NodeGroup['disconnect']> {
+    return this.#group.disconnect(...args);
+  }
+
+  connect(...args: Parameters<NodeGroup['connect']>): ReturnType<NodeGroup['connect']> {
+    return this.#group.connect(...args);
+  }
+
+  degrade(...args: Parameters<NodeGroup['degrade']>): ReturnType<NodeGroup['degrade']> {
+    return this.#group.degrade(...args);
+  }
+
+  isUp(...args: Parameters<NodeGroup['isUp']>): ReturnType<NodeGroup['isUp']> {
+    return this.#group.isUp(...args);
+  }
+
+  whenUp(...args: Parameters<NodeGroup['whenUp']>): ReturnType<NodeGroup['whenUp']> {
+    return this.#group.whenUp(...args);
+  }
+
+  whyDown(...args: Parameters<NodeGroup['whyDown']>): ReturnType<NodeGroup['whyDown']> {
+    return this.#group.whyDown(...args);
+  }
+
+  finalErrorOf(...args: Parameters<NodeGroup['finalErrorOf']>): ReturnType<NodeGroup['finalErrorOf']> {
+    return this.#group.finalErrorOf(...args);
+  }
+
+  onNodeAdded(...args: Parameters<NodeGroup['onNodeAdded']>): ReturnType<NodeGroup['onNodeAdded']> {
+    return this.#group.onNodeAdded(...args);
+  }
+
+  tally(...args: Parameters<NodeGroup['tally']>): ReturnType<NodeGroup['tally']> {
+    return this.#group.tally(...args);
+  }
+
+  inspect(...args: Parameters<NodeGroup['inspect']>): ReturnType<NodeGroup['inspect']> {
+    return this.#group.inspect(...args);
+  }
+
+  trace(...args: Parameters<NodeGroup['trace']>): ReturnType<NodeGroup['trace']> {
+    return this.#group.trace(...args);
+  }
+
+  charts(...args: Parameters<NodeGroup['charts']>): ReturnType<NodeGroup['charts']> {
+    return this.#group.charts(...args);
+  }
+
+  actors(...args: Parameters<NodeGroup['actors']>): ReturnType<NodeGroup['actors']> {
+    return this.#group.actors(...args);
+  }
+}
