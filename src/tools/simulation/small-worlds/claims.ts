@@ -1,3 +1,5 @@
+import { Interned } from './interned.ts';
+
 /**
  * A statement that a node makes through an action and that all nodes must agree on, for example that `leader
  * of term 3` is `1`. In every protocol, agreement means that all claims about a subject have the same value.
@@ -26,24 +28,21 @@ export class ClaimCollector {
 
 /** Interns sets of claims: equal sets have the same number, and 0 is the empty set. */
 export class ClaimSets {
-  readonly #sets: ReadonlyMap<string, string>[] = [new Map()];
-  readonly #numbers = new Map<string, number>([['', 0]]);
+  readonly #sets = new Interned<ReadonlyMap<string, string>>();
+
+  constructor() {
+    this.#sets.numberOf('', () => new Map());
+  }
 
   /**
    * Returns the number of the set extended by a claim, or the earlier claim that the new claim contradicts.
    */
   add(set: number, { subject, value }: Claim): number | Claim {
-    const claims = this.#sets[set]!;
+    const claims = this.#sets.at(set);
     const known = claims.get(subject);
     if (known === value) return set;
     if (known !== undefined) return { subject, value: known };
     const extended = new Map([...claims, [subject, value] as const].sort(([a], [b]) => (a < b ? -1 : 1)));
-    const key = JSON.stringify([...extended]);
-    const number = this.#numbers.get(key) ?? this.#sets.length;
-    if (number === this.#sets.length) {
-      this.#sets.push(extended);
-      this.#numbers.set(key, number);
-    }
-    return number;
+    return this.#sets.numberOf(JSON.stringify([...extended]), () => extended);
   }
 }

@@ -2,6 +2,7 @@ import type { Envelope } from '../../../../actors/core/address.ts';
 import type { Call } from '../../checks/linearizability/calls.ts';
 import { searchOrder } from '../../checks/linearizability/order-search.ts';
 import type { Action } from '../../checks/linearizability/sequential-models.ts';
+import { Interned } from './interned.ts';
 import type { SmallOperation } from './small-protocol.ts';
 
 /** The state of an operation. */
@@ -31,8 +32,7 @@ export interface ClientHistory {
 /** Interns the combined histories of all clients, so that equal histories are the same object. */
 export class ClientHistories {
   readonly #operations: readonly SmallOperation[];
-  readonly #known = new Map<string, ClientHistory>();
-  readonly #all: ClientHistory[] = [];
+  readonly #all = new Interned<ClientHistory>();
   readonly first: ClientHistory;
 
   constructor(operations: readonly SmallOperation[]) {
@@ -45,7 +45,7 @@ export class ClientHistories {
 
   /** Returns the history with the given number. */
   at(number: number): ClientHistory {
-    return this.#all[number]!;
+    return this.#all.at(number);
   }
 
   operationAt(index: number): SmallOperation {
@@ -92,15 +92,12 @@ export class ClientHistories {
   }
 
   #intern(operations: readonly Progress[], moments: number): ClientHistory {
-    const key = JSON.stringify(operations);
-    const known = this.#known.get(key);
-    if (known !== undefined) return known;
-    const isLinearizable = searchOrder(this.#callsOf(operations), () => false) !== 'none';
-    const isRefused = operations.some(({ kind }) => kind === 'refused');
-    const history = { number: this.#all.length, operations, moments, isLinearizable, isRefused };
-    this.#all.push(history);
-    this.#known.set(key, history);
-    return history;
+    const create = (number: number): ClientHistory => {
+      const isLinearizable = searchOrder(this.#callsOf(operations), () => false) !== 'none';
+      const isRefused = operations.some(({ kind }) => kind === 'refused');
+      return { number, operations, moments, isLinearizable, isRefused };
+    };
+    return this.at(this.#all.numberOf(JSON.stringify(operations), create));
   }
 
   #callsOf(operations: readonly Progress[]): Call[] {

@@ -1,6 +1,7 @@
 import type { Envelope } from '../../../../actors/core/address.ts';
 import type { JournalKey } from '../../../../actors/storage/journal.ts';
 import { type Violation, violationIn } from '../violation.ts';
+import { Interned } from './interned.ts';
 
 /** An event that no crash can undo: a record has reached a journal, or a client has received a response. */
 export type Fact =
@@ -48,10 +49,8 @@ interface FactSet {
 /** Interns sets of facts: equal sets have the same number regardless of order, and 0 is the empty set. */
 export class FactSets {
   readonly #judge: () => Judge | undefined;
-  readonly #facts: Fact[] = [];
-  readonly #factNumbers = new Map<string, number>();
-  readonly #sets: FactSet[] = [];
-  readonly #setNumbers = new Map<string, number>();
+  readonly #facts = new Interned<Fact>();
+  readonly #sets = new Interned<FactSet>();
 
   constructor(judge: () => Judge | undefined) {
     this.#judge = judge;
@@ -60,19 +59,16 @@ export class FactSets {
 
   /** Returns the number of the fact identified by `key`. */
   numberOf(key: string, fact: () => Fact): number {
-    const known = this.#factNumbers.get(key);
-    if (known !== undefined) return known;
-    this.#factNumbers.set(key, this.#facts.length);
-    return this.#facts.push(fact()) - 1;
+    return this.#facts.numberOf(key, fact);
   }
 
   at(fact: number): Fact {
-    return this.#facts[fact]!;
+    return this.#facts.at(fact);
   }
 
   /** Returns the number of the set extended by a fact, or the violation that the fact causes. */
   add(set: number, fact: number): number | Violation {
-    const { facts, next } = this.#sets[set]!;
+    const { facts, next } = this.#sets.at(set);
     if (facts.includes(fact)) return set;
     const known = next.get(fact);
     if (known !== undefined) return known;
@@ -83,7 +79,7 @@ export class FactSets {
 
   /** Checks a node state against a set of facts. Returns the violation, if any. */
   see(set: number, { number, node, view }: ViewedNode): Violation | undefined {
-    const { judge, seen } = this.#sets[set]!;
+    const { judge, seen } = this.#sets.at(set);
     if (judge?.see === undefined) return undefined;
     if (seen.has(number)) return seen.get(number);
     const violation = violationIn(() => judge.see!(node, view)) ?? undefined;
@@ -92,12 +88,10 @@ export class FactSets {
   }
 
   #intern(facts: readonly number[]): number {
-    const key = facts.toSorted((a, b) => a - b).join();
-    const known = this.#setNumbers.get(key);
-    if (known !== undefined) return known;
-    const judge = this.#judge();
-    for (const fact of facts) judge?.hear(this.#facts[fact]!);
-    this.#setNumbers.set(key, this.#sets.length);
-    return this.#sets.push({ facts, judge, next: new Map(), seen: new Map() }) - 1;
+    return this.#sets.numberOf(facts.toSorted((a, b) => a - b).join(), () => {
+      const judge = this.#judge();
+      for (const fact of facts) judge?.hear(this.at(fact));
+      return { facts, judge, next: new Map(), seen: new Map() };
+    });
   }
 }

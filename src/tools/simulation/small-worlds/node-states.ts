@@ -3,6 +3,7 @@ import type { Claim, ClaimCollector } from './claims.ts';
 import type { FactSets } from './facts.ts';
 import type { Frames } from './frames.ts';
 import { Identities, identityOfImage, type StateDescription } from './identity.ts';
+import { Interned } from './interned.ts';
 import { type DiskImage, type LoadNode, NodeRun } from './node-run.ts';
 import type { SmallProtocol } from './small-protocol.ts';
 
@@ -87,8 +88,7 @@ const RUNS_MAX = 50;
 export class NodeStates {
   readonly #options: NodeStatesOptions;
   readonly #identities: Identities;
-  readonly #states = new Map<string, NodeState>();
-  readonly #all: NodeState[] = [];
+  readonly #states = new Interned<NodeState>();
   readonly #restarts = new Map<string, Step>();
   readonly #runs = new Map<NodeState, NodeRun>();
   #steps = 0;
@@ -108,7 +108,7 @@ export class NodeStates {
 
   /** Returns the state with the given number. */
   at(number: number): NodeState {
-    return this.#all[number]!;
+    return this.#states.at(number);
   }
 
   /** Starts a node for the first time. */
@@ -188,16 +188,22 @@ export class NodeStates {
     const taken = this.#take(run);
     const { image, nextTimerMs } = run;
     const identity = `${node} ${this.#identities.of(run.state, run.nowMs)} ${identityOfImage(image)}`;
-    let next = this.#states.get(identity);
-    if (next === undefined) {
+    const create = (number: number): NodeState => {
       const isLeading = this.#options.protocol.isLeading(run.state);
-      const seen = this.#viewOf(run);
-      const number = this.#all.length;
-      next = { number, node, nextTimerMs, isLeading, ...seen, image, origin, steps: new Map() };
-      this.#states.set(identity, next);
-      this.#all.push(next);
-      this.#keep(next, run);
-    }
+      const state = {
+        number,
+        node,
+        nextTimerMs,
+        isLeading,
+        ...this.#viewOf(run),
+        image,
+        origin,
+        steps: new Map(),
+      };
+      this.#keep(state, run);
+      return state;
+    };
+    const next = this.at(this.#states.numberOf(identity, create));
     return { next, ...taken, failure: taken.failure ?? next.broken };
   }
 

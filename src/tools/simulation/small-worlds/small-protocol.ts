@@ -1,4 +1,5 @@
-import type { Address, Envelope, Message } from '../../../../actors/core/address.ts';
+import { type Address, addressOf, type Envelope, type Message } from '../../../../actors/core/address.ts';
+import { CLIENTS } from '../../../../actors/core/host.ts';
 import type { NodeState } from '../../../../actors/core/node.ts';
 import type { ProgramReference } from '../../../../actors/core/program.ts';
 import type { Action } from '../../checks/linearizability/sequential-models.ts';
@@ -79,4 +80,9 @@ export interface SmallOperation extends Asked {
    * response.
    */
   next?(answer: Envelope): Message | undefined;
+}
+
+/** Returns the address of the client that performs the operation with this index. */
+export function clientOf(index: number): Address {
+  return addressOf(CLIENTS, String(index));
 }

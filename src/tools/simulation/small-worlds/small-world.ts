@@ -2,7 +2,12 @@ import { CLIENTS } from '../../../../actors/core/host.ts';
 import { loadProgram, type Program, type ProgramReference } from '../../../../actors/core/program.ts';
 import { isError } from '../../../../actors/support/realms.ts';
 import type { Violation } from '../violation.ts';
-import { changedRoles, type Instrument, type OpenProgram } from '../watch/instrumented-program.ts';
+import {
+  applyInstruments,
+  changedRoles,
+  changedStart,
+  type Instrument,
+} from '../watch/instrumented-program.ts';
 import { ClaimCollector } from './claims.ts';
 import { FactSets } from './facts.ts';
 import { Frames } from './frames.ts';
@@ -108,19 +113,12 @@ const BEAT_MS = 30;
  * thousand times per second here, so each node's machines are built only once. An instrument must therefore
  * make the same changes at every start.
  */
-export function nodeLoader(reference: ProgramReference, instruments: readonly Instrument[]): LoadNode {
+function nodeLoader(reference: ProgramReference, instruments: readonly Instrument[]): LoadNode {
   const built = new Map<string, Program['roles']>();
   return async (context) => {
-    const program = await loadProgram(reference, context);
-    const inputs = Object.fromEntries(program.start.map(({ role, input }) => [role, input]));
-    const open: OpenProgram = { node: context.node, roles: program.roles, inputs, changes: new Map() };
-    for (const instrument of instruments) instrument(open, context);
-    const roles = built.get(context.node) ?? { ...program.roles, ...changedRoles(open) };
+    const open = applyInstruments(await loadProgram(reference, context), instruments, context);
+    const roles = built.get(context.node) ?? changedRoles(open);
     built.set(context.node, roles);
-    return {
-      beatMs: BEAT_MS,
-      roles,
-      start: Object.entries(open.inputs).map(([role, input]) => ({ role, input })),
-    };
+    return { beatMs: BEAT_MS, roles, start: changedStart(open) };
   };
 }

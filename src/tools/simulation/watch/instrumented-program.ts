@@ -82,16 +82,25 @@ export const program: LoadProgram = async (context, options): Promise<Program> =
   const source = known.program;
   const reference = structuredClone(typeof source === 'function' ? source(context.node) : source);
   const { roles, start, ...others } = await loadProgram(reference, context);
-  const inputs = Object.fromEntries(start.map(({ role, input }) => [role, input]));
-  const changes = new Map<string, RoleChanges>();
-  const open: OpenProgram = { node: context.node, roles, inputs, changes };
-  for (const instrument of known.instruments) instrument(open, context);
-  return {
-    ...(isComplete && others),
-    roles: { ...roles, ...changedRoles(open) },
-    start: Object.entries(open.inputs).map(([role, input]) => ({ role, input })),
-  };
+  const open = applyInstruments({ roles, start }, known.instruments, context);
+  return { ...(isComplete && others), roles: changedRoles(open), start: changedStart(open) };
 };
+
+/** Runs the instruments on a loaded program. {@link changedRoles} and {@link changedStart} return the result. */
+export function applyInstruments(
+  { roles, start }: Program,
+  instruments: readonly Instrument[],
+  context: ProgramContext,
+): OpenProgram {
+  const inputs = Object.fromEntries(start.map(({ role, input }) => [role, input]));
+  const open: OpenProgram = { node: context.node, roles, inputs, changes: new Map() };
+  for (const instrument of instruments) instrument(open, context);
+  return open;
+}
+
+export function changedStart({ inputs }: OpenProgram): Program['start'] {
+  return Object.entries(inputs).map(([role, input]) => ({ role, input }));
+}
 
 /** Applies all changes to a role in one step, because each call to `provide` rebuilds the machine. */
 export function changedRoles({ roles, changes }: OpenProgram): Record<string, AnyStateMachine> {
@@ -99,7 +108,7 @@ export function changedRoles({ roles, changes }: OpenProgram): Record<string, An
     const machine = roles[role]!;
     return [role, machine.provide(implementations as unknown as Parameters<typeof machine.provide>[0])];
   });
-  return Object.fromEntries(changed);
+  return { ...roles, ...Object.fromEntries(changed) };
 }
 
 /** Wraps an instrument so that it accepts only programs that start an actor with this role. */
@@ -124,13 +133,7 @@ export function replaceAction(
   action: string,
   replacement: (args: Arguments, original: (args: Arguments) => Effects) => Effects,
 ): void {
-  const { actions } = changesOf(program, role);
-  const own = machineOf(program, role).implementations.actions[action];
-  const original = actions[action] ?? own;
-  if (typeof original !== 'function') throw new TypeError(`${role} has no action ${action}`);
-  const call = (args: Arguments) =>
-    (original as (args: Arguments, params: undefined) => Effects)(args, undefined);
-  actions[action] = (args) => replacement(args, call);
+  replace(program, role, 'action', action, replacement);
 }
 
 /** Replaces a guard of a role. */
@@ -140,13 +143,25 @@ export function replaceGuard(
   guard: string,
   replacement: (args: Arguments, original: (args: Arguments) => boolean) => boolean,
 ): void {
-  const { guards } = changesOf(program, role);
-  const own = machineOf(program, role).implementations.guards[guard];
-  const original = guards[guard] ?? own;
-  if (typeof original !== 'function') throw new TypeError(`${role} has no guard ${guard}`);
+  replace(program, role, 'guard', guard, replacement);
+}
+
+function replace<Result>(
+  { roles, changes }: OpenProgram,
+  role: string,
+  kind: 'action' | 'guard',
+  name: string,
+  replacement: (args: Arguments, original: (args: Arguments) => Result) => Result,
+): void {
+  const machine = roles[role];
+  if (machine === undefined) throw new TypeError(`unknown role ${role}`);
+  if (!changes.has(role)) changes.set(role, { actions: {}, guards: {} });
+  const replaced = changes.get(role)![`${kind}s`] as Record<string, (args: Arguments) => Result>;
+  const original = replaced[name] ?? machine.implementations[`${kind}s`][name];
+  if (typeof original !== 'function') throw new TypeError(`${role} has no ${kind} ${name}`);
   const call = (args: Arguments) =>
-    (original as (args: Arguments, params: undefined) => boolean)(args, undefined);
-  guards[guard] = (args) => replacement(args, call);
+    (original as (args: Arguments, params: undefined) => Result)(args, undefined);
+  replaced[name] = (args) => replacement(args, call);
 }
 
 /** Calls `onAction` before each of these actions of a role. */
@@ -162,16 +177,4 @@ export function watchActions(
       return original(args);
     });
   }
-}
-
-function changesOf({ changes }: OpenProgram, role: string): RoleChanges {
-  const known = changes.get(role) ?? { actions: {}, guards: {} };
-  changes.set(role, known);
-  return known;
-}
-
-function machineOf({ roles }: OpenProgram, role: string): AnyStateMachine {
-  const machine = roles[role];
-  if (machine === undefined) throw new TypeError(`unknown role ${role}`);
-  return machine;
 }

@@ -1,5 +1,4 @@
 import { addressOf } from '../../../../../actors/core/address.ts';
-import { CLIENTS } from '../../../../../actors/core/host.ts';
 import type { NodeState } from '../../../../../actors/core/node.ts';
 import type {
   Attach,
@@ -28,7 +27,7 @@ import { ServerDisks } from '../../protocols/eventual/server-disks.ts';
 import { type Write, WriteHistory, writesIn } from '../../protocols/eventual/write-history.ts';
 import { Violation } from '../../violation.ts';
 import type { Judge } from '../facts.ts';
-import type { SmallOperation, SmallProtocol } from '../small-protocol.ts';
+import { clientOf, type SmallOperation, type SmallProtocol } from '../small-protocol.ts';
 import { NEVER_MS } from './replicated-log.ts';
 
 const KEY = 'a';
@@ -130,10 +129,6 @@ function found(value: unknown): Action {
   return value === undefined || value === null
     ? { kind: 'read', value: null }
     : { kind: 'miss', value: null };
-}
-
-function clientOf(index: number) {
-  return addressOf(CLIENTS, String(index));
 }
 
 function view({ actors }: NodeState, node: string): ServerView {

@@ -1,5 +1,4 @@
-import { type Address, addressOf, type Envelope } from '../../../../../actors/core/address.ts';
-import { CLIENTS } from '../../../../../actors/core/host.ts';
+import type { Envelope } from '../../../../../actors/core/address.ts';
 import type { NodeState } from '../../../../../actors/core/node.ts';
 import { ReplicaDigests } from '../../../../../machines/replication/replica-digests.ts';
 import type { ReplicatedState } from '../../../../../machines/replication/replicated-state.ts';
@@ -14,7 +13,7 @@ import { forReplicas } from '../../protocols/instruments.ts';
 import { identityOf } from '../../watch/disk-watch.ts';
 import type { Instrument } from '../../watch/instrumented-program.ts';
 import type { MakeClaim } from '../claims.ts';
-import type { Asked, SmallOperation, SmallProtocol } from '../small-protocol.ts';
+import { type Asked, clientOf, type SmallOperation, type SmallProtocol } from '../small-protocol.ts';
 import { register } from './register.ts';
 
 /* Shared by all protocols with a replicated log: register clients, and claims about applied entries. */
@@ -136,8 +135,4 @@ function read(index: number): SmallOperation {
 
 function isReply(response: Envelope): response is Envelope & { readonly message: Reply } {
   return response.message.type === 'reply';
-}
-
-function clientOf(index: number): Address {
-  return addressOf(CLIENTS, String(index));
 }

@@ -1,5 +1,4 @@
-import { type Address, addressOf, type Envelope } from '../../../../../actors/core/address.ts';
-import { CLIENTS } from '../../../../../actors/core/host.ts';
+import { addressOf, type Envelope } from '../../../../../actors/core/address.ts';
 import type { NodeState } from '../../../../../actors/core/node.ts';
 import type {
   Commit,
@@ -18,7 +17,7 @@ import type { AcceptorDisks } from '../../protocols/paxos/acceptor-disks.ts';
 import type { GroupDisks } from '../../protocols/transactions/group-disks.ts';
 import { Violation } from '../../violation.ts';
 import type { Judge } from '../facts.ts';
-import type { SmallOperation, SmallProtocol } from '../small-protocol.ts';
+import { clientOf, type SmallOperation, type SmallProtocol } from '../small-protocol.ts';
 
 /* Shared by both commit protocols: their clients, and the unfinished work of each node. */
 
@@ -125,10 +124,6 @@ function outcomeOfRead({ to, message }: Envelope, index: number): Action | 'agai
 function commonValue(values: readonly (string | null)[]): string | null {
   const [first = null] = values;
   return values.every((value) => value === first) ? first : values.join(' and ');
-}
-
-function clientOf(index: number): Address {
-  return addressOf(CLIENTS, String(index));
 }
 
 interface TransactionView {
