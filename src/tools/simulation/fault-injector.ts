@@ -13,6 +13,7 @@ import { pick, takeRandom } from './pick.ts';
 import { RecordedRandom } from './recorded-random.ts';
 import type { Runner } from './runner.ts';
 import type { System } from './system.ts';
+import { hasDamagedDisk } from './watch/disk-watch.ts';
 
 export interface FaultInjectorOptions {
   readonly system: System;
@@ -148,7 +149,7 @@ export class FaultInjector implements Injector {
     // The system notices a crash that has just happened only after time advances.
     await runner.run(1);
     for (const name of this.nodes) await this.restart(name);
-    for (const name of this.nodes) if (this.#isDamaged(name)) await this.#crashAndRestart(name);
+    for (const name of this.nodes) if (hasDamagedDisk(this.host, name)) await this.#crashAndRestart(name);
     if (system.heal !== undefined) await runner.runWhile(system.heal(), RESTART_MS_MAX);
   }
 
@@ -268,10 +269,6 @@ export class FaultInjector implements Injector {
   async #crashAndRestart(name: string): Promise<void> {
     await this.crash(name);
     await this.restart(name);
-  }
-
-  #isDamaged(name: string): boolean {
-    return this.host.diskOf(name).isDamaged || this.host.storeDiskOf(name).isDamaged;
   }
 
   get #isVolatile(): boolean {

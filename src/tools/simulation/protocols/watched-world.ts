@@ -7,6 +7,7 @@ import { isError } from '../../../../actors/support/realms.ts';
 import { Gateway } from '../../../client/gateway.ts';
 import type { SystemOptions } from '../system.ts';
 import { Violation } from '../violation.ts';
+import { hasDamagedDisk } from '../watch/disk-watch.ts';
 import { ViolationRecorder } from '../watch/violation-recorder.ts';
 
 /**
@@ -77,8 +78,7 @@ export abstract class WatchedWorld implements AsyncDisposable {
   /** Returns whether a node stopped because it read a corrupt record, which is the expected behavior. */
   protected hasReadDamage(node: string, error: unknown): boolean {
     const cause = error instanceof RoleFailedError ? error.cause : error;
-    const isDamaged = this.host.diskOf(node).isDamaged || this.host.storeDiskOf(node).isDamaged;
-    return isDamaged && cause instanceof CorruptRecordError;
+    return hasDamagedDisk(this.host, node) && cause instanceof CorruptRecordError;
   }
 }
 

@@ -1,3 +1,4 @@
+import type { SimulatedHost } from '../../../../actors/hosts/simulated/index.ts';
 import { checksumOf } from '../../../../actors/hosts/simulated/seed.ts';
 import type { JournalKey } from '../../../../actors/storage/journal.ts';
 import type { MemoryDisk } from '../../../../actors/storage/memory-journal.ts';
@@ -19,6 +20,11 @@ export interface DiskListener {
 /** Returns the node that owns a disk. */
 export function nodeOfDisk(disk: string): string {
   return disk.split('~')[0]!;
+}
+
+/** Returns whether a node's journal or store has a corrupt record. */
+export function hasDamagedDisk(host: SimulatedHost, node: string): boolean {
+  return host.diskOf(node).isDamaged || host.storeDiskOf(node).isDamaged;
 }
 
 /** Passes the records of a disk to listeners. `initialName` is the disk's name until it is first lost. */

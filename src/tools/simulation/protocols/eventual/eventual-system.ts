@@ -6,6 +6,7 @@ import { checkLast } from '../../invariants/eventual/last-by-clock-order.ts';
 import { pick, takeRandom } from '../../pick.ts';
 import type { System, SystemOptions } from '../../system.ts';
 import { expectOk, Violation } from '../../violation.ts';
+import { hasDamagedDisk } from '../../watch/disk-watch.ts';
 import { CLIENTS_MAX, LONG_TIMEOUT_MS, mayFilesBeLost } from '../experiment-defaults.ts';
 import { WatchedSystem } from '../watched-world.ts';
 import { Convergence } from './convergence.ts';
@@ -87,8 +88,7 @@ export class EventualSystem extends WatchedSystem<WatchedServers> implements Sys
     const { host } = this;
     const hasFiles = (other: string) =>
       other !== node &&
-      !host.diskOf(other).isDamaged &&
-      !host.storeDiskOf(other).isDamaged &&
+      !hasDamagedDisk(host, other) &&
       (faults.volatile === undefined
         ? host.memoryOf(other) !== 'lost'
         : host.running.includes(other) && !markedForCrash.has(other));

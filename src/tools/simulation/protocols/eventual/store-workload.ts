@@ -12,6 +12,7 @@ import { History, type HistoryEvent, type Outcome } from '../../../checks/index.
 import { SessionPast } from '../../invariants/eventual/sessions-are-kept.ts';
 import { pick } from '../../pick.ts';
 import { Violation } from '../../violation.ts';
+import { ClientLoop } from '../client-loop.ts';
 import type { WriteHistory } from './write-history.ts';
 
 /**
@@ -44,32 +45,25 @@ const VALUE_BYTES_MAX = 60;
 /**
  * Makes random calls in one session: bursts of concurrent puts and deletes, gets, and moves to other servers.
  */
-export class StoreWorkload {
+export class StoreWorkload extends ClientLoop {
   readonly #options: StoreWorkloadOptions;
   readonly #past: SessionPast;
   #values = 0;
-  #stopped = false;
   readonly counts = { puts: 0, deletes: 0, gets: 0, behind: 0, moves: 0 };
 
   constructor(options: StoreWorkloadOptions) {
+    super();
     this.#options = options;
     this.#past = new SessionPast(options.client.name, options.history);
   }
 
-  /** Makes calls until {@link stop} is called. Resolves when the last call has returned. */
-  async run(): Promise<void> {
+  protected async round(): Promise<void> {
     const { random, pause, burstMax, pauseMsMax, moves } = this.#options;
-    while (!this.#stopped) {
-      const calls = random.integer(1, burstMax);
-      if (random.next() < 0.5) await this.#write(calls);
-      else for (let call = 0; call < calls; call++) await this.get(this.#randomKey());
-      if (random.next() < moves) await this.#move();
-      await pause(random.next() * pauseMsMax);
-    }
-  }
-
-  stop(): void {
-    this.#stopped = true;
+    const calls = random.integer(1, burstMax);
+    if (random.next() < 0.5) await this.#write(calls);
+    else for (let call = 0; call < calls; call++) await this.get(this.#randomKey());
+    if (random.next() < moves) await this.#move();
+    await pause(random.next() * pauseMsMax);
   }
 
   /** Disconnects the client from its server. */

@@ -4,6 +4,7 @@ import { SynodError } from '../../../../../actors/support/errors.ts';
 import { MembersStay } from '../../invariants/replicated-log/members-stay.ts';
 import { pick } from '../../pick.ts';
 import { Violation } from '../../violation.ts';
+import { ClientLoop } from '../client-loop.ts';
 import type { WatchedCluster } from './watched-cluster.ts';
 
 export interface AdministratorOptions {
@@ -29,7 +30,7 @@ const EXPECTED = [
 ];
 
 /** Changes the membership and the leader at random, often with a timeout that is too short. */
-export class Administrator {
+export class Administrator extends ClientLoop {
   readonly #options: AdministratorOptions;
   /**
    * The nodes whose removal was requested but that may still be members, each with the sequence number of the
@@ -42,9 +43,9 @@ export class Administrator {
   #removals = 0;
   #done = 0;
   #givenUp = 0;
-  #stopped = false;
 
   constructor(options: AdministratorOptions) {
+    super();
     this.#options = options;
   }
 
@@ -61,19 +62,12 @@ export class Administrator {
     return this.#givenUp;
   }
 
-  /** Makes changes until {@link stop} is called. Resolves when the last change has settled. */
-  async run(): Promise<void> {
+  protected async round(): Promise<void> {
     const { random, pauseMsMax, simulated } = this.#options;
-    while (!this.#stopped) {
-      const concurrency = random.next() < 0.2 ? 2 : 1;
-      await Promise.all(Array.from({ length: concurrency }, () => this.#makeRandomChange()));
-      await pause(simulated.host.clock, random.next() * pauseMsMax);
-      this.#members.check(this.#voters);
-    }
-  }
-
-  stop(): void {
-    this.#stopped = true;
+    const concurrency = random.next() < 0.2 ? 2 : 1;
+    await Promise.all(Array.from({ length: concurrency }, () => this.#makeRandomChange()));
+    await pause(simulated.host.clock, random.next() * pauseMsMax);
+    this.#members.check(this.#voters);
   }
 
   async #makeRandomChange(): Promise<void> {

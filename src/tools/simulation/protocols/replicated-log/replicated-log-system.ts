@@ -8,6 +8,7 @@ import type { Injector } from '../../faults/fault.ts';
 import { checkExactlyOnceInOrder } from '../../invariants/replicated-log/exactly-once-in-order.ts';
 import type { System, SystemOptions } from '../../system.ts';
 import { difference, expectOk, Violation } from '../../violation.ts';
+import { hasDamagedDisk } from '../../watch/disk-watch.ts';
 import { CLIENTS_MAX, LONG_TIMEOUT_MS, mayFilesBeLost, POLL_MS, until } from '../experiment-defaults.ts';
 import { ClusterSystem } from '../watched-world.ts';
 import { Administrator } from './administrator.ts';
@@ -118,8 +119,7 @@ export class ReplicatedLogSystem extends ClusterSystem<WatchedCluster> implement
       this.#roles.hasVote(node) &&
       // A stopped node may have lost its files since it last ran.
       (running.includes(node) || this.host.memoryOf(node) !== 'lost') &&
-      !this.host.diskOf(node).isDamaged &&
-      !this.host.storeDiskOf(node).isDamaged &&
+      !hasDamagedDisk(this.host, node) &&
       (faults.volatile !== undefined || !this.world.lostStores.isIncomplete(node)) &&
       (faults.volatile === undefined || (running.includes(node) && !markedForCrash.has(node)));
     const intact = quorum.filter(isIntact);

@@ -6,6 +6,7 @@ import { NoQuorumError, TimeoutError } from '../../../../errors.ts';
 import type { Ending, HistoryRecorder, Value } from '../../../checks/index.ts';
 import type { Author } from '../../invariants/replicated-log/exactly-once-in-order.ts';
 import { pick } from '../../pick.ts';
+import { ClientLoop } from '../client-loop.ts';
 import { ledger } from './ledger.ts';
 
 export interface WorkloadOptions {
@@ -35,7 +36,7 @@ const UNKNOWN = Symbol('unknown');
  * Makes random, concurrent calls from one client: puts, gets, deletes, compare-and-sets, chat messages and
  * ledger entries.
  */
-export class Workload {
+export class Workload extends ClientLoop {
   readonly #options: WorkloadOptions;
   readonly #author: string;
   readonly #store: KeyValueStore;
@@ -45,25 +46,18 @@ export class Workload {
   #calls = 0;
   /** The last value that this client read or wrote, by key. */
   readonly #known = new Map<string, string | null>();
-  #stopped = false;
 
   constructor(options: WorkloadOptions) {
+    super();
     this.#options = options;
     this.#author = options.author ?? options.client.name;
     this.#store = openKeyValueStore(options.client);
   }
 
-  /** Makes calls until {@link stop} is called. Resolves when the last call has returned. */
-  async run(): Promise<void> {
+  protected async round(): Promise<void> {
     const { random, pause, burstMax, pauseMsMax } = this.#options;
-    while (!this.#stopped) {
-      await Promise.all(Array.from({ length: random.integer(1, burstMax) }, () => this.#makeRandomCall()));
-      await pause(random.next() * pauseMsMax);
-    }
-  }
-
-  stop(): void {
-    this.#stopped = true;
+    await Promise.all(Array.from({ length: random.integer(1, burstMax) }, () => this.#makeRandomCall()));
+    await pause(random.next() * pauseMsMax);
   }
 
   get entries(): Author {

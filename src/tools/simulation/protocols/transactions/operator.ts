@@ -1,6 +1,7 @@
 import type { Random } from '../../../../../actors/core/world.ts';
 import { SynodError } from '../../../../../actors/support/errors.ts';
 import type { TransactionCluster } from '../../../../cluster/transactions/transaction-cluster.ts';
+import { ClientLoop } from '../client-loop.ts';
 
 export interface OperatorOptions {
   readonly cluster: TransactionCluster;
@@ -24,12 +25,12 @@ const EXPECTED = ['SYNOD_TIMEOUT', 'SYNOD_NO_LEADER', 'SYNOD_NODE_DIED'];
 /**
  * Randomly manipulates the votes of followers and adds new followers, often with a timeout that is too short.
  */
-export class Operator {
+export class Operator extends ClientLoop {
   readonly #options: OperatorOptions;
   #added = 0;
-  #stopped = false;
 
   constructor(options: OperatorOptions) {
+    super();
     this.#options = options;
   }
 
@@ -38,17 +39,10 @@ export class Operator {
     return this.#added;
   }
 
-  /** Issues commands until {@link stop} is called. Resolves when the last command has settled. */
-  async run(): Promise<void> {
+  protected async round(): Promise<void> {
     const { random, pause, pauseMsMax } = this.#options;
-    while (!this.#stopped) {
-      await pause(random.next() * pauseMsMax);
-      if (!this.#stopped) await this.#issueRandomCommand();
-    }
-  }
-
-  stop(): void {
-    this.#stopped = true;
+    await pause(random.next() * pauseMsMax);
+    if (!this.isStopped) await this.#issueRandomCommand();
   }
 
   async #issueRandomCommand(): Promise<void> {

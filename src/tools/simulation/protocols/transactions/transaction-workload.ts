@@ -4,6 +4,7 @@ import type { TransactionClient } from '../../../../client/transactions/transact
 import { NoFollowerError, NoLeaderError, TimeoutError, UnknownOutcomeError } from '../../../../errors.ts';
 import type { Attempt } from '../../invariants/transactions/clients-hear-the-truth.ts';
 import { pick } from '../../pick.ts';
+import { ClientLoop } from '../client-loop.ts';
 import {
   drawPlan,
   type Keys,
@@ -43,7 +44,7 @@ type Ending = 'ok' | 'fail' | 'info';
 /**
  * Makes random calls from one client: a sequence of multi-step transactions, with concurrent single calls.
  */
-export class TransactionWorkload {
+export class TransactionWorkload extends ClientLoop {
   readonly #options: TransactionWorkloadOptions;
   readonly #endings = { ok: 0, fail: 0, info: 0 };
   /**
@@ -51,9 +52,9 @@ export class TransactionWorkload {
    */
   readonly #known = new Map<string, string | null>();
   #calls = 0;
-  #stopped = false;
 
   constructor(options: TransactionWorkloadOptions) {
+    super();
     this.#options = options;
   }
 
@@ -62,18 +63,11 @@ export class TransactionWorkload {
     return this.#endings;
   }
 
-  /** Makes calls until {@link stop} is called. Resolves when the last call has returned. */
-  async run(): Promise<void> {
+  protected async round(): Promise<void> {
     const { random, pause, burstMax, pauseMsMax, keys } = this.#options;
-    while (!this.#stopped) {
-      const singles = Array.from({ length: random.integer(0, burstMax) }, () => this.#makeRandomCall());
-      await Promise.all([...singles, this.#transact(drawPlan(random, keys))]);
-      await pause(random.next() * pauseMsMax);
-    }
-  }
-
-  stop(): void {
-    this.#stopped = true;
+    const singles = Array.from({ length: random.integer(0, burstMax) }, () => this.#makeRandomCall());
+    await Promise.all([...singles, this.#transact(drawPlan(random, keys))]);
+    await pause(random.next() * pauseMsMax);
   }
 
   /**

@@ -1,8 +1,8 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import { ACTOR_INVARIANTS } from '../../../invariants/actors/index.ts';
-import type { ActorInvariant } from '../../../invariants/actors/invariant.ts';
+import { type ActorInvariant, assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { subscribersSeeEverySnapshot } from '../../../invariants/actors/subscribers-see-every-snapshot.ts';
-import { Violation } from '../../../violation.ts';
+import { type Violation, violationIn } from '../../../violation.ts';
 import { Evidence } from './evidence.ts';
 import type { History } from './history.ts';
 import type { Sender } from './sender.ts';
@@ -52,8 +52,5 @@ export async function checkWhenSettled(
 }
 
 function firstViolation(evidence: Evidence, invariants: readonly ActorInvariant[]): Violation | undefined {
-  for (const invariant of invariants)
-    for (const description of invariant.violations(evidence))
-      return new Violation(invariant.name, description);
-  return undefined;
+  return violationIn(() => assertInvariants(invariants, evidence)) ?? undefined;
 }

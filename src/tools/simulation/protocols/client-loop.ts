@@ -1,0 +1,16 @@
+/** Base class of the clients and administrators of an experiment, which repeat a round of random calls. */
+export abstract class ClientLoop {
+  protected isStopped = false;
+
+  /** Runs rounds until {@link stop} is called. Resolves when the last round has ended. */
+  async run(): Promise<void> {
+    while (!this.isStopped) await this.round();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  /** Makes some calls and pauses. Resolves when the calls have settled and the pause is over. */
+  protected abstract round(): Promise<void>;
+}
