@@ -92,6 +92,21 @@ export interface NodeWorker {
   post(frame: Uint8Array<ArrayBuffer>): void;
   /** Replaces the listener. Without a listener, frames and exits are ignored. */
   listen(listener: WorkerListener | undefined): void;
+  /** Set if several programs share the worker. The owners of this handle must belong to this {@link ownerGroupOf | group}. */
+  readonly channel?: number | undefined;
+}
+
+/** Owners are divided into this many groups, so that programs can number their owners independently. */
+export const OWNER_GROUPS = 2 ** 16;
+const OWNERS_PER_GROUP = 2 ** 36;
+
+/** Returns the number above which the owners of a group start. */
+export function ownerFloorOf(group: number): number {
+  return (group % OWNER_GROUPS) * OWNERS_PER_GROUP;
+}
+
+export function ownerGroupOf(owner: number): number {
+  return Math.floor(owner / OWNERS_PER_GROUP);
 }
 
 /** A worker that a member has leased to the program on the leader. Its frames arrive reliably and in order. */

@@ -1,7 +1,7 @@
 import type { Envelope, Message } from '../../actors/core/address.ts';
 import { packFrames } from '../../actors/encoding/codec.ts';
-import { HOSTED } from '../../machines/replication/primary/hosted-node.ts';
 import type { FromProgram, ToProgram } from '../../machines/replication/primary/messages.ts';
+import { HOSTED } from '../../machines/replication/primary/messages.ts';
 import { programRoleOf } from '../../machines/replication/primary/replicated-program.ts';
 import { sizeMark } from '../../machines/shared/limits.ts';
 import { Backoff } from './call.ts';

@@ -1,4 +1,5 @@
-import type { LoadWorker } from '../../../actors/core/worker.ts';
+import type { LoadWorker, WorkerContext } from '../../../actors/core/worker.ts';
+import { ChannelPrograms } from '../../../actors/hosts/hosted/worker-channels.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import {
   type ApplicationReference,
@@ -17,11 +18,13 @@ export interface ExecutorOptions extends ExecutorSettings {
   readonly source: MachinesSource;
   /** The argument for the module's `provide` function, from `packConfig`. */
   readonly config?: Uint8Array | undefined;
+  /** Whether several shards reach the thread through `WorkerChannels`. They share the machines and `provide`. */
+  readonly isShared?: boolean;
 }
 
 /** The entry point of an executor thread. */
 export const worker: LoadWorker = async (context, options) => {
-  const { source, config, ...settings } = options as ExecutorOptions;
+  const { source, config, isShared, ...settings } = options as ExecutorOptions;
   await prepareThreadSdk();
   const loaded = await loadCode(source);
   let onUncaught: (error: unknown) => void;
@@ -31,7 +34,9 @@ export const worker: LoadWorker = async (context, options) => {
   if (loaded.provide !== undefined)
     context.noteOpening?.('the provide function of the machines', (error) => onUncaught(error));
   const { code, close } = await provideCode(loaded, unpackConfig(config), loaded.provide, uncaught);
-  const executor = new Executor(context, code, settings, unpackConfig(config));
+  const executorFor = (shard: WorkerContext): Executor =>
+    new Executor(shard, code, settings, unpackConfig(config));
+  const executor = isShared ? new ChannelPrograms(context, executorFor) : executorFor(context);
   onUncaught = (error) => executor.uncaught(error, 0);
   return {
     charts: executor.charts,

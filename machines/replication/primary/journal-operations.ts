@@ -1,6 +1,7 @@
 import { keyOf } from '../../../actors/encoding/key-bytes.ts';
 import { CHECKSUM_BYTES, unpackWrites } from '../../../actors/encoding/packed-writes.ts';
-import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import type { Journal, JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 import type { ApplicationState, ReadableState } from '../application/application.ts';
 import { isRecordKey, journalKeyOf, recordKeyOf } from './record-keys.ts';
 
@@ -128,5 +129,32 @@ export class ReplicatedRecords implements JournalView {
       if (!isRecordKey(recordKey)) return;
       if (recordKey !== start) yield [journalKeyOf(recordKey), value as Uint8Array];
     }
+  }
+}
+
+/** The journal of a program on the leader. It reads the application's data, and writes through the log. */
+export class ReplicatedJournal extends ReplicatedRecords implements Journal {
+  flushes = 0;
+  readonly #replicate: Journal['commit'];
+
+  constructor(state: () => ReadableState, replicate: Journal['commit']) {
+    super(state);
+    this.#replicate = replicate;
+  }
+
+  commit(writes: readonly JournalWrite[], durable: () => void): void {
+    this.#replicate(writes, () => {
+      this.flushes += 1;
+      durable();
+    });
+  }
+
+  snapshot(): JournalView & Disposable {
+    const copy = new MemoryJournal();
+    copy.commit(
+      Array.from(this.range([]), ([key, value]) => ({ key, value })),
+      () => {},
+    );
+    return copy.snapshot();
   }
 }

@@ -3,6 +3,9 @@ import type { Envelope } from '../../../actors/core/address.ts';
 // Messages between the clients of a leader-only program and the role that runs it. Each start of the program,
 // on any node, is a new run. Messages sent to a previous run are lost.
 
+/** The name of the node that runs the program, regardless of which member hosts it. */
+export const HOSTED = 'hosted';
+
 /** A frame for the program. */
 export type ToProgram = {
   readonly type: 'toProgram';

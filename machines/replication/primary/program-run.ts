@@ -1,16 +1,23 @@
-import type { Address, Received } from '../../../actors/core/address.ts';
-import { addressOf } from '../../../actors/core/address.ts';
-import { awaitDurable, type Effect, type PersistedEvent, send } from '../../../actors/core/effects.ts';
+import {
+  type Address,
+  addressOf,
+  type Envelope,
+  nodeOf,
+  type Received,
+} from '../../../actors/core/address.ts';
+import { awaitDurable, type Effect, type PersistedEvent, send, warn } from '../../../actors/core/effects.ts';
 import type { Program, ProgramContext } from '../../../actors/core/program.ts';
 import type { NodeWorker } from '../../../actors/core/worker.ts';
+import { unpackFrame } from '../../../actors/encoding/codec.ts';
+import { HostedNode } from '../../../actors/hosts/hosted/hosted-node.ts';
+import { sizeMark } from '../../shared/limits.ts';
 import type { ReadableState } from '../application/application.ts';
 import type { ConfirmRead, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
-import { HostedNode } from './hosted-node.ts';
-import { type JournalOperation, operationsOf, ReplicatedRecords, runIn } from './journal-operations.ts';
+import { type JournalOperation, operationsOf, ReplicatedJournal, runIn } from './journal-operations.ts';
 import { LeasedWorkers, type LeaseSettings } from './leases/leased-workers.ts';
 import type { LeaseMessage, WorkerOffered } from './leases/messages.ts';
-import type { FromProgram, ToProgram } from './messages.ts';
+import { type FromProgram, HOSTED, type ToProgram } from './messages.ts';
 import { Proposals } from './proposals.ts';
 
 /** What the hosting node provides to a program. */
@@ -53,6 +60,9 @@ export class ProgramRun {
   /** The run number, or undefined until the run has begun. */
   #run: number | undefined;
   #hosted: HostedNode | undefined;
+  /** The program's pending messages and warnings. */
+  #effects: Effect[] = [];
+  #failure: { readonly error: unknown } | undefined;
   #isSuperseded = false;
   /** The latest run in the application's state, and the version of the state that it was read from. */
   #latest: { readonly version: number; readonly run: number } | undefined;
@@ -109,15 +119,27 @@ export class ProgramRun {
     const { node, program, services, workers, state, runs } = this.#options;
     const run = this.#run!;
     this.#hosted = new HostedNode({
+      name: HOSTED,
+      nodes: [HOSTED],
       on: node,
       run,
       program,
       services,
       workers,
       workerPool: this.#leased?.poolOf(run),
-      records: new ReplicatedRecords(state),
-      clients,
-      commit: (writes, durable) => this.#commit(operationsOf(run, writes), durable),
+      journal: new ReplicatedJournal(state, (writes, durable) =>
+        this.#commit(operationsOf(run, writes), durable),
+      ),
+      // This program has no peers, so every frame is for clients.
+      send: (_destination, frame) => this.#sendToClients(frame, clients),
+      warn: (error) => {
+        this.#effects.push(warn(error));
+        this.#wake();
+      },
+      failed: (error) => {
+        this.#failure = { error };
+        this.#wake();
+      },
       wake: () => this.#wake(),
     });
     runs?.(this.#hosted);
@@ -128,7 +150,7 @@ export class ProgramRun {
     if (run !== this.#run) return this.#hosted === undefined ? [] : [send(from, this.#announcement)];
     // A write must queue behind the same client's pending reads, to keep that client's frames in order.
     if (!isRead && !this.#lastReads.has(from)) {
-      this.#hosted?.receive(frame, from);
+      this.#hosted?.receive(frame, nodeOf(from));
       return this.#takeEffects();
     }
     if (this.#reads.size >= READS_MAX) return [];
@@ -148,7 +170,7 @@ export class ProgramRun {
     for (const [earlier, { frame, from }] of this.#reads) {
       this.#reads.delete(earlier);
       if (this.#lastReads.get(from) === earlier) this.#lastReads.delete(from);
-      this.#hosted?.receive(frame, from);
+      this.#hosted?.receive(frame, nodeOf(from));
       if (earlier === ticket) break;
     }
     return this.#takeEffects();
@@ -215,6 +237,8 @@ export class ProgramRun {
   stop(): Effect[] {
     this.#hosted?.stop();
     this.#hosted = undefined;
+    this.#effects = [];
+    this.#failure = undefined;
     this.#options.runs?.(undefined);
     return [...this.#proposals.close(), ...(this.#leased?.close() ?? [])];
   }
@@ -257,10 +281,29 @@ export class ProgramRun {
     this.#flushRequests.push(awaitDurable(token));
   }
 
+  /** @param clients The known clients, which receive the program's broadcasts. */
+  #sendToClients(frame: Uint8Array, clients: Iterable<Address>): void {
+    const byClient = new Map<Address, Envelope[]>();
+    for (const envelope of unpackFrame(frame)) {
+      for (const client of envelope.to === this.#hosted?.everyone ? clients : [envelope.to]) {
+        const envelopes = byClient.get(client);
+        if (envelopes === undefined) byClient.set(client, [envelope]);
+        else envelopes.push(envelope);
+      }
+    }
+    const mark = sizeMark(frame.byteLength);
+    for (const [client, envelopes] of byClient)
+      this.#effects.push(
+        send<FromProgram>(client, { type: 'fromProgram', run: this.#run!, envelopes, ...mark }),
+      );
+    this.#wake();
+  }
+
+  /** Returns and clears the pending effects. Throws the program's error if it has failed. */
   #takeEffects(): Effect[] {
     if (this.#isSuperseded) return [];
-    const effects = this.#hosted?.takeEffects() ?? [];
-    return [...effects, ...this.#proposals.send(), ...(this.#leased?.takeEffects() ?? [])];
+    if (this.#failure !== undefined) throw this.#failure.error;
+    return [...this.#effects.splice(0), ...this.#proposals.send(), ...(this.#leased?.takeEffects() ?? [])];
   }
 
   #wake(): void {

@@ -1,9 +1,9 @@
 import type { Program, ProgramContext } from '../../../actors/core/program.ts';
+import type { HostedNode } from '../../../actors/hosts/hosted/hosted-node.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import type { Application } from '../application/application.ts';
 import type { Resign } from '../replica-messages.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
-import type { HostedNode } from './hosted-node.ts';
 import { applyToJournal, type JournalOperation, ReplicatedRecords } from './journal-operations.ts';
 import { type LessorInput, lessor } from './leases/lessor.ts';
 import { primary } from './primary.ts';

@@ -1,49 +1,51 @@
-import { type Address, type Envelope, nodeOf } from '../../../actors/core/address.ts';
-import { type Effect, send, warn } from '../../../actors/core/effects.ts';
-import type { StateChange } from '../../../actors/core/inspection/trace.ts';
-import type { ActorState } from '../../../actors/core/inspection/views.ts';
-import { Node } from '../../../actors/core/node.ts';
-import type { Program, ProgramContext, ReadyToStop } from '../../../actors/core/program.ts';
-import type { NodeWorker, WorkerPool } from '../../../actors/core/worker.ts';
-import type { Cancel, Clock, World } from '../../../actors/core/world.ts';
-import { unpackFrame } from '../../../actors/encoding/codec.ts';
-import type { Journal, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
-import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
-import { sizeMark } from '../../shared/limits.ts';
-import type { FromProgram } from './messages.ts';
+import type { Address } from '../../core/address.ts';
+import type { StateChange } from '../../core/inspection/trace.ts';
+import type { ActorState } from '../../core/inspection/views.ts';
+import { Node } from '../../core/node.ts';
+import type { Program, ProgramContext, ReadyToStop } from '../../core/program.ts';
+import type { NodeWorker, WorkerPool } from '../../core/worker.ts';
+import type { Cancel, Clock, World } from '../../core/world.ts';
+import type { Journal } from '../../storage/journal.ts';
 import { WorkerInbox } from './worker-inbox.ts';
 
-/** The name of the hosted node, regardless of which node hosts it. */
-export const HOSTED = 'hosted';
-
 export interface HostedNodeOptions {
+  /** The name of the hosted node, regardless of which node hosts it. */
+  readonly name: string;
+  /** The names of the hosted node and its peers, wherever they run. */
+  readonly nodes: readonly string[];
   /** The name of the hosting node. */
   readonly on: string;
+  /** Higher than the run of every earlier host of this node. */
   readonly run: number;
   readonly program: (context: ProgramContext) => Program;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm'>> &
     Pick<ProgramContext, 'tracer'>;
   readonly workers: readonly NodeWorker[];
   readonly workerPool?: WorkerPool | undefined;
-  readonly records: JournalView;
-  /** The known clients, which receive the program's broadcasts. */
-  readonly clients: Iterable<Address>;
-  /** Replicates a journal transaction, and calls `durable` once it is committed. */
-  readonly commit: (writes: readonly JournalWrite[], durable: () => void) => void;
-  /** Schedules a call to {@link HostedNode.takeTurn} or {@link HostedNode.takeEffects}. */
+  /** Must be fenced: once a later run has begun, no transaction of this run becomes durable. */
+  readonly journal: Journal;
+  /** Passes on a frame for a peer or for clients. The frame may be lost. */
+  readonly send: World['send'];
+  readonly warn: World['warn'];
+  /** Called if the program throws. The hosted node has then stopped processing messages. */
+  readonly failed: World['failed'];
+  /** Schedules a call to {@link HostedNode.takeTurn}. */
   readonly wake: () => void;
 }
 
 /**
- * A virtual node that runs inside the leader. Its journal is replicated, so it can resume on another node if
- * the leader fails. No message leaves the hosted node until a majority has the writes that the message
- * depends on.
+ * A virtual node that runs on the thread of another node, which can host any number of them. Its journal is stored
+ * elsewhere, so it can resume on another host. As on any node, no message leaves it before the writes that the
+ * message depends on are durable.
  */
 export class HostedNode implements World {
   readonly clock: Clock;
   readonly random;
   readonly journal: Journal;
   readonly store: Journal;
+  readonly send: World['send'];
+  readonly warn: World['warn'];
+  readonly failed: World['failed'];
   readonly inspect = undefined;
   readonly #options: HostedNodeOptions;
   readonly #program: Program;
@@ -53,15 +55,13 @@ export class HostedNode implements World {
   /** Unlike {@link hasTurn}, this stays set while the node postpones its turn because too many commits are pending. */
   #isTurnDue = false;
   #hasRun = false;
-  #effects: Effect[] = [];
-  #failure: { readonly error: unknown } | undefined;
   #isStopped = false;
   readonly #timers = new Set<Cancel>();
   /** Called when the program has drained, or when it stops before that. */
   #drained: (() => void) | undefined;
 
   constructor(options: HostedNodeOptions) {
-    const { run, program, services, workers, workerPool, records, commit } = options;
+    const { name, nodes, run, program, services, workers, workerPool, journal } = options;
     const { clock, random, timeMs, alarm } = services;
     const whileRunning = (callback: () => void) => () => {
       if (!this.#isStopped) callback();
@@ -85,29 +85,18 @@ export class HostedNode implements World {
       soon: (callback) => clock.soon(whileRunning(callback)),
       after: (ms, callback) => trackTimer((due) => clock.after(ms, due), callback),
     };
-    let flushes = 0;
-    this.journal = {
-      get: (key) => records.get(key),
-      range: (prefix, from) => records.range(prefix, from),
-      commit: (writes, durable) =>
-        commit(writes, () => {
-          flushes += 1;
-          if (!this.#isStopped) durable();
-        }),
-      snapshot: () => copyOf(records),
-      get flushes() {
-        return flushes;
-      },
-    };
-    this.store = this.journal;
-    this.#node = new Node(HOSTED, this);
-    const { journal, store } = this;
+    this.journal = journal;
+    this.store = journal;
+    this.send = options.send;
+    this.warn = options.warn;
+    this.failed = options.failed;
+    this.#node = new Node(name, this);
     this.#program = program({
-      node: HOSTED,
-      nodes: [HOSTED],
+      node: name,
+      nodes,
       memory: 'kept',
       journal,
-      store,
+      store: journal,
       random,
       clock: this.clock,
       timeMs,
@@ -122,9 +111,14 @@ export class HostedNode implements World {
     this.#node.begin();
   }
 
-  /** Delivers a frame from a client. */
-  receive(frame: Uint8Array, client: Address): void {
-    this.#node.receive(frame, nodeOf(client));
+  /** The program's broadcast address, which stands for all of its clients. */
+  get everyone(): Address | undefined {
+    return this.#program.everyone;
+  }
+
+  /** Delivers a frame from a peer, or from the node part of a client's address. */
+  receive(frame: Uint8Array, from: string): void {
+    this.#node.receive(frame, from);
   }
 
   get hasTurn(): boolean {
@@ -146,12 +140,6 @@ export class HostedNode implements World {
     this.#isTurnDue = this.hasTurn;
   }
 
-  /** Returns and clears the pending messages and warnings. Throws the program's error if it has failed. */
-  takeEffects(): Effect[] {
-    if (this.#failure !== undefined) throw this.#failure.error;
-    return this.#effects.splice(0);
-  }
-
   /** Yields the program's actors, with addresses on the hosting node. */
   *actors(): IterableIterator<ActorState> {
     for (const actor of this.#program.hosted?.actors() ?? [])
@@ -170,7 +158,8 @@ export class HostedNode implements World {
   }
 
   #hostAddressOf(address: Address): Address {
-    return `${this.#options.on}${address.slice(HOSTED.length)}` as Address;
+    const { on, name } = this.#options;
+    return `${on}${address.slice(name.length)}` as Address;
   }
 
   /** Lets the program finish its work before the host closes. */
@@ -198,40 +187,4 @@ export class HostedNode implements World {
     this.#isTurnDue = true;
     this.#options.wake();
   }
-
-  send(_destination: string, frame: Uint8Array<ArrayBuffer>): void {
-    // The hosted node has no peers, so every message is for a client.
-    const { run, wake, clients } = this.#options;
-    const byClient = new Map<Address, Envelope[]>();
-    for (const envelope of unpackFrame(frame)) {
-      for (const client of envelope.to === this.#program.everyone ? clients : [envelope.to]) {
-        const envelopes = byClient.get(client);
-        if (envelopes === undefined) byClient.set(client, [envelope]);
-        else envelopes.push(envelope);
-      }
-    }
-    const mark = sizeMark(frame.byteLength);
-    for (const [client, envelopes] of byClient)
-      this.#effects.push(send<FromProgram>(client, { type: 'fromProgram', run, envelopes, ...mark }));
-    wake();
-  }
-
-  warn(error: Error): void {
-    this.#effects.push(warn(error));
-    this.#options.wake();
-  }
-
-  failed(error: unknown): void {
-    this.#failure = { error };
-    this.#options.wake();
-  }
-}
-
-function copyOf(records: JournalView): JournalView & Disposable {
-  const copy = new MemoryJournal();
-  copy.commit(
-    Array.from(records.range([]), ([key, value]) => ({ key, value })),
-    () => {},
-  );
-  return copy.snapshot();
 }

@@ -1,12 +1,12 @@
-import type { NodeWorker, WorkerListener } from '../../../actors/core/worker.ts';
+import type { NodeWorker, WorkerListener } from '../../core/worker.ts';
 
 /** The approximate size of the frames that one turn of a program receives from its workers. */
 export const TURN_BYTES_MAX = 1024 * 1024;
 
 /**
- * Spreads the frames of a program's workers over its turns. Each turn becomes one transaction, which every replica
- * applies in one step. Workers are faster than the log, so without a limit that step could delay heartbeats for long
- * enough to cause an election.
+ * Spreads the frames of a program's workers over its turns. Each turn becomes one transaction. Workers are faster
+ * than a replicated log, whose replicas apply a transaction in one step, so without a limit that step could delay
+ * heartbeats for long enough to cause an election.
  */
 export class WorkerInbox {
   #queue: { readonly frame: Uint8Array; readonly listener: WorkerListener }[] = [];
@@ -25,6 +25,7 @@ export class WorkerInbox {
       get charts() {
         return worker.charts;
       },
+      channel: worker.channel,
       post: (frame) => worker.post(frame),
       listen: (listener) => {
         this.#queue = this.#queue.filter((queued) => queued.listener !== current);

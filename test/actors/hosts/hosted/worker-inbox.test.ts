@@ -2,9 +2,9 @@ import { expect } from 'chai';
 import { setup } from 'xstate';
 import { type Effect, persist } from '../../../../actors/core/effects.ts';
 import type { WorkerListener } from '../../../../actors/core/worker.ts';
+import { HostedNode } from '../../../../actors/hosts/hosted/hosted-node.ts';
+import { TURN_BYTES_MAX } from '../../../../actors/hosts/hosted/worker-inbox.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import { HostedNode } from '../../../../machines/replication/primary/hosted-node.ts';
-import { TURN_BYTES_MAX } from '../../../../machines/replication/primary/worker-inbox.ts';
 
 const IGNORED = 255;
 
