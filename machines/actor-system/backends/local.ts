@@ -3,9 +3,8 @@ import type { LoadProgram, Program, ProgramContext, ProgramReference } from '../
 import type { WorkerReference } from '../../../actors/core/worker.ts';
 import type { ExecutorOptions, MachinesSource } from '../executor/worker.ts';
 import { SHARD, SYSTEM } from '../messages/client-messages.ts';
-import { type ActorSettings, actorSettings } from '../shard/settings.ts';
+import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
 import { type ShardHandle, type ShardInput, shardMachine } from '../shard/shard-machine.ts';
-import type { ShardSettings } from '../shard/shard-parts.ts';
 
 /** Options for the program that runs on each thread of an actor system. They must be plain data. */
 export interface ActorSystemProgramOptions

@@ -11,8 +11,7 @@ import type { Reply } from '../messages/client-messages.ts';
 import { FRAME_VERSION } from '../messages/executor-messages.ts';
 import type { ActorKey } from '../messages/operations.ts';
 import { stopFrame } from '../shard/executors/executors.ts';
-import { type ActorSettings, actorSettings } from '../shard/settings.ts';
-import type { ShardSettings } from '../shard/shard-parts.ts';
+import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
 import { ActorRecords } from '../shard/storage/actor-records.ts';
 import { executorOf, shardProgram } from './local.ts';
 

@@ -8,6 +8,7 @@ import {
   whole,
   withDefaults,
 } from '../../../actors/support/options.ts';
+import type { InspectionChannel } from '../messages/inspection-channel.ts';
 
 /** The restart policy for an actor whose machine throws. */
 export interface Supervision {
@@ -67,6 +68,17 @@ export interface ResolvedSettings extends Required<ActorSettings> {
   readonly supervision: Supervision;
   readonly history: HistorySettings | false;
   readonly retention: RetentionSettings;
+}
+
+export interface ShardSettings extends ResolvedSettings {
+  /** False for an in-memory shard, which neither writes to the journal nor evicts actors. */
+  readonly isDurable: boolean;
+  /** How long a commit waits for the results of its operations. A test system, whose calls take no time, sets 0. */
+  readonly resultsWaitMs?: number | undefined;
+  /** The number of partitions to spread over the executors of all members. By default, the leader runs all actors. */
+  readonly partitions?: number | undefined;
+  /** The channel to the observers of the system, if it runs on threads. */
+  readonly inspection?: InspectionChannel | undefined;
 }
 
 const HISTORY_OPTIONS = optionsOf<HistorySettings>({ eventsMax: whole(1, 10_000), payloads: flag });

@@ -1,15 +1,18 @@
 import { nodeOf, type Received } from '../../../actors/core/address.ts';
-import { type Effect, warn } from '../../../actors/core/effects.ts';
+import type { Effect } from '../../../actors/core/effects.ts';
 import type { ActorState } from '../../../actors/core/inspection/views.ts';
 import type { ProgramContext, ReadyToStop } from '../../../actors/core/program.ts';
 import type { NodeWorker, WorkerEnd } from '../../../actors/core/worker.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
 import type { Journal, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { SynodError } from '../../../actors/support/errors.ts';
 import { Queue } from '../../shared/queue.ts';
+import type { Writes } from '../data/records.ts';
 import type { Counted, ToShard } from '../messages/client-messages.ts';
 import type { Report } from '../messages/executor-messages.ts';
 import { type ActorKey, keyOf, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
+import { ShardClock } from './clock.ts';
 import { Intake } from './delivery/intake.ts';
 import { Outbox } from './delivery/outbox.ts';
 import { RestoredOperations } from './delivery/restored-operations.ts';
@@ -18,19 +21,25 @@ import { Balancer } from './executors/balancer.ts';
 import { Drain } from './executors/drain.ts';
 import { type ExecutorLink, Executors } from './executors/executors.ts';
 import { Permits } from './executors/permits.ts';
-import { ActorViews } from './lifecycle/actor-views.ts';
+import { Activations } from './lifecycle/activations.ts';
+import { Crashes } from './lifecycle/crashes.ts';
 import { Deploys } from './lifecycle/deploys.ts';
-import { InspectedEnds } from './lifecycle/inspected-ends.ts';
+import { Mailboxes } from './lifecycle/mailboxes.ts';
+import { Monitor } from './lifecycle/monitor.ts';
+import { Results } from './lifecycle/results.ts';
 import { Runner } from './lifecycle/runner.ts';
-import { ShardMetrics } from './lifecycle/shard-metrics.ts';
 import { StrandedActors } from './lifecycle/stranded-actors.ts';
 import { Supervisor } from './lifecycle/supervisor.ts';
+import { Watchers } from './lifecycle/watchers.ts';
+import { Answers } from './queries/answers.ts';
 import { BackupServer } from './queries/backup-server.ts';
 import { InquiryServer } from './queries/inquiry-server.ts';
+import { Lists } from './queries/lists.ts';
+import { Meter } from './queries/meter.ts';
 import { Notices } from './responses/notices.ts';
 import { Replies } from './responses/replies.ts';
 import { Streams } from './responses/streams.ts';
-import type { ShardParts, ShardSettings } from './shard-parts.ts';
+import type { ShardSettings } from './settings.ts';
 import { ActorIndex } from './state/actor-index.ts';
 import { Directory } from './state/directory.ts';
 import { Histories } from './state/histories.ts';
@@ -68,33 +77,44 @@ export interface ShardOptions
  * ```
  *  clients ─▶ senders ─▶ intake ─▶ mailbox ─▶ runner ─ ─ ─▶ executor (another thread)
  *     ▲                               ▲                         │
- *     └── replies, streams, notices ◀─┴──── supervisor ◀─ ─ ─ ─ ┘
+ *     └── replies, streams, notices ◀─┴─────── results ◀─ ─ ─ ─ ┘
  * ```
  * All changes in a turn form one transaction, and no message is sent until that transaction is durable.
  */
 export class Shard {
   readonly #options: ShardOptions;
-  readonly #parts: ShardParts;
+  readonly #clock: ShardClock;
+  readonly #transaction: Transaction;
+  readonly #entries: MailboxEntries;
+  readonly #directory: Directory;
+  readonly #replies: Replies;
+  readonly #streams: Streams;
+  readonly #notices: Notices;
+  readonly #executors: Executors;
+  readonly #permits: Permits;
+  readonly #monitor: Monitor;
+  readonly #watchers: Watchers;
+  readonly #activations: Activations;
   readonly #runner: Runner;
+  readonly #results: Results;
+  readonly #crashes: Crashes;
+  readonly #deploys: Deploys;
   readonly #intake: Intake;
   readonly #senders: Senders;
-  readonly #supervisor: Supervisor;
   readonly #outbox: Outbox;
   readonly #wakeUps: WakeUps;
-  readonly #eviction: Eviction;
   readonly #repair: IndexRepair;
   readonly #inquiries: InquiryServer;
-  readonly #views: ActorViews;
   readonly #machines: MachineRecords;
-  readonly #stranded: StrandedActors;
-  readonly #deploys: Deploys;
+  readonly #backups: BackupServer;
+  /** Undefined for an in-memory shard. */
+  readonly #eviction: Eviction | undefined;
   /** Undefined unless the executors of all members share the actors. */
   readonly #balancer: Balancer | undefined;
-  readonly #backups: BackupServer;
-  readonly #restored: RestoredOperations;
-  /** Timer and executor callbacks that are waiting for the next turn. */
-  #deferred: (() => void)[] = [];
-  #warnings: Effect[] = [];
+  /** The parts that have records in the journal. */
+  readonly #stores: readonly ({ collect(writes: Writes): void } | undefined)[];
+  /** Operations that actors have sent. The shard routes them before it commits. */
+  readonly #outgoing = new Queue<Operation>();
   /** The highest sequence number that was committed. */
   #committed: number;
   /** Set while a commit is waiting for executor results. */
@@ -104,92 +124,218 @@ export class Shard {
 
   /** Recovers the shard's state from the journal. */
   constructor(options: ShardOptions) {
-    const { node, nodes, journal, settings, workers, run, clock, random, timeMs, alarm, tracer } = options;
-    const { isDurable, partitions = workers.length } = settings;
+    const { node, nodes, journal, settings, workers, run, random, timeMs, tracer } = options;
+    const { isDurable, partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
     const isReplicated = run > 0;
-    this.#options = options;
-    const transaction = new Transaction();
-    const records = new ActorRecords(journal);
-    const replies = new Replies(journal, transaction, clock, timeMs);
     const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
       .map((part) => Math.floor(part).toString(36))
       .join('');
+    // An in-memory shard derives its starting number from the clock, so that its numbers increase across
+    // restarts.
+    const origin = isDurable ? 0 : Math.floor(timeMs() * 1000) + 1;
+    const thread = nodes.length > 1 ? node : undefined;
+    const clock = new ShardClock(options);
+    this.#options = options;
+    this.#clock = clock;
+
+    // storage/
+    const transaction = new Transaction();
+    const records = new ActorRecords(journal);
+    const machines = new MachineRecords(journal, transaction);
+    this.#transaction = transaction;
+    this.#machines = machines;
+
+    // responses/
+    const replies = new Replies(journal, transaction, clock);
+    const streams = new Streams(transaction, clock);
+    const notices = new Notices(journal, transaction, origin, timeMs);
+    this.#replies = replies;
+    this.#streams = streams;
+    this.#notices = notices;
+
+    // state/
     const entries = new MailboxEntries(journal, (caller) => replies.expect(caller), {
       nonce,
       startMs: timeMs(),
     });
-    this.#committed = entries.last;
-    const listener = {
-      reported: (reports: readonly Report[], link: ExecutorLink) => this.#handleReports(reports, link),
-      ended: (end: WorkerEnd, link: ExecutorLink) => this.#handleEnd(end, link),
-    };
-    const durable = isDurable ? entries.last : Number.POSITIVE_INFINITY;
-    const queueWarning = (warning: Error) => void this.#warnings.push(warn(warning));
-    // An in-memory shard derives its starting number from the clock, so that its numbers increase across
-    // restarts.
-    const origin = isDurable ? 0 : Math.floor(timeMs() * 1000) + 1;
-    const executors = new Executors({ run, durable, partitions }, listener, (callback) =>
-      this.#defer(callback),
-    );
-    const timers: Pick<ShardParts, 'clock' | 'alarm' | 'timeMs'> = {
-      clock: { now: () => clock.now(), after: (ms, run) => this.#inTurn((due) => clock.after(ms, due), run) },
-      alarm: (atMs, run) => this.#inTurn((due) => alarm(atMs, due), run),
-      timeMs,
-    };
     const index = new ActorIndex(journal, transaction, timeMs);
     const repair = new IndexRepair({ journal, records, index, transaction, run, timeMs });
-    this.#repair = repair;
-    const metrics = new ShardMetrics();
-    const parts: ShardParts = {
-      settings,
-      transaction,
+    const histories = new Histories(settings, timeMs);
+    const directory = new Directory({
+      records: isDurable ? records : undefined,
       entries,
-      replies,
-      directory: new Directory(isDurable ? records : undefined, repair, transaction, entries),
       index,
-      metrics,
-      histories: new Histories(settings, timeMs),
-      executors,
-      permits: new Permits({ node, nodes, run: origin, journal, transaction, executors, ...timers }),
-      streams: new Streams(transaction, clock),
-      notices: new Notices(journal, transaction, origin, queueWarning, timeMs),
-      inspectedEnds: new InspectedEnds(settings.inspection),
-      outgoing: new Queue<Operation>(),
-      ...timers,
-      warn: queueWarning,
-    };
-    this.#parts = parts;
-    const runner = new Runner(parts);
+      repair,
+      histories,
+      transaction,
+    });
+    this.#entries = entries;
+    this.#committed = entries.last;
+    this.#repair = repair;
+    this.#directory = directory;
+
+    // executors/
+    const executors = new Executors(
+      { run, durable: isDurable ? entries.last : Number.POSITIVE_INFINITY, partitions },
+      {
+        reported: (reports, link) => {
+          for (const report of reports) this.#handleReport(report, link);
+        },
+        ended: (end, link) => this.#handleEnd(end, link),
+      },
+      (callback) => clock.defer(callback),
+    );
+    const permits = new Permits({ node, nodes, run: origin, journal, transaction, executors, clock });
+    this.#executors = executors;
+    this.#permits = permits;
+
+    // lifecycle/
+    const monitor = new Monitor({ node, tracer, inspection });
+    const watchers = new Watchers(directory, this.#outgoing);
+    const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable });
+    const activations = new Activations({ executors, permits, replies, streams, clock });
+    const { loads } = activations;
+    const runner = new Runner({
+      directory,
+      mailboxes,
+      activations,
+      watchers,
+      streams,
+      notices,
+      monitor,
+      clock,
+      isDurable,
+    });
+    const stranded = new StrandedActors({ records, transaction, clock, nonce, thread });
+    const supervisor = new Supervisor({
+      supervision,
+      directory,
+      runner,
+      watchers,
+      stranded,
+      streams,
+      notices,
+      monitor,
+      timeMs,
+    });
+    this.#monitor = monitor;
+    this.#watchers = watchers;
+    this.#activations = activations;
     this.#runner = runner;
-    this.#intake = new Intake(parts, runner, { isReplicated, nonce });
-    this.#senders = new Senders(parts, this.#intake, { nodes, journal, random });
-    this.#views = new ActorViews(node, tracer ?? (() => undefined));
-    const thread = nodes.length > 1 ? node : undefined;
-    const stranded = new StrandedActors(parts, records, nonce, thread);
-    this.#stranded = stranded;
-    this.#machines = new MachineRecords(journal, transaction);
-    this.#deploys = new Deploys({ ...parts, runner, records, machines: this.#machines, stranded, thread });
-    this.#balancer = this.#connectExecutors();
-    this.#supervisor = new Supervisor(parts, runner, this.#views, stranded);
-    const others = nodes.filter((other) => other !== node);
-    this.#outbox = new Outbox({ nodes: others, run: origin, journal, transaction, clock: parts.clock });
-    this.#wakeUps = new WakeUps(parts, runner, records);
-    this.#eviction = new Eviction(parts, runner, records, this.#wakeUps);
-    this.#inquiries = new InquiryServer({
-      ...parts,
-      journal,
+    this.#results = new Results({
+      directory,
+      activations,
+      runner,
+      supervisor,
+      watchers,
+      permits,
+      streams,
+      monitor,
+      transaction,
+      timeMs,
+    });
+    this.#crashes = new Crashes({
+      directory,
+      executors,
+      activations,
+      runner,
+      supervisor,
+      transaction,
+      clock,
+    });
+    this.#deploys = new Deploys({
+      directory,
+      loads,
+      runner,
       records,
+      machines,
+      stranded,
+      transaction,
+      clock,
+      thread,
+    });
+    const balancer = this.#connectExecutors();
+    this.#balancer = balancer;
+
+    // delivery/
+    const intake = new Intake({
+      directory,
+      mailboxes,
+      activations,
+      runner,
+      watchers,
+      executors,
+      replies,
+      streams,
+      timeMs,
+      mailboxMax,
+      isDurable,
+      isReplicated,
+      nonce,
+    });
+    const senders = new Senders({ intake, replies, streams, notices, transaction, nodes, journal, random });
+    const others = nodes.filter((other) => other !== node);
+    this.#intake = intake;
+    this.#senders = senders;
+    this.#outbox = new Outbox({ nodes: others, run: origin, journal, transaction, clock });
+
+    // timers/
+    const wakeUps = new WakeUps({ directory, runner, loads, executors, permits, records, clock, isDurable });
+    this.#wakeUps = wakeUps;
+    this.#eviction = isDurable
+      ? new Eviction({ directory, runner, permits, wakeUps, records, transaction, clock, settings })
+      : undefined;
+    startRetention(
+      { directory, index, runner, intake, journal, transaction, clock, isDurable },
+      settings.retention,
+    );
+
+    // queries/
+    const lists = new Lists({ directory, index, journal, isDurable, isReplicated });
+    const answers = new Answers({
+      directory,
+      index,
+      lists,
+      notices,
+      records,
+      journal,
+      history,
+      timeMs,
+      isDurable,
+      isReplicated,
+    });
+    const meter = new Meter({ directory, entries, monitor, notices, balancer, run, timeMs });
+    this.#inquiries = new InquiryServer({
+      answers,
+      meter,
+      directory,
+      entries,
       runner,
       repair,
-      isReplicated,
-      balancer: this.#balancer,
+      transaction,
+      clock,
+      isDurable,
     });
-    startRetention({ ...parts, journal, runner, intake: this.#intake });
     const snapshot = isDurable && !isReplicated ? journal.snapshot?.bind(journal) : undefined;
-    this.#backups = new BackupServer({ ...parts, nodes, snapshot, senders: this.#senders, nonce });
-    this.#restored = new RestoredOperations(journal, transaction, (operation) =>
-      this.#intake.accept(operation),
-    );
+    this.#backups = new BackupServer({ nodes, snapshot, senders, transaction, clock, nonce });
+
+    const restored = new RestoredOperations(journal, transaction, (operation) => intake.accept(operation));
+    this.#stores = [
+      senders,
+      entries,
+      directory,
+      index,
+      histories,
+      repair,
+      replies,
+      notices,
+      this.#outbox,
+      permits.pools,
+      machines,
+      stranded,
+      restored,
+      balancer,
+    ];
   }
 
   /** Whether the shard accepts and starts new work. */
@@ -198,7 +344,6 @@ export class Shard {
   }
 
   handle(message: Received<ToShard>): void {
-    const { transaction, directory, notices } = this.#parts;
     switch (message.type) {
       case 'submit':
         this.#senders.submit(message);
@@ -220,7 +365,7 @@ export class Shard {
         return;
       case 'permitDemand':
       case 'permitGrant':
-        this.#parts.permits.pools.receive(nodeOf(message.from), message);
+        this.#permits.pools.receive(nodeOf(message.from), message);
         return;
       case 'list':
         this.#inquiries.listKeys(message);
@@ -232,9 +377,14 @@ export class Shard {
         this.#backups.handle(message);
         return;
       case 'count': {
-        const counts = { inMemory: directory.size, deadLetters: notices.deadLetters };
+        const counts = { inMemory: this.#directory.size, deadLetters: this.#notices.deadLetters };
         const executors = this.#balancer?.status;
-        transaction.send<Counted>(message.from, { type: 'counted', id: message.id, ...counts, executors });
+        this.#transaction.send<Counted>(message.from, {
+          type: 'counted',
+          id: message.id,
+          ...counts,
+          executors,
+        });
         return;
       }
       default:
@@ -243,13 +393,11 @@ export class Shard {
   }
 
   runDeferred(): void {
-    const deferred = this.#deferred;
-    this.#deferred = [];
-    for (const callback of deferred) callback();
+    this.#clock.runDeferred();
   }
 
   noteDurable(): void {
-    this.#parts.transaction.noteDurable();
+    this.#transaction.noteDurable();
   }
 
   /**
@@ -257,25 +405,26 @@ export class Shard {
    * results.
    */
   endTurn(): Effect[] {
-    const { transaction, executors, settings, clock } = this.#parts;
     const { isServing } = this;
+    const { settings } = this.#options;
     if (isServing) {
       this.#balancer?.advance();
       this.#wakeUps.wake();
       this.#deploys.advance();
       this.#repair.advance(this.#isInMemory);
     }
-    this.#runner.resume();
+    this.#activations.resume(this.#advance);
     this.#route();
     this.#inquiries.advance();
-    if (isServing) this.#parts.permits.grant(this.#load);
-    if (isServing) this.#eviction.check();
-    const hasSentTasks = executors.send();
-    const mayWait = settings.isDurable && transaction.urgency === 'required' && isServing;
+    if (isServing) this.#permits.grant(this.#load);
+    if (isServing) this.#eviction?.check();
+    const hasSentTasks = this.#executors.send();
+    const mayWait = settings.isDurable && this.#transaction.urgency === 'required' && isServing;
     const { resultsWaitMs = RESULTS_WAIT_MS } = settings;
-    if (mayWait && hasSentTasks) this.#cancelWait ??= clock.after(resultsWaitMs, () => transaction.hurry());
+    if (mayWait && hasSentTasks)
+      this.#cancelWait ??= this.#clock.after(resultsWaitMs, () => this.#transaction.hurry());
     const effects = mayWait && this.#cancelWait !== undefined ? [] : this.#commit();
-    return this.#warnings.length === 0 ? effects : [...effects, ...this.#warnings.splice(0)];
+    return effects.concat(this.#transaction.takeWarnings());
   }
 
   /**
@@ -283,61 +432,73 @@ export class Shard {
    * results are durable.
    */
   drain(done: () => void, ready: ReadyToStop | undefined): void {
-    const { executors, settings, transaction } = this.#parts;
     this.#backups.close();
-    this.#drain = new Drain(this.#parts, executors.links, {
-      graceMs: settings.closeGraceMs,
+    this.#drain = new Drain(this.#executors.links, {
+      executors: this.#executors,
+      clock: this.#clock,
+      graceMs: this.#options.settings.closeGraceMs,
       hasCallers: this.#options.run > 0,
-      ready: ready && ((stop) => ready(() => this.#defer(stop))),
-      done: () => transaction.afterDurable(done),
+      ready: ready && ((stop) => ready(() => this.#clock.defer(stop))),
+      done: () => this.#transaction.afterDurable(done),
     });
   }
 
   /** Stops the actors on this node because another node is taking over. */
   stop(): void {
     this.#backups.close();
-    this.#parts.executors.close();
+    this.#executors.close();
   }
 
   actors(): Iterable<ActorState> {
-    return this.#views.of(this.#parts.directory.all);
+    return this.#monitor.statesOf(this.#directory.all);
   }
 
   readonly #load = (key: ActorKey): ManagedActor => {
-    const actor = this.#parts.directory.find(key)!;
+    const actor = this.#directory.find(key)!;
     this.#runner.advance(actor);
     return actor;
   };
 
-  readonly #isInMemory = (key: ActorKey): boolean => this.#parts.directory.inMemory(key) !== undefined;
+  readonly #advance = (actor: ManagedActor): void => this.#runner.advance(actor);
+
+  readonly #isInMemory = (key: ActorKey): boolean => this.#directory.inMemory(key) !== undefined;
 
   /** Gives each of the node's executors a partition, or returns a balancer for the executors of all members. */
   #connectExecutors(): Balancer | undefined {
     const { workers, workerPool: pool, journal, run } = this.#options;
-    const { executors } = this.#parts;
     if (pool !== undefined)
       return new Balancer({
-        ...this.#parts,
+        executors: this.#executors,
+        transaction: this.#transaction,
+        clock: this.#clock,
         pool,
         journal,
-        defer: (callback) => this.#defer(callback),
-        introduce: (link) => this.#deploys.introduce(link),
-        interrupt: (partitions) => this.#wakeLater(this.#supervisor.interrupt(partitions)),
+        defer: (callback) => this.#clock.defer(callback),
+        introduce: (link) => this.#introduce(link),
+        interrupt: (partitions) => this.#wakeLater(this.#crashes.interrupt(partitions)),
         left: (link) => this.#drain?.noteDrained(link),
         isServing: () => this.isServing,
       });
     for (const [number, worker] of workers.entries()) {
-      const link = executors.connect(worker, run);
-      executors.route(number, link);
-      this.#deploys.introduce(link);
+      const link = this.#executors.connect(worker, run);
+      this.#executors.route(number, link);
+      this.#introduce(link);
     }
     return undefined;
   }
 
+  /** An in-memory shard has no earlier code to compare with. */
+  #introduce(link: ExecutorLink): void {
+    if (this.#options.settings.isDurable) this.#deploys.introduce(link);
+  }
+
   #route(): void {
-    const { outgoing } = this.#parts;
     const { node, nodes } = this.#options;
-    for (let operation = outgoing.shift(); operation !== undefined; operation = outgoing.shift()) {
+    for (
+      let operation = this.#outgoing.shift();
+      operation !== undefined;
+      operation = this.#outgoing.shift()
+    ) {
       const destination = placeActor(keyOf(operation), nodes);
       if (destination === node) this.#intake.accept(operation);
       else this.#outbox.push(destination, operation);
@@ -345,46 +506,59 @@ export class Shard {
   }
 
   #commit(): Effect[] {
-    const { transaction, entries, executors, directory, replies, streams, notices, settings } = this.#parts;
+    const { settings } = this.#options;
     this.#cancelWait?.();
     this.#cancelWait = undefined;
-    for (const sender of [replies, streams, notices, this.#outbox]) sender.send();
-    if (settings.isDurable && transaction.urgency === 'optional') return transaction.commit([]);
+    for (const sender of [this.#replies, this.#streams, this.#notices, this.#outbox]) sender.send();
+    if (settings.isDurable && this.#transaction.urgency === 'optional') return this.#transaction.commit([]);
     const writes: JournalWrite[] = [];
-    for (const part of [
-      this.#senders,
-      entries,
-      directory,
-      this.#parts.index,
-      this.#parts.histories,
-      this.#repair,
-      replies,
-      notices,
-      this.#outbox,
-      this.#parts.permits.pools,
-      this.#machines,
-      this.#stranded,
-      this.#restored,
-      this.#balancer,
-    ])
-      part?.collect(settings.isDurable ? writes : undefined);
-    const { last } = entries;
+    for (const store of this.#stores) store?.collect(settings.isDurable ? writes : undefined);
+    const { last } = this.#entries;
     if (settings.isDurable && last > this.#committed)
-      transaction.afterDurable(() => executors.noteDurable(last));
+      this.#transaction.afterDurable(() => this.#executors.noteDurable(last));
     this.#committed = last;
-    return transaction.commit(writes);
+    return this.#transaction.commit(writes);
   }
 
-  #handleReports(reports: readonly Report[], link: ExecutorLink): void {
-    for (const report of reports) {
-      if (report[0] === 'drained') this.#noteDrained(link);
-      else if (report[0] === 'settled') this.#noteSettled(link);
-      else if (report[0] === 'released') this.#balancer!.noteReleased(report[1]);
-      else if (report[0] === 'machines') {
+  #handleReport(report: Report, link: ExecutorLink): void {
+    switch (report[0]) {
+      case 'sent':
+        this.#watchers.send(report[1]);
+        return;
+      case 'unsent':
+        this.#notices.deadLetter(report[1], 'rejected');
+        return;
+      case 'arrived':
+        this.#intake.acceptInput(report[3], report[1], report[2]);
+        return;
+      case 'waiting':
+        link.awaited = report[1];
+        if (report[1] > this.#executors.durable) this.#transaction.hurry();
+        return;
+      case 'warning':
+        this.#transaction.warn(new SynodError(report[1], report[2]));
+        return;
+      case 'totals':
+        for (const total of report[1]) this.#monitor.totals.add(total);
+        return;
+      case 'machines':
         // Only the leader's own machines count as deployed.
         if (this.#balancer?.noteMachines(link, report[1]) ?? true) this.#deploys.noteMachines(report[1]);
-      } else if (report[0] === 'earlierVersion') this.#machines.noteEarlier(report[1], report[2]);
-      else this.#supervisor.handle(report, link);
+        return;
+      case 'earlierVersion':
+        this.#machines.noteEarlier(report[1], report[2]);
+        return;
+      case 'released':
+        this.#balancer!.noteReleased(report[1]);
+        return;
+      case 'settled':
+        this.#noteSettled(link);
+        return;
+      case 'drained':
+        this.#noteDrained(link);
+        return;
+      default:
+        this.#results.handle(report);
     }
   }
 
@@ -393,14 +567,14 @@ export class Shard {
       this.#noteDrained(link);
       return;
     }
-    if (this.#balancer === undefined) this.#deploys.introduce(link);
+    if (this.#balancer === undefined) this.#introduce(link);
     else this.#balancer.noteEnded(link);
-    this.#wakeLater(this.#supervisor.executorEnded(end, link));
+    this.#wakeLater(this.#crashes.executorEnded(end, link));
     this.#noteSettled(link);
   }
 
   #wakeLater(actors: readonly ManagedActor[]): void {
-    for (const actor of actors) this.#wakeUps.noteInterrupted(actor);
+    for (const actor of actors) this.#wakeUps.noteInterrupted(actor.key);
   }
 
   #noteSettled(link: ExecutorLink): void {
@@ -411,23 +585,5 @@ export class Shard {
   #noteDrained(link: ExecutorLink): void {
     this.#balancer?.noteDrained(link);
     this.#drain?.noteDrained(link);
-  }
-
-  #defer(callback: () => void): void {
-    if (this.#deferred.push(callback) === 1) this.#options.wake();
-  }
-
-  /** Starts a timer whose callback runs in a turn, unless it is cancelled before that turn. */
-  #inTurn(start: (due: () => void) => Cancel, run: () => void): Cancel {
-    let isCancelled = false;
-    const cancel = start(() =>
-      this.#defer(() => {
-        if (!isCancelled) run();
-      }),
-    );
-    return () => {
-      isCancelled = true;
-      cancel();
-    };
   }
 }

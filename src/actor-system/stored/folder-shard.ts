@@ -19,7 +19,7 @@ import {
   type Summary,
   type SummaryFilter,
 } from '../../../machines/actor-system/messages/summary.ts';
-import { describeRecord } from '../../../machines/actor-system/shard/queries/descriptions.ts';
+import { describeRecord } from '../../../machines/actor-system/shard/queries/answers.ts';
 import { readHistory } from '../../../machines/actor-system/shard/state/histories.ts';
 import { type IndexProgress, newGroup } from '../../../machines/actor-system/shard/state/index-records.ts';
 import { pageOf, readPage, type Scanned } from '../../../machines/actor-system/shard/state/index-scans.ts';

@@ -1,23 +1,25 @@
 import { expect } from 'chai';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
-import { Retention, type RetentionParts } from '../../../machines/actor-system/shard/timers/retention.ts';
+import { Retention, type RetentionOptions } from '../../../machines/actor-system/shard/timers/retention.ts';
 
 describe('Retention', () => {
   it('keeps up if many actors end between two sweeps', () => {
     const perSweep = 5000;
     let sweep = (): void => {};
     let stored = 0;
-    const parts = {
-      settings: { isDurable: false },
-      timeMs: () => 0,
-      alarm: (_atMs: number, run: () => void) => {
-        sweep = run;
-        return () => {};
+    const options = {
+      isDurable: false,
+      clock: {
+        timeMs: () => 0,
+        alarm: (_atMs: number, run: () => void) => {
+          sweep = run;
+          return () => {};
+        },
       },
       directory: { find: () => ({ mailbox: [], summary: ['done', '', 0], stops: 0 }) },
       intake: { accept: () => stored-- },
     };
-    const retention = new Retention(parts as unknown as RetentionParts, 'done', 0);
+    const retention = new Retention(options as unknown as RetentionOptions, 'done', 0);
     const key: ActorKey = ['job', 'a'];
     for (let round = 0; round < 10; round++) {
       for (let index = 0; index < perSweep; index++) retention.note(key, 0);

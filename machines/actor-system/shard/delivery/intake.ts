@@ -2,19 +2,22 @@ import { fitsJournal } from '../../data/records.ts';
 import type { Caller } from '../../data/stored-entry.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
 import {
-  detached,
   type EndOperation,
   type EventOperation,
+  type InputOperation,
   isEvent,
   keyOf,
   type Operation,
   uniqueName,
 } from '../../messages/operations.ts';
-import { holdResponse } from '../lifecycle/repairs.ts';
-import { rejectRequest } from '../lifecycle/requests.ts';
+import type { Executors } from '../executors/executors.ts';
+import type { Activations } from '../lifecycle/activations.ts';
+import type { Mailboxes } from '../lifecycle/mailboxes.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { Stream } from '../responses/streams.ts';
-import type { ShardParts } from '../shard-parts.ts';
+import type { Watchers } from '../lifecycle/watchers.ts';
+import type { Replies } from '../responses/replies.ts';
+import type { Stream, Streams } from '../responses/streams.ts';
+import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 
 /**
@@ -27,6 +30,17 @@ const LOADING_BYTES_MAX = 32 * 1024 * 1024;
 const RESTART_WAIT_MS_MAX = 5000;
 
 export interface IntakeOptions {
+  readonly directory: Directory;
+  readonly mailboxes: Mailboxes;
+  readonly activations: Activations;
+  readonly runner: Runner;
+  readonly watchers: Watchers;
+  readonly executors: Executors;
+  readonly replies: Replies;
+  readonly streams: Streams;
+  readonly timeMs: () => number;
+  readonly mailboxMax: number;
+  readonly isDurable: boolean;
   readonly isReplicated: boolean;
   /** Unique across all runs of all shards. */
   readonly nonce: string;
@@ -34,20 +48,16 @@ export interface IntakeOptions {
 
 /** Decides whether to queue an operation in its actor's mailbox or to respond immediately. */
 export class Intake {
-  readonly #parts: ShardParts;
-  readonly #runner: Runner;
   readonly #options: IntakeOptions;
   #incarnations = 0;
 
-  constructor(parts: ShardParts, runner: Runner, options: IntakeOptions) {
-    this.#parts = parts;
-    this.#runner = runner;
+  constructor(options: IntakeOptions) {
     this.#options = options;
   }
 
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */
   accept(operation: Operation, caller?: Caller, openStream?: () => Stream | undefined): Result {
-    const { directory, streams } = this.#parts;
+    const { directory, runner, activations, streams } = this.#options;
     if (operation[0] === 'unsubscribe') {
       streams.unsubscribe(caller![0], operation[3]);
       return null;
@@ -56,21 +66,35 @@ export class Intake {
     const fits = fitsJournal(key, this.#options.isReplicated);
     if (operation[0] === 'start' && !fits) return 'tooLong';
     const actor = fits ? directory.find(key) : undefined;
-    if (actor !== undefined) this.#runner.classify(actor);
+    if (actor !== undefined) runner.classify(actor);
     if (operation[0] === 'start' && actor?.exists !== true) {
       const incarnation = `${this.#options.nonce}.${(++this.#incarnations).toString(36)}`;
       return this.#enqueue(
         actor ?? directory.create(key),
         operation,
-        this.#runner.loads.bytes > LOADING_BYTES_MAX ? caller : this.#callerIfInMemory(caller),
+        activations.loads.bytes > LOADING_BYTES_MAX ? caller : this.#callerIfInMemory(caller),
         incarnation,
       );
     }
     const result = this.#decide(operation, actor, caller, openStream);
     // Wake-ups from the journal skip actors that are in memory, so load this actor even if the operation does
     // not need it.
-    if (actor !== undefined && result !== 'pending') this.#runner.advance(actor);
+    if (actor !== undefined && result !== 'pending') runner.advance(actor);
     return result;
+  }
+
+  /**
+   * Queues an input that originated inside an actor in its mailbox, so that the journal determines the order
+   * of all inputs.
+   */
+  acceptInput(operation: InputOperation, activation: number, incarnation: string): void {
+    const { directory, mailboxes, activations, runner } = this.#options;
+    // The actor may have been evicted while the input was in flight.
+    const actor = activations.actorOf(activation) ?? directory.find(keyOf(operation));
+    if (actor === undefined) return;
+    if (actor.record?.incarnation === incarnation && actor.stops === 0)
+      mailboxes.store(actor, operation).producer = activation;
+    runner.advance(actor);
   }
 
   #decide(
@@ -93,7 +117,7 @@ export class Intake {
       case 'read': {
         if (actor === undefined) return 'noActor';
         const isBehindOthers = actor.mailbox.length > 0 && (actor.state !== 'unreadable' || actor.stops > 0);
-        const reply = isBehindOthers ? undefined : this.#runner.read(actor);
+        const reply = isBehindOthers ? undefined : this.#options.runner.read(actor);
         return reply === undefined
           ? this.#enqueue(actor, operation, caller)
           : this.#reply(caller!, reply, true);
@@ -104,7 +128,7 @@ export class Intake {
       case 'watch':
       case 'unwatch':
         if (actor === undefined && operation[0] === 'watch')
-          this.#runner.notifyOfAbsence(keyOf(operation), operation[3]);
+          this.#options.watchers.notifyOfAbsence(keyOf(operation), operation[3]);
         return actor === undefined ? null : this.#enqueue(actor, operation, undefined);
       default:
         // The operation is a `start` for an actor that already exists.
@@ -113,7 +137,7 @@ export class Intake {
   }
 
   #isRestartFar({ record }: ManagedActor): boolean {
-    return record!.restartMs - this.#parts.timeMs() > RESTART_WAIT_MS_MAX;
+    return record!.restartMs - this.#options.timeMs() > RESTART_WAIT_MS_MAX;
   }
 
   #acceptEvent(
@@ -121,30 +145,29 @@ export class Intake {
     actor: ManagedActor | undefined,
     caller: Caller | undefined,
   ): Result {
-    const { settings, executors } = this.#parts;
+    const { executors, mailboxMax, isDurable } = this.#options;
     const [kind] = operation;
     const waiting = kind === 'send' || kind === 'ask' ? caller : undefined;
-    if (actor?.exists !== true) return this.#reject(operation, 'noActor');
+    if (actor?.exists !== true) return this.#reject(actor, operation, 'noActor');
     const { record, mailbox } = actor;
     // If a `stop` is queued, the event is for the next actor with this id, so the current state does not
     // apply.
     const state = actor.stops === 0 ? actor.state : undefined;
-    if (state === 'done') return this.#reject(operation, 'ended');
+    if (state === 'done') return this.#reject(actor, operation, 'ended');
     if (waiting !== undefined && (state === 'failed' || state === 'unreadable'))
       return this.#reply(waiting, ['failed', record?.error ?? actor.result]);
-    if (state === 'failed') holdResponse(this.#parts, actor, detached(operation));
-    if (state === 'failed') return this.#reject(operation, 'failed', record?.error);
+    if (state === 'failed') return this.#reject(actor, operation, 'failed');
 
     const head = mailbox.at(0);
     const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;
     const queued = actor.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
     const parked = waiting === undefined ? (actor.parked?.length ?? 0) : 0;
-    if (caller !== undefined && queued + parked >= settings.mailboxMax)
-      return waiting === undefined ? this.#reject(operation, 'full') : 'full';
+    if (caller !== undefined && queued + parked >= mailboxMax)
+      return waiting === undefined ? this.#reject(actor, operation, 'full') : 'full';
 
     // An actor that is not loaded yet may turn out to be unreadable or done, so the reply has to wait.
     const isUnknown = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
-    const needsReply = kind === 'ask' || isUnknown || (!settings.isDurable && state !== 'backingOff');
+    const needsReply = kind === 'ask' || isUnknown || (!isDurable && state !== 'backingOff');
     return this.#enqueue(actor, operation, needsReply ? waiting : undefined);
   }
 
@@ -153,19 +176,19 @@ export class Intake {
     actor: ManagedActor | undefined,
     stream: Stream | undefined,
   ): void {
-    const { streams, entries } = this.#parts;
+    const { streams, mailboxes } = this.#options;
     const [, , , id, skipsActive = false] = operation;
     const subscription = stream && streams.subscribe(stream, id, uniqueName(keyOf(operation)), skipsActive);
     if (subscription === undefined) return;
     if (actor === undefined) streams.activate(subscription, ['absent']);
     else if (actor.state === 'unreadable' && actor.stops === 0)
       streams.activate(subscription, ['failed', actor.result!]);
-    else actor.push(Object.assign(entries.create(operation, actor.record), { subscription }));
+    else mailboxes.append(actor, operation).subscription = subscription;
   }
 
   /** Returns the caller if the shard is in-memory, where a call resolves only after it has been processed. */
   #callerIfInMemory(caller: Caller | undefined): Caller | undefined {
-    return this.#parts.settings.isDurable ? undefined : caller;
+    return this.#options.isDurable ? undefined : caller;
   }
 
   #enqueue(
@@ -174,12 +197,9 @@ export class Intake {
     caller: Caller | undefined,
     incarnation?: string,
   ): Result {
-    const { entries, replies, transaction } = this.#parts;
     const afterTimersMs = isEvent(operation) ? this.#afterTimersMs(actor) : undefined;
-    actor.push(entries.create(detached(operation), actor.record, caller, incarnation, afterTimersMs));
-    transaction.require();
-    if (caller !== undefined) replies.expect(caller);
-    this.#runner.advance(actor);
+    this.#options.mailboxes.store(actor, operation, { caller, incarnation, afterTimersMs });
+    this.#options.runner.advance(actor);
     return caller === undefined ? null : 'pending';
   }
 
@@ -188,21 +208,24 @@ export class Intake {
    * step starts is never due before that time, so the order is the same if the steps are repeated after a crash.
    */
   #afterTimersMs({ state, record, loadMs }: ManagedActor): number | undefined {
-    const { settings, timeMs } = this.#parts;
-    if (!settings.isDurable || record?.snapshot === undefined) return undefined;
+    const { isDurable, timeMs } = this.#options;
+    if (!isDurable || record?.snapshot === undefined) return undefined;
     if (state === 'evicted' || state === 'unreadable') return timeMs();
     const mayBeOverdue = state === 'loading' || (state === 'running' && (record.dueMs ?? loadMs) < loadMs);
     return mayBeOverdue ? loadMs : undefined;
   }
 
   #reply(caller: Caller, reply: Reply, isRepeatable = false): Result {
-    this.#parts.replies.resolve(caller, reply, isRepeatable);
+    this.#options.replies.resolve(caller, reply, isRepeatable);
     return 'pending';
   }
 
-  #reject(operation: Operation, reason: 'noActor' | 'ended' | 'failed' | 'full', error?: Uint8Array): Result {
-    this.#parts.notices.deadLetter(operation, reason);
-    if (reason !== 'full') rejectRequest(this.#parts, operation, reason, error);
+  #reject(
+    actor: ManagedActor | undefined,
+    operation: Operation,
+    reason: 'noActor' | 'ended' | 'failed' | 'full',
+  ): Result {
+    this.#options.runner.reject(actor, operation, reason);
     return reason;
   }
 }

@@ -1,11 +1,11 @@
 import { addressOf } from '../../../../actors/core/address.ts';
-import type { Clock } from '../../../../actors/core/world.ts';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { put, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { type Forward, type Forwarded, SHARD } from '../../messages/client-messages.ts';
 import { bytesOf, type Operation } from '../../messages/operations.ts';
+import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
 /** Operations are resent if none has been acknowledged for this long. */
@@ -33,8 +33,7 @@ export interface OutboxOptions {
   readonly run: number;
   readonly journal: JournalView;
   readonly transaction: Transaction;
-  /** A clock whose callbacks run in a turn of the shard. */
-  readonly clock: Pick<Clock, 'after'>;
+  readonly clock: ShardClock;
 }
 
 /**

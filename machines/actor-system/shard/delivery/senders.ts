@@ -12,11 +12,19 @@ import type {
   Submit,
 } from '../../messages/client-messages.ts';
 import { isReadOnly } from '../../messages/operations.ts';
-import type { ShardParts } from '../shard-parts.ts';
+import type { Notices } from '../responses/notices.ts';
+import type { Replies } from '../responses/replies.ts';
+import type { Streams } from '../responses/streams.ts';
+import type { Transaction } from '../storage/transaction.ts';
 import type { Intake } from './intake.ts';
 import { peerSessionOf, Sessions } from './sessions.ts';
 
 export interface SendersOptions {
+  readonly intake: Intake;
+  readonly replies: Replies;
+  readonly streams: Streams;
+  readonly notices: Notices;
+  readonly transaction: Transaction;
   readonly nodes: readonly string[];
   readonly journal: JournalView;
   readonly random: Random;
@@ -27,8 +35,7 @@ export interface SendersOptions {
  * exactly once.
  */
 export class Senders {
-  readonly #parts: ShardParts;
-  readonly #intake: Intake;
+  readonly #options: SendersOptions;
   readonly #clients: Sessions;
   readonly #shards: Sessions;
   /** The session of each peer shard, and the run of the peer that is using it. */
@@ -36,9 +43,9 @@ export class Senders {
   /** Set while a backup has paused the operations of other shards. */
   #heldForwards: Received<Forward>[] | undefined;
 
-  constructor(parts: ShardParts, intake: Intake, { nodes, journal, random }: SendersOptions) {
-    this.#parts = parts;
-    this.#intake = intake;
+  constructor(options: SendersOptions) {
+    const { nodes, journal, random } = options;
+    this.#options = options;
     // Skip a random number of sessions, so that a new or restored journal does not reuse session numbers that
     // clients still hold.
     this.#clients = new Sessions('client', journal, random.integer(0, 2 ** 24));
@@ -48,14 +55,14 @@ export class Senders {
   }
 
   open({ nonce, from }: Received<OpenSession>): void {
-    const { transaction } = this.#parts;
+    const { transaction } = this.#options;
     transaction.require();
     transaction.send<FromShard>(from, { type: 'sessionOpened', nonce, session: this.#clients.open() });
   }
 
   close({ session, notices }: CloseSession): void {
-    const { replies, streams, transaction } = this.#parts;
-    this.#parts.notices.acknowledge(notices);
+    const { replies, streams, transaction } = this.#options;
+    this.#options.notices.acknowledge(notices);
     if (session === undefined) return;
     this.#clients.close(session);
     replies.close(session);
@@ -64,11 +71,11 @@ export class Senders {
   }
 
   submit(message: Received<Submit>): void {
-    const { transaction, replies, streams } = this.#parts;
+    const { transaction, replies, streams } = this.#options;
     const { session, first, operations, stream, received, awaiting, from } = message;
     const openStream = () => streams.open(session, stream, from);
     const applied = this.#clients.apply(session, message, (operation, number) =>
-      this.#intake.accept(operation, [session, number], openStream),
+      this.#options.intake.accept(operation, [session, number], openStream),
     );
     if (applied.kind === 'expired') {
       transaction.send<FromShard>(from, { type: 'sessionExpired', session, first });
@@ -88,7 +95,7 @@ export class Senders {
   }
 
   poll(message: Received<Poll>): void {
-    const { transaction, streams, notices } = this.#parts;
+    const { transaction, streams, notices } = this.#options;
     const { stream, notices: after, from } = message;
     const sent = streams.poll(message);
     notices.acknowledge(after);
@@ -120,11 +127,11 @@ export class Senders {
       this.#peers.set(nodeOf(from), peer);
     }
     const applied = this.#shards.apply(peer.session, message, (operation) => {
-      this.#intake.accept(operation);
+      this.#options.intake.accept(operation);
       return null;
     });
     if (applied.kind !== 'results') return;
-    const { transaction } = this.#parts;
+    const { transaction } = this.#options;
     transaction.require();
     transaction.send<Forwarded>(from, { type: 'forwarded', run, upTo: first + operations.length - 1 });
   }

@@ -5,9 +5,10 @@ import { MachinesDifferError } from '../../api/errors.ts';
 import { put, readValue, TABLES, type Writes } from '../../data/records.ts';
 import type { ExecutorStatus } from '../../messages/client-messages.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
-import type { ShardParts } from '../shard-parts.ts';
+import type { ShardClock } from '../clock.ts';
+import type { Transaction } from '../storage/transaction.ts';
 import { Drain } from './drain.ts';
-import type { ExecutorLink, Partition } from './executors.ts';
+import type { ExecutorLink, Executors, Partition } from './executors.ts';
 import { planMoves } from './partition-plan.ts';
 
 /**
@@ -43,8 +44,10 @@ interface Assignment {
   isReleasing: boolean;
 }
 
-export interface BalancerParts
-  extends Pick<ShardParts, 'executors' | 'transaction' | 'clock' | 'settings' | 'warn'> {
+export interface BalancerOptions {
+  readonly executors: Executors;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
   readonly pool: WorkerPool;
   readonly journal: JournalView;
   /** Runs a callback in a turn of the shard. */
@@ -69,7 +72,7 @@ export interface BalancerParts
  * otherwise move from a newer version to an older one, which may be unable to read it.
  */
 export class Balancer {
-  readonly #parts: BalancerParts;
+  readonly #options: BalancerOptions;
   readonly #members = new Map<ExecutorLink, Member>();
   readonly #assignments: (Assignment | undefined)[];
   readonly #stored: StoredAssignment[];
@@ -78,9 +81,9 @@ export class Balancer {
   #isPlanDue = false;
   #isStoreDue = false;
 
-  constructor(parts: BalancerParts) {
-    const { pool, journal, executors, clock, defer } = parts;
-    this.#parts = parts;
+  constructor(options: BalancerOptions) {
+    const { pool, journal, executors, clock, defer } = options;
+    this.#options = options;
     const stored = readValue<StoredAssignment[]>(journal.get([TABLES.partitions])) ?? [];
     this.#stored = executors.partitions.map(({ number }) => stored[number]);
     this.#assignments = executors.partitions.map(() => undefined);
@@ -101,7 +104,7 @@ export class Balancer {
       node: Number(member.worker.node),
       thread: member.worker.index,
       state: this.#stateOf(member),
-      partitions: this.#parts.executors.partitions.filter(({ link }) => link === member.link).length,
+      partitions: this.#options.executors.partitions.filter(({ link }) => link === member.link).length,
     }));
   }
 
@@ -131,7 +134,7 @@ export class Balancer {
     this.#describe(link);
     this.#free(this.#numbersOf(member).filter((number) => this.#assignments[number]!.isReleasing));
     member.cancelRestartLimit?.();
-    member.cancelRestartLimit = this.#parts.clock.after(RESTART_MS_MAX, () => {
+    member.cancelRestartLimit = this.#options.clock.after(RESTART_MS_MAX, () => {
       member.code = undefined;
       this.#isPlanDue = true;
     });
@@ -188,8 +191,8 @@ export class Balancer {
   }
 
   #add(worker: LeasedWorker): void {
-    const link = this.#parts.executors.connect(worker, worker.epoch);
-    const isDrained = !this.#parts.isServing();
+    const link = this.#options.executors.connect(worker, worker.epoch);
+    const isDrained = !this.#options.isServing();
     this.#members.set(link, {
       worker,
       link,
@@ -203,11 +206,12 @@ export class Balancer {
   }
 
   #noteLeaving(member: Member): void {
+    const { executors, clock } = this.#options;
     const { worker, link } = member;
     member.isLeaving = true;
     if (member.isDrained) worker.release();
     else if (!worker.isLocal)
-      member.drain = new Drain(this.#parts, [link], { graceMs: worker.graceMs, hasCallers: true });
+      member.drain = new Drain([link], { executors, clock, graceMs: worker.graceMs, hasCallers: true });
     this.#isPlanDue = true;
   }
 
@@ -215,32 +219,32 @@ export class Balancer {
     member.cancelRestartLimit?.();
     member.drain?.noteDrained(member.link);
     this.#members.delete(member.link);
-    this.#parts.executors.disconnect(member.link);
+    this.#options.executors.disconnect(member.link);
     this.#takeBack(member);
-    this.#parts.left(member.link);
+    this.#options.left(member.link);
   }
 
   #describe(link: ExecutorLink): void {
-    this.#parts.introduce(link);
-    this.#parts.executors.sendTo(link);
+    this.#options.introduce(link);
+    this.#options.executors.sendTo(link);
     link.isPaused = true;
   }
 
   #assign(number: number, member: Member): void {
-    const { executors, transaction } = this.#parts;
+    const { executors, transaction } = this.#options;
     const { node, index, epoch } = member.worker;
     const assignment: Assignment = { member, isReleasing: false };
     this.#assignments[number] = assignment;
     this.#stored[number] = [node, index, epoch];
     this.#isStoreDue = true;
     transaction.afterDurable(() => {
-      if (this.#assignments[number] === assignment && !assignment.isReleasing && this.#parts.isServing())
+      if (this.#assignments[number] === assignment && !assignment.isReleasing && this.#options.isServing())
         executors.route(number, member.link);
     });
   }
 
   #release({ link }: Member, numbers: readonly number[]): void {
-    const { executors } = this.#parts;
+    const { executors } = this.#options;
     for (const number of numbers) {
       this.#assignments[number]!.isReleasing = true;
       executors.route(number, undefined);
@@ -255,9 +259,9 @@ export class Balancer {
   }
 
   #free(numbers: readonly number[]): void {
-    const { executors, interrupt } = this.#parts;
+    const { executors, interrupt } = this.#options;
     this.#isPlanDue = true;
-    if (numbers.length === 0 || !this.#parts.isServing()) return;
+    if (numbers.length === 0 || !this.#options.isServing()) return;
     for (const number of numbers) {
       this.#assignments[number] = undefined;
       executors.reset(number);
@@ -282,7 +286,7 @@ export class Balancer {
     // The threads of a node share their code, so one warning is enough.
     if (machines.length === 0 || member.hasWarned || member.worker.index > 0) return;
     member.hasWarned = true;
-    this.#parts.warn(new MachinesDifferError(member.worker.node, machines));
+    this.#options.transaction.warn(new MachinesDifferError(member.worker.node, machines));
   }
 
   #stateOf(member: Member): ExecutorStatus['state'] {

@@ -1,7 +1,7 @@
 import type { ReadyToStop } from '../../../../actors/core/program.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
-import type { ShardParts } from '../shard-parts.ts';
-import type { ExecutorLink } from './executors.ts';
+import type { ShardClock } from '../clock.ts';
+import type { ExecutorLink, Executors } from './executors.ts';
 
 /** Callers wait for promises only if the previous ones have finished within this time. */
 const SHORT_MS = 1000;
@@ -12,6 +12,8 @@ const SHORT_MS = 1000;
 const MARGIN = { partOfGrace: 0.05, msMax: 500 };
 
 export interface DrainOptions {
+  readonly executors: Executors;
+  readonly clock: ShardClock;
   readonly graceMs: number;
   /** Whether callers on other hosts may depend on the actors. If not, the drain skips settling. */
   readonly hasCallers: boolean;
@@ -30,7 +32,6 @@ export interface DrainOptions {
  *    Callers wait during this phase.
  */
 export class Drain {
-  readonly #parts: Pick<ShardParts, 'executors' | 'clock'>;
   readonly #options: DrainOptions;
   #abortAtMs: number;
   readonly #marginMs: number;
@@ -40,14 +41,9 @@ export class Drain {
   #phase: 'settling' | 'stopping' | 'done' = 'settling';
   #cancelLimit: Cancel | undefined;
 
-  constructor(
-    parts: Pick<ShardParts, 'executors' | 'clock'>,
-    links: Iterable<ExecutorLink>,
-    options: DrainOptions,
-  ) {
-    this.#parts = parts;
+  constructor(links: Iterable<ExecutorLink>, options: DrainOptions) {
     this.#options = options;
-    this.#abortAtMs = parts.clock.now() + options.graceMs / 2;
+    this.#abortAtMs = options.clock.now() + options.graceMs / 2;
     this.#marginMs = Math.min(MARGIN.partOfGrace * options.graceMs, MARGIN.msMax);
     this.#running = new Set(links);
     if (options.hasCallers) this.#settle();
@@ -60,7 +56,7 @@ export class Drain {
 
   noteSettled(link: ExecutorLink): void {
     if (!this.#unsettled.delete(link) || this.#unsettled.size > 0) return;
-    if (this.#parts.clock.now() - this.#roundStartMs > SHORT_MS) this.#settle();
+    if (this.#options.clock.now() - this.#roundStartMs > SHORT_MS) this.#settle();
     else this.#noteReady();
   }
 
@@ -72,7 +68,7 @@ export class Drain {
   }
 
   #settle(): void {
-    this.#roundStartMs = this.#parts.clock.now();
+    this.#roundStartMs = this.#options.clock.now();
     // An executor whose link is paused has just started, and runs no actors.
     for (const link of this.#running) if (!link.isPaused) this.#unsettled.add(link);
     for (const link of this.#unsettled) link.tasks.push(['settle', 0, 0]);
@@ -90,8 +86,8 @@ export class Drain {
   #stop(): void {
     this.#phase = 'stopping';
     // Another program may have had a longer grace period.
-    this.#abortAtMs = Math.max(this.#abortAtMs, this.#parts.clock.now() + this.#marginMs);
-    for (const link of this.#running) this.#parts.executors.drain(link, this.#msUntil(this.#abortAtMs));
+    this.#abortAtMs = Math.max(this.#abortAtMs, this.#options.clock.now() + this.#marginMs);
+    for (const link of this.#running) this.#options.executors.drain(link, this.#msUntil(this.#abortAtMs));
     if (this.#running.size === 0) this.#finish();
     else if (this.#options.hasCallers) this.#limit(this.#abortAtMs + this.#marginMs, () => this.#finish());
   }
@@ -104,10 +100,10 @@ export class Drain {
 
   #limit(atMs: number, run: () => void): void {
     this.#cancelLimit?.();
-    this.#cancelLimit = this.#parts.clock.after(this.#msUntil(atMs), run);
+    this.#cancelLimit = this.#options.clock.after(this.#msUntil(atMs), run);
   }
 
   #msUntil(atMs: number): number {
-    return Math.max(0, atMs - this.#parts.clock.now());
+    return Math.max(0, atMs - this.#options.clock.now());
   }
 }

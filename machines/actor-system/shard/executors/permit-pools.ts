@@ -1,10 +1,10 @@
 import { addressOf } from '../../../../actors/core/address.ts';
-import type { Clock } from '../../../../actors/core/world.ts';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { put, readValue, TABLES, type Writes } from '../../data/records.ts';
 import { type PermitDemand, type PermitGrant, SHARD } from '../../messages/client-messages.ts';
 import { placeActor } from '../../messages/placement.ts';
+import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import { PermitLedger } from './permit-ledger.ts';
 
@@ -32,8 +32,7 @@ export interface PermitPoolsOptions {
   readonly run: number;
   readonly journal: JournalView;
   readonly transaction: Transaction;
-  /** A clock whose callbacks run in a turn of the shard. */
-  readonly clock: Pick<Clock, 'after'>;
+  readonly clock: ShardClock;
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
+import type { Cancel } from '../../../../actors/core/world.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -24,8 +24,6 @@ interface Claimant {
 
 export interface PermitsOptions extends PermitPoolsOptions {
   readonly executors: Executors;
-  readonly alarm: Alarm;
-  readonly timeMs: () => number;
 }
 
 /**
@@ -77,7 +75,7 @@ export class Permits {
     });
     claimant.requests = claimant.requests.concat(requests);
     for (const request of claimant.requests) if (request.state === 'granted') this.#send(actor, request);
-    const nowMs = Math.max(1, Math.floor(this.#options.timeMs()));
+    const nowMs = Math.max(1, Math.floor(this.#options.clock.timeMs()));
     return Math.min(dueMs ?? nowMs, record!.dueMs || nowMs, nowMs);
   }
 
@@ -93,11 +91,11 @@ export class Permits {
    * Takes over the wake-up of an evicted actor that is waiting for a permit, because its stored due time hides
    * that of its next timer. Returns false if the actor is not waiting.
    */
-  park({ name }: ManagedActor, wake: (actor: { readonly key: ActorKey }) => void): boolean {
+  park({ name }: ManagedActor, wake: (key: ActorKey) => void): boolean {
     const claimant = this.#claimants.get(name);
     if (claimant?.timerMs !== undefined) {
       claimant.cancelAlarm?.();
-      claimant.cancelAlarm = this.#options.alarm(claimant.timerMs, () => wake(claimant));
+      claimant.cancelAlarm = this.#options.clock.alarm(claimant.timerMs, () => wake(claimant.key));
     }
     return claimant !== undefined;
   }

@@ -2,11 +2,14 @@ import { MachineMissingError } from '../../api/errors.ts';
 import { TABLES } from '../../data/records.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import type { ActorKey } from '../../messages/operations.ts';
+import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink } from '../executors/executors.ts';
-import type { ShardParts } from '../shard-parts.ts';
+import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { MachineRecords } from '../storage/machine-records.ts';
+import type { Transaction } from '../storage/transaction.ts';
+import type { Loads } from './loads.ts';
 import type { Runner } from './runner.ts';
 import type { StrandedActors } from './stranded-actors.ts';
 
@@ -19,11 +22,15 @@ const COUNTS_PER_TURN = 2000;
 /** Background work that yields to wait for the shard's next turn. */
 type Work<Result = void> = Generator<void, Result, void>;
 
-export interface DeploysParts extends ShardParts {
+export interface DeploysOptions {
+  readonly directory: Directory;
+  readonly loads: Loads;
   readonly runner: Runner;
   readonly records: ActorRecords;
   readonly machines: MachineRecords;
   readonly stranded: StrandedActors;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
   /** Names the shard in warnings. Undefined if the system has only one. */
   readonly thread: string | undefined;
 }
@@ -34,12 +41,12 @@ export interface DeploysParts extends ShardParts {
  * changed machine once, so that the change takes effect without an event.
  */
 export class Deploys {
-  readonly #parts: DeploysParts;
+  readonly #options: DeploysOptions;
   #hasBegun = false;
   #work: Work | undefined;
 
-  constructor(parts: DeploysParts) {
-    this.#parts = parts;
+  constructor(options: DeploysOptions) {
+    this.#options = options;
   }
 
   /**
@@ -47,12 +54,11 @@ export class Deploys {
    * than the first snapshot of that version.
    */
   introduce(link: ExecutorLink): void {
-    const { settings, machines } = this.#parts;
-    if (settings.isDurable) link.tasks.push(['describe', 0, 0, machines.histories]);
+    link.tasks.push(['describe', 0, 0, this.#options.machines.histories]);
   }
 
   noteMachines(summaries: readonly MachineSummary[]): void {
-    const changed = summaries.filter((summary) => this.#parts.machines.noteDeployed(summary));
+    const changed = summaries.filter((summary) => this.#options.machines.noteDeployed(summary));
     if (this.#hasBegun && changed.length === 0) return;
     this.#hasBegun = true;
     this.#work = this.#applyDeploy(new Set(summaries.map(([machine]) => machine)));
@@ -64,14 +70,14 @@ export class Deploys {
   }
 
   *#applyDeploy(exported: ReadonlySet<string>): Work {
-    for (const machine of this.#parts.records.machines())
+    for (const machine of this.#options.records.machines())
       if (!exported.has(machine)) yield* this.#warnOfMissing(machine);
     for (const machine of exported) yield* this.#retryStranded(machine);
     for (const machine of exported) yield* this.#reload(machine);
   }
 
   *#warnOfMissing(machine: string): Work {
-    const { records, warn, thread } = this.#parts;
+    const { records, transaction, thread } = this.#options;
     let count = 0;
     for (let after: string | undefined; ; yield* this.#nextTurn()) {
       const ids = records.ids(TABLES.actor, machine, after, COUNTS_PER_TURN);
@@ -79,12 +85,12 @@ export class Deploys {
       after = ids.at(-1);
       if (ids.length < COUNTS_PER_TURN) break;
     }
-    if (count > 0) warn(new MachineMissingError(machine, count, thread));
+    if (count > 0) transaction.warn(new MachineMissingError(machine, count, thread));
   }
 
   /** Runs at every start, because a fingerprint does not reveal a corrected migration or codec. */
   *#retryStranded(machine: string): Work {
-    const { records, stranded } = this.#parts;
+    const { records, stranded } = this.#options;
     for (let after: string | undefined; ; ) {
       const ids = records.ids(TABLES.stranded, machine, after, RELOADS_PER_PAGE);
       if (ids.length === 0) return;
@@ -96,7 +102,7 @@ export class Deploys {
   }
 
   *#reload(machine: string): Work {
-    const { records, machines } = this.#parts;
+    const { records, machines } = this.#options;
     for (let after = machines.reloadAfter(machine); after !== undefined; ) {
       const ids = records.ids(TABLES.actor, machine, after[0], RELOADS_PER_PAGE);
       if (ids.length > 0) yield* this.#load(machine, ids);
@@ -112,7 +118,7 @@ export class Deploys {
     ids: readonly string[],
     loaded?: (key: ActorKey, actor: ManagedActor | undefined) => void,
   ): Work {
-    const { directory, runner } = this.#parts;
+    const { directory, runner, loads } = this.#options;
     const loading = new Set<ManagedActor>();
     const settle = (actor: ManagedActor): void => {
       // An actor is also in this state if its executor crashed while loading it.
@@ -122,7 +128,7 @@ export class Deploys {
       loaded?.(actor.key, actor);
     };
     for (const id of ids) {
-      while (loading.size > 0 && runner.loads.bytes >= LOADING_BYTES_MAX) {
+      while (loading.size > 0 && loads.bytes >= LOADING_BYTES_MAX) {
         yield;
         loading.forEach(settle);
       }
@@ -144,15 +150,14 @@ export class Deploys {
   /** Keeps the reload from outrunning the disk, which the writes of all other actors would then wait for. */
   *#untilDurable(): Work {
     let isDurable = false;
-    this.#parts.transaction.afterDurable(() => {
+    this.#options.transaction.afterDurable(() => {
       isDurable = true;
     });
     while (!isDurable) yield;
   }
 
   *#nextTurn(): Work {
-    // The empty callback only serves to trigger another turn.
-    this.#parts.clock.after(0, () => {});
+    this.#options.clock.requestTurn();
     yield;
   }
 }

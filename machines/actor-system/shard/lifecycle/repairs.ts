@@ -14,16 +14,21 @@ import {
   isInvocationPath,
   type MachineOperation,
   type Operation,
-  type Watcher,
 } from '../../messages/operations.ts';
-import { NO_STATE } from '../../messages/summary.ts';
 import { traceOf, withTrace } from '../../messages/trace-context.ts';
-import type { ShardParts } from '../shard-parts.ts';
+import type { Directory } from '../state/directory.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
-import { linkOf, releaseLink } from './requests.ts';
+import type { Mailboxes } from './mailboxes.ts';
+import { linkOf, type Watchers } from './watchers.ts';
 
 // The shard's part in `retry`, which resumes an actor that has failed permanently.
+
+interface RetryServices {
+  readonly directory: Directory;
+  readonly mailboxes: Mailboxes;
+  readonly watchers: Watchers;
+}
 
 type Response = EventOperation | EndOperation;
 
@@ -31,7 +36,7 @@ type Response = EventOperation | EndOperation;
  * Keeps an event for a failed actor if the actor was waiting for it: the response for an invocation, or the end of a
  * watched actor. It is not sent again, so the actor would wait forever after a retry.
  */
-export function holdResponse({ directory }: ShardParts, actor: ManagedActor, response: Response): void {
+export function holdResponse(directory: Directory, actor: ManagedActor, response: Response): void {
   if (isResponse(response) ? linkOf(actor, response[4]) === undefined : !isEnd(response)) return;
   const held = actor.record!.heldResponses ?? [];
   const earlier = held.find((other) => isForSameInvocation(other, response));
@@ -57,23 +62,16 @@ function isProvisional(actor: ManagedActor, operation: Operation): operation is 
   return isForOutput || reason === 'failed' || request !== undefined;
 }
 
-function waitAgain(
-  { outgoing }: ShardParts,
-  [, machine, id, , path, target, , , request]: EndOperation,
-): void {
-  const watcher: Watcher = [machine, id, path];
-  outgoing.push(
-    request === undefined ? ['watch', ...target, watcher] : ['post', ...target, request, [], watcher, true],
-  );
-}
-
 /**
  * Clears the failure of an actor whose first mailbox entry is a `retry`, and turns that entry into the operation
  * that has failed. If there is nothing to repeat, the entry becomes a read, which completes once the actor is
  * loaded. Returns a rejection instead if the actor cannot be resumed.
  */
-export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: boolean): Reply | undefined {
-  const { directory, entries, index } = parts;
+export function beginRetry(
+  { directory, mailboxes, watchers }: RetryServices,
+  actor: ManagedActor,
+  isSkipping: boolean,
+): Reply | undefined {
   if (actor.state === 'absent') return ['noActor'];
   if (actor.state === 'unreadable') return ['failed', actor.result];
   if (actor.state !== 'failed') return ['notFailed'];
@@ -100,11 +98,11 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
   actor.replaceHead(withTrace(repeated, trace));
   // The failed step has moved its floor into the record, so that the repetition produces the same keys.
   entry.childFloor = undefined;
-  entries.update(entry);
+  mailboxes.update(entry);
   for (const response of heldResponses) {
     if (response === later) continue;
-    if (isProvisional(actor, response)) waitAgain(parts, response);
-    else queueResponse(parts, actor, response);
+    if (isProvisional(actor, response)) watchers.waitAgain(response);
+    else queueResponse(mailboxes, actor, response);
   }
   actor.processed = entry.sequence;
   actor.crashes = undefined;
@@ -113,42 +111,46 @@ export function beginRetry(parts: ShardParts, actor: ManagedActor, isSkipping: b
   record.heldResponses = undefined;
   record.restarts = 0;
   record.restartMs = 0;
-  index.update(actor, 'active', actor.summary?.[1] ?? NO_STATE);
+  directory.setStatus(actor, 'active');
   directory.noteChanged(actor);
   return undefined;
 }
 
 /** Completes a retry that has no operation to repeat, once the actor is loaded. */
-export function endRetry(parts: ShardParts, actor: ManagedActor, { isSkipping, unrepeated }: Retry): void {
+export function endRetry(
+  { directory, watchers }: RetryServices,
+  actor: ManagedActor,
+  { isSkipping, unrepeated }: Retry,
+): void {
   if (unrepeated === undefined) return;
   if (isSkipping) {
-    releaseLink(parts, actor, unrepeated);
-    parts.histories.add(actor, SKIPPED, undefined);
-    parts.directory.noteChanged(actor);
+    watchers.releaseLink(actor, unrepeated);
+    directory.addStep(actor, SKIPPED);
+    directory.noteChanged(actor);
   } else if (isEnd(unrepeated)) {
-    waitAgain(parts, unrepeated);
+    watchers.waitAgain(unrepeated);
   }
 }
 
 /** Restores the failure of an actor that could not be loaded for the retry in its first mailbox entry. */
-export function undoRetry({ directory, index }: ShardParts, actor: ManagedActor): void {
+export function undoRetry(directory: Directory, actor: ManagedActor): void {
   const head = actor.mailbox.at(0)!;
   const record = actor.record!;
   record.error = head.retry!.error;
   record.failedOperation = failedOperationOf(head);
-  index.update(actor, 'error', actor.summary?.[1] ?? NO_STATE);
+  directory.setStatus(actor, 'error');
   directory.noteChanged(actor);
 }
 
 /** An invocation takes its first response, so a held one takes the place of a later one that is already queued. */
-function queueResponse({ entries }: ShardParts, actor: ManagedActor, response: Response): void {
+function queueResponse(mailboxes: Mailboxes, actor: ManagedActor, response: Response): void {
   const later = actor.mailbox.slice(1).find(({ operation }) => isForSameInvocation(operation, response));
   if (later === undefined) {
-    actor.push(entries.create(response, actor.record));
+    mailboxes.append(actor, response);
     return;
   }
   later.operation = response;
-  entries.update(later);
+  mailboxes.update(later);
 }
 
 /** The original caller has already received the failure. So has a requester, but a retry can make it wait again. */

@@ -5,9 +5,10 @@ import { describeThrown } from '../../api/thrown.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { put, remove, TABLES, type Writes } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/operations.ts';
-import type { ShardParts } from '../shard-parts.ts';
+import type { ShardClock } from '../clock.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
+import type { Transaction } from '../storage/transaction.ts';
 
 /** This many actors of each machine get a warning of their own. The others are only counted. */
 const NAMED_MAX = 10;
@@ -21,34 +22,35 @@ interface Tally {
   isSummaryScheduled: boolean;
 }
 
+export interface StrandedActorsOptions {
+  readonly records: ActorRecords;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
+  /** Unique across all runs of the shard. */
+  readonly nonce: string;
+  /** Names the shard in warnings. Undefined if the system has only one. */
+  readonly thread: string | undefined;
+}
+
 /**
  * Reports the actors that cannot be loaded, and marks them in the journal. A mark keeps this run of the shard
  * from reporting the actor again after an eviction, and makes the next run try the actor again.
  */
 export class StrandedActors {
-  readonly #parts: ShardParts;
-  readonly #records: ActorRecords;
-  readonly #run: string;
-  readonly #thread: string | undefined;
+  readonly #options: StrandedActorsOptions;
   readonly #tallies = new Map<string, Tally>();
   readonly #codec = new DataCodec(undefined, { isLenient: true });
   #writes: JournalWrite[] = [];
 
-  /**
-   * @param run Unique across all runs of the shard.
-   * @param thread Names the shard in warnings. Undefined if the system has only one.
-   */
-  constructor(parts: ShardParts, records: ActorRecords, run: string, thread: string | undefined) {
-    this.#parts = parts;
-    this.#records = records;
-    this.#run = run;
-    this.#thread = thread;
+  constructor(options: StrandedActorsOptions) {
+    this.#options = options;
   }
 
   /** Handles an actor that has just turned out to be unreadable. */
   add({ key, result }: ManagedActor): void {
-    if (this.#records.strandedIn(key) === this.#run) return;
-    this.#write(put([TABLES.stranded, ...key], this.#run));
+    const { records, transaction, nonce } = this.#options;
+    if (records.strandedIn(key) === nonce) return;
+    this.#write(put([TABLES.stranded, ...key], nonce));
     const [machine] = key;
     const tally = this.#tallies.get(machine) ?? {
       count: 0,
@@ -58,7 +60,7 @@ export class StrandedActors {
     this.#tallies.set(machine, tally);
     if (++tally.count > NAMED_MAX) this.#scheduleSummary(machine, tally);
     else
-      this.#parts.warn(new SynodError('SYNOD_ACTOR_UNREADABLE', describeThrown(this.#codec.unpack(result!))));
+      transaction.warn(new SynodError('SYNOD_ACTOR_UNREADABLE', describeThrown(this.#codec.unpack(result!))));
   }
 
   /** Removes the mark of an actor that has been loaded or no longer exists. */
@@ -74,16 +76,16 @@ export class StrandedActors {
 
   #write(write: JournalWrite): void {
     this.#writes.push(write);
-    this.#parts.transaction.require();
+    this.#options.transaction.require();
   }
 
   #scheduleSummary(machine: string, tally: Tally): void {
     if (tally.isSummaryScheduled) return;
     tally.isSummaryScheduled = true;
-    this.#parts.clock.after(tally.summaryMs, () => {
+    this.#options.clock.after(tally.summaryMs, () => {
       tally.isSummaryScheduled = false;
       tally.summaryMs = Math.min(2 * tally.summaryMs, SUMMARY_MS_MAX);
-      this.#parts.warn(new ManyUnreadableError(machine, tally.count, this.#thread));
+      this.#options.transaction.warn(new ManyUnreadableError(machine, tally.count, this.#options.thread));
     });
   }
 }

@@ -1,5 +1,5 @@
 import type { Received } from '../../../../actors/core/address.ts';
-import type { Cancel, Clock } from '../../../../actors/core/world.ts';
+import type { Cancel } from '../../../../actors/core/world.ts';
 import type { Journal, JournalView } from '../../../../actors/storage/journal.ts';
 import { sizeMark } from '../../../shared/limits.ts';
 import { readPage } from '../../data/backup-pages.ts';
@@ -9,6 +9,7 @@ import {
   type BackupResults,
   PAUSE_MS_MAX,
 } from '../../messages/backup-messages.ts';
+import type { ShardClock } from '../clock.ts';
 import type { Senders } from '../delivery/senders.ts';
 import { exchangesOf } from '../delivery/sessions.ts';
 import type { Transaction } from '../storage/transaction.ts';
@@ -22,8 +23,7 @@ export interface BackupServerOptions {
   readonly snapshot: Journal['snapshot'] | undefined;
   readonly senders: Pick<Senders, 'pauseForwards' | 'resumeForwards'>;
   readonly transaction: Transaction;
-  /** A clock whose callbacks run in a turn of the shard. */
-  readonly clock: Pick<Clock, 'after'>;
+  readonly clock: ShardClock;
   /** Unique across all runs of the shard. */
   readonly nonce: string;
 }

@@ -1,41 +1,40 @@
 import type { Address, Received } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
-import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { sizeMark } from '../../../shared/limits.ts';
-import type { ActorRecord } from '../../data/actor-record.ts';
-import { fitsJournal } from '../../data/records.ts';
 import type { List, Listed } from '../../messages/client-messages.ts';
 import type {
   Inquire,
   Inquired,
-  Inquiries,
   Inquiry,
   InquiryResult,
   Measure,
   Measured,
 } from '../../messages/inquiries.ts';
 import type { ActorKey } from '../../messages/operations.ts';
-import type { Balancer } from '../executors/balancer.ts';
+import type { ShardClock } from '../clock.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { ShardParts } from '../shard-parts.ts';
-import { readHistory } from '../state/histories.ts';
+import type { Directory } from '../state/directory.ts';
 import type { IndexRepair } from '../state/index-repair.ts';
+import type { MailboxEntries } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
-import type { ActorRecords } from '../storage/actor-records.ts';
-import { describeRecord } from './descriptions.ts';
-import { Lists } from './lists.ts';
+import type { Transaction } from '../storage/transaction.ts';
+import type { Answers } from './answers.ts';
+import type { Meter } from './meter.ts';
 
 /** How long an inquiry waits for earlier operations. An operator needs a response most when actors are stuck. */
 const CATCH_UP_MS = 1000;
 const LEGACY_PAGE_ACTORS = 1000;
 
-export interface InquiryServerParts extends ShardParts {
-  readonly journal: JournalView;
-  readonly records: ActorRecords;
+export interface InquiryServerOptions {
+  readonly answers: Answers;
+  readonly meter: Meter;
+  readonly directory: Directory;
+  readonly entries: MailboxEntries;
   readonly runner: Runner;
   readonly repair: IndexRepair;
-  readonly isReplicated: boolean;
-  readonly balancer: Balancer | undefined;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
+  readonly isDurable: boolean;
 }
 
 interface Waiting {
@@ -50,28 +49,11 @@ interface Waiting {
 
 /** Responds to inquiries once the actors have processed the operations that were accepted earlier. */
 export class InquiryServer {
-  readonly #parts: InquiryServerParts;
+  readonly #options: InquiryServerOptions;
   readonly #waiting = new Set<Waiting>();
-  readonly #handlers: Inquiries;
 
-  constructor(parts: InquiryServerParts) {
-    this.#parts = parts;
-    const { journal, index, notices, settings, isReplicated } = parts;
-    const lists = new Lists(parts, { journal, isReplicated });
-    this.#handlers = {
-      list: (filter, from, countMax) => lists.page(filter, from, countMax),
-      groups: (filter) =>
-        index
-          .groups(filter)
-          .filter(({ count }) => count > 0)
-          .map(({ machine, status, state, count }) => [machine, status, state, count]),
-      describe: (key) => this.#describe(key),
-      history: (key, from) => {
-        const record = this.#storedRecord(key);
-        return record === undefined ? null : readHistory(journal, key, record, from, settings.history);
-      },
-      deadLetters: (from) => notices.deadLettersFrom(from),
-    };
+  constructor(options: InquiryServerOptions) {
+    this.#options = options;
   }
 
   inquire({ id, inquiry, from }: Received<Inquire | Measure>): void {
@@ -87,7 +69,7 @@ export class InquiryServer {
       const actors = page.actors
         .map(([machine, actor]): ActorKey => [machine, actor])
         .filter(([machine, actor]) => machine !== after?.[0] || actor !== after[1]);
-      this.#parts.transaction.send<Listed>(from, {
+      this.#options.transaction.send<Listed>(from, {
         type: 'listed',
         id,
         actors,
@@ -102,15 +84,13 @@ export class InquiryServer {
   }
 
   #measure(to: Address, id: number): void {
-    const { metrics, repair, transaction, balancer } = this.#parts;
-    const partitions = balancer?.status.map(({ node, partitions }) => [node, partitions] as const);
-    const groups = repair.isBuilt ? this.#handlers.groups({}) : undefined;
-    const measurement = { ...metrics.measure(this.#parts), groups, partitions };
+    const { answers, meter, repair, transaction } = this.#options;
+    const measurement = meter.measure(repair.isBuilt ? answers.groups({}) : undefined);
     transaction.send<Measured>(to, { type: 'measured', id, measurement });
   }
 
   #wait(inquiry: Inquiry, respond: Waiting['respond']): void {
-    const { entries, clock } = this.#parts;
+    const { entries, clock } = this.#options;
     const cancelTimeout = clock.after(CATCH_UP_MS, () => this.#finish(waiting));
     const waiting: Waiting = {
       inquiry,
@@ -122,7 +102,7 @@ export class InquiryServer {
   }
 
   #hasCaughtUp(waiting: Waiting): boolean {
-    const { directory, runner } = this.#parts;
+    const { directory, runner } = this.#options;
     const { inquiry, after } = waiting;
     if (this.#lacksIndex(inquiry)) return false;
     if (after === 0) return true;
@@ -138,48 +118,27 @@ export class InquiryServer {
   }
 
   #lacksIndex([kind]: Inquiry): boolean {
-    return (kind === 'list' || kind === 'groups') && !this.#parts.repair.isBuilt;
+    return (kind === 'list' || kind === 'groups') && !this.#options.repair.isBuilt;
   }
 
   #finish(waiting: Waiting): void {
-    const { settings, transaction } = this.#parts;
+    const { answers, transaction, isDurable } = this.#options;
     const { inquiry, respond, cancelTimeout } = waiting;
     this.#waiting.delete(waiting);
     cancelTimeout();
     const [kind, ...parameters] = inquiry;
-    const handler = this.#handlers[kind] as (...values: unknown[]) => InquiryResult;
-    const run = (): void => respond(this.#lacksIndex(inquiry) ? undefined : handler(...parameters));
+    const handler = answers[kind] as (...values: unknown[]) => InquiryResult;
+    const run = (): void =>
+      respond(this.#lacksIndex(inquiry) ? undefined : handler.apply(answers, parameters));
     // These two read the journal, which must first have all changes so far.
-    if (settings.isDurable && (kind === 'list' || kind === 'history')) transaction.afterDurable(run);
+    if (isDurable && (kind === 'list' || kind === 'history')) transaction.afterDurable(run);
     else run();
   }
 
   #send(to: Address, id: number, [kind]: Inquiry, result: InquiryResult | undefined): void {
     const bytes =
       kind === 'describe' ? (result as InquiryResult<'describe'>)?.snapshot?.byteLength : undefined;
-    this.#parts.transaction.send<Inquired>(to, { type: 'inquired', id, result, ...sizeMark(bytes ?? 0) });
-  }
-
-  #storedRecord(key: ActorKey): ActorRecord | undefined {
-    const { settings, directory, records, isReplicated } = this.#parts;
-    if (!settings.isDurable) return directory.inMemory(key)?.record;
-    records.settle();
-    return fitsJournal(key, isReplicated) ? records.actor(key)?.record : undefined;
-  }
-
-  #describe(key: ActorKey): InquiryResult<'describe'> {
-    const { directory, records, settings, isReplicated, timeMs } = this.#parts;
-    const actor = directory.inMemory(key);
-    const isStored = actor === undefined && settings.isDurable && fitsJournal(key, isReplicated);
-    const record = isStored ? records.actor(key)?.record : actor?.record;
-    if (record === undefined) return null;
-    const isLoaded = actor !== undefined && actor.state !== 'evicted';
-    return describeRecord(record, {
-      summary: actor === undefined ? records.summary(key) : actor.summary,
-      isStranded: isLoaded ? actor.state === 'unreadable' : records.strandedIn(key) !== undefined,
-      mailboxDepth: directory.mailboxDepthOf(key),
-      nowMs: timeMs(),
-    });
+    this.#options.transaction.send<Inquired>(to, { type: 'inquired', id, result, ...sizeMark(bytes ?? 0) });
   }
 }
 

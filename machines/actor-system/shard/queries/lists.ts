@@ -1,32 +1,40 @@
+import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorPage, ListCursor } from '../../messages/inquiries.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { SummaryFilter } from '../../messages/summary.ts';
-import type { ShardParts } from '../shard-parts.ts';
-import { type IndexSource, pageOf, readPage, type Scanned } from '../state/index-scans.ts';
+import type { ActorIndex } from '../state/actor-index.ts';
+import type { Directory } from '../state/directory.ts';
+import { pageOf, readPage, type Scanned } from '../state/index-scans.ts';
+
+export interface ListsOptions {
+  readonly directory: Directory;
+  readonly index: ActorIndex;
+  readonly journal: JournalView;
+  readonly isDurable: boolean;
+  readonly isReplicated: boolean;
+}
 
 /** Lists the actors of a shard, a page at a time. */
 export class Lists {
-  readonly #parts: ShardParts;
-  readonly #source: Omit<IndexSource, 'groups'>;
+  readonly #options: ListsOptions;
   /** The sorted keys of an in-memory shard's actors, captured at the most recent request for a first page. */
   #sorted: readonly ActorKey[] = [];
 
-  constructor(parts: ShardParts, source: Omit<IndexSource, 'groups'>) {
-    this.#parts = parts;
-    this.#source = source;
+  constructor(options: ListsOptions) {
+    this.#options = options;
   }
 
   /** In a durable shard, the page reflects the changes that are on disk. */
   page(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): ActorPage {
-    const { settings, index, directory } = this.#parts;
-    const { actors, next } = settings.isDurable
-      ? readPage({ ...this.#source, groups: index.groups(filter) }, filter, from, countMax)
+    const { directory, index, journal, isDurable, isReplicated } = this.#options;
+    const { actors, next } = isDurable
+      ? readPage({ journal, isReplicated, groups: index.groups(filter) }, filter, from, countMax)
       : pageOf(this.#inMemory(from && [String(from[1]), from[2]]), filter, countMax);
     return { actors: actors.filter(([machine, id]) => !directory.isBeingStopped([machine, id])), next };
   }
 
   *#inMemory(from: ActorKey | undefined): IterableIterator<Scanned> {
-    const { directory } = this.#parts;
+    const { directory } = this.#options;
     if (from === undefined) this.#sorted = Array.from(directory.all, ({ key }) => key).sort(compare);
     const sorted = this.#sorted;
     let [low, high] = [0, from === undefined ? 0 : sorted.length];

@@ -20,7 +20,6 @@ const PAGE = { countMax: 1000, bytesMax: MIB };
 /** A durable, numbered log of dead letters and failures. Each client reads it from its own position. */
 export class Notices {
   readonly #transaction: Transaction;
-  readonly #warn: (warning: Error) => void;
   readonly #timeMs: () => number;
   readonly #notices = new Queue<Notice>();
   #bytes = 0;
@@ -38,16 +37,9 @@ export class Notices {
   readonly totals: Totals = new Totals();
 
   /** @param origin If the log is new, its numbering starts after this number. */
-  constructor(
-    journal: JournalView,
-    transaction: Transaction,
-    origin: number,
-    warn: (warning: Error) => void,
-    timeMs: () => number,
-  ) {
+  constructor(journal: JournalView, transaction: Transaction, origin: number, timeMs: () => number) {
     this.#timeMs = timeMs;
     this.#transaction = transaction;
-    this.#warn = warn;
     const reported = readValue<number>(journal.get([TABLES.reported]));
     const stored = [...readTable<Notice>(journal, TABLES.notice)];
     this.#first = Number(stored[0]?.[0] ?? (reported ?? origin) + 1);
@@ -150,7 +142,7 @@ export class Notices {
       const { countMax, bytesMax } = isReported ? REPORTED : UNREPORTED;
       if (this.#notices.length <= countMax && this.#bytes <= bytesMax) return;
       if (!isReported) {
-        if (!this.#isDropping) this.#warn(new NoticesDroppedError());
+        if (!this.#isDropping) this.#transaction.warn(new NoticesDroppedError());
         this.#isDropping = true;
         this.#reported = this.#first;
       }

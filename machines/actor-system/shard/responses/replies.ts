@@ -1,11 +1,11 @@
 import type { Address } from '../../../../actors/core/address.ts';
-import type { Clock } from '../../../../actors/core/world.ts';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import type { Caller } from '../../data/stored-entry.ts';
 import { bytesOfReply, type Replies as RepliesMessage, type Reply } from '../../messages/client-messages.ts';
+import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import { ReplyChannel } from './reply-channel.ts';
 
@@ -54,8 +54,7 @@ class CallerMap<Value> {
  */
 export class Replies {
   readonly #transaction: Transaction;
-  readonly #clock: Pick<Clock, 'now'>;
-  readonly #timeMs: () => number;
+  readonly #clock: ShardClock;
   /** Unacknowledged replies, oldest first. */
   readonly #retained = new Set<RetainedReply>();
   readonly #byCaller = new CallerMap<RetainedReply>();
@@ -70,15 +69,9 @@ export class Replies {
   /** The channels that may have replies to send. */
   readonly #sending = new Map<number, ReplyChannel>();
 
-  constructor(
-    journal: JournalView,
-    transaction: Transaction,
-    clock: Pick<Clock, 'now'>,
-    timeMs: () => number,
-  ) {
+  constructor(journal: JournalView, transaction: Transaction, clock: ShardClock) {
     this.#clock = clock;
     this.#transaction = transaction;
-    this.#timeMs = timeMs;
     const stored = Array.from(
       journal.range([TABLES.reply]),
       ([[, session, operation], bytes]): RetainedReply => {
@@ -114,7 +107,7 @@ export class Replies {
    * crash loses the reply, so a large reply need not be persisted.
    */
   resolve(caller: Caller, reply: Reply, isRepeatable = false): void {
-    const retained = { caller, reply, atMs: this.#timeMs(), isStored: false };
+    const retained = { caller, reply, atMs: this.#clock.timeMs(), isStored: false };
     this.#pending.delete(caller);
     if (!isRepeatable || bytesOfReply(reply) <= STORED_READ_BYTES_MAX) this.#unwritten.add(retained);
     this.#retain(retained);

@@ -44,7 +44,7 @@ export interface Subscription {
 /** Delivers actor changes to subscribers, in order and without gaps. Streams are not persisted. */
 export class Streams {
   readonly #transaction: Transaction;
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, 'now'>;
   /** Streams, keyed by session number. */
   readonly #streams = new Map<number, Stream>();
   /** The subscriptions of each actor, without and with `skipsActive`. */
@@ -52,7 +52,7 @@ export class Streams {
   readonly #toEnd = new Map<string, Set<Subscription>>();
   readonly #unsent = new Set<Stream>();
 
-  constructor(transaction: Transaction, clock: Clock) {
+  constructor(transaction: Transaction, clock: Pick<Clock, 'now'>) {
     this.#transaction = transaction;
     this.#clock = clock;
   }

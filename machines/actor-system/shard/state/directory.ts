@@ -1,34 +1,39 @@
+import { newRecord } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
-import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import { type ActorKey, type MachineOperation, uniqueName } from '../../messages/operations.ts';
+import { type ActorStatus, NO_STATE, type StateText } from '../../messages/summary.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import type { ActorIndex } from './actor-index.ts';
+import type { Histories } from './histories.ts';
 import type { IndexRepair } from './index-repair.ts';
 import type { MailboxEntries } from './mailbox-entries.ts';
 import { ManagedActor } from './managed-actor.ts';
 
-/** Tracks the actors that a shard has in memory, and reads other actors from the journal on demand. */
-export class Directory {
+export interface DirectoryOptions {
   /** Undefined for an in-memory shard. */
-  readonly #records: ActorRecords | undefined;
-  readonly #repair: IndexRepair;
-  readonly #transaction: Transaction;
+  readonly records: ActorRecords | undefined;
+  readonly entries: MailboxEntries;
+  readonly index: ActorIndex;
+  readonly repair: IndexRepair;
+  readonly histories: Histories;
+  readonly transaction: Transaction;
+}
+
+/**
+ * Tracks the actors that a shard has in memory, and reads other actors from the journal on demand. An actor's record,
+ * its entry in the index and its history all change through this class.
+ */
+export class Directory {
+  readonly #options: DirectoryOptions;
   /** Ordered by when each actor entered memory. */
   readonly #actors = new Map<string, ManagedActor>();
-  readonly #entries: MailboxEntries;
   /** The parked entries of the actors that are not in memory. */
   readonly #parked = new Map<string, number[]>();
   readonly #changed = new Set<ManagedActor>();
 
-  constructor(
-    records: ActorRecords | undefined,
-    repair: IndexRepair,
-    transaction: Transaction,
-    entries: MailboxEntries,
-  ) {
-    this.#records = records;
-    this.#repair = repair;
-    this.#transaction = transaction;
-    this.#entries = entries;
+  constructor(options: DirectoryOptions) {
+    this.#options = options;
   }
 
   get size(): number {
@@ -41,7 +46,7 @@ export class Directory {
 
   /** The key of the next actor whose recovered mailbox has not been loaded yet. */
   get nextRecovered(): ActorKey | undefined {
-    return this.#entries.recovered.values().next().value?.key;
+    return this.#options.entries.recovered.values().next().value?.key;
   }
 
   inMemory(key: ActorKey): ManagedActor | undefined {
@@ -56,14 +61,14 @@ export class Directory {
     const name = uniqueName(key);
     const cached = this.#actors.get(name);
     if (cached !== undefined) return cached;
-    const found = this.#records?.actor(key);
-    const recovered = this.#entries.recovered.get(name);
+    const found = this.#options.records?.actor(key);
+    const recovered = this.#options.entries.recovered.get(name);
     if (found === undefined && recovered === undefined) return undefined;
-    const actor = new ManagedActor(key, found, this.#repair.summaryOf(key, found?.record));
+    const actor = new ManagedActor(key, found, this.#options.repair.summaryOf(key, found?.record));
     this.#actors.set(name, actor);
-    this.#entries.recovered.delete(name);
+    this.#options.entries.recovered.delete(name);
     if (recovered !== undefined)
-      for (const entry of this.#entries.readRecovered(recovered)) actor.push(entry);
+      for (const entry of this.#options.entries.readRecovered(recovered)) actor.push(entry);
     actor.parked = this.#parked.get(name);
     this.#parked.delete(name);
     return actor;
@@ -71,7 +76,7 @@ export class Directory {
 
   /** Adds an entry for an id for which {@link find} returned undefined. */
   create(key: ActorKey): ManagedActor {
-    const actor = new ManagedActor(key, undefined, this.#repair.summaryOf(key, undefined));
+    const actor = new ManagedActor(key, undefined, this.#options.repair.summaryOf(key, undefined));
     this.#actors.set(actor.name, actor);
     return actor;
   }
@@ -80,7 +85,7 @@ export class Directory {
   isBeingStopped(key: ActorKey): boolean {
     const cached = this.inMemory(key);
     if (cached !== undefined) return !cached.exists;
-    return this.#entries.recovered.get(uniqueName(key))?.isStopped === true;
+    return this.#options.entries.recovered.get(uniqueName(key))?.isStopped === true;
   }
 
   /** Returns the number of operations that an actor has not processed, without loading its mailbox. */
@@ -88,14 +93,49 @@ export class Directory {
     const name = uniqueName(key);
     const actor = this.#actors.get(name);
     if (actor !== undefined) return actor.mailbox.length + (actor.parked?.length ?? 0);
-    return (this.#entries.recovered.get(name)?.sequences.length ?? 0) + (this.#parked.get(name)?.length ?? 0);
+    return (
+      (this.#options.entries.recovered.get(name)?.sequences.length ?? 0) +
+      (this.#parked.get(name)?.length ?? 0)
+    );
+  }
+
+  /** Creates the record of an actor that is being started. */
+  begin(actor: ManagedActor, incarnation: string): void {
+    actor.record = newRecord(incarnation);
+    this.setStatus(actor, 'active');
+    this.noteChanged(actor);
+  }
+
+  /** Updates the index. By default, the actor keeps its state. */
+  setStatus(
+    actor: ManagedActor,
+    status: ActorStatus,
+    state: StateText = actor.summary?.[1] ?? NO_STATE,
+    enteredAt?: number,
+  ): void {
+    this.#options.index.update(actor, status, state, enteredAt);
+  }
+
+  /** See {@link Histories.add}. */
+  addStep(actor: ManagedActor, type: string, operation?: MachineOperation, error?: Uint8Array): void {
+    this.#options.histories.add(actor, type, operation, error);
+  }
+
+  /** Deletes all that is stored about an actor, except for its mailbox. */
+  erase(actor: ManagedActor): void {
+    this.#options.histories.clear(actor);
+    this.#options.index.remove(actor);
+    actor.record = undefined;
+    actor.result = undefined;
+    actor.crashes = undefined;
+    this.noteChanged(actor);
   }
 
   /** Marks an actor's record to be written in the next commit. */
   noteChanged(actor: ManagedActor): void {
     actor.isUsed = true;
-    this.#transaction.require();
-    if (this.#records !== undefined) this.#changed.add(actor);
+    this.#options.transaction.require();
+    if (this.#options.records !== undefined) this.#changed.add(actor);
   }
 
   /** Removes an actor from memory. Its record must be readable from the journal. */

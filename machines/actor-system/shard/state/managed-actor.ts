@@ -29,7 +29,7 @@ export class ManagedActor {
   /** Whether the actor will exist once its mailbox is processed. */
   exists: boolean;
   readonly mailbox = new Queue<Entry>();
-  /** The sequence numbers of the entries that precede {@link mailbox} and are only on disk. See `Parking`. */
+  /** The sequence numbers of the entries that precede {@link mailbox} and are only on disk. See `Mailboxes.park`. */
   parked: number[] | undefined;
   /**
    * The number of entries at the head of the mailbox that were sent to the current activation or do not need

@@ -1,5 +1,5 @@
 import type { Address, Message } from '../../../../actors/core/address.ts';
-import { awaitDurable, type Effect, send } from '../../../../actors/core/effects.ts';
+import { awaitDurable, type Effect, send, warn } from '../../../../actors/core/effects.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
 
@@ -20,6 +20,7 @@ export type Urgency = 'optional' | 'required' | 'urgent';
 export class Transaction {
   #urgency: Urgency = 'optional';
   #effects: Effect[] = [];
+  readonly #warnings: Effect[] = [];
   #callbacks: (() => void)[] = [];
   /** The callbacks of commits that are not durable yet, oldest first. */
   readonly #committed = new Queue<readonly (() => void)[]>();
@@ -38,6 +39,15 @@ export class Transaction {
 
   send<Sent extends Message>(to: Address, message: Sent): void {
     this.#effects.push(send(to, message));
+  }
+
+  warn(warning: Error): void {
+    this.#warnings.push(warn(warning));
+  }
+
+  /** Returns the effects of the warnings so far, which do not wait for a commit. */
+  takeWarnings(): Effect[] {
+    return this.#warnings.splice(0);
   }
 
   /** Calls `run` once all changes so far are durable. */

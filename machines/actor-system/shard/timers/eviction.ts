@@ -1,23 +1,34 @@
+import type { ShardClock } from '../clock.ts';
+import type { Permits } from '../executors/permits.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { ShardParts } from '../shard-parts.ts';
+import type { ResolvedSettings } from '../settings.ts';
+import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
+import type { Transaction } from '../storage/transaction.ts';
 import type { WakeUps } from './wake-ups.ts';
 
 /** The fraction of `inMemoryMax` to free when the limit is exceeded. */
 const FREED_FRACTION = 0.1;
 const SWEEP_MS_MIN = 100;
 
+export interface EvictionOptions {
+  readonly directory: Directory;
+  readonly runner: Runner;
+  readonly permits: Permits;
+  readonly wakeUps: WakeUps;
+  readonly records: ActorRecords;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
+  readonly settings: Pick<ResolvedSettings, 'idleMs' | 'inMemoryMax'>;
+}
+
 /**
  * Evicts durable actors from memory after they have been idle for between one and two times `idleMs`, or
  * earlier if `inMemoryMax` is exceeded.
  */
 export class Eviction {
-  readonly #parts: ShardParts;
-  readonly #runner: Runner;
-  readonly #records: ActorRecords;
-  readonly #wakeUps: WakeUps;
-  readonly #wake = (actor: Pick<ManagedActor, 'key'>): void => this.#wakeUps.noteInterrupted(actor);
+  readonly #options: EvictionOptions;
   #isSweepScheduled = false;
   #isSweepDue = false;
   /** Whether an eviction is waiting for the actors' records to become durable. */
@@ -25,17 +36,14 @@ export class Eviction {
   /** Whether the limit is exceeded but too few actors are idle. The next sweep resets this flag. */
   #isCrowded = false;
 
-  constructor(parts: ShardParts, runner: Runner, records: ActorRecords, wakeUps: WakeUps) {
-    this.#parts = parts;
-    this.#runner = runner;
-    this.#records = records;
-    this.#wakeUps = wakeUps;
+  constructor(options: EvictionOptions) {
+    this.#options = options;
   }
 
   /** Schedules the next sweep and starts an eviction if one is due. Called on every turn. */
   check(): void {
-    const { settings, directory, transaction, clock } = this.#parts;
-    if (!settings.isDurable || directory.size === 0) return;
+    const { settings, directory, transaction, clock } = this.#options;
+    if (directory.size === 0) return;
     if (!this.#isSweepScheduled) {
       this.#isSweepScheduled = true;
       clock.after(Math.max(settings.idleMs, SWEEP_MS_MIN), () => {
@@ -55,7 +63,7 @@ export class Eviction {
     const unused: ManagedActor[] = [];
     this.#isSweepDue = false;
     this.#isCrowded = false;
-    for (const actor of this.#parts.directory.all) {
+    for (const actor of this.#options.directory.all) {
       if (!actor.isUsed && !wouldChange(actor) && this.#isIdle(actor)) unused.push(actor);
       actor.isUsed = false;
     }
@@ -63,7 +71,7 @@ export class Eviction {
   }
 
   #oldest(): ManagedActor[] {
-    const { directory, settings } = this.#parts;
+    const { directory, settings } = this.#options;
     const excess = directory.size - settings.inMemoryMax * (1 - FREED_FRACTION);
     const oldest: ManagedActor[] = [];
     for (const isLastResort of [false, true])
@@ -78,21 +86,22 @@ export class Eviction {
   }
 
   #evict(actors: readonly ManagedActor[]): void {
+    const { directory, runner, permits, wakeUps, records } = this.#options;
     this.#isEvicting = false;
-    this.#records.settle();
+    records.settle();
     for (const actor of actors) {
       if (actor.isUsed || !this.#isIdle(actor)) continue;
-      if (actor.state === 'running') this.#runner.change(actor, 'evict');
-      this.#parts.directory.forget(actor);
-      if (this.#parts.permits.park(actor, this.#wake)) continue;
+      if (actor.state === 'running') runner.change(actor, 'evict');
+      directory.forget(actor);
+      if (permits.park(actor, (key) => wakeUps.noteInterrupted(key))) continue;
       // Waking an unreadable actor would be futile. Its due time stays in the journal for the next run.
       if (actor.record?.dueMs !== undefined && actor.state !== 'unreadable')
-        this.#wakeUps.noteEvicted(actor.record.dueMs);
+        wakeUps.noteEvicted(actor.record.dueMs);
     }
   }
 
   #isIdle(actor: ManagedActor): boolean {
-    return isIdle(actor) && !this.#parts.permits.isHeldBy(actor);
+    return isIdle(actor) && !this.#options.permits.isHeldBy(actor);
   }
 }
 

@@ -3,10 +3,14 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { ActorStatus } from '../../messages/summary.ts';
+import type { ShardClock } from '../clock.ts';
 import type { Intake } from '../delivery/intake.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { ShardParts } from '../shard-parts.ts';
+import type { RetentionSettings } from '../settings.ts';
+import type { ActorIndex } from '../state/actor-index.ts';
+import type { Directory } from '../state/directory.ts';
 import { byTime } from '../state/index-scans.ts';
+import type { Transaction } from '../storage/transaction.ts';
 
 /** The number of actors that a sweep may remove if no others are ending, so that the shard keeps serving calls. */
 const REMOVALS_PER_SWEEP = 1000;
@@ -15,15 +19,20 @@ const PAUSE_MS = 250;
 
 type Ended = readonly [key: ActorKey, enteredAt: number];
 
-export interface RetentionParts extends ShardParts {
-  readonly journal: JournalView;
+export interface RetentionOptions {
+  readonly directory: Directory;
+  readonly index: ActorIndex;
   readonly runner: Runner;
   readonly intake: Intake;
+  readonly journal: JournalView;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
+  readonly isDurable: boolean;
 }
 
 /** Stops the actors that have had a status for a certain time, which deletes their data. */
 export class Retention {
-  readonly #parts: RetentionParts;
+  readonly #options: RetentionOptions;
   readonly #status: ActorStatus;
   readonly #keptMs: number;
   /** The candidates of an in-memory shard, oldest first. A durable shard finds them in its index. */
@@ -42,8 +51,8 @@ export class Retention {
   #cancelAlarm: Cancel | undefined;
   #isSweeping = false;
 
-  constructor(parts: RetentionParts, status: ActorStatus, keptMs: number) {
-    this.#parts = parts;
+  constructor(options: RetentionOptions, status: ActorStatus, keptMs: number) {
+    this.#options = options;
     this.#status = status;
     this.#keptMs = keptMs;
     this.#sweep();
@@ -51,23 +60,23 @@ export class Retention {
 
   /** Notes an actor that has just received the status. */
   note(key: ActorKey, enteredAt: number): void {
-    if (!this.#parts.settings.isDurable) this.#ended.push([key, enteredAt]);
+    if (!this.#options.isDurable) this.#ended.push([key, enteredAt]);
     this.#notedMs = Math.min(this.#notedMs, enteredAt);
     if (this.#endedSinceFull !== undefined) this.#endedSinceFull += 1;
     if (!this.#isSweeping) this.#setAlarm(enteredAt);
   }
 
   #sweep(): void {
-    const { settings, transaction } = this.#parts;
+    const { isDurable, transaction } = this.#options;
     this.#isSweeping = true;
     this.#fromMs = Math.min(this.#fromMs, this.#notedMs);
     this.#notedMs = Number.POSITIVE_INFINITY;
-    if (settings.isDurable) transaction.afterDurable(() => this.#removeExpired());
+    if (isDurable) transaction.afterDurable(() => this.#removeExpired());
     else this.#removeExpired();
   }
 
   #removeExpired(): void {
-    const nowMs = this.#parts.timeMs();
+    const nowMs = this.#options.clock.timeMs();
     const expired: ActorKey[] = [];
     const countMax = REMOVALS_PER_SWEEP + 2 * (this.#endedSinceFull ?? 0);
     let nextMs = Number.POSITIVE_INFINITY;
@@ -89,9 +98,9 @@ export class Retention {
 
   /** A candidate is consumed only when the next one is requested. */
   *#candidates(): IterableIterator<Ended> {
-    const { settings, journal, index } = this.#parts;
+    const { isDurable, journal, index } = this.#options;
     for (; this.#ended.length > 0; this.#ended.shift()) yield this.#ended.at(0)!;
-    if (!settings.isDurable) return;
+    if (!isDurable) return;
     const groups = index.groups({ status: this.#status });
     for (const [[machine, id, , , enteredAt]] of byTime(journal, groups, undefined, [
       'time',
@@ -102,7 +111,7 @@ export class Retention {
   }
 
   #remove(key: ActorKey, nowMs: number): void {
-    const { directory, runner, intake } = this.#parts;
+    const { directory, runner, intake } = this.#options;
     const actor = directory.find(key);
     if (actor === undefined) return;
     // A recovered mailbox may hold a `retry` or a `stop`.
@@ -117,7 +126,7 @@ export class Retention {
     if (atMs >= this.#alarmMs) return;
     this.#cancelAlarm?.();
     this.#alarmMs = atMs;
-    this.#cancelAlarm = this.#parts.alarm(atMs, () => {
+    this.#cancelAlarm = this.#options.clock.alarm(atMs, () => {
       this.#alarmMs = Number.POSITIVE_INFINITY;
       this.#sweep();
     });
@@ -125,11 +134,10 @@ export class Retention {
 }
 
 /** Starts removing finished and failed actors, as far as the settings ask for it. */
-export function startRetention(parts: RetentionParts): void {
-  const { doneMs, failedMs } = parts.settings.retention;
+export function startRetention(options: RetentionOptions, { doneMs, failedMs }: RetentionSettings): void {
   const retentionOf = (status: ActorStatus, keptMs: number): Retention | undefined =>
-    keptMs === Number.POSITIVE_INFINITY ? undefined : new Retention(parts, status, keptMs);
+    keptMs === Number.POSITIVE_INFINITY ? undefined : new Retention(options, status, keptMs);
   const [done, failed] = [retentionOf('done', doneMs), retentionOf('error', failedMs)];
-  parts.index.onEnded = (key, [status, , enteredAt]) =>
+  options.index.onEnded = (key, [status, , enteredAt]) =>
     (status === 'done' ? done : failed)?.note(key, enteredAt);
 }

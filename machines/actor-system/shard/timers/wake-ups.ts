@@ -1,10 +1,12 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { ActorKey } from '../../messages/operations.ts';
-import type { Partition } from '../executors/executors.ts';
+import type { ShardClock } from '../clock.ts';
+import type { Executors, Partition } from '../executors/executors.ts';
+import type { Permits } from '../executors/permits.ts';
+import type { Loads } from '../lifecycle/loads.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { ShardParts } from '../shard-parts.ts';
-import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Directory } from '../state/directory.ts';
 import type { ActorRecords, DuePosition } from '../storage/actor-records.ts';
 
 /** The search for due actors pauses while this many wait for room in their partitions. */
@@ -12,17 +14,26 @@ const POSTPONED_MAX = 100_000;
 /** Limits the work per turn for actors that need no load, such as those waiting for a restart. */
 const ACTORS_PER_TURN_MAX = 1000;
 
+export interface WakeUpsOptions {
+  readonly directory: Directory;
+  readonly runner: Runner;
+  readonly loads: Loads;
+  readonly executors: Executors;
+  readonly permits: Permits;
+  readonly records: ActorRecords;
+  readonly clock: ShardClock;
+  readonly isDurable: boolean;
+}
+
 /**
  * Loads actors that have work to do without being called: recovered mailboxes, running children and due
  * timers. The due times of evicted actors are kept in the journal in time order, so a single alarm serves all
  * of them.
  */
 export class WakeUps {
-  readonly #parts: ShardParts;
-  readonly #runner: Runner;
-  readonly #records: ActorRecords;
+  readonly #options: WakeUpsOptions;
   /** Actors whose executor has crashed, or whose timer became due while they were waiting for a permit. */
-  readonly #interrupted = new Queue<Pick<ManagedActor, 'key'>>();
+  readonly #interrupted = new Queue<ActorKey>();
   /** Due actors whose partition is loading as much as it may, in the order in which they became due. */
   readonly #postponed = new Map<Partition, Queue<ActorKey>>();
   #postponedCount = 0;
@@ -32,11 +43,9 @@ export class WakeUps {
   #alarmMs = Number.POSITIVE_INFINITY;
   #cancelAlarm: Cancel | undefined;
 
-  constructor(parts: ShardParts, runner: Runner, records: ActorRecords) {
-    this.#parts = parts;
-    this.#runner = runner;
-    this.#records = records;
-    this.#isDue = parts.settings.isDurable;
+  constructor(options: WakeUpsOptions) {
+    this.#options = options;
+    this.#isDue = options.isDurable;
   }
 
   noteEvicted(dueMs: number): void {
@@ -44,8 +53,8 @@ export class WakeUps {
     this.#setAlarm(dueMs);
   }
 
-  noteInterrupted(actor: Pick<ManagedActor, 'key'>): void {
-    this.#interrupted.push(actor);
+  noteInterrupted(key: ActorKey): void {
+    this.#interrupted.push(key);
   }
 
   /**
@@ -53,26 +62,23 @@ export class WakeUps {
    * makes room for the next.
    */
   wake(): void {
-    const { directory, clock } = this.#parts;
-    const { loads } = this.#runner;
+    const { directory, runner, loads, clock } = this.#options;
     const hasQueued = this.#interrupted.length > 0 || this.#postponedCount > 0;
     if (loads.isFull || !(this.#isDue || hasQueued || directory.nextRecovered !== undefined)) return;
     let count = 0;
     for (const key of this.#waiting()) {
       const actor = key && directory.find(key);
-      if (actor !== undefined) this.#runner.advance(actor);
+      if (actor !== undefined) runner.advance(actor);
       if (loads.isFull) return;
       if (++count < ACTORS_PER_TURN_MAX) continue;
-      // The empty callback only serves to trigger another turn.
-      clock.after(0, () => {});
+      clock.requestTurn();
       return;
     }
   }
 
   /** Yields the actors to wake now, and undefined for each that it postpones. */
   *#waiting(): IterableIterator<ActorKey | undefined> {
-    const { directory, executors } = this.#parts;
-    const { loads } = this.#runner;
+    const { directory, executors, loads } = this.#options;
     for (let key = directory.nextRecovered; key !== undefined; key = directory.nextRecovered) yield key;
     for (const [partition, keys] of this.#postponed)
       while (keys.length > 0 && loads.hasRoomIn(partition)) {
@@ -96,18 +102,18 @@ export class WakeUps {
   }
 
   *#due(): IterableIterator<ActorKey> {
-    const { directory, timeMs } = this.#parts;
-    while (this.#interrupted.length > 0) yield this.#interrupted.shift()!.key;
+    const { directory, permits, records, clock } = this.#options;
+    while (this.#interrupted.length > 0) yield this.#interrupted.shift()!;
     if (!this.#isDue) return;
-    const nowMs = timeMs();
-    for (const [dueMs, key] of this.#records.due(this.#from)) {
+    const nowMs = clock.timeMs();
+    for (const [dueMs, key] of records.due(this.#from)) {
       this.#from = [dueMs, ...key];
       if (dueMs > nowMs) {
         this.#isDue = false;
         this.#setAlarm(dueMs);
         return;
       }
-      if (directory.inMemory(key) === undefined && !this.#parts.permits.hasClaims(key)) yield key;
+      if (directory.inMemory(key) === undefined && !permits.hasClaims(key)) yield key;
     }
     this.#isDue = false;
   }
@@ -116,7 +122,7 @@ export class WakeUps {
     if (dueMs >= this.#alarmMs) return;
     this.#cancelAlarm?.();
     this.#alarmMs = dueMs;
-    this.#cancelAlarm = this.#parts.alarm(dueMs, () => {
+    this.#cancelAlarm = this.#options.clock.alarm(dueMs, () => {
       this.#alarmMs = Number.POSITIVE_INFINITY;
       this.#isDue = true;
     });

@@ -1,0 +1,154 @@
+import { FORMAT_4_INCARNATION } from '../../data/actor-record.ts';
+import { isForMachine, isInput, type Operation, partiesOf } from '../../messages/operations.ts';
+import type { ShardClock } from '../clock.ts';
+import type { Executors } from '../executors/executors.ts';
+import type { Permits } from '../executors/permits.ts';
+import type { Replies } from '../responses/replies.ts';
+import type { Streams } from '../responses/streams.ts';
+import type { Entry } from '../state/mailbox-entries.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import { LoadHazards } from './load-hazards.ts';
+import { Loads } from './loads.ts';
+import { retryPartsOf } from './repairs.ts';
+
+const RESUME_INTERVAL_MS = 100;
+
+export interface ActivationsOptions {
+  readonly executors: Executors;
+  readonly permits: Permits;
+  readonly replies: Replies;
+  readonly streams: Streams;
+  readonly clock: ShardClock;
+}
+
+/** Loads actors on executors, passes them their mailbox entries, and unloads them. */
+export class Activations {
+  readonly #options: ActivationsOptions;
+  readonly loads: Loads;
+  readonly hazards: LoadHazards = new LoadHazards();
+  readonly #byActivation = new Map<number, ManagedActor>();
+  /** Actors whose next `ask` or read is waiting for its caller to receive earlier replies. */
+  readonly #paused = new Set<ManagedActor>();
+  #isResumeScheduled = false;
+
+  constructor(options: ActivationsOptions) {
+    this.#options = options;
+    this.loads = new Loads(options.executors);
+  }
+
+  actorOf(activation: number): ManagedActor | undefined {
+    return this.#byActivation.get(activation);
+  }
+
+  /** Releases what an actor no longer needs in the lifecycle state that it has entered. */
+  noteState(actor: ManagedActor): void {
+    this.loads.delete(actor);
+    this.#options.permits.noteState(actor);
+  }
+
+  activate(actor: ManagedActor): void {
+    const { executors, streams } = this.#options;
+    const { key, name, activation: previous, processed } = actor;
+    const { incarnation, snapshot, lastChild } = actor.record!;
+    const activation = executors.nextActivation();
+    if (previous !== undefined) this.#byActivation.delete(previous);
+    this.#byActivation.set(activation, actor);
+    actor.activation = activation;
+    actor.loadMs = this.#options.clock.timeMs();
+    actor.dispatched = 0;
+    this.loads.add(actor);
+    const isObserved = streams.isObserved(name);
+    const refusal = this.hazards.refusalFor(actor);
+    const load = {
+      key,
+      incarnation,
+      snapshot,
+      lastChild,
+      senders: sendersIn(actor),
+      ...retryPartsOf(actor),
+      previous,
+      isObserved,
+      ...(refusal && { refusal }),
+    };
+    // Loading resumes the actor's children, so the entries that started them must be durable first.
+    executors.assign(key, ['load', activation, processed, load]);
+  }
+
+  deactivate(actor: ManagedActor): void {
+    const { key, activation } = actor;
+    if (activation === undefined) return;
+    this.#options.executors.assign(key, ['unload', activation, 0]);
+    this.#byActivation.delete(activation);
+    actor.activation = undefined;
+  }
+
+  stop({ key, activation, mailbox }: ManagedActor): void {
+    this.#options.executors.assign(key, ['stop', activation!, mailbox.at(0)!.sequence]);
+  }
+
+  /**
+   * Pipelines entries to the executor without waiting for earlier results. Stops at a `stop`, a `retry`, a
+   * repeated request or a poisoned entry.
+   */
+  dispatch(actor: ManagedActor): void {
+    const { executors, streams } = this.#options;
+    const { mailbox, key, name } = actor;
+    const activation = actor.activation!;
+    if (actor.parked !== undefined) return;
+    for (; actor.dispatched < mailbox.length; actor.dispatched++) {
+      const entry = mailbox.at(actor.dispatched)!;
+      const { sequence, operation, producer, poison, incarnation, afterTimersMs, childFloor } = entry;
+      if (operation[0] === 'stop' || operation[0] === 'retry' || poison !== undefined) return;
+      if (isRepeatedRequest(operation)) return;
+      if (this.mustWait(actor, entry)) return;
+      if (!isForMachine(operation)) continue;
+      const origin =
+        producer === activation ? 'live' : incarnation === FORMAT_4_INCARNATION ? 'format4' : 'stored';
+      const sent = origin === 'live' ? withoutData(operation) : operation;
+      const task = ['deliver', activation, sequence, sent, origin, streams.isObserved(name)] as const;
+      executors.assign(
+        key,
+        (afterTimersMs ?? childFloor) === undefined ? task : [...task, afterTimersMs, childFloor],
+      );
+    }
+  }
+
+  /**
+   * Pauses the actor and returns true if the entry replies with a snapshot and its caller has too many
+   * earlier replies outstanding.
+   */
+  mustWait(actor: ManagedActor, { operation: [kind], caller, retry }: Entry): boolean {
+    if ((kind !== 'ask' && kind !== 'read') || caller === undefined || retry !== undefined) return false;
+    if (this.#options.replies.reserve(caller, actor.record!.snapshot?.byteLength ?? 0)) return false;
+    this.#paused.add(actor);
+    return true;
+  }
+
+  /** Resumes paused actors whose callers have caught up or gone silent. Called on every turn. */
+  resume(advance: (actor: ManagedActor) => void): void {
+    if (this.#paused.size === 0) return;
+    const paused = [...this.#paused];
+    this.#paused.clear();
+    for (const actor of paused) if (actor.state === 'loading' || actor.state === 'running') advance(actor);
+    if (this.#isResumeScheduled) return;
+    this.#isResumeScheduled = true;
+    this.#options.clock.after(RESUME_INTERVAL_MS, () => {
+      this.#isResumeScheduled = false;
+    });
+  }
+}
+
+function sendersIn({ mailbox }: ManagedActor): number[] | undefined {
+  const senders = mailbox
+    .slice(0)
+    .flatMap(({ operation }) => (isInput(operation) && partiesOf(operation).sender) || []);
+  return senders.length === 0 ? undefined : senders;
+}
+
+export function isRepeatedRequest(operation: Operation): boolean {
+  return operation[0] === 'post' && operation[6] === true;
+}
+
+function withoutData<Op extends Operation>(operation: Op): Op {
+  return (operation as readonly unknown[]).with(3, undefined) as unknown as Op;
+}

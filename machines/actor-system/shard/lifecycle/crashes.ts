@@ -1,0 +1,102 @@
+import type { WorkerEnd } from '../../../../actors/core/worker.ts';
+import { ExecutorEndedError } from '../../api/errors.ts';
+import { ADAPTING } from '../../messages/executor-messages.ts';
+import type { ShardClock } from '../clock.ts';
+import type { ExecutorLink, Executors, Partition } from '../executors/executors.ts';
+import type { Directory } from '../state/directory.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Transaction } from '../storage/transaction.ts';
+import type { Activations } from './activations.ts';
+import type { Runner } from './runner.ts';
+import type { Supervisor } from './supervisor.ts';
+
+/**
+ * Code that crashes its thread this many times is not run again. For hangs the limit is one, because each
+ * hang delays the other actors.
+ */
+const CRASHES_MAX = 3;
+/**
+ * Crashes in asynchronous code are not tied to a mailbox entry that could complete, so their count expires
+ * after this long instead.
+ */
+const CRASHES_EXPIRE_MS = 600_000;
+
+export interface CrashesOptions {
+  readonly directory: Directory;
+  readonly executors: Executors;
+  readonly activations: Activations;
+  readonly runner: Runner;
+  readonly supervisor: Supervisor;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
+}
+
+/** Reloads the actors of an executor that has hung, crashed or lost its partitions, and finds the actor to blame. */
+export class Crashes {
+  readonly #options: CrashesOptions;
+
+  constructor(options: CrashesOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Handles the loss of an executor and attributes it to the actor that was running. Returns the other actors
+   * that must be reloaded because they have children or timers.
+   */
+  executorEnded(end: WorkerEnd, link: ExecutorLink): ManagedActor[] {
+    const { executors, activations, transaction } = this.#options;
+    transaction.warn(new ExecutorEndedError(activations.actorOf(end.owner)?.key.join('/'), end.reason));
+    return this.interrupt(new Set(executors.partitions.filter((partition) => partition.link === link)), end);
+  }
+
+  /** Like {@link executorEnded}, for the actors of some partitions. Without `end`, no actor is to blame. */
+  interrupt(partitions: ReadonlySet<Partition>, end?: WorkerEnd): ManagedActor[] {
+    const { directory, executors, activations, runner, supervisor, transaction } = this.#options;
+    const suspect = end && activations.actorOf(end.owner);
+    const affected = [...directory.all].filter(
+      ({ state, key }) =>
+        (state === 'loading' || state === 'running' || state === 'stopping') &&
+        partitions.has(executors.partitionOf(key)),
+    );
+    const others: ManagedActor[] = [];
+    // Reload the suspect first. While it is alone on the new thread, it cannot be blamed for memory that
+    // other actors use.
+    for (const actor of affected.sort((a, b) => Number(b === suspect) - Number(a === suspect))) {
+      if (actor.state === 'stopping') {
+        transaction.hurry();
+        runner.change(actor, 'executorEnded');
+        runner.advance(actor);
+        continue;
+      }
+      runner.change(actor, 'executorEnded');
+      if (actor === suspect) this.#blame(actor, end!.reason, end!.step);
+      if (actor.mailbox.length > 0 || (actor === suspect && end!.step === ADAPTING))
+        supervisor.advance(actor);
+      else if (actor.record!.dueMs !== undefined) others.push(actor);
+    }
+    return others;
+  }
+
+  #blame(actor: ManagedActor, reason: WorkerEnd['reason'], step: number): void {
+    const crashesMax = reason === 'hung' ? 1 : CRASHES_MAX;
+    if (step > 0) {
+      const entry = actor.mailbox.slice(0).find(({ sequence }) => sequence === step);
+      if (entry === undefined) return;
+      entry.crashes = (entry.crashes ?? 0) + 1;
+      // Fail the actor only when the entry reaches the head, because the results of earlier entries may have
+      // been lost with the thread.
+      if (entry.crashes >= crashesMax) entry.poison = reason;
+      return;
+    }
+    const nowMs = this.#options.clock.timeMs();
+    const { count = 0, lastMs = nowMs } = actor.crashes ?? {};
+    actor.crashes = { count: nowMs - lastMs > CRASHES_EXPIRE_MS ? 1 : count + 1, lastMs: nowMs };
+    const isRepeated = actor.crashes.count >= crashesMax;
+    if (step !== ADAPTING) {
+      if (isRepeated) this.#options.supervisor.poison(actor, undefined, reason);
+    } else if (isRepeated || reason !== 'outOfMemory') {
+      // Stranding loses nothing, so only a lack of memory, which other actors can cause, needs to recur.
+      this.#options.activations.hazards.add(actor, reason);
+    }
+  }
+}

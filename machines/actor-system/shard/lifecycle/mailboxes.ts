@@ -1,0 +1,108 @@
+import type { StoredEntry } from '../../data/stored-entry.ts';
+import type { Reply } from '../../messages/client-messages.ts';
+import { detached, isReadOnly, type Operation } from '../../messages/operations.ts';
+import type { Replies } from '../responses/replies.ts';
+import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Transaction } from '../storage/transaction.ts';
+
+export interface MailboxesOptions {
+  readonly entries: MailboxEntries;
+  readonly replies: Replies;
+  readonly transaction: Transaction;
+  readonly isDurable: boolean;
+}
+
+/** Adds entries to the mailboxes of actors, stores their changes, and replies to their callers. */
+export class Mailboxes {
+  readonly #options: MailboxesOptions;
+  /** The actors whose entries will be parked after the next flush. */
+  readonly #parking = new Set<ManagedActor>();
+
+  constructor(options: MailboxesOptions) {
+    this.#options = options;
+  }
+
+  /** Appends an entry that does not need a commit of its own. */
+  append(
+    actor: ManagedActor,
+    operation: Operation,
+    { caller, incarnation, afterTimersMs }: Partial<StoredEntry> = {},
+  ): Entry {
+    const entry = this.#options.entries.create(operation, actor.record, caller, incarnation, afterTimersMs);
+    actor.push(entry);
+    if (caller !== undefined) this.#options.replies.expect(caller);
+    return entry;
+  }
+
+  /** Appends an entry that must be stored before any message leaves. */
+  store(actor: ManagedActor, operation: Operation, details?: Partial<StoredEntry>): Entry {
+    this.#options.transaction.require();
+    return this.append(actor, detached(operation), details);
+  }
+
+  /** Marks an entry to be rewritten. */
+  update(entry: Entry): void {
+    this.#options.entries.update(entry);
+  }
+
+  /** Deletes an entry that has left its mailbox, and replies to its caller. */
+  finish(entry: Entry, reply: Reply): void {
+    const { entries, replies, transaction } = this.#options;
+    const isRepeatable = isReadOnly(entry.operation) && entry.retry === undefined;
+    entries.delete(entry);
+    if (entry.caller !== undefined) replies.resolve(entry.caller, reply, isRepeatable);
+    if (!isRepeatable) transaction.require();
+  }
+
+  /** Replies to the callers that are only waiting for their operation to be stored. */
+  acknowledgeSends({ mailbox }: ManagedActor): void {
+    if (mailbox.length === 0) return;
+    for (const entry of mailbox)
+      if ((entry.operation[0] === 'send' || entry.operation[0] === 'start') && entry.retry === undefined)
+        this.acknowledge(entry);
+  }
+
+  acknowledge(entry: Entry): void {
+    const { replies, entries, transaction } = this.#options;
+    if (entry.caller === undefined) return;
+    replies.resolve(entry.caller, null);
+    entry.caller = undefined;
+    entries.update(entry);
+    transaction.require();
+  }
+
+  /**
+   * Moves the entries of an unreadable actor out of memory once they are on disk. Other actors can send to such an
+   * actor for as long as it stays unreadable, so only the sequence numbers are kept.
+   */
+  park(actor: ManagedActor): void {
+    const { isDurable, entries, transaction } = this.#options;
+    if (!isDurable || actor.mailbox.length === 0 || this.#parking.has(actor)) return;
+    const { last } = entries;
+    this.#parking.add(actor);
+    transaction.afterDurable(() => {
+      this.#parking.delete(actor);
+      if (actor.state !== 'unreadable') return;
+      while (actor.mailbox.length > 0 && actor.mailbox.at(0)!.sequence <= last) {
+        actor.parked ??= [];
+        actor.parked.push(actor.shift().sequence);
+      }
+      this.park(actor);
+    });
+  }
+
+  /** Returns the parked entries to the head of the mailbox if the actor can now process or discard them. */
+  unpark(actor: ManagedActor): void {
+    const { state, stops, parked, exists, record } = actor;
+    // An actor without a snapshot needs its `start` entry to finish loading.
+    const isUndecided = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
+    const mayBeUnreadable = isUndecided || state === 'unreadable';
+    if (parked === undefined || (mayBeUnreadable && stops === 0)) return;
+    const later = Array.from({ length: actor.mailbox.length }, () => actor.shift());
+    for (const entry of this.#options.entries.read(parked)) actor.push(entry);
+    for (const entry of later) actor.push(entry);
+    actor.parked = undefined;
+    actor.exists = exists;
+  }
+}

@@ -1,0 +1,110 @@
+import { addressOf } from '../../../../actors/core/address.ts';
+import type { InspectedSnapshot } from '../../../../actors/core/inspection/inspection.ts';
+import type { ActorState } from '../../../../actors/core/inspection/views.ts';
+import type { ProgramContext } from '../../../../actors/core/program.ts';
+import { DataCodec } from '../../data/codec/data-codec.ts';
+import { DataCopier } from '../../data/data-copier.ts';
+import type { SavedMachine } from '../../data/saved-machine.ts';
+import { fromStored } from '../../data/stored-snapshot.ts';
+import {
+  type InspectionChannel,
+  InspectionSender,
+  inspectedActorOf,
+} from '../../messages/inspection-channel.ts';
+import { Totals } from '../../messages/measurements.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+
+export interface MonitorOptions {
+  readonly node: string;
+  readonly tracer: ProgramContext['tracer'];
+  readonly inspection: InspectionChannel | undefined;
+}
+
+/** Shows a shard's actors to metrics, traces, inspectors and observers. Snapshots are unpacked only on demand. */
+export class Monitor {
+  /** What the actors have done since the shard started. */
+  readonly totals: Totals = new Totals();
+  readonly #node: string;
+  readonly #tracer: MonitorOptions['tracer'];
+  readonly #sender: InspectionSender | undefined;
+  /** This codec omits the user's codecs, which must not run on the node's thread. */
+  readonly #codec = new DataCodec(undefined, { isLenient: true });
+
+  constructor({ node, tracer, inspection }: MonitorOptions) {
+    this.#node = node;
+    this.#tracer = tracer;
+    this.#sender = inspection && new InspectionSender(inspection);
+  }
+
+  noteEvent(machine: string): void {
+    this.totals.increment('events', machine);
+  }
+
+  noteFailure(machine: string, willRestart: boolean): void {
+    this.totals.increment('failures', machine);
+    if (willRestart) this.totals.increment('restart', machine);
+  }
+
+  /** Traces the state change from the snapshot `before` to the actor's current snapshot. */
+  noteState({ key, record }: ManagedActor, on: string, before: Uint8Array | undefined): void {
+    const trace = this.#tracer?.();
+    if (trace === undefined) return;
+    const [from = null, to = null] = [before, record?.snapshot].map((bytes) => this.#unpack(bytes)?.value);
+    if (JSON.stringify(from) !== JSON.stringify(to))
+      trace({ actor: addressOf(this.#node, ...key), on, before: from, after: to });
+  }
+
+  noteStopped(actor: ManagedActor): void {
+    // As in XState, stopping an actor that is done does not change its status.
+    if (actor.summary?.[0] !== 'done') this.#reportEnd(actor, 'xstate.stop', { status: 'stopped' });
+  }
+
+  noteCrashed(actor: ManagedActor, error: Error): void {
+    this.#reportEnd(actor, 'xstate.error', { status: 'error', error });
+  }
+
+  *statesOf(actors: Iterable<ManagedActor>): IterableIterator<ActorState> {
+    for (const { key, state, record } of actors) {
+      const bytes = record?.snapshot;
+      if (bytes === undefined || (state !== 'running' && state !== 'done')) continue;
+      const view = () => {
+        const saved = this.#unpack(bytes);
+        return saved && { value: saved.value, context: saved.context };
+      };
+      yield {
+        address: addressOf(this.#node, ...key),
+        get snapshot() {
+          return view();
+        },
+      };
+    }
+  }
+
+  /** Reports to observers an end that an executor may not see: a stop, or a crash of its thread. */
+  #reportEnd(actor: ManagedActor, type: string, end: Partial<InspectedSnapshot>): void {
+    const { key, record, result } = actor;
+    if (!this.#sender?.isOn || record === undefined) return;
+    this.#sender.send(1, () => {
+      const copier = new DataCopier();
+      const actorRef = inspectedActorOf(key, record.incarnation);
+      // An unreadable actor has a result. Decoding its snapshot may have ended a thread before.
+      const saved = result === undefined ? this.#unpack(record.snapshot) : undefined;
+      const snapshot = copier.snapshot({ ...(saved as InspectedSnapshot | undefined), ...end });
+      const rootId = actorRef.sessionId;
+      return {
+        events: [{ type: '@xstate.snapshot', rootId, actorRef, event: { type }, snapshot }],
+        bytes: copier.bytes,
+      };
+    });
+  }
+
+  #unpack(bytes: Uint8Array | undefined): SavedMachine | undefined {
+    if (bytes === undefined) return undefined;
+    try {
+      return fromStored(this.#codec.unpack(bytes)).snapshot as SavedMachine;
+    } catch {
+      // Inspecting an actor must never crash the node.
+      return undefined;
+    }
+  }
+}

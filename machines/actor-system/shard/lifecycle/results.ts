@@ -1,0 +1,134 @@
+import { UncaughtError } from '../../api/errors.ts';
+import { DataCodec } from '../../data/codec/data-codec.ts';
+import { summaryOfStored } from '../../data/stored-snapshot.ts';
+import type { Notification } from '../../messages/client-messages.ts';
+import type { Report } from '../../messages/executor-messages.ts';
+import { detached, type MachineOperation } from '../../messages/operations.ts';
+import { traceOf } from '../../messages/trace-context.ts';
+import type { Permits } from '../executors/permits.ts';
+import type { Streams } from '../responses/streams.ts';
+import type { Directory } from '../state/directory.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Transaction } from '../storage/transaction.ts';
+import type { Activations } from './activations.ts';
+import type { Monitor } from './monitor.ts';
+import type { Runner } from './runner.ts';
+import type { Supervisor } from './supervisor.ts';
+import { endWatch, type Watchers } from './watchers.ts';
+
+type StateReport = Extract<Report, { readonly 0: 'loaded' | 'stepped' | 'fired' }>;
+
+export interface ResultsOptions {
+  readonly directory: Directory;
+  readonly activations: Activations;
+  readonly runner: Runner;
+  readonly supervisor: Supervisor;
+  readonly watchers: Watchers;
+  readonly permits: Permits;
+  readonly streams: Streams;
+  readonly monitor: Monitor;
+  readonly transaction: Transaction;
+  readonly timeMs: () => number;
+}
+
+/** Applies what executors report about the activations of actors. */
+export class Results {
+  readonly #options: ResultsOptions;
+
+  constructor(options: ResultsOptions) {
+    this.#options = options;
+  }
+
+  handle(report: Report): void {
+    const { activations, runner, watchers, transaction } = this.#options;
+    const actor = activations.actorOf(report[1] as number);
+    if (report[0] === 'stopped' && actor?.state === 'stopping') {
+      transaction.hurry();
+      runner.change(actor, 'stopped');
+      runner.advance(actor);
+    } else if (actor?.state === 'loading' || actor?.state === 'running') {
+      const cause = report[0] === 'stepped' || report[0] === 'threw' ? actor.mailbox.at(0) : undefined;
+      if (report[0] !== 'loaded') transaction.hurry();
+      // The notifications that the actor has finished or failed continue the trace of its last event.
+      watchers.inTrace(cause && traceOf(cause.operation), () => this.#apply(actor, report));
+      this.#options.supervisor.advance(actor);
+    } else if (report[0] === 'failed') {
+      transaction.warn(new UncaughtError(new DataCodec(undefined, { isLenient: true }).unpack(report[2])));
+    }
+  }
+
+  #apply(actor: ManagedActor, report: Report): void {
+    const { directory, runner, supervisor, watchers } = this.#options;
+    if (report[0] === 'loaded' || report[0] === 'stepped' || report[0] === 'fired') {
+      this.#applyState(actor, report);
+    } else if (report[0] === 'pinned') {
+      actor.record!.dueMs = 0;
+      directory.noteChanged(actor);
+    } else if (report[0] === 'skipped') {
+      watchers.releaseLink(actor, actor.mailbox.at(0)!.operation);
+      runner.discard(actor, 'noActor');
+    } else if (report[0] === 'threw' || report[0] === 'failed') {
+      const record = actor.record!;
+      // Only a repetition of the failed step may reuse the idempotency keys of the children that it started.
+      if (record.snapshot !== undefined) record.lastChild = Math.max(record.lastChild, report[3]);
+      else record.failedStart = report[6] && new Uint8Array(report[6]);
+      if (report[4] !== undefined) record.reservations = report[4].length > 0 ? report[4] : undefined;
+      supervisor.fail(
+        actor,
+        new Uint8Array(report[2]),
+        report[0] === 'threw',
+        true,
+        report[5] && detached(report[5]),
+      );
+    } else if (report[0] === 'unreadable') {
+      supervisor.strand(actor, new Uint8Array(report[2]));
+    }
+  }
+
+  #applyState(actor: ManagedActor, [kind, , state]: StateReport): void {
+    const [snapshot, nextMs, output, notifications, type, value, claims, hasLosses = false] = state;
+    const { directory, runner, watchers, permits, streams, monitor, timeMs } = this.#options;
+    const record = actor.record!;
+    const before = record.snapshot;
+    const isStep = kind !== 'loaded';
+    const dueMs = permits.update(actor, claims, nextMs);
+    if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
+    record.dueMs = dueMs;
+    actor.hasLosses = hasLosses;
+    if (snapshot !== undefined) record.snapshot = new Uint8Array(snapshot);
+    const status = output === undefined ? 'active' : 'done';
+    // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.
+    const isAdapted = !isStep && value !== actor.summary?.[1] && status === actor.summary?.[0];
+    directory.setStatus(actor, status, value, isAdapted ? summaryOfStored(record, timeMs())[2] : undefined);
+    const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
+    if (isStep) directory.addStep(actor, type, operation);
+    if (isStep) monitor.noteEvent(actor.key[0]);
+    monitor.noteState(actor, type, isStep ? before : undefined);
+    if (isStep || notifications.length > 0) {
+      record.steps += 1;
+      if (streams.isObserved(actor.name)) {
+        const copies = notifications.map(
+          ([what, data]): Notification => [what, data ? new Uint8Array(data) : record.snapshot!],
+        );
+        streams.publish(actor.name, ['step', [record.incarnation, record.steps], copies]);
+      }
+    }
+    if (output !== undefined)
+      streams.publishFinal(actor.name, [record.incarnation, record.steps], record.snapshot!);
+    if (operation !== undefined) {
+      const isAsk = operation[0] === 'ask';
+      watchers.watchForRequester(actor, operation);
+      endWatch(actor, operation);
+      actor.processed = runner.complete(
+        actor,
+        isAsk ? ['snapshot', record.snapshot, undefined] : null,
+      ).sequence;
+    }
+    if (output !== undefined) {
+      actor.result = new Uint8Array(output);
+      runner.change(actor, 'finished');
+    } else if (actor.state === 'loading') {
+      runner.change(actor, 'loaded');
+    }
+  }
+}

@@ -1,0 +1,111 @@
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import type { ActorRecord } from '../../data/actor-record.ts';
+import { eventTypeOf } from '../../data/event-type.ts';
+import { fitsJournal } from '../../data/records.ts';
+import { summaryOfStored } from '../../data/stored-snapshot.ts';
+import { detailsOf } from '../../messages/history.ts';
+import type {
+  ActorPage,
+  DeadLetterPage,
+  HistoryPage,
+  Inquiries,
+  InquiryResult,
+  ListCursor,
+  PackedDescription,
+} from '../../messages/inquiries.ts';
+import type { ActorKey, Revision } from '../../messages/operations.ts';
+import type { GroupCount, Summary, SummaryFilter } from '../../messages/summary.ts';
+import type { Notices } from '../responses/notices.ts';
+import type { HistorySettings } from '../settings.ts';
+import type { ActorIndex } from '../state/actor-index.ts';
+import type { Directory } from '../state/directory.ts';
+import { readHistory } from '../state/histories.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
+import type { Lists } from './lists.ts';
+
+export interface AnswersOptions {
+  readonly directory: Directory;
+  readonly index: ActorIndex;
+  readonly lists: Lists;
+  readonly notices: Notices;
+  readonly records: ActorRecords;
+  readonly journal: JournalView;
+  readonly history: HistorySettings | false;
+  readonly timeMs: () => number;
+  readonly isDurable: boolean;
+  readonly isReplicated: boolean;
+}
+
+/** Computes the results of inquiries from the memory and the journal of a running shard. */
+export class Answers implements Inquiries {
+  readonly #options: AnswersOptions;
+
+  constructor(options: AnswersOptions) {
+    this.#options = options;
+  }
+
+  list(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): ActorPage {
+    return this.#options.lists.page(filter, from, countMax);
+  }
+
+  groups(filter: SummaryFilter): GroupCount[] {
+    return this.#options.index
+      .groups(filter)
+      .filter(({ count }) => count > 0)
+      .map(({ machine, status, state, count }) => [machine, status, state, count]);
+  }
+
+  describe(key: ActorKey): InquiryResult<'describe'> {
+    const { directory, records, isDurable, isReplicated, timeMs } = this.#options;
+    const actor = directory.inMemory(key);
+    const isStored = actor === undefined && isDurable && fitsJournal(key, isReplicated);
+    const record = isStored ? records.actor(key)?.record : actor?.record;
+    if (record === undefined) return null;
+    const isLoaded = actor !== undefined && actor.state !== 'evicted';
+    return describeRecord(record, {
+      summary: actor === undefined ? records.summary(key) : actor.summary,
+      isStranded: isLoaded ? actor.state === 'unreadable' : records.strandedIn(key) !== undefined,
+      mailboxDepth: directory.mailboxDepthOf(key),
+      nowMs: timeMs(),
+    });
+  }
+
+  history(key: ActorKey, from: Revision | undefined): HistoryPage | null {
+    const { journal, history } = this.#options;
+    const record = this.#storedRecord(key);
+    return record === undefined ? null : readHistory(journal, key, record, from, history);
+  }
+
+  deadLetters(from: number | undefined): DeadLetterPage {
+    return this.#options.notices.deadLettersFrom(from);
+  }
+
+  #storedRecord(key: ActorKey): ActorRecord | undefined {
+    const { isDurable, directory, records, isReplicated } = this.#options;
+    if (!isDurable) return directory.inMemory(key)?.record;
+    records.settle();
+    return fitsJournal(key, isReplicated) ? records.actor(key)?.record : undefined;
+  }
+}
+
+export interface DescriptionParts extends Pick<PackedDescription, 'isStranded' | 'mailboxDepth'> {
+  /** Undefined if the actor has not been indexed yet. */
+  readonly summary: Summary | undefined;
+  readonly nowMs: number;
+}
+
+export function describeRecord(
+  record: ActorRecord,
+  { nowMs, summary = summaryOfStored(record, nowMs), isStranded, mailboxDepth }: DescriptionParts,
+): PackedDescription {
+  const { snapshot, error, failedOperation: failed, restartMs } = record;
+  return {
+    summary,
+    snapshot,
+    error,
+    failedStep: failed && [summary[2], eventTypeOf(failed), summary[1], detailsOf(failed, true) ?? {}],
+    isStranded,
+    restartAt: error === undefined && restartMs > nowMs ? restartMs : undefined,
+    mailboxDepth,
+  };
+}

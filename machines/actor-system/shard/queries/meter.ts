@@ -1,0 +1,45 @@
+import type { Measurement } from '../../messages/measurements.ts';
+import type { Balancer } from '../executors/balancer.ts';
+import type { Monitor } from '../lifecycle/monitor.ts';
+import type { Notices } from '../responses/notices.ts';
+import type { Directory } from '../state/directory.ts';
+import type { MailboxEntries } from '../state/mailbox-entries.ts';
+
+export interface MeterOptions {
+  readonly directory: Directory;
+  readonly entries: MailboxEntries;
+  readonly monitor: Monitor;
+  readonly notices: Notices;
+  readonly balancer: Balancer | undefined;
+  readonly run: number;
+  readonly timeMs: () => number;
+}
+
+/** Reads the current metrics of a shard. */
+export class Meter {
+  readonly #options: MeterOptions;
+  #epoch: string | undefined;
+
+  constructor(options: MeterOptions) {
+    this.#options = options;
+  }
+
+  measure(groups: Measurement['groups']): Measurement {
+    const { directory, entries, monitor, notices, balancer, run, timeMs } = this.#options;
+    this.#epoch ??= `${run} ${timeMs()}`;
+    let mailboxDepthMax = 0;
+    for (const { mailbox, parked } of directory.all)
+      mailboxDepthMax = Math.max(mailboxDepthMax, mailbox.length + (parked?.length ?? 0));
+    for (const { sequences } of entries.recovered.values())
+      mailboxDepthMax = Math.max(mailboxDepthMax, sequences.length);
+    return {
+      epoch: this.#epoch,
+      totals: [...monitor.totals.all, ...notices.totals.all],
+      inMemory: directory.size,
+      mailboxDepth: entries.size,
+      mailboxDepthMax,
+      groups,
+      partitions: balancer?.status.map(({ node, partitions }) => [node, partitions] as const),
+    };
+  }
+}
