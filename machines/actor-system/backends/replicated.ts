@@ -10,10 +10,11 @@ import type { MachinesSource } from '../executor/worker.ts';
 import type { Reply } from '../messages/client-messages.ts';
 import { FRAME_VERSION } from '../messages/executor-messages.ts';
 import type { ActorKey } from '../messages/operations.ts';
+import type { ShardBackend } from '../shard/backend.ts';
 import { stopFrame } from '../shard/executors/executors.ts';
 import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
 import { ActorRecords } from '../shard/storage/actor-records.ts';
-import { executorOf, shardProgram } from './local.ts';
+import { executorOf, shardProgram } from './shard-program.ts';
 
 /** A query that reads an actor from a single replica, which may lag behind the leader. */
 export type ActorQuery = readonly [kind: 'look', actor: ActorKey];
@@ -34,6 +35,13 @@ export interface ReplicatedActorsOptions extends Pick<Application, 'name' | 'mod
   readonly settings: ReplicatedSettings;
 }
 
+const BACKEND: ShardBackend = {
+  isDurable: true,
+  hasSuccessor: true,
+  mayHaveUnindexedRuns: true,
+  fitsKey: (key) => fitsJournal(key, true),
+};
+
 /**
  * Creates an application that hosts actors. Every replica stores their snapshots. The leader's executors run them,
  * or with `partitions`, the executors of all members.
@@ -46,16 +54,18 @@ export function replicatedActors({
   settings: overrides,
 }: ReplicatedActorsOptions): ActorsApplication {
   const { resultsWaitMs, inspection, partitions } = overrides;
-  const settings = { ...actorSettings(overrides), isDurable: true, resultsWaitMs, inspection, partitions };
+  const settings = { ...actorSettings(overrides), resultsWaitMs, inspection, partitions };
   return replicatedProgram({
     name,
     module,
-    workers: Array.from({ length: overrides.threads ?? 1 }, () => executorOf(source, settings, config)),
+    workers: Array.from({ length: overrides.threads ?? 1 }, () =>
+      executorOf(source, { ...settings, isDurable: true }, config),
+    ),
     sharedWorkers: partitions === undefined ? undefined : { version: FRAME_VERSION, stopFrame },
     graceMs: settings.closeGraceMs,
-    program: (context) => shardProgram(context, settings),
+    program: (context) => shardProgram(context, settings, BACKEND),
     query([, actor]: ActorQuery, journal): Reply {
-      const record = fitsJournal(actor, true) ? new ActorRecords(journal).actor(actor)?.record : undefined;
+      const record = BACKEND.fitsKey(actor) ? new ActorRecords(journal).actor(actor)?.record : undefined;
       const snapshot = record && readableSnapshotOf(record);
       return snapshot === undefined && record?.error === undefined
         ? ['noActor']

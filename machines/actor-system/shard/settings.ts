@@ -71,8 +71,6 @@ export interface ResolvedSettings extends Required<ActorSettings> {
 }
 
 export interface ShardSettings extends ResolvedSettings {
-  /** False for an in-memory shard, which neither writes to the journal nor evicts actors. */
-  readonly isDurable: boolean;
   /** How long a commit waits for the results of its operations. A test system, whose calls take no time, sets 0. */
   readonly resultsWaitMs?: number | undefined;
   /** The number of partitions to spread over the executors of all members. By default, the leader runs all actors. */

@@ -63,7 +63,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
   },
   actions: {
     upgradeJournal({ context: { options } }: OnlyContext): Effect[] {
-      const writes = options.settings.isDurable ? upgradeJournal(options.journal, options.nodes) : [];
+      const writes = options.backend.isDurable ? upgradeJournal(options.journal, options.nodes) : [];
       return [{ effect: 'persist', writes }, awaitDurable(0)];
     },
 

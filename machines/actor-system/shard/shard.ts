@@ -4,7 +4,7 @@ import type { ActorState } from '../../../actors/core/inspection/views.ts';
 import type { ProgramContext, ReadyToStop } from '../../../actors/core/program.ts';
 import type { NodeWorker, WorkerEnd } from '../../../actors/core/worker.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
-import type { Journal, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
@@ -12,6 +12,7 @@ import type { Counted, ToShard } from '../messages/client-messages.ts';
 import type { Report } from '../messages/executor-messages.ts';
 import { type ActorKey, keyOf, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
+import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
 import { Intake } from './delivery/intake.ts';
 import { Outbox } from './delivery/outbox.ts';
@@ -61,10 +62,11 @@ const RESULTS_WAIT_MS = 2;
 export interface ShardOptions
   extends Pick<ProgramContext, 'node' | 'nodes' | 'clock' | 'random' | 'tracer' | 'workerPool'>,
     Required<Pick<ProgramContext, 'timeMs' | 'alarm'>> {
-  readonly journal: JournalView & Pick<Partial<Journal>, 'snapshot'>;
+  readonly journal: JournalView;
+  readonly backend: ShardBackend;
   readonly settings: ShardSettings;
   readonly workers: readonly NodeWorker[];
-  /** Identifies the leadership under which the shard runs. 0 if the shard is not replicated. */
+  /** Increases whenever the shard starts on executors that may have served an earlier run of it. Otherwise 0. */
   readonly run: number;
   /** Requests a turn that calls {@link Shard.runDeferred}. */
   readonly wake: () => void;
@@ -124,9 +126,9 @@ export class Shard {
 
   /** Recovers the shard's state from the journal. */
   constructor(options: ShardOptions) {
-    const { node, nodes, journal, settings, workers, run, random, timeMs, tracer } = options;
-    const { isDurable, partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
-    const isReplicated = run > 0;
+    const { node, nodes, journal, backend, settings, workers, run, random, timeMs, tracer } = options;
+    const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
+    const { isDurable, mayHaveUnindexedRuns, fitsKey, snapshot } = backend;
     const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
       .map((part) => Math.floor(part).toString(36))
       .join('');
@@ -159,8 +161,16 @@ export class Shard {
       startMs: timeMs(),
     });
     const index = new ActorIndex(journal, transaction, timeMs);
-    const repair = new IndexRepair({ journal, records, index, transaction, run, timeMs });
-    const histories = new Histories(settings, timeMs);
+    const repair = new IndexRepair({
+      journal,
+      records,
+      index,
+      transaction,
+      run,
+      mayHaveUnindexedRuns,
+      timeMs,
+    });
+    const histories = new Histories({ history, isDurable }, timeMs);
     const directory = new Directory({
       records: isDurable ? records : undefined,
       entries,
@@ -185,7 +195,7 @@ export class Shard {
       },
       (callback) => clock.defer(callback),
     );
-    const permits = new Permits({ node, nodes, run: origin, journal, transaction, executors, clock });
+    const permits = new Permits({ node, nodes, origin, journal, transaction, executors, clock });
     this.#executors = executors;
     this.#permits = permits;
 
@@ -270,7 +280,7 @@ export class Shard {
       timeMs,
       mailboxMax,
       isDurable,
-      isReplicated,
+      fitsKey,
       nonce,
     });
     const senders = new Senders({ intake, replies, streams, notices, transaction, nodes, journal, random });
@@ -291,7 +301,7 @@ export class Shard {
     );
 
     // queries/
-    const lists = new Lists({ directory, index, journal, isDurable, isReplicated });
+    const lists = new Lists({ directory, index, journal, isDurable, fitsKey });
     const answers = new Answers({
       directory,
       index,
@@ -302,7 +312,7 @@ export class Shard {
       history,
       timeMs,
       isDurable,
-      isReplicated,
+      fitsKey,
     });
     const meter = new Meter({ directory, entries, monitor, notices, balancer, run, timeMs });
     this.#inquiries = new InquiryServer({
@@ -316,7 +326,6 @@ export class Shard {
       clock,
       isDurable,
     });
-    const snapshot = isDurable && !isReplicated ? journal.snapshot?.bind(journal) : undefined;
     this.#backups = new BackupServer({ nodes, snapshot, senders, transaction, clock, nonce });
 
     const restored = new RestoredOperations(journal, transaction, (operation) => intake.accept(operation));
@@ -406,7 +415,7 @@ export class Shard {
    */
   endTurn(): Effect[] {
     const { isServing } = this;
-    const { settings } = this.#options;
+    const { backend, settings } = this.#options;
     if (isServing) {
       this.#balancer?.advance();
       this.#wakeUps.wake();
@@ -419,7 +428,7 @@ export class Shard {
     if (isServing) this.#permits.grant(this.#load);
     if (isServing) this.#eviction?.check();
     const hasSentTasks = this.#executors.send();
-    const mayWait = settings.isDurable && this.#transaction.urgency === 'required' && isServing;
+    const mayWait = backend.isDurable && this.#transaction.urgency === 'required' && isServing;
     const { resultsWaitMs = RESULTS_WAIT_MS } = settings;
     if (mayWait && hasSentTasks)
       this.#cancelWait ??= this.#clock.after(resultsWaitMs, () => this.#transaction.hurry());
@@ -437,7 +446,7 @@ export class Shard {
       executors: this.#executors,
       clock: this.#clock,
       graceMs: this.#options.settings.closeGraceMs,
-      hasCallers: this.#options.run > 0,
+      hasCallers: this.#options.backend.hasSuccessor,
       ready: ready && ((stop) => ready(() => this.#clock.defer(stop))),
       done: () => this.#transaction.afterDurable(done),
     });
@@ -489,7 +498,7 @@ export class Shard {
 
   /** An in-memory shard has no earlier code to compare with. */
   #introduce(link: ExecutorLink): void {
-    if (this.#options.settings.isDurable) this.#deploys.introduce(link);
+    if (this.#options.backend.isDurable) this.#deploys.introduce(link);
   }
 
   #route(): void {
@@ -506,15 +515,15 @@ export class Shard {
   }
 
   #commit(): Effect[] {
-    const { settings } = this.#options;
+    const { backend } = this.#options;
     this.#cancelWait?.();
     this.#cancelWait = undefined;
     for (const sender of [this.#replies, this.#streams, this.#notices, this.#outbox]) sender.send();
-    if (settings.isDurable && this.#transaction.urgency === 'optional') return this.#transaction.commit([]);
+    if (backend.isDurable && this.#transaction.urgency === 'optional') return this.#transaction.commit([]);
     const writes: JournalWrite[] = [];
-    for (const store of this.#stores) store?.collect(settings.isDurable ? writes : undefined);
+    for (const store of this.#stores) store?.collect(backend.isDurable ? writes : undefined);
     const { last } = this.#entries;
-    if (settings.isDurable && last > this.#committed)
+    if (backend.isDurable && last > this.#committed)
       this.#transaction.afterDurable(() => this.#executors.noteDurable(last));
     this.#committed = last;
     return this.#transaction.commit(writes);

@@ -49,10 +49,11 @@ export class FolderShard implements InquiredShard {
   /** Without a complete index, as in formats 4 to 6, summaries are derived from the actors' records. */
   readonly #isIndexed: boolean;
   readonly #handlers: Inquiries;
+  readonly #fitsKey = (key: ActorKey): boolean => fitsJournal(key, this.#options.isReplicated);
   #allGroups: readonly GroupCount[] | undefined;
 
   constructor(options: FolderShardOptions) {
-    const { journal, isReplicated, nowMs, onMissingTime } = options;
+    const { journal, nowMs, onMissingTime } = options;
     const progress = readValue<IndexProgress>(journal.get([TABLES.indexed]));
     this.#options = options;
     this.#records = new ActorRecords(journal);
@@ -66,7 +67,7 @@ export class FolderShard implements InquiredShard {
           ...newGroup(machine, status, state),
           count,
         }));
-        return readPage({ journal, groups, isReplicated }, filter, from, countMax);
+        return readPage({ journal, groups, fitsKey: this.#fitsKey }, filter, from, countMax);
       },
       groups: (filter) => this.#groups(filter),
       describe: (key) => {
@@ -101,7 +102,7 @@ export class FolderShard implements InquiredShard {
   }
 
   #record(key: ActorKey): ActorRecord | undefined {
-    return fitsJournal(key, this.#options.isReplicated) ? this.#records.actor(key)?.record : undefined;
+    return this.#fitsKey(key) ? this.#records.actor(key)?.record : undefined;
   }
 
   #groups(filter: SummaryFilter): GroupCount[] {

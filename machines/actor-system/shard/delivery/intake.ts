@@ -1,4 +1,3 @@
-import { fitsJournal } from '../../data/records.ts';
 import type { Caller } from '../../data/stored-entry.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
 import {
@@ -10,6 +9,7 @@ import {
   type Operation,
   uniqueName,
 } from '../../messages/operations.ts';
+import type { ShardBackend } from '../backend.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Activations } from '../lifecycle/activations.ts';
 import type { Mailboxes } from '../lifecycle/mailboxes.ts';
@@ -41,7 +41,7 @@ export interface IntakeOptions {
   readonly timeMs: () => number;
   readonly mailboxMax: number;
   readonly isDurable: boolean;
-  readonly isReplicated: boolean;
+  readonly fitsKey: ShardBackend['fitsKey'];
   /** Unique across all runs of all shards. */
   readonly nonce: string;
 }
@@ -63,7 +63,7 @@ export class Intake {
       return null;
     }
     const key = keyOf(operation);
-    const fits = fitsJournal(key, this.#options.isReplicated);
+    const fits = this.#options.fitsKey(key);
     if (operation[0] === 'start' && !fits) return 'tooLong';
     const actor = fits ? directory.find(key) : undefined;
     if (actor !== undefined) runner.classify(actor);

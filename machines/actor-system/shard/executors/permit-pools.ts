@@ -29,7 +29,7 @@ export interface PermitPoolsOptions {
   readonly node: string;
   readonly nodes: readonly string[];
   /** A number that increases with each restart of an in-memory shard. 0 for a durable shard. */
-  readonly run: number;
+  readonly origin: number;
   readonly journal: JournalView;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
@@ -97,10 +97,10 @@ export class PermitPools<Request> {
   /** Assigned on first use, so that a system without concurrency limits stores nothing. */
   get #epoch(): number {
     if (this.#knownEpoch !== undefined) return this.#knownEpoch;
-    const { nodes, run, journal, transaction } = this.#options;
-    this.#isEpochUnwritten = run === 0 && nodes.length > 1;
+    const { nodes, origin, journal, transaction } = this.#options;
+    this.#isEpochUnwritten = origin === 0 && nodes.length > 1;
     if (this.#isEpochUnwritten) transaction.require();
-    const last = this.#isEpochUnwritten ? readValue<number>(journal.get([TABLES.permitEpoch])) : run;
+    const last = this.#isEpochUnwritten ? readValue<number>(journal.get([TABLES.permitEpoch])) : origin;
     this.#knownEpoch = (last ?? 0) + 1;
     return this.#knownEpoch;
   }

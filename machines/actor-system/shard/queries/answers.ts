@@ -1,7 +1,6 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
-import { fitsJournal } from '../../data/records.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type {
@@ -15,6 +14,7 @@ import type {
 } from '../../messages/inquiries.ts';
 import type { ActorKey, Revision } from '../../messages/operations.ts';
 import type { GroupCount, Summary, SummaryFilter } from '../../messages/summary.ts';
+import type { ShardBackend } from '../backend.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { HistorySettings } from '../settings.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
@@ -33,7 +33,7 @@ export interface AnswersOptions {
   readonly history: HistorySettings | false;
   readonly timeMs: () => number;
   readonly isDurable: boolean;
-  readonly isReplicated: boolean;
+  readonly fitsKey: ShardBackend['fitsKey'];
 }
 
 /** Computes the results of inquiries from the memory and the journal of a running shard. */
@@ -56,9 +56,9 @@ export class Answers implements Inquiries {
   }
 
   describe(key: ActorKey): InquiryResult<'describe'> {
-    const { directory, records, isDurable, isReplicated, timeMs } = this.#options;
+    const { directory, records, isDurable, fitsKey, timeMs } = this.#options;
     const actor = directory.inMemory(key);
-    const isStored = actor === undefined && isDurable && fitsJournal(key, isReplicated);
+    const isStored = actor === undefined && isDurable && fitsKey(key);
     const record = isStored ? records.actor(key)?.record : actor?.record;
     if (record === undefined) return null;
     const isLoaded = actor !== undefined && actor.state !== 'evicted';
@@ -81,10 +81,10 @@ export class Answers implements Inquiries {
   }
 
   #storedRecord(key: ActorKey): ActorRecord | undefined {
-    const { isDurable, directory, records, isReplicated } = this.#options;
+    const { isDurable, directory, records, fitsKey } = this.#options;
     if (!isDurable) return directory.inMemory(key)?.record;
     records.settle();
-    return fitsJournal(key, isReplicated) ? records.actor(key)?.record : undefined;
+    return fitsKey(key) ? records.actor(key)?.record : undefined;
   }
 }
 

@@ -2,6 +2,7 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorPage, ListCursor } from '../../messages/inquiries.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { SummaryFilter } from '../../messages/summary.ts';
+import type { ShardBackend } from '../backend.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
 import { pageOf, readPage, type Scanned } from '../state/index-scans.ts';
@@ -11,7 +12,7 @@ export interface ListsOptions {
   readonly index: ActorIndex;
   readonly journal: JournalView;
   readonly isDurable: boolean;
-  readonly isReplicated: boolean;
+  readonly fitsKey: ShardBackend['fitsKey'];
 }
 
 /** Lists the actors of a shard, a page at a time. */
@@ -26,9 +27,9 @@ export class Lists {
 
   /** In a durable shard, the page reflects the changes that are on disk. */
   page(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): ActorPage {
-    const { directory, index, journal, isDurable, isReplicated } = this.#options;
+    const { directory, index, journal, isDurable, fitsKey } = this.#options;
     const { actors, next } = isDurable
-      ? readPage({ journal, isReplicated, groups: index.groups(filter) }, filter, from, countMax)
+      ? readPage({ journal, fitsKey, groups: index.groups(filter) }, filter, from, countMax)
       : pageOf(this.#inMemory(from && [String(from[1]), from[2]]), filter, countMax);
     return { actors: actors.filter(([machine, id]) => !directory.isBeingStopped([machine, id])), next };
   }

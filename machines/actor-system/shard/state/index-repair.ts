@@ -4,6 +4,7 @@ import { put, readValue, TABLES, type Writes } from '../../data/records.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
+import type { ShardBackend } from '../backend.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
@@ -23,6 +24,7 @@ export interface IndexRepairOptions {
   readonly index: ActorIndex;
   readonly transaction: Transaction;
   readonly run: number;
+  readonly mayHaveUnindexedRuns: ShardBackend['mayHaveUnindexedRuns'];
   readonly timeMs: () => number;
 }
 
@@ -40,9 +42,9 @@ export class IndexRepair {
 
   constructor(options: IndexRepairOptions) {
     this.#options = options;
-    const { journal, records, transaction, run } = options;
+    const { journal, records, transaction, run, mayHaveUnindexedRuns } = options;
     const stored = readValue<IndexProgress>(journal.get([TABLES.indexed]));
-    const isMaintained = stored !== undefined && (run === 0 || stored.run === run - 1);
+    const isMaintained = stored !== undefined && (!mayHaveUnindexedRuns || stored.run === run - 1);
     const isEmpty = stored === undefined && records.machines().length === 0;
     this.#progress = {
       run,

@@ -1,7 +1,8 @@
 import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
-import { fitsJournal, readValue, TABLES } from '../../data/records.ts';
+import { readValue, TABLES } from '../../data/records.ts';
 import type { ActorPage, ListCursor, ListedActor } from '../../messages/inquiries.ts';
 import { groupMatcher, matchesActor, type Summary, type SummaryFilter } from '../../messages/summary.ts';
+import type { ShardBackend } from '../backend.ts';
 import { type Group, idOfMember } from './index-records.ts';
 
 /** The number of entries after which a page ends even if it is not full, so that the shard keeps serving calls. */
@@ -14,7 +15,7 @@ export interface IndexSource {
   readonly journal: JournalView;
   /** The groups that match the filter. */
   readonly groups: readonly Group[];
-  readonly isReplicated: boolean;
+  readonly fitsKey: ShardBackend['fitsKey'];
 }
 
 /** Returns a page of the actors that match a filter. */
@@ -58,13 +59,13 @@ function cheapestOrder(groups: readonly Group[], filter: SummaryFilter): ListCur
 }
 
 function* byId(
-  { journal, groups, isReplicated }: IndexSource,
+  { journal, groups, fitsKey }: IndexSource,
   idPrefix = '',
   [, fromMachine, fromId]: Extract<ListCursor, { 0: 'id' }> = ['id', '', ''],
 ): IterableIterator<Scanned> {
   for (const machine of [...new Set(groups.map((group) => group.machine))].sort()) {
     const first = machine === fromMachine && fromId !== '' ? fromId : idPrefix;
-    if (machine < fromMachine || !fitsJournal([machine, first], isReplicated)) continue;
+    if (machine < fromMachine || !fitsKey([machine, first])) continue;
     const prefix = [TABLES.summary, machine];
     for (const [key, bytes] of journal.range(prefix, first === '' ? undefined : [...prefix, first])) {
       const id = String(key[2]);

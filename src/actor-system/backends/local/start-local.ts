@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { readClusterFile } from '../../../../actors/storage/folder/cluster-file.ts';
-import { actorSystemProgram, executorOf } from '../../../../machines/actor-system/backends/local.ts';
+import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
+import { executorOf } from '../../../../machines/actor-system/backends/shard-program.ts';
 import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import { startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { ActorSystem } from '../../system/actor-system.ts';

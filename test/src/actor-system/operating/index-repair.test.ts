@@ -49,6 +49,7 @@ function repair(disk: MemoryDisk, run: number, commitsMax = Number.POSITIVE_INFI
     index,
     transaction,
     run,
+    mayHaveUnindexedRuns: run > 0,
     timeMs,
   });
   for (let commits = 0; ; commits++) {
