@@ -65,6 +65,21 @@ export class RetransmissionWindow<Item extends object> {
     }
   }
 
+  /** Returns the unacknowledged items in order. */
+  toArray(): Item[] {
+    const items: Item[] = [];
+    this.forEach((item) => void items.push(item));
+    return items;
+  }
+
+  /** Discards all items. The next item gets the number `first`. */
+  clear(first: number): void {
+    this.#ring.fill(undefined);
+    this.#first = first;
+    this.#next = first;
+    this.rewind();
+  }
+
   /**
    * Records a gap reported by the receiver, and returns whether it is new. The receiver reports the same gap
    * for every later message, and one retransmission covers them all.

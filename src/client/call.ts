@@ -85,6 +85,13 @@ export class Backoff {
     return nowMs - this.#sinceMs >= this.#waitMs + extraMs;
   }
 
+  /** Returns whether it is time to resend, like {@link isDue}, and if so records the retransmission. */
+  retryIfDue(nowMs: number, extraMs = 0): boolean {
+    const isDue = this.isDue(nowMs, extraMs);
+    if (isDue) this.retry(nowMs);
+    return isDue;
+  }
+
   /** Records a retransmission and doubles the delay. */
   retry(nowMs: number): void {
     this.#sinceMs = nowMs;

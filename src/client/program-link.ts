@@ -90,11 +90,8 @@ export class ProgramLink implements GatewayUser {
 
   tick(nowMs: number): boolean {
     const isWaiting = this.#isWaiting || !this.#isConnected;
-    if (isWaiting && this.#backoff.isDue(nowMs)) {
-      this.#backoff.retry(nowMs);
-      // The node may be hung or partitioned, and another node may have become the leader.
-      this.#probeAll();
-    }
+    // The node may be hung or partitioned, and another node may have become the leader.
+    if (isWaiting && this.#backoff.retryIfDue(nowMs)) this.#probeAll();
     return isWaiting;
   }
 

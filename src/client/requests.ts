@@ -72,10 +72,7 @@ export class Requests<Answer extends Message> implements GatewayUser {
   tick(nowMs: number): boolean {
     for (const request of this.#requests.values()) {
       if (request.call.deadlineMs <= nowMs) this.#settle(request, undefined);
-      else if (request.backoff.isDue(nowMs)) {
-        request.backoff.retry(nowMs);
-        this.#post(request);
-      }
+      else if (request.backoff.retryIfDue(nowMs)) this.#post(request);
     }
     return this.#requests.size > 0;
   }

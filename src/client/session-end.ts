@@ -38,10 +38,7 @@ export class SessionEnd implements GatewayUser {
 
   tick(nowMs: number): boolean {
     if (nowMs >= this.#untilMs) this.#gateway.leave(this.#name);
-    else if (this.#backoff.isDue(nowMs)) {
-      this.#backoff.retry(nowMs);
-      this.nodeEnded();
-    }
+    else if (this.#backoff.retryIfDue(nowMs)) this.nodeEnded();
     return nowMs < this.#untilMs;
   }
 

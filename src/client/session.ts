@@ -172,9 +172,8 @@ export class Session implements GatewayUser {
     this.#groups.forEach(({ calls }) => void calls.expire(nowMs, this.#unanswered));
     for (const call of this.#openCalls) call.expire(nowMs, this.#unanswered);
     this.#openCalls = this.#openCalls.filter(({ isSettled }) => !isSettled);
-    if (this.#backoff.isDue(nowMs, this.#extraMs)) {
+    if (this.#backoff.retryIfDue(nowMs, this.#extraMs)) {
       this.#gateway.noteSilent(this.#gateway.target, nowMs);
-      this.#backoff.retry(nowMs);
       this.#resendAll();
     }
     return true;

@@ -116,8 +116,7 @@ export class ShardConnection implements GatewayUser {
   tick(nowMs: number): boolean {
     const { gateway, node } = this.#options;
     const isPolling = this.#isPollUnanswered && gateway.isUp(node) && !this.#isClosed;
-    if (isPolling && this.#backoff.isDue(nowMs)) {
-      this.#backoff.retry(nowMs);
+    if (isPolling && this.#backoff.retryIfDue(nowMs)) {
       this.#subscriptions.forgetGap();
       this.#poll();
     }

@@ -12,7 +12,7 @@ import {
 import { bytesOf, isReadOnly, type Operation } from '../../../machines/actor-system/messages/operations.ts';
 import { SESSION_RESULTS_MAX } from '../../../machines/replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../machines/shared/limits.ts';
-import { Queue } from '../../../machines/shared/queue.ts';
+import { RetransmissionWindow } from '../../../machines/shared/retransmission-window.ts';
 import { Backoff } from '../../client/call.ts';
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
@@ -65,14 +65,10 @@ export class ShardSession implements GatewayUser {
   #session: number | undefined;
   #openings = 1;
   #isOpening = false;
-  /** Operations that the shard has not accepted yet. The first has the number `#acknowledged + 1`. */
-  readonly #queue = new Queue<Submission>();
-  #acknowledged = 0;
-  /** The number of queued operations that are in flight, and their total size. */
-  #sent = 0;
+  /** Operations that the shard has not accepted yet, by operation number. Those before the cursor are in flight. */
+  readonly #queue = new RetransmissionWindow<Submission>();
+  /** The total size of the operations in flight. */
   #sentBytes = 0;
-  /** The value of `#acknowledged` when operations were last resent because of a gap. */
-  #lastGap = -1;
   readonly #backoff: Backoff;
   /** Accepted operations that are waiting for a reply, by operation number. */
   readonly #awaiting = new Map<number, Submission>();
@@ -112,7 +108,7 @@ export class ShardSession implements GatewayUser {
   submit(operation: Operation, timeoutMs: number, { resolve, reject }: Outcome): Submission {
     if (this.#isClosed) throw new ClosedError(describeOperation(operation));
     const isSubscription = operation[0] === 'subscribe' || operation[0] === 'unsubscribe';
-    if (this.#queue.length + this.#awaiting.size >= SESSION_RESULTS_MAX && !isSubscription)
+    if (this.#queue.size + this.#awaiting.size >= SESSION_RESULTS_MAX && !isSubscription)
       throw new OverloadedError(
         describeOperation(operation),
         SESSION_RESULTS_MAX,
@@ -129,8 +125,8 @@ export class ShardSession implements GatewayUser {
    * expired.
    */
   afterAccepted(resolve: () => void): void {
-    if (this.#queue.length === 0) resolve();
-    else this.#flushWaiters.push({ upTo: this.#acknowledged + this.#queue.length, resolve });
+    if (this.#queue.size === 0) resolve();
+    else this.#flushWaiters.push({ upTo: this.#queue.next - 1, resolve });
   }
 
   flush(): void {
@@ -141,11 +137,12 @@ export class ShardSession implements GatewayUser {
       this.#isOpening = true;
       return;
     }
-    const start = this.#sent;
-    const end = Math.min(this.#queue.length, WINDOW.countMax);
+    const queue = this.#queue;
+    const start = queue.nextToSend;
+    const end = Math.min(queue.next, queue.first + WINDOW.countMax);
     const operations: Operation[] = [];
-    while (this.#sent < end && this.#sentBytes < WINDOW.bytesMax) {
-      const submission = this.#queue.at(this.#sent++)!;
+    while (queue.nextToSend < end && this.#sentBytes < WINDOW.bytesMax) {
+      const submission = queue.at(queue.nextToSend++)!;
       submission.sends += 1;
       this.#sentBytes += bytesOf(submission.operation);
       operations.push(submission.operation);
@@ -175,15 +172,12 @@ export class ShardSession implements GatewayUser {
 
   tick(nowMs: number): boolean {
     if (this.#nextDeadlineMs <= nowMs || this.#link.gateway.replacement !== undefined) this.#timeOut(nowMs);
-    if (this.#queue.length > 0 && this.#backoff.isDue(nowMs, transitMs(this.#sentBytes))) {
-      this.#backoff.retry(nowMs);
-      this.#resend();
-    }
+    if (this.#queue.size > 0 && this.#backoff.retryIfDue(nowMs, transitMs(this.#sentBytes))) this.#resend();
     this.#checkReplies(nowMs);
-    const isWaiting = this.#queue.length > 0 || this.#awaiting.size > 0;
+    const isWaiting = this.#queue.size > 0 || this.#awaiting.size > 0;
     // Acknowledgements are usually piggybacked on the next operation. An idle session sends them separately.
     if (!isWaiting && this.#received.length > 0 && this.#link.gateway.isUp(this.#link.node))
-      this.#send(0, [], 0);
+      this.#send(this.#queue.first, [], 0);
     return isWaiting;
   }
 
@@ -197,7 +191,7 @@ export class ShardSession implements GatewayUser {
   /** Closes the session and rejects all pending operations. */
   close(): void {
     this.#isClosed = true;
-    for (const { operation, reject } of this.#takeAll())
+    for (const { operation, reject } of this.#takeAll(this.#queue.first))
       reject(new ClosedError(describeOperation(operation)));
   }
 
@@ -205,22 +199,27 @@ export class ShardSession implements GatewayUser {
     return this.#link.gateway.clock.now();
   }
 
+  /** The number of the last operation that the shard has accepted. */
+  get #acknowledged(): number {
+    return this.#queue.first - 1;
+  }
+
   get #nonce(): string {
     return `${this.#clientId} ${this.#openings}`;
   }
 
   #enqueue(submission: Submission): void {
-    if (this.#queue.length === 0) this.#backoff.reset(this.#now);
+    if (this.#queue.size === 0) this.#backoff.reset(this.#now);
     this.#queue.push(submission);
     this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, submission.deadlineMs);
     this.#link.gateway.noteWaiting();
   }
 
-  #send(index: number, operations: readonly Operation[], bytes: number): void {
+  #send(first: number, operations: readonly Operation[], bytes: number): void {
     const message: Submit = {
       type: 'submit',
       session: this.#session!,
-      first: this.#acknowledged + 1 + index,
+      first,
       operations,
       acknowledged: this.#acknowledged,
       stream: this.#streamId(),
@@ -233,27 +232,27 @@ export class ShardSession implements GatewayUser {
   }
 
   #handleResults({ first, results }: Submitted): void {
-    if (first > this.#acknowledged + 1) {
+    const queue = this.#queue;
+    if (first > queue.first) {
       this.#fillGap();
       return;
     }
-    const newResults = results.slice(this.#acknowledged + 1 - first);
+    const newResults = results.slice(queue.first - first);
     if (newResults.length === 0) return;
     for (const result of newResults) {
-      const submission = this.#queue.shift()!;
-      this.#acknowledged += 1;
-      if (this.#sent > 0) {
-        this.#sent -= 1;
-        this.#sentBytes -= bytesOf(submission.operation);
-      }
+      const number = queue.first;
+      const submission = queue.acknowledge(number)!;
+      // A result can arrive between a rewind and the retransmission, which then skips the operation.
+      if (number < queue.nextToSend) this.#sentBytes -= bytesOf(submission.operation);
+      else queue.nextToSend = queue.first;
       if (submission.hasReply) continue;
-      if (result === 'pending') this.#awaiting.set(this.#acknowledged, submission);
+      if (result === 'pending') this.#awaiting.set(number, submission);
       else this.#settle(submission, result && [result]);
     }
     this.#backoff.reset(this.#now);
     while (this.#flushWaiters.length > 0 && this.#flushWaiters[0]!.upTo <= this.#acknowledged)
       this.#flushWaiters.shift()!.resolve();
-    if (this.#sent < this.#queue.length) this.#link.gateway.requestFlush();
+    if (queue.nextToSend < queue.next) this.#link.gateway.requestFlush();
   }
 
   #handleReply(number: number, reply: Reply): void {
@@ -261,10 +260,7 @@ export class ShardSession implements GatewayUser {
     this.#receivedBytes += bytesOfReply(reply);
     if (this.#receivedBytes >= UNACKNOWLEDGED_BYTES_MAX) this.#link.gateway.requestFlush();
     // A reply can arrive before the `pending` result of its operation.
-    const submission =
-      number > this.#acknowledged
-        ? this.#queue.at(number - this.#acknowledged - 1)
-        : this.#awaiting.get(number);
+    const submission = this.#queue.at(number) ?? this.#awaiting.get(number);
     this.#awaiting.delete(number);
     if (submission !== undefined && !submission.hasReply) this.#settle(submission, reply);
   }
@@ -297,20 +293,19 @@ export class ShardSession implements GatewayUser {
     this.#watched = { oldest, last: this.#acknowledged };
   }
 
-  /**
-   * Resends the queued operations once per gap. The shard reports the same gap for every message that follows
-   * it.
-   */
+  /** Resends the queued operations, once per gap. */
   #fillGap(): void {
-    if (this.#lastGap === this.#acknowledged) return;
-    this.#resend();
-    this.#lastGap = this.#acknowledged;
+    if (this.#queue.noteGap(this.#queue.first)) this.#sendFromFirst();
   }
 
   #resend(): void {
     this.#isOpening = false;
-    this.#lastGap = -1;
-    this.#sent = 0;
+    this.#queue.forgetGap();
+    this.#sendFromFirst();
+  }
+
+  #sendFromFirst(): void {
+    this.#queue.nextToSend = this.#queue.first;
     this.#sentBytes = 0;
     this.#link.gateway.requestFlush();
   }
@@ -334,7 +329,8 @@ export class ShardSession implements GatewayUser {
       submission.reject(replacement ?? outages.explain(error, blamedMs, [node]));
       return true;
     };
-    for (const submission of this.#queue) if (rejectIfOverdue(submission, false)) submission.hasReply = true;
+    for (const submission of this.#queue.toArray())
+      if (rejectIfOverdue(submission, false)) submission.hasReply = true;
     for (const [number, submission] of this.#awaiting)
       if (rejectIfOverdue(submission, true)) this.#awaiting.delete(number);
   }
@@ -344,16 +340,15 @@ export class ShardSession implements GatewayUser {
    * new session. The rest are rejected because their outcome is unknown.
    */
   #expire(firstRejected: number): void {
-    const queued = this.#queue.slice(0);
+    const queued = this.#queue.toArray();
     const unapplied = new Set(
       queued.filter(
-        ({ sends }, index) => sends === 0 || (sends === 1 && this.#acknowledged + 1 + index >= firstRejected),
+        ({ sends }, index) => sends === 0 || (sends === 1 && this.#queue.first + index >= firstRejected),
       ),
     );
-    const all = this.#takeAll();
+    const all = this.#takeAll(1);
     this.#session = undefined;
     this.#openings += 1;
-    this.#acknowledged = 0;
     this.#received = [];
     this.#overdue = [];
     this.#watched = { oldest: 0, last: 0 };
@@ -368,8 +363,10 @@ export class ShardSession implements GatewayUser {
     }
   }
 
-  #takeAll(): Submission[] {
-    const all = [...this.#awaiting.values(), ...this.#queue.takeAll()];
+  /** Removes all pending operations, and continues the numbering at `next`. */
+  #takeAll(next: number): Submission[] {
+    const all = [...this.#awaiting.values(), ...this.#queue.toArray()];
+    this.#queue.clear(next);
     this.#awaiting.clear();
     for (const { resolve } of this.#flushWaiters.splice(0)) resolve();
     return all;

@@ -46,9 +46,7 @@ export class Attachment {
 
   /** The unacknowledged writes, including those whose calls have timed out. */
   get writes(): readonly WriteStep[] {
-    const batches: Sent['writes'][] = [];
-    this.#unanswered.forEach(({ writes }) => void batches.push(writes));
-    return batches.flat();
+    return this.#unanswered.toArray().flatMap(({ writes }) => writes);
   }
 
   /** Whether the calls of all unacknowledged writes have settled. */
@@ -105,8 +103,7 @@ export class Attachment {
   /** Resends overdue messages. Returns true while any message is unacknowledged. */
   tick(nowMs: number): boolean {
     if (this.#name !== undefined && this.#unanswered.size === 0) return false;
-    if (this.#backoff.isDue(nowMs)) {
-      this.#backoff.retry(nowMs);
+    if (this.#backoff.retryIfDue(nowMs)) {
       this.#unanswered.forgetGap();
       if (this.#name === undefined) this.#post({ type: 'attach', id: this.#id });
       this.#unanswered.forEach(({ message }) => void this.#post(message));

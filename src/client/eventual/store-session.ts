@@ -2,6 +2,7 @@ import type { Message } from '../../../actors/core/address.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import type { ClientAnswer, Detach, Read, Values } from '../../../machines/eventual/client-messages.ts';
 import { mergeSessions, NEW_SESSION, type Session } from '../../../machines/eventual/versions/session.ts';
+import { Queue } from '../../../machines/shared/queue.ts';
 import {
   ClosedError,
   DependencyError,
@@ -13,8 +14,7 @@ import { refusedError } from '../application-data.ts';
 import { Backoff } from '../call.ts';
 import type { Gateway, GatewayUser } from '../gateway.ts';
 import { Attachment } from './attachment.ts';
-import type { StoreValue } from './steps.ts';
-import { type MoveStep, type ReadStep, type Step, Steps, type WriteStep } from './steps.ts';
+import type { MoveStep, ReadStep, Step, StoreValue, WriteStep } from './steps.ts';
 import type { Sender, WriteOrder } from './write-order.ts';
 
 /** The interval between deadline checks after the first deadline has passed. */
@@ -41,7 +41,10 @@ export class StoreSession implements GatewayUser, Sender {
   readonly #order: WriteOrder;
   #server: string | undefined;
   #session: Session = NEW_SESSION;
-  readonly #steps = new Steps();
+  /** The steps that have not started, in call order. */
+  readonly #steps = new Queue<Step>();
+  /** The 1-based position of the most recently added step. */
+  #lastPosition = 0;
   #attachment: Attachment | undefined;
   #lastAttachmentId = 0;
   #pendingRead: PendingRead | undefined;
@@ -64,18 +67,18 @@ export class StoreSession implements GatewayUser, Sender {
   /** Queues a step behind all earlier steps. */
   begin(step: Step): void {
     this.#earliestDeadlineMs = Math.min(this.#earliestDeadlineMs, step.call.deadlineMs);
-    this.#order.note(this.#server, this, this.#steps.add(step));
+    this.#steps.push(step);
+    this.#order.note(this.#server, this, ++this.#lastPosition);
   }
 
   /** Rejects all pending reads and writes, and leaves the gateway. */
   close(): void {
     this.#detach((what) => new ClosedError(what));
     this.#failReads(new ClosedError('a get'));
-    for (const { kind, call } of this.#steps.waiting) {
+    for (const { kind, call } of this.#steps.takeAll()) {
       if (kind === 'move') call.resolve();
       else call.reject(new ClosedError(call.what));
     }
-    while (this.#steps.first !== undefined) this.#steps.shift();
     this.#gateway.leave(this.#name);
     // Other clients of the same server may be queued behind this client.
     this.#gateway.requestFlush();
@@ -84,7 +87,7 @@ export class StoreSession implements GatewayUser, Sender {
   /** Implements {@link Sender.advance} for {@link WriteOrder}. */
   advance(position: number): boolean {
     for (;;) {
-      const step = this.#steps.firstUpTo(position);
+      const step = this.#nextStepUpTo(position);
       // Send nothing while a read is in flight: later writes must be ordered after the values it returns.
       if (step === undefined || this.#pendingRead !== undefined) return true;
       if (step.kind === 'write' && step.call.isSettled) {
@@ -104,9 +107,14 @@ export class StoreSession implements GatewayUser, Sender {
     }
   }
 
+  /** Returns the next step, unless its position is greater than `position`. */
+  #nextStepUpTo(position: number): Step | undefined {
+    return this.#lastPosition - this.#steps.length < position ? this.#steps.at(0) : undefined;
+  }
+
   /** Resumes the steps that were waiting for a response. */
   #resume(): void {
-    if (this.#steps.first !== undefined) this.#order.note(this.#server, this, this.#steps.last);
+    if (this.#steps.length > 0) this.#order.note(this.#server, this, this.#lastPosition);
   }
 
   /**
@@ -132,7 +140,7 @@ export class StoreSession implements GatewayUser, Sender {
     if (server !== undefined && name === undefined) return false;
     const writes: WriteStep[] = [];
     for (let bytes = 0; bytes < WRITE_BYTES_MAX; ) {
-      const step = this.#steps.firstUpTo(position);
+      const step = this.#nextStepUpTo(position);
       if (step?.kind !== 'write') break;
       this.#steps.shift();
       const { call, operation } = step;
@@ -152,7 +160,7 @@ export class StoreSession implements GatewayUser, Sender {
     const server = this.#reachableServer;
     const reads: ReadStep[] = [];
     while (reads.length < READ_KEYS_MAX) {
-      const step = this.#steps.firstUpTo(position);
+      const step = this.#nextStepUpTo(position);
       if (step?.kind !== 'read') break;
       this.#steps.shift();
       const { call } = step;
@@ -230,10 +238,8 @@ export class StoreSession implements GatewayUser, Sender {
 
   tick(nowMs: number): boolean {
     if (nowMs >= this.#earliestDeadlineMs) this.#expire(nowMs);
-    if (this.#pendingRead?.backoff.isDue(nowMs) && this.#server !== undefined) {
-      this.#pendingRead.backoff.retry(nowMs);
+    if (this.#server !== undefined && this.#pendingRead?.backoff.retryIfDue(nowMs))
       this.#gateway.send(this.#name, this.#server, this.#pendingRead.message);
-    }
     const writesWait = this.#attachment?.tick(nowMs) ?? false;
     return writesWait || this.#isWaiting;
   }
@@ -247,7 +253,7 @@ export class StoreSession implements GatewayUser, Sender {
   /** Whether any caller may still be waiting for a response. */
   get #isWaiting(): boolean {
     const isWritten = this.#attachment?.isSettled ?? true;
-    return !isWritten || this.#pendingRead !== undefined || this.#steps.first !== undefined;
+    return !isWritten || this.#pendingRead !== undefined || this.#steps.length > 0;
   }
 
   /** Rejects the calls whose deadlines have passed. An expired call that is still queued is never sent. */
@@ -255,7 +261,7 @@ export class StoreSession implements GatewayUser, Sender {
     const timeoutError = (what: string, timeoutMs: number) =>
       this.#explain(new TimeoutError(what, timeoutMs), timeoutMs);
     const inFlight = [...(this.#attachment?.writes ?? []), ...(this.#pendingRead?.reads ?? [])];
-    for (const { call } of [...inFlight, ...this.#steps.waiting]) call.expire(nowMs, timeoutError);
+    for (const { call } of [...inFlight, ...this.#steps]) call.expire(nowMs, timeoutError);
     if (this.#pendingRead?.reads.every(({ call }) => call.isSettled)) this.#pendingRead = undefined;
     this.#earliestDeadlineMs = this.#isWaiting ? nowMs + EXPIRY_MS : Number.POSITIVE_INFINITY;
     this.#resume();

@@ -143,10 +143,7 @@ export class Commits implements GatewayUser {
     const isOpeningLate = this.#opening?.backoff.isDue(nowMs) === true;
     const isLate = ({ commits }: CommitSession) => commits.some((commit) => this.#isDue(commit, nowMs));
     if (this.#canFailOver && (isOpeningLate || this.#sessions.some(isLate))) this.#tryNext();
-    if (this.#opening?.backoff.isDue(nowMs) === true) {
-      this.#opening.backoff.retry(nowMs);
-      this.#sendOpen(this.#opening.backoff);
-    }
+    if (this.#opening?.backoff.retryIfDue(nowMs)) this.#sendOpen(this.#opening.backoff);
     const sessions = this.#canFailOver ? this.#sessions : [this.#session];
     const sent = sessions.filter((session) => session !== undefined && this.#sendDue(session, nowMs));
     if (sent.length > 0) this.#backoff.retry(nowMs);
