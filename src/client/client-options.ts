@@ -35,6 +35,9 @@ export interface QueryOptions {
   readonly node?: number;
 }
 
+/** The default of {@link ClientOptions.timeoutMs}. */
+export const TIMEOUT_MS = 10_000;
+
 const WAIT_RULES = { timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY) };
 
 /** Validates the options of calls that accept only a timeout. */

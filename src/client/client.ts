@@ -1,11 +1,11 @@
 import { checkOption, checkOptions, required, whole } from '../../actors/support/options.ts';
 import type { Application } from '../../machines/replication/application/application.ts';
 import type { Follow, Followed, ReplicaStatus } from '../../machines/replication/sessions/client-messages.ts';
-import { ClosedError, TimeoutError, type Unanswered } from '../errors.ts';
+import { TimeoutError, type Unanswered } from '../errors.ts';
 import { plainInput } from './application-data.ts';
+import { BaseClient, type BaseClientDependencies } from './base-client.ts';
 import { type CallKind, kindOf } from './call-group.ts';
-import type { ClientOptions, QueryOptions } from './client-options.ts';
-import { QUERY_OPTIONS, WAIT_OPTIONS } from './client-options.ts';
+import { type ClientOptions, QUERY_OPTIONS, type QueryOptions, WAIT_OPTIONS } from './client-options.ts';
 import type { Gateway } from './gateway.ts';
 import { ProgramLink, type ProgramLinkOptions } from './program-link.ts';
 import { errorIn, Queries } from './queries.ts';
@@ -15,10 +15,8 @@ import { Session } from './session.ts';
 const NO_OPTIONS: QueryOptions = {};
 
 /** Callbacks from a client to its cluster. */
-export interface ClientDependencies {
+export interface ClientDependencies extends BaseClientDependencies {
   readonly unanswered: Unanswered;
-  /** Called when the client is closed. */
-  readonly closed: () => void;
 }
 
 /** Options for an operation. */
@@ -44,9 +42,6 @@ const APPLICATION = required({
   accepts: (value) => typeof (value as { readonly name?: unknown } | null)?.name === 'string',
 });
 
-const TIMEOUT_MS = 10_000;
-const IN_FLIGHT_MAX = 65_536;
-
 /**
  * A client of a Raft or Multi-Paxos cluster. Create one with `cluster.client()`.
  *
@@ -60,8 +55,7 @@ const IN_FLIGHT_MAX = 65_536;
  * await store.put('colour', 'blue');
  * ```
  */
-export class Client implements AsyncDisposable {
-  readonly name: string;
+export class Client extends BaseClient {
   readonly #gateway: Gateway;
   readonly #session: Session;
   #lastOperation: CallKind | undefined;
@@ -71,16 +65,13 @@ export class Client implements AsyncDisposable {
   readonly #requests: Requests<Followed | ReplicaStatus>;
   /** Links to replicated programs, each with the callback to run when it closes. */
   readonly #links = new Map<ProgramLink, () => void>();
-  readonly #timeoutMs: number;
-  readonly #closed: () => void;
-  #isClosed = false;
 
   /**
    * Connects a client to an application's program, which runs on the leader. Calls `closed` when the client
    * closes.
    */
   static connect(client: Client, options: Omit<ProgramLinkOptions, 'name'>, closed: () => void): ProgramLink {
-    client.#assertOpen('a connection');
+    client.assertOpen('a connection');
     const name = `${client.name}/${client.#links.size}`;
     const link = new ProgramLink(client.#gateway, { ...options, name });
     client.#links.set(link, closed);
@@ -89,12 +80,10 @@ export class Client implements AsyncDisposable {
 
   /** Use `cluster.client()`. */
   constructor(name: string, gateway: Gateway, options: ClientOptions & ClientDependencies) {
-    const { timeoutMs = TIMEOUT_MS, inFlightMax = IN_FLIGHT_MAX, unanswered, closed } = options;
-    this.#closed = closed;
-    this.name = name;
+    super(name, gateway, options);
+    const { unanswered } = options;
     this.#gateway = gateway;
-    this.#timeoutMs = timeoutMs;
-    this.#session = new Session(name, gateway, inFlightMax, unanswered);
+    this.#session = new Session(name, gateway, this.inFlightMax, unanswered);
     this.#queries = new Queries(name, gateway, unanswered);
     this.#requests = new Requests(gateway, name);
     gateway.join(name, this.#session, this.#queries, this.#requests);
@@ -105,18 +94,13 @@ export class Client implements AsyncDisposable {
     return this.#session.inFlight;
   }
 
-  /** Whether the client or its cluster has been closed. If so, every call fails with `ClosedError`. */
-  get isClosed(): boolean {
-    return this.#isClosed;
-  }
-
   /**
    * Opens the client's session, and resolves once the cluster has registered it.
    *
    * @throws TimeoutError or NoQuorumError if the cluster does not respond in time.
    */
   async open(timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
-    this.#assertOpen('a session');
+    this.assertOpen('a session');
     return this.#session.open(timeoutMs);
   }
 
@@ -153,11 +137,11 @@ export class Client implements AsyncDisposable {
     // Neither this method nor `query` is async: a second promise would add a tenth to the client's cost per
     // operation.
     try {
-      this.#assertOpen('an operation');
+      this.assertOpen('an operation');
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(WAIT_OPTIONS, options);
       application.check?.(operation);
-      this.#lastOperation = kindOf(application, options?.timeoutMs ?? this.#timeoutMs, this.#lastOperation);
+      this.#lastOperation = kindOf(application, options?.timeoutMs ?? this.timeoutMs, this.#lastOperation);
       return this.#session.execute(this.#lastOperation, operation);
     } catch (error) {
       return Promise.reject(error);
@@ -177,11 +161,11 @@ export class Client implements AsyncDisposable {
     options?: QueryOptions,
   ): Promise<Exclude<Answer, { readonly refused: string }>> {
     try {
-      this.#assertOpen('a query');
+      this.assertOpen('a query');
       if (typeof application?.name !== 'string') checkOption(APPLICATION, application, 'application');
       checkOptions(QUERY_OPTIONS, options);
       application.checkQuery?.(query);
-      const { timeoutMs = this.#timeoutMs, consistency = 'linearizable', node } = options ?? NO_OPTIONS;
+      const { timeoutMs = this.timeoutMs, consistency = 'linearizable', node } = options ?? NO_OPTIONS;
       this.#lastQuery = kindOf(application, timeoutMs, this.#lastQuery);
       const answer =
         consistency === 'linearizable'
@@ -205,7 +189,7 @@ export class Client implements AsyncDisposable {
     newerThan: number,
     node: number,
   ): Promise<VersionedAnswer<Exclude<Answer, { readonly refused: string }>> | undefined> {
-    this.#assertOpen('following');
+    this.assertOpen('following');
     checkOption(APPLICATION, application, 'application');
     checkOption(COUNT, newerThan, 'newerThan');
     checkOption(COUNT, node, 'node');
@@ -230,10 +214,10 @@ export class Client implements AsyncDisposable {
    * @throws TimeoutError if the node does not respond in time.
    */
   async leads(node: number, options: { readonly timeoutMs?: number } = {}): Promise<boolean> {
-    this.#assertOpen('a query');
+    this.assertOpen('a query');
     checkOption(COUNT, node, 'node');
     checkOptions(WAIT_OPTIONS, options);
-    const { timeoutMs = this.#timeoutMs } = options;
+    const { timeoutMs = this.timeoutMs } = options;
     const name = String(node);
     // Use a route rather than a fixed node, because a node that is down may start before the deadline.
     const status = await this.#requests.ask(
@@ -242,7 +226,7 @@ export class Client implements AsyncDisposable {
       'replicaStatus',
       timeoutMs,
     );
-    this.#assertOpen('a query');
+    this.assertOpen('a query');
     if (status === undefined) {
       const error = new TimeoutError(`a request to node ${name}`, timeoutMs);
       throw this.#gateway.outages.explain(error, timeoutMs, [name]);
@@ -255,12 +239,7 @@ export class Client implements AsyncDisposable {
     return this.#session.idle();
   }
 
-  /** Closes the client. Pending calls fail with `ClosedError`; operations already sent may still apply. */
-  async close(): Promise<void> {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#gateway.leave(this.name);
-    this.#closed();
+  protected endCalls(): void {
     for (const [link, closed] of this.#links) {
       closed();
       link.close();
@@ -268,13 +247,5 @@ export class Client implements AsyncDisposable {
     this.#session.close();
     this.#queries.close();
     this.#requests.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
-  }
-
-  #assertOpen(what: string): void {
-    if (this.#isClosed) throw new ClosedError(what);
   }
 }

@@ -20,6 +20,9 @@ interface Request {
   node: string | undefined;
 }
 
+/** A node that does not report its state within this time counts as unresponsive. */
+export const STATUS_MS_MAX = 1000;
+
 /** Idempotent requests. Each is resent until it gets a response or times out. */
 export class Requests<Answer extends Message> implements GatewayUser {
   readonly #gateway: Gateway;
@@ -55,6 +58,15 @@ export class Requests<Answer extends Message> implements GatewayUser {
     this.#post(request);
     // The cast is safe because the nodes are trusted to send well-formed messages.
     return call.promise as Promise<Extract<Answer, { type: Type }> | undefined>;
+  }
+
+  /** Asks a role on a node for its state. Resolves with undefined if the node is down or unresponsive. */
+  status<Type extends Answer['type']>(
+    node: string,
+    answer: Type,
+    role?: string,
+  ): Promise<Extract<Answer, { type: Type }> | undefined> {
+    return this.ask(node, (id) => ({ type: 'status', id }), answer, STATUS_MS_MAX, role);
   }
 
   receive(message: Message, node: string): void {

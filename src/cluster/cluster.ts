@@ -17,8 +17,7 @@ import {
 import type { SetMembers, TransferLeadership } from '../../machines/raft/messages.ts';
 import type { Members } from '../../machines/replication/sessions/client-messages.ts';
 import { Client } from '../client/client.ts';
-import type { ClientOptions } from '../client/client-options.ts';
-import { CLIENT_OPTIONS } from '../client/client-options.ts';
+import { CLIENT_OPTIONS, type ClientOptions, TIMEOUT_MS } from '../client/client-options.ts';
 import {
   BadOptionError,
   GivenUpError,
@@ -169,7 +168,7 @@ export class Cluster extends NodeGroup {
             closed,
           }),
       );
-      const { timeoutMs = 10_000 } = options;
+      const { timeoutMs = TIMEOUT_MS } = options;
       try {
         await client.open(timeoutMs);
         this.calls.assertOpen('creating a client');

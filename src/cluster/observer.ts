@@ -11,8 +11,6 @@ export interface NodeReport {
 }
 
 const NAME = 'observer';
-/** A node that does not report its state within this time counts as unresponsive. */
-const TIMEOUT_MS = 1000;
 
 /** Asks nodes for their state. */
 export class Observer {
@@ -29,12 +27,11 @@ export class Observer {
 
   /** Returns the reports of the nodes that respond. */
   async observe(nodes: readonly string[]): Promise<NodeReport[]> {
-    const status = (id: number) => ({ type: 'status', id }) as const;
     const reports = await Promise.all(
       nodes.map(async (node) => {
         const [replica, leader] = await Promise.all([
-          this.#requests.ask(node, status, 'replicaStatus', TIMEOUT_MS),
-          this.#requests.ask(node, status, 'leaderStatus', TIMEOUT_MS, this.#leaderRole),
+          this.#requests.status(node, 'replicaStatus'),
+          this.#requests.status(node, 'leaderStatus', this.#leaderRole),
         ]);
         return replica && leader && { node, replica, leader };
       }),

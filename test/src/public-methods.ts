@@ -1,11 +1,14 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { ROOT } from '../files.ts';
 
-/** Names of the `protected` methods in src/cluster, which look public at run time. */
+/** Names of the `protected` methods in src/cluster and src/client, which look public at run time. */
 const PROTECTED = new Set(
-  readdirSync(new URL('src/cluster/', ROOT), { recursive: true, encoding: 'utf8' })
+  ['src/cluster/', 'src/client/']
+    .flatMap((folder) =>
+      readdirSync(new URL(folder, ROOT), { recursive: true, encoding: 'utf8' }).map((file) => folder + file),
+    )
     .filter((file) => file.endsWith('.ts'))
-    .map((file) => readFileSync(new URL(`src/cluster/${file}`, ROOT), 'utf8'))
+    .map((file) => readFileSync(new URL(file, ROOT), 'utf8'))
     .flatMap((source) => [...source.matchAll(/^ {2}protected (?:override )?(?:async )?(\w+)[(<]/gm)])
     .map(([, name]) => name),
 );

@@ -1,16 +1,16 @@
 import { checkOptions } from '../../../actors/support/options.ts';
 import { checkKey, prepareOperation } from '../../../machines/eventual/encoding/operations.ts';
-import { ClosedError, OverloadedError } from '../../errors.ts';
+import { OverloadedError } from '../../errors.ts';
+import { BaseClient, type BaseClientDependencies } from '../base-client.ts';
 import { Call } from '../call.ts';
-import type { ClientOptions } from '../client-options.ts';
-import { WAIT_OPTIONS } from '../client-options.ts';
+import { type ClientOptions, WAIT_OPTIONS } from '../client-options.ts';
 import type { Gateway } from '../gateway.ts';
 import type { Step, StoreValue } from './steps.ts';
 import { StoreSession } from './store-session.ts';
 import type { WriteOrder } from './write-order.ts';
 
 /** What the cluster provides to a client. */
-export interface EventualClientDependencies {
+export interface EventualClientDependencies extends BaseClientDependencies {
   /** The client's initial server. */
   readonly server: string;
   readonly order: WriteOrder;
@@ -19,12 +19,7 @@ export interface EventualClientDependencies {
    * @throws SynodError if no server has that number.
    */
   nameOf(node: number): string;
-  /** Called when the client is closed. */
-  readonly closed: () => void;
 }
-
-const TIMEOUT_MS = 10_000;
-const IN_FLIGHT_MAX = 65_536;
 
 /**
  * A client of an eventually consistent store. Create one with `cluster.client()`.
@@ -46,26 +41,19 @@ const IN_FLIGHT_MAX = 65_536;
  * console.log(await client.get('colour')); // blue
  * ```
  */
-export class EventualClient implements AsyncDisposable {
-  readonly name: string;
+export class EventualClient extends BaseClient {
   readonly #gateway: Gateway;
   readonly #session: StoreSession;
   readonly #dependencies: EventualClientDependencies;
-  readonly #timeoutMs: number;
-  readonly #inFlightMax: number;
   #inFlight = 0;
   #idleWaiters: (() => void)[] = [];
-  #closed = false;
 
   /** Use `cluster.client()`. */
   constructor(name: string, gateway: Gateway, options: ClientOptions & EventualClientDependencies) {
-    const { timeoutMs = TIMEOUT_MS, inFlightMax = IN_FLIGHT_MAX, order, server } = options;
-    this.name = name;
+    super(name, gateway, options);
     this.#gateway = gateway;
-    this.#session = new StoreSession(name, gateway, order, server);
+    this.#session = new StoreSession(name, gateway, options.order, options.server);
     this.#dependencies = options;
-    this.#timeoutMs = timeoutMs;
-    this.#inFlightMax = inFlightMax;
   }
 
   /** The current server, or undefined after {@link leave}. Does not reflect a move that is still queued. */
@@ -134,16 +122,8 @@ export class EventualClient implements AsyncDisposable {
     return new Promise((resolve) => this.#idleWaiters.push(resolve));
   }
 
-  /** Closes the client. Pending calls fail with `ClosedError`; writes already sent may still be stored. */
-  async close(): Promise<void> {
-    if (this.#closed) return;
-    this.#closed = true;
+  protected endCalls(): void {
     this.#session.close();
-    this.#dependencies.closed();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 
   #write(
@@ -167,10 +147,10 @@ export class EventualClient implements AsyncDisposable {
     stepOf: (call: Call<Value>) => Step,
   ): Promise<Value> {
     try {
-      if (this.#closed) throw new ClosedError(what);
-      if (this.#inFlight >= this.#inFlightMax) throw new OverloadedError(what, this.#inFlightMax);
+      this.assertOpen(what);
+      if (this.#inFlight >= this.inFlightMax) throw new OverloadedError(what, this.inFlightMax);
       checkOptions(WAIT_OPTIONS, options);
-      const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
+      const timeoutMs = options?.timeoutMs ?? this.timeoutMs;
       const call = new Call<Value>(what, this.#gateway.clock.now(), timeoutMs, () => this.#noteSettled());
       const step = stepOf(call);
       this.#inFlight += 1;
@@ -182,7 +162,7 @@ export class EventualClient implements AsyncDisposable {
   }
 
   async #move(server: string | undefined): Promise<void> {
-    if (this.#closed) throw new ClosedError('a move');
+    this.assertOpen('a move');
     const call = new Call('a move', this.#gateway.clock.now(), Number.POSITIVE_INFINITY);
     this.#session.begin({ kind: 'move', server, call });
     return call.promise;

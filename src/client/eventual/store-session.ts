@@ -71,7 +71,7 @@ export class StoreSession implements GatewayUser, Sender {
     this.#order.note(this.#server, this, ++this.#lastPosition);
   }
 
-  /** Rejects all pending reads and writes, and leaves the gateway. */
+  /** Rejects all pending reads and writes. */
   close(): void {
     this.#detach((what) => new ClosedError(what));
     this.#failReads(new ClosedError('a get'));
@@ -79,7 +79,6 @@ export class StoreSession implements GatewayUser, Sender {
       if (kind === 'move') call.resolve();
       else call.reject(new ClosedError(call.what));
     }
-    this.#gateway.leave(this.#name);
     // Other clients of the same server may be queued behind this client.
     this.#gateway.requestFlush();
   }

@@ -2,9 +2,9 @@ import { checkOptions } from '../../../actors/support/options.ts';
 import { PARTICIPANT, type Read, type Values } from '../../../machines/two-phase-commit/client-messages.ts';
 import type { Value } from '../../../machines/two-phase-commit/transaction.ts';
 import { transactionBytes } from '../../../machines/two-phase-commit/transaction-bytes.ts';
-import { ClosedError, NoFollowerError, TimeoutError, TransactionOpenError } from '../../errors.ts';
-import type { ClientOptions } from '../client-options.ts';
-import { WAIT_OPTIONS } from '../client-options.ts';
+import { NoFollowerError, TimeoutError, TransactionOpenError } from '../../errors.ts';
+import { BaseClient, type BaseClientDependencies } from '../base-client.ts';
+import { type ClientOptions, WAIT_OPTIONS } from '../client-options.ts';
 import type { Gateway } from '../gateway.ts';
 import { Requests } from '../requests.ts';
 import type { LatestSlot } from './commit-session.ts';
@@ -19,19 +19,14 @@ import {
 } from './transaction.ts';
 
 /** What the cluster provides to a client. */
-export interface TransactionClientDependencies {
+export interface TransactionClientDependencies extends BaseClientDependencies {
   /** The nodes that can coordinate commits: one node, or several with a replicated coordinator. */
   readonly leaders: readonly string[];
   /** Returns the followers that are up. */
   followers(): readonly string[];
   /** Shared by all clients of a cluster. */
   readonly latestSlot?: LatestSlot;
-  /** Called when the client is closed. */
-  closed(): void;
 }
-
-const TIMEOUT_MS = 10_000;
-const IN_FLIGHT_MAX = 65_536;
 
 /**
  * A client of a transactional store. Create one with `cluster.client()`.
@@ -47,25 +42,18 @@ const IN_FLIGHT_MAX = 65_536;
  * console.log(await client.compareAndSet('colour', 'red', 'green')); // aborted
  * ```
  */
-export class TransactionClient implements AsyncDisposable {
-  readonly name: string;
+export class TransactionClient extends BaseClient {
   readonly #gateway: Gateway;
   readonly #commits: Commits;
   readonly #reads: Requests<Values>;
   readonly #followers: () => readonly string[];
-  readonly #timeoutMs: number;
-  readonly #closed: () => void;
   #open: Transaction | undefined;
-  #isClosed = false;
 
   /** Use `cluster.client()`. */
   constructor(name: string, gateway: Gateway, options: ClientOptions & TransactionClientDependencies) {
-    const { timeoutMs = TIMEOUT_MS, inFlightMax = IN_FLIGHT_MAX, leaders, closed } = options;
-    this.name = name;
+    super(name, gateway, options);
     this.#gateway = gateway;
-    this.#timeoutMs = timeoutMs;
-    this.#closed = closed;
-    this.#commits = new Commits(name, gateway, leaders, inFlightMax, options.latestSlot);
+    this.#commits = new Commits(name, gateway, options.leaders, this.inFlightMax, options.latestSlot);
     this.#reads = new Requests(gateway, name);
     this.#followers = options.followers;
     gateway.join(name, this.#commits, this.#reads);
@@ -89,7 +77,7 @@ export class TransactionClient implements AsyncDisposable {
    * @throws ClosedError if the client is closed.
    */
   begin(): Transaction {
-    this.#assertOpen('a transaction');
+    this.assertOpen('a transaction');
     if (this.#open !== undefined) throw new TransactionOpenError();
     const transaction = this.#makeTransaction(() => {
       this.#open = undefined;
@@ -105,7 +93,7 @@ export class TransactionClient implements AsyncDisposable {
    * @throws TimeoutError or NoFollowerError if no follower responds in time. The read is safe to retry.
    */
   async get(key: string, options: TransactionOptions = {}): Promise<Value | undefined> {
-    this.#assertOpen('a get');
+    this.assertOpen('a get');
     checkKey(key);
     const [, value] = await this.#read(key, options);
     return value ?? undefined;
@@ -115,13 +103,13 @@ export class TransactionClient implements AsyncDisposable {
   put(key: string, value: Value, options?: TransactionOptions): Promise<TransactionOutcome> {
     // Avoid `async` and `Transaction` here: their promises and maps would dominate the client's cost per put.
     try {
-      this.#assertOpen('a transaction');
+      this.assertOpen('a transaction');
       checkKey(key);
       checkValue(value);
       checkOptions(WAIT_OPTIONS, options);
       const transaction = transactionBytes({ reads: [], conditions: [], writes: [[key, value]] });
       return this.#commits
-        .commit(transaction, options?.timeoutMs ?? this.#timeoutMs)
+        .commit(transaction, options?.timeoutMs ?? this.timeoutMs)
         .then(({ outcome }) => outcome);
     } catch (error) {
       return Promise.reject(error);
@@ -150,38 +138,26 @@ export class TransactionClient implements AsyncDisposable {
     return this.#autocommit((transaction) => transaction.compareAndSet(key, expected, value), options);
   }
 
-  /** Closes the client. Pending calls fail with `ClosedError`; transactions already sent may still commit. */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#gateway.leave(this.name);
-    this.#closed();
+  protected endCalls(): void {
     this.#commits.close();
     this.#reads.close();
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
   }
 
   #autocommit(
     change: (transaction: Transaction) => void,
     options?: TransactionOptions,
   ): Promise<TransactionOutcome> {
-    this.#assertOpen('a transaction');
+    this.assertOpen('a transaction');
     const transaction = this.#makeTransaction(() => {});
     change(transaction);
     return transaction.commit(options);
   }
 
-  #assertOpen(what: string): void {
-    if (this.#isClosed) throw new ClosedError(what);
-  }
-
   #makeTransaction(ended: () => void): Transaction {
     return new Transaction({
       read: (key, options) => this.#read(key, options),
-      commit: (transaction, { timeoutMs = this.#timeoutMs }) => this.#commits.commit(transaction, timeoutMs),
-      assertOpen: (what) => this.#assertOpen(what),
+      commit: (transaction, { timeoutMs = this.timeoutMs }) => this.#commits.commit(transaction, timeoutMs),
+      assertOpen: (what) => this.assertOpen(what),
       ended,
     });
   }
@@ -189,7 +165,7 @@ export class TransactionClient implements AsyncDisposable {
   /** Reads the committed value of a key from a follower. */
   async #read(key: string, options: TransactionOptions): Promise<VersionedValue> {
     checkOptions(WAIT_OPTIONS, options);
-    const { timeoutMs = this.#timeoutMs } = options;
+    const { timeoutMs = this.timeoutMs } = options;
     const found = await this.#reads.ask(
       (last) => this.#nextFollower(last),
       (id): Read => ({ type: 'read', id, keys: [key] }),
@@ -197,7 +173,7 @@ export class TransactionClient implements AsyncDisposable {
       timeoutMs,
       PARTICIPANT,
     );
-    this.#assertOpen('a read');
+    this.assertOpen('a read');
     if (found !== undefined) return found.values[0]!;
     if (this.#followers().length > 0) throw new TimeoutError('a read', timeoutMs);
     throw this.#gateway.outages.explain(new NoFollowerError('a read'), timeoutMs, this.#gateway.nodes);

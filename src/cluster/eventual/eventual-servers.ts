@@ -7,8 +7,6 @@ import { UnreachableError } from '../../errors.ts';
 import type { Topology } from '../topology.ts';
 
 const NAME = 'cluster';
-/** A server that does not report its state within this time counts as unresponsive. */
-const STATUS_MS_MAX = 1000;
 /** Timeout for a server to persist the member list. */
 export const MEMBERS_MS_MAX = 10_000;
 /** Timeout for one page of entries. A stopped server is reported immediately, so this only limits a busy one. */
@@ -42,12 +40,7 @@ export class EventualServers {
     const reports = new Map<string, EventualStatus>();
     await Promise.all(
       names.map(async (name) => {
-        const report = await this.#requests.ask(
-          name,
-          (id) => ({ type: 'status', id }),
-          'eventualStatus',
-          STATUS_MS_MAX,
-        );
+        const report = await this.#requests.status(name, 'eventualStatus');
         if (report !== undefined) reports.set(name, report);
       }),
     );

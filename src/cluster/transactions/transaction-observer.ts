@@ -13,7 +13,7 @@ import {
 } from '../../../machines/two-phase-commit/client-messages.ts';
 import type { Value } from '../../../machines/two-phase-commit/transaction.ts';
 import type { Gateway } from '../../client/gateway.ts';
-import { Requests } from '../../client/requests.ts';
+import { Requests, STATUS_MS_MAX } from '../../client/requests.ts';
 
 /** The reports of all nodes. Nodes that are down or do not respond are omitted. */
 export interface TransactionReports {
@@ -32,8 +32,6 @@ export interface TransactionNodeReport {
 }
 
 const NAME = 'observer';
-/** A node that does not report its state within this time counts as unresponsive. */
-const STATUS_MS_MAX = 1000;
 /** Timeout for reading one page of a store or journal. */
 const PAGE_MS_MAX = 10_000;
 
@@ -97,11 +95,11 @@ export class TransactionObserver {
   }
 
   #statusOf(node: string): Promise<CoordinatorStatus | undefined> {
-    return this.#requests.ask(node, statusRequest, 'coordinatorStatus', STATUS_MS_MAX, COORDINATOR);
+    return this.#requests.status(node, 'coordinatorStatus', COORDINATOR);
   }
 
   #participantStatus(node: string): Promise<ParticipantStatus | undefined> {
-    return this.#requests.ask(node, statusRequest, 'participantStatus', STATUS_MS_MAX);
+    return this.#requests.status(node, 'participantStatus');
   }
 
   /** Returns a follower's committed entries in key order, or undefined if it does not respond. */
@@ -159,10 +157,6 @@ export class TransactionObserver {
     const noted = await this.#requests.ask(node, (id) => ({ ...order, id }), 'noted', STATUS_MS_MAX);
     return noted !== undefined;
   }
-}
-
-function statusRequest(id: number) {
-  return { type: 'status', id } as const;
 }
 
 function scanFrom(start: string) {
