@@ -114,8 +114,7 @@ export type { RestoredBackup, RestoreOptions } from './cluster/backup/restore-ba
 export type { Cluster } from './cluster/cluster.ts';
 export type { ChangeStatus, ClusterStatus, NodeStatus } from './cluster/cluster-status.ts';
 export type { ConnectClusterOptions } from './cluster/connect-cluster.ts';
-export type { CreateClusterOptions } from './cluster/create-cluster.ts';
-export type { CreateEventualClusterOptions } from './cluster/eventual/create-eventual-cluster.ts';
+export type { CreateClusterOptions, CreateEventualClusterOptions } from './cluster/create-cluster.ts';
 export type {
   EventualClientOptions,
   EventualCluster,
@@ -135,11 +134,11 @@ export type {
 export type { ProgramCluster, RequestOptions } from './cluster/programs/program-cluster.ts';
 export { type StartProgramOptions, startProgram } from './cluster/programs/start-program.ts';
 export type { ProtocolName } from './cluster/protocols.ts';
-export type { CreateTransactionClusterOptions } from './cluster/transactions/create-transaction-cluster.ts';
 export type {
   TransactionCluster,
   TransactionMessageType,
 } from './cluster/transactions/transaction-cluster.ts';
+export type { CreateTransactionClusterOptions } from './cluster/transactions/transaction-options.ts';
 export type {
   TransactionClusterStatus,
   TransactionNodeStatus,

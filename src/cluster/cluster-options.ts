@@ -21,8 +21,8 @@ import { APPLICATION_NAME } from '../../machines/replication/application/applica
 import { TWO_PHASE_COMMIT_RULE } from '../../machines/two-phase-commit/settings.ts';
 import { BadOptionError } from '../errors.ts';
 import { GROUP_RULES } from './node-group.ts';
-import { TRANSACTION_NODES_MIN } from './transactions/create-transaction-cluster.ts';
 import { COORDINATOR_KINDS } from './transactions/transaction-cluster.ts';
+import { TRANSACTION_NODES_MIN } from './transactions/transaction-options.ts';
 
 const NAME: Rule = required({
   expected: 'a name of 1 to 64 letters, digits, dots, hyphens and underscores',

@@ -14,8 +14,9 @@ import {
   required,
 } from '../../actors/support/options.ts';
 import { BadOptionError } from '../errors.ts';
-import { Cluster } from './cluster.ts';
-import { EventualCluster } from './eventual/eventual-cluster.ts';
+import { type AnyCluster, clusterOf } from './any-cluster.ts';
+import type { Cluster } from './cluster.ts';
+import type { EventualCluster } from './eventual/eventual-cluster.ts';
 import {
   addressesOf,
   addressesRule,
@@ -30,8 +31,7 @@ import { GROUP_RULES, type NodeGroupOptions } from './node-group.ts';
 import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from './protocols.ts';
 import { groupOptionsOf } from './start-on-threads.ts';
 import { noQuorumToConnect, startWithin } from './start-within.ts';
-import { transactionProtocol } from './transactions/create-transaction-cluster.ts';
-import { COORDINATOR_KINDS, TransactionCluster } from './transactions/transaction-cluster.ts';
+import type { TransactionCluster } from './transactions/transaction-cluster.ts';
 
 /** Options for {@link connectCluster}. */
 export interface ConnectClusterOptions extends NetworkOptions, NodeGroupOptions {
@@ -45,8 +45,6 @@ export interface ConnectClusterOptions extends NetworkOptions, NodeGroupOptions 
   /** How long to wait for enough nodes to be reachable, in milliseconds. Defaults to 10,000. */
   readonly timeoutMs?: number;
 }
-
-export type AnyCluster = Cluster | TransactionCluster | EventualCluster;
 
 const TIMEOUT_MS = 10_000;
 const POLL_MS = 10;
@@ -157,12 +155,4 @@ export async function connectAny(
   while (host.nodes.some((name) => !connected.isUp(Number(name)) && host.whyDown(name) === undefined))
     await pause(realClock, POLL_MS);
   return connected;
-}
-
-function clusterOf(protocol: string, host: MemberHost, group: NodeGroupOptions): AnyCluster {
-  if (protocol === 'eventual') return new EventualCluster(host, group);
-  for (const coordinator of COORDINATOR_KINDS)
-    if (protocol === transactionProtocol(coordinator))
-      return new TransactionCluster(host, group, undefined, coordinator);
-  return new Cluster(protocol as ProtocolName, host, group);
 }

@@ -1,19 +1,15 @@
+import type { EventualSettings } from '../../machines/eventual/settings.ts';
 import type { Application } from '../../machines/replication/application/application.ts';
-import { Cluster } from './cluster.ts';
+import { type AnyCluster, clusterOf } from './any-cluster.ts';
+import type { Cluster } from './cluster.ts';
 import { checkClusterOptions } from './cluster-options.ts';
-import {
-  type CreateEventualClusterOptions,
-  createEventualCluster,
-} from './eventual/create-eventual-cluster.ts';
+import { nodeNames, planOf } from './cluster-plan.ts';
 import type { EventualCluster } from './eventual/eventual-cluster.ts';
 import type { NodeGroupOptions } from './node-group.ts';
-import { PROTOCOLS, type ProtocolName, type ProtocolSettings } from './protocols.ts';
+import type { ProtocolName, ProtocolSettings } from './protocols.ts';
 import { type StartNodes, startOnThreads, THREAD_RULES, type ThreadOptions } from './start-on-threads.ts';
-import {
-  type CreateTransactionClusterOptions,
-  createTransactionCluster,
-} from './transactions/create-transaction-cluster.ts';
 import type { TransactionCluster } from './transactions/transaction-cluster.ts';
+import type { CreateTransactionClusterOptions } from './transactions/transaction-options.ts';
 
 /** Options for {@link createCluster} with a replicated log (`raft` or `paxos`). */
 export interface CreateClusterOptions<Name extends ProtocolName = ProtocolName>
@@ -27,6 +23,17 @@ export interface CreateClusterOptions<Name extends ProtocolName = ProtocolName>
   readonly application: Application<any, any, any, any> | readonly Application<any, any, any, any>[];
   /** Overrides for the protocol's default limits and timeouts. */
   readonly settings?: Partial<ProtocolSettings[Name]>;
+}
+
+/** Options for {@link createCluster} with the eventually consistent store. */
+export interface CreateEventualClusterOptions extends NodeGroupOptions, ThreadOptions {
+  readonly protocol: 'eventual';
+  /**
+   * The number of initial servers, with ids from 0, or an array of their ids. More servers can join later.
+   */
+  readonly nodes: number | readonly number[];
+  /** Overrides for the default limits and timeouts. */
+  readonly settings?: Partial<EventualSettings>;
 }
 
 /**
@@ -56,32 +63,17 @@ export async function createCluster(options: AnyCreateOptions): Promise<AnyClust
 }
 
 type AnyCreateOptions = CreateTransactionClusterOptions | CreateEventualClusterOptions | CreateClusterOptions;
-type AnyCluster = TransactionCluster | EventualCluster | Cluster;
 
 /** Creates a cluster like {@link createCluster}, using `start` to start the nodes. */
-export async function createWith(start: StartNodes, options: AnyCreateOptions): Promise<AnyCluster> {
-  if (options.protocol === '2pc') return createTransactionCluster(options, start);
-  if (options.protocol === 'eventual') return createEventualCluster(options, start);
-  return createReplicatedLog(options, start);
-}
-
-async function createReplicatedLog<Name extends ProtocolName>(
-  options: CreateClusterOptions<Name>,
+export async function createWith(
   start: StartNodes,
-): Promise<Cluster> {
-  const { protocol, nodes, application, settings, ...others } = options;
-  const names = Array.from({ length: nodes }, (_, node) => String(node));
-  const program = PROTOCOLS[protocol].program({
-    nodes: names,
-    applications: [application].flat().map(({ name, module }) => ({ name, module })),
-    ...(settings === undefined ? {} : { settings }),
-  });
-  // Small heaps are enough when replicas keep their records off the heap and their logs on disk.
-  const hasSmallHeaps =
-    others.journal !== 'memory' && [application].flat().every((one) => !('program' in one));
+  options: AnyCreateOptions,
+  isBetweenHosts = false,
+): Promise<AnyCluster> {
+  const plan = planOf(options, nodeNames(options.nodes), isBetweenHosts);
   return start(
-    { protocol, nodes: names, program, hasSmallHeaps, damaged: 'setAside', events: others, threads: others },
-    (host, group, afterwards) => new Cluster(protocol, host, group, afterwards),
+    { ...plan, events: options, threads: options },
+    (host, group, afterwards) => clusterOf(plan.protocol, host, group, afterwards),
     (cluster) => cluster.start(),
   );
 }

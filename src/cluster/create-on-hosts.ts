@@ -1,18 +1,13 @@
 import { ProcessHost } from '../../actors/hosts/processes/process-host.ts';
 import { type createCluster, createWith } from './create-cluster.ts';
-import { settingsBetweenHosts } from './network/multi-host-settings.ts';
 import { groupOptionsOf, type StartNodes } from './start-on-threads.ts';
-import { transactionProtocol } from './transactions/create-transaction-cluster.ts';
 
 /**
  * Creates a cluster like `createCluster`, but runs each node in its own local process, as if on a separate
  * machine. Requires `dataDir`, and does not support `trace`.
  */
-export const createOnHosts = ((options: Parameters<typeof createWith>[1]) => {
-  const protocol = options.protocol === '2pc' ? transactionProtocol(options.coordinator) : options.protocol;
-  const settings = settingsBetweenHosts<object>(protocol, options.settings);
-  return createWith(startInProcesses, { ...options, settings } as typeof options);
-}) as typeof createCluster;
+export const createOnHosts = ((options: Parameters<typeof createWith>[1]) =>
+  createWith(startInProcesses, options, true)) as typeof createCluster;
 
 const startInProcesses: StartNodes = async (
   { nodes, program, protocol, flushesItself, events, threads },

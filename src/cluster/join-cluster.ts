@@ -1,28 +1,22 @@
 import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-host.ts';
 import { required, text } from '../../actors/support/options.ts';
-import { eventualProgram } from '../../machines/eventual/program.ts';
-import { Cluster } from './cluster.ts';
+import { type AnyCluster, clusterOf } from './any-cluster.ts';
+import type { Cluster } from './cluster.ts';
 import { checkMemberOptions } from './cluster-options.ts';
-import type { CreateClusterOptions } from './create-cluster.ts';
-import type { CreateEventualClusterOptions } from './eventual/create-eventual-cluster.ts';
-import { EventualCluster } from './eventual/eventual-cluster.ts';
-import { settingsBetweenHosts } from './network/multi-host-settings.ts';
-import { PROTOCOLS, type ProtocolName } from './protocols.ts';
+import { planOf } from './cluster-plan.ts';
+import type { CreateClusterOptions, CreateEventualClusterOptions } from './create-cluster.ts';
+import type { EventualCluster } from './eventual/eventual-cluster.ts';
+import type { ProtocolName } from './protocols.ts';
 import {
   initialMembersOf,
   type LogMemberPlace,
-  type Member,
   type MemberPlace,
   memberRules,
   startMember,
 } from './start-member.ts';
 import { THREAD_RULES } from './start-on-threads.ts';
-import {
-  type CreateTransactionClusterOptions,
-  transactionProgram,
-  transactionProtocol,
-} from './transactions/create-transaction-cluster.ts';
-import { TransactionCluster } from './transactions/transaction-cluster.ts';
+import type { TransactionCluster } from './transactions/transaction-cluster.ts';
+import type { CreateTransactionClusterOptions } from './transactions/transaction-options.ts';
 
 /** The options of {@link joinCluster} that all protocols share. */
 export interface MemberOptions extends MemberPlace {
@@ -76,9 +70,7 @@ type AnyJoinOptions = JoinClusterOptions | JoinTransactionClusterOptions | JoinE
 export function joinCluster(options: JoinTransactionClusterOptions): Promise<TransactionCluster>;
 export function joinCluster(options: JoinEventualClusterOptions): Promise<EventualCluster>;
 export function joinCluster<Name extends ProtocolName>(options: JoinClusterOptions<Name>): Promise<Cluster>;
-export async function joinCluster(
-  options: AnyJoinOptions,
-): Promise<Cluster | TransactionCluster | EventualCluster> {
+export async function joinCluster(options: AnyJoinOptions): Promise<AnyCluster> {
   assertNotOnNodeThread();
   checkMemberOptions(options, {
     ...memberRules(options),
@@ -87,42 +79,10 @@ export async function joinCluster(
     memoryMbMax: THREAD_RULES.memoryMbMax,
     loadingMsMax: THREAD_RULES.loadingMsMax,
   });
-  return startMember(options, (nodes) => memberOf(options, nodes));
-}
-
-function memberOf(
-  options: AnyJoinOptions,
-  nodes: readonly string[],
-): Member<Cluster | TransactionCluster | EventualCluster> {
-  switch (options.protocol) {
-    case '2pc': {
-      const { coordinator = 'single', settings } = options;
-      const protocol = transactionProtocol(coordinator);
-      return {
-        protocol,
-        program: transactionProgram(coordinator, nodes, settingsBetweenHosts(protocol, settings)),
-        make: (host, group, afterwards) => new TransactionCluster(host, group, afterwards, coordinator),
-      };
-    }
-    case 'eventual':
-      return {
-        protocol: options.protocol,
-        program: eventualProgram(settingsBetweenHosts(options.protocol, options.settings)),
-        flushesItself: true,
-        make: (host, group, afterwards) => new EventualCluster(host, group, afterwards),
-      };
-    default: {
-      const { protocol, application, settings } = options;
-      const program = PROTOCOLS[protocol].program({
-        nodes: initialMembersOf(nodes, options),
-        applications: [application].flat().map(({ name, module }) => ({ name, module })),
-        settings: settingsBetweenHosts(protocol, settings),
-      });
-      return {
-        protocol,
-        program,
-        make: (host, group, afterwards) => new Cluster(protocol, host, group, afterwards),
-      };
-    }
-  }
+  return startMember(options, (all) => {
+    // Only a replicated log leaves a joining node out of its initial members.
+    const isLog = options.protocol !== '2pc' && options.protocol !== 'eventual';
+    const plan = planOf(options, isLog ? initialMembersOf(all, options) : all, true);
+    return { ...plan, make: (host, group, afterwards) => clusterOf(plan.protocol, host, group, afterwards) };
+  });
 }

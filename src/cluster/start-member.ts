@@ -18,7 +18,7 @@ import {
 } from '../../actors/support/options.ts';
 import { receiveSpans } from '../../machines/actor-system/executor/monitoring/tracing/span-channel.ts';
 import { BadOptionError } from '../errors.ts';
-import type { AnyCluster } from './connect-cluster.ts';
+import type { AnyCluster } from './any-cluster.ts';
 import { MetricsServer, parseMetricsAddress } from './metrics/metrics-server.ts';
 import { NodeMetrics } from './metrics/node-metrics.ts';
 import { behindOf, stateOf } from './metrics/node-state.ts';

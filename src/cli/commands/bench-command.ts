@@ -5,8 +5,8 @@ import { Command, Option } from 'commander';
 import { makeFolder } from '../../../actors/storage/folder/files.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
 import { PROTOCOL_NAMES } from '../../cluster/protocols.ts';
-import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/create-transaction-cluster.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
+import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import {

@@ -8,8 +8,8 @@ import type { Application } from '../../../machines/replication/application/appl
 import { chatService } from '../../applications/chat-service/application.ts';
 import { chatroom } from '../../applications/chatroom/application.ts';
 import { kv } from '../../applications/key-value-store/application.ts';
+import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
-import type { AnyCluster } from '../../cluster/connect-cluster.ts';
 import { joinCluster, type MemberOptions } from '../../cluster/join-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import type { NodeGroupOptions } from '../../cluster/node-group.ts';

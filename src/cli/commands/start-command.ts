@@ -6,13 +6,13 @@ import { FilesMissingError, SetAsideError } from '../../../actors/support/errors
 import { chatService } from '../../applications/chat-service/application.ts';
 import { chatroom } from '../../applications/chatroom/application.ts';
 import { kv } from '../../applications/key-value-store/application.ts';
-import type { AnyCluster } from '../../cluster/connect-cluster.ts';
+import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { createCluster } from '../../cluster/create-cluster.ts';
 import type { ClusterEvents } from '../../cluster/node-group.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import type { ThreadOptions } from '../../cluster/start-on-threads.ts';
-import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/create-transaction-cluster.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
+import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { interruptible, UsageError } from '../../support/exit-status.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { liveClusterSession } from '../../tools/inspector/live-cluster-session.ts';

@@ -1,6 +1,7 @@
 import { Command } from 'commander';
+import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import { Cluster } from '../../cluster/cluster.ts';
-import { type AnyCluster, connectAny } from '../../cluster/connect-cluster.ts';
+import { connectAny } from '../../cluster/connect-cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../support/exit-status.ts';

@@ -1,6 +1,6 @@
+import type { AnyCluster } from '../any-cluster.ts';
 import { Cluster } from '../cluster.ts';
 import { NO_LEADER, whyNotReady } from '../cluster-status.ts';
-import type { AnyCluster } from '../connect-cluster.ts';
 import { EventualCluster } from '../eventual/eventual-cluster.ts';
 import type { TransactionCluster } from '../transactions/transaction-cluster.ts';
 

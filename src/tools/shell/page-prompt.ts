@@ -1,6 +1,6 @@
 import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
-import type { AnyCluster } from '../../cluster/connect-cluster.ts';
+import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import type { Commands } from '../scenario/command.ts';
 import { actorCommands } from './actor-commands.ts';
 import { withCommandsOf } from './cluster-shell.ts';

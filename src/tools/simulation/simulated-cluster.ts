@@ -13,12 +13,12 @@ import type { Application } from '../../../machines/replication/application/appl
 import type { TwoPhaseCommitSettings } from '../../../machines/two-phase-commit/settings.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { checkClusterOptions } from '../../cluster/cluster-options.ts';
-import { serverNames } from '../../cluster/eventual/create-eventual-cluster.ts';
+import { nodeNames } from '../../cluster/cluster-plan.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { NodeGroupOptions } from '../../cluster/node-group.ts';
 import { PROTOCOLS, type ProtocolName, type ProtocolSettings } from '../../cluster/protocols.ts';
-import { transactionProgram } from '../../cluster/transactions/create-transaction-cluster.ts';
 import { type CoordinatorKind, TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
+import { transactionProgram } from '../../cluster/transactions/transaction-options.ts';
 
 /** Options for the simulated world in which a cluster runs. */
 export interface SimulatedWorldOptions extends NodeGroupOptions {
@@ -111,7 +111,7 @@ function simulateTransactions({
   settings,
   ...options
 }: SimulatedTransactionClusterOptions): SimulatedCluster<TransactionCluster> {
-  const names = namesOf(nodes);
+  const names = nodeNames(nodes);
   const program = transactionProgram(coordinator, names, settings);
   const world = worldOf(options, { nodes: names, program, damaged: 'refuse' });
   return { cluster: new TransactionCluster(world, options, undefined, coordinator), world };
@@ -122,7 +122,7 @@ function simulateEventual({
   settings,
   ...options
 }: SimulatedEventualClusterOptions): SimulatedCluster<EventualCluster> {
-  const names = serverNames(nodes);
+  const names = nodeNames(nodes);
   const program = eventualProgram(settings);
   const world = worldOf(options, { nodes: names, program, damaged: 'refuse' });
   return { cluster: new EventualCluster(world, options), world };
@@ -135,7 +135,7 @@ function simulateReplicatedLog({
   settings,
   ...options
 }: SimulatedClusterOptions): SimulatedCluster {
-  const names = namesOf(nodes);
+  const names = nodeNames(nodes);
   const program = PROTOCOLS[protocol].program({
     nodes: names,
     applications: [application].flat().map(({ name, module }) => ({ name, module })),
@@ -143,10 +143,6 @@ function simulateReplicatedLog({
   });
   const world = worldOf(options, { nodes: names, program });
   return { cluster: new Cluster(protocol, world, options), world };
-}
-
-function namesOf(nodes: number): string[] {
-  return Array.from({ length: nodes }, (_, node) => String(node));
 }
 
 function worldOf(

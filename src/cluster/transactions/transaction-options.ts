@@ -3,8 +3,8 @@ import { paxosCommitProgram } from '../../../machines/paxos-commit/program.ts';
 import { twoPhaseCommitProgram } from '../../../machines/two-phase-commit/program.ts';
 import type { TwoPhaseCommitSettings } from '../../../machines/two-phase-commit/settings.ts';
 import type { NodeGroupOptions } from '../node-group.ts';
-import type { StartNodes, ThreadOptions } from '../start-on-threads.ts';
-import { type CoordinatorKind, TransactionCluster } from './transaction-cluster.ts';
+import type { ThreadOptions } from '../start-on-threads.ts';
+import type { CoordinatorKind } from './transaction-cluster.ts';
 
 /** Options for `createCluster` with two-phase commit. */
 export interface CreateTransactionClusterOptions extends NodeGroupOptions, ThreadOptions {
@@ -23,27 +23,6 @@ export interface CreateTransactionClusterOptions extends NodeGroupOptions, Threa
 
 /** The leader and one follower. */
 export const TRANSACTION_NODES_MIN = 2;
-
-export async function createTransactionCluster(
-  options: CreateTransactionClusterOptions,
-  start: StartNodes,
-): Promise<TransactionCluster> {
-  const { protocol: _, nodes, coordinator = 'single', settings, ...others } = options;
-  const names = Array.from({ length: nodes }, (_, node) => String(node));
-  const program = transactionProgram(coordinator, names, settings);
-  return start(
-    {
-      protocol: transactionProtocol(coordinator),
-      nodes: names,
-      program,
-      damaged: 'refuse',
-      events: others,
-      threads: others,
-    },
-    (host, group, afterwards) => new TransactionCluster(host, group, afterwards, coordinator),
-    (cluster) => cluster.start(),
-  );
-}
 
 /**
  * Returns the protocol name for data folders and handshakes. It differs by coordinator kind, because their
