@@ -1,6 +1,7 @@
 import type { Clock } from '../../core/world.ts';
 import { pack, unpack } from '../../encoding/codec.ts';
-import type { Journal, JournalKey, JournalView, JournalWrite } from '../../storage/journal.ts';
+import { ForwardingJournal } from '../../storage/forwarding-journal.ts';
+import type { Journal, JournalKey, JournalWrite } from '../../storage/journal.ts';
 import type { Mark } from './runs.ts';
 
 /** The key of the record that holds the count of transactions and the marks. */
@@ -16,8 +17,7 @@ type StoredMark = readonly [peer: string, run: number, id: number, writes: numbe
  * transaction. A mark arrives ahead of the peer's messages, so no write caused by a message reaches the disk
  * without it.
  */
-export class MarkedJournal implements Journal {
-  readonly #journal: Journal;
+export class MarkedJournal extends ForwardingJournal {
   readonly #clock: Clock;
   readonly #marks = new Map<string, Mark>();
   #begun = 0;
@@ -31,7 +31,7 @@ export class MarkedJournal implements Journal {
    * writes, because that is how a lost journal is recognized.
    */
   constructor(journal: Journal, clock: Clock, hasRecords: boolean) {
-    this.#journal = journal;
+    super(journal);
     this.#clock = clock;
     this.#hasRecords = hasRecords;
     const record = journal.get(MARKS);
@@ -60,37 +60,17 @@ export class MarkedJournal implements Journal {
     this.#isWriteScheduled = true;
     this.#clock.after(DELAY_MS, () => {
       this.#isWriteScheduled = false;
-      if (this.#hasNewMarks && this.#hasRecords) this.#journal.commit([this.#record()], () => {});
+      if (this.#hasNewMarks && this.#hasRecords) this.inner.commit([this.#record()], () => {});
     });
   }
 
   commit(writes: readonly JournalWrite[], durable: () => void): void {
     const number = ++this.#begun;
     this.#hasRecords = true;
-    this.#journal.commit([...writes, this.#record()], () => {
+    this.inner.commit([...writes, this.#record()], () => {
       this.#durable = number;
       durable();
     });
-  }
-
-  get flushes(): number {
-    return this.#journal.flushes;
-  }
-
-  get settled(): JournalView {
-    return this.#journal.settled ?? this.#journal;
-  }
-
-  get(key: JournalKey): Uint8Array | undefined {
-    return this.#journal.get(key);
-  }
-
-  range(prefix: JournalKey, from?: JournalKey): IterableIterator<readonly [JournalKey, Uint8Array]> {
-    return this.#journal.range(prefix, from);
-  }
-
-  snapshot(): JournalView & Disposable {
-    return this.#journal.snapshot();
   }
 
   #record(): JournalWrite {

@@ -9,7 +9,8 @@ import type {
 import type { Clock } from '../../../core/world.ts';
 import { messageTypesOf } from '../../../encoding/codec.ts';
 import { monotonicMs } from '../../../platform/real-time.ts';
-import type { Journal, JournalKey, JournalView, JournalWrite } from '../../../storage/journal.ts';
+import { ForwardingJournal } from '../../../storage/forwarding-journal.ts';
+import type { Journal, JournalWrite } from '../../../storage/journal.ts';
 import { TraceSampler } from './trace-sampler.ts';
 
 /** Records the trace events of one thread, using a clock that all threads of the process share. */
@@ -148,51 +149,26 @@ export class TraceBatch {
 }
 
 /** A journal wrapper that, while tracing is on, emits a `flush` record when each transaction is durable. */
-export class TracedJournal implements Journal {
-  readonly #journal: Journal;
+export class TracedJournal extends ForwardingJournal {
   readonly #node: string;
   readonly #disk: DiskName;
   readonly #trace: () => ThreadTrace | undefined;
 
   constructor(journal: Journal, node: string, disk: DiskName, trace: () => ThreadTrace | undefined) {
-    this.#journal = journal;
+    super(journal);
     this.#node = node;
     this.#disk = disk;
     this.#trace = trace;
   }
 
-  get flushes(): number {
-    return this.#journal.flushes;
-  }
-
-  get settled(): JournalView {
-    return this.#journal.settled ?? this.#journal;
-  }
-
-  get(key: JournalKey): Uint8Array | undefined {
-    return this.#journal.get(key);
-  }
-
-  range(
-    prefix: JournalKey,
-    from?: JournalKey,
-    withDeletes?: boolean,
-  ): IterableIterator<readonly [JournalKey, Uint8Array]> {
-    return this.#journal.range(prefix, from, withDeletes);
-  }
-
-  snapshot(): JournalView & Disposable {
-    return this.#journal.snapshot();
-  }
-
   commit(writes: readonly JournalWrite[], durable: () => void): void {
     const trace = this.#trace();
     if (trace === undefined) {
-      this.#journal.commit(writes, durable);
+      this.inner.commit(writes, durable);
       return;
     }
     const sinceMs = trace.now();
-    this.#journal.commit(writes, () => {
+    this.inner.commit(writes, () => {
       trace.add({ event: 'flush', node: this.#node, disk: this.#disk, transactions: 1, sinceMs });
       durable();
     });
