@@ -1,5 +1,6 @@
 import { type Address, addressOf, type Message } from '../../actors/core/address.ts';
 import { isBinary } from '../../actors/encoding/plain-data.ts';
+import { isNonNegativeInteger } from '../shared/integers.ts';
 import { isOrigin, isServerId, type Origin } from './versions/origin.ts';
 import { isClock, type VectorClock } from './versions/vector-clock.ts';
 import { isRanges, type Ranges } from './versions/write-set.ts';
@@ -239,8 +240,4 @@ function isMessage(value: unknown): value is Message {
 
 export function isServers(value: unknown): value is readonly number[] {
   return Array.isArray(value) && value.every(isServerId);
-}
-
-function isNonNegativeInteger(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }

@@ -3,6 +3,7 @@ import { isBinary } from '../../actors/encoding/plain-data.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../actors/storage/journal.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/support/errors.ts';
 import { bytesOf, type Kept } from '../replication/sessions/batch.ts';
+import { isNonNegativeInteger } from '../shared/integers.ts';
 import {
   type Configuration,
   initialConfiguration,
@@ -249,8 +250,8 @@ function toArray(value: unknown): unknown[] {
 }
 
 function toCount(value: unknown): number {
-  if (!Number.isSafeInteger(value) || (value as number) < 0) throw corrupt('an invalid number');
-  return value as number;
+  if (!isNonNegativeInteger(value)) throw corrupt('an invalid number');
+  return value;
 }
 
 function corrupt(problem: string): SynodError {

@@ -1,5 +1,6 @@
 import { pack, unpack } from '../../actors/encoding/codec.ts';
 import type { JournalKey } from '../../actors/storage/journal.ts';
+import { isNonNegativeInteger } from '../shared/integers.ts';
 
 /*
  * The keys of a replicated state's records:
@@ -73,11 +74,16 @@ export function decodeHeader(record: Uint8Array): StateHeader {
   if (Array.isArray(decoded)) {
     const [generation, applied, nextSession, sessionUses, versions, anchor = null, since, totals] =
       decoded as unknown[];
-    const hasCounts = isCount(generation) && isCount(applied) && isCount(nextSession) && isCount(sessionUses);
+    const hasCounts =
+      isNonNegativeInteger(generation) &&
+      isNonNegativeInteger(applied) &&
+      isNonNegativeInteger(nextSession) &&
+      isNonNegativeInteger(sessionUses);
     if (hasCounts && areNamedCounts(versions)) {
       const header = { generation, applied, nextSession, sessionUses, versions, anchor };
       if (since === undefined) return header;
-      if (isCount(since) && areNamedCounts(totals)) return { ...header, digests: { since, totals } };
+      if (isNonNegativeInteger(since) && areNamedCounts(totals))
+        return { ...header, digests: { since, totals } };
     }
   }
   throw new TypeError('the header of the replicated state is corrupt');
@@ -88,9 +94,10 @@ function areNamedCounts(value: unknown): value is [string, number][] {
 }
 
 function isNamedCount(value: unknown): value is [string, number] {
-  return Array.isArray(value) && value.length === 2 && typeof value[0] === 'string' && isCount(value[1]);
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
+  return (
+    Array.isArray(value) &&
+    value.length === 2 &&
+    typeof value[0] === 'string' &&
+    isNonNegativeInteger(value[1])
+  );
 }

@@ -1,4 +1,5 @@
 import { isBinary, isWellFormedString } from '../../actors/encoding/plain-data.ts';
+import { isNonNegativeInteger } from '../shared/integers.ts';
 import {
   type Commit,
   type DelayVoteNext,
@@ -51,7 +52,3 @@ export const checks = {
 
 /** The fields of a message before validation: each may be missing or have any type. */
 type Fields<Message> = { readonly [Field in keyof Message]?: unknown };
-
-function isNonNegativeInteger(value: unknown): boolean {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
-}

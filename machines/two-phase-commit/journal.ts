@@ -3,6 +3,7 @@ import { isBinary } from '../../actors/encoding/plain-data.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../actors/storage/journal.ts';
 import { FROM_A_COPY, SynodError } from '../../actors/support/errors.ts';
 import { PRIVATE_STATE } from '../../actors/support/private-state.ts';
+import { isNonNegativeInteger } from '../shared/integers.ts';
 import type { RecordKind } from './client-messages.ts';
 import { formatId, type TransactionId } from './transaction-id.ts';
 
@@ -233,10 +234,6 @@ function keyOf(group: TransactionId, position: number): JournalKey {
 
 function isKind(value: unknown): value is RecordKind {
   return KINDS.some((kind) => kind === value);
-}
-
-function isNonNegativeInteger(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
 function isArrayOf<Item>(value: unknown, isItem: (item: unknown) => item is Item): value is Item[] {

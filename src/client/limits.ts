@@ -34,11 +34,6 @@ export function valueProblemOf(store: string, value: unknown): SynodError | unde
   return bytes === undefined ? undefined : new ValueTooLargeError('a value', bytes, VALUE_BYTES_MAX);
 }
 
-/** Returns whether `value` is a safe integer of at least `min`. */
-export function isIntegerAtLeast(value: unknown, min: number): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= min;
-}
-
 /**
  * Returns the UTF-8 length of `text` if it exceeds `bytesMax`, otherwise undefined. Short strings are not
  * measured.

@@ -2,6 +2,7 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { FROM_A_COPY, SynodError } from '../../../actors/support/errors.ts';
+import { isNonNegativeInteger } from '../../shared/integers.ts';
 import { isOrigin, isServerId, type Origin } from '../versions/origin.ts';
 import { isClock, type VectorClock } from '../versions/vector-clock.ts';
 import { isRanges, NO_RANGES, type Ranges } from '../versions/write-set.ts';
@@ -121,7 +122,8 @@ export function loadServerRecords(journal: JournalView, store: JournalView): Ser
   const self = read(journal, SELF, (value) => {
     if (!Array.isArray(value)) throw corrupt('self');
     const [origin, hasStored, written = 0] = value as unknown[];
-    if (!isOrigin(origin) || typeof hasStored !== 'boolean' || !isCount(written)) throw corrupt('self');
+    if (!isOrigin(origin) || typeof hasStored !== 'boolean' || !isNonNegativeInteger(written))
+      throw corrupt('self');
     return { origin, hasStored, written };
   });
   const members = [journal, store].flatMap((view) => read(view, MEMBERS, toMembers) ?? []);
@@ -140,7 +142,7 @@ export function loadServerRecords(journal: JournalView, store: JournalView): Ser
     if (!Array.isArray(value)) throw corrupt('state');
     const [held, seen, origin, unsure = NO_RANGES, written = 0] = value as unknown[];
     const isKnown = origin === undefined || isOrigin(origin);
-    if (!isRanges(held) || !isClock(seen) || !isKnown || !isRanges(unsure) || !isCount(written))
+    if (!isRanges(held) || !isClock(seen) || !isKnown || !isRanges(unsure) || !isNonNegativeInteger(written))
       throw corrupt('state');
     return { held, seen, origin, unsure, written };
   });
@@ -203,8 +205,4 @@ function toRedo(value: unknown, name: string): Redo[] {
 /** Copies bytes, because a journal may return views into its own buffers. */
 function copy(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= 0;
 }

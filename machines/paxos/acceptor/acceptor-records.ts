@@ -3,6 +3,7 @@ import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { FROM_A_COPY, SynodError } from '../../../actors/support/errors.ts';
 import { type Batch, bytesOf, isLoaded, type Kept } from '../../replication/sessions/batch.ts';
+import { isNonNegativeInteger } from '../../shared/integers.ts';
 import { type Ballot, compareBallots, LOWEST_BALLOT, type Pvalue, type Slot } from '../ballot.ts';
 
 /** The persistent state of an acceptor. */
@@ -189,8 +190,8 @@ export function toBallot(value: unknown): Ballot {
 }
 
 export function toCount(value: unknown): number {
-  if (!Number.isSafeInteger(value) || (value as number) < 0) throw corrupt('an invalid number');
-  return value as number;
+  if (!isNonNegativeInteger(value)) throw corrupt('an invalid number');
+  return value;
 }
 
 function corrupt(problem: string): SynodError {

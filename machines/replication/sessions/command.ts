@@ -1,5 +1,6 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { PackedReader } from '../../../actors/encoding/packed-reader.ts';
+import { isIntegerAtLeast } from '../../shared/integers.ts';
 import { BadChunkError } from '../errors.ts';
 
 /** An operation together with the name of its application. */
@@ -168,8 +169,4 @@ function checkedNonce(nonce: unknown): string {
 function checkedSession(session: unknown): number {
   if (isIntegerAtLeast(session, 1)) return session;
   throw new BadChunkError('a chunk has an invalid session number');
-}
-
-function isIntegerAtLeast(value: unknown, min: number): value is number {
-  return Number.isSafeInteger(value) && (value as number) >= min;
 }

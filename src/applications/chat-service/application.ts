@@ -4,8 +4,9 @@ import type {
   ApplicationState,
   ReadableState,
 } from '../../../machines/replication/application/application.ts';
+import { isIntegerAtLeast } from '../../../machines/shared/integers.ts';
 import { ValueTooLargeError } from '../../client/application-errors.ts';
-import { bytesOver, isIntegerAtLeast } from '../../client/limits.ts';
+import { bytesOver } from '../../client/limits.ts';
 import { ChatStatus } from './chat-status.ts';
 import { globMatcher } from './glob.ts';
 

@@ -5,9 +5,10 @@ import type {
   ApplicationState,
   ReadableState,
 } from '../../../machines/replication/application/application.ts';
+import { isIntegerAtLeast } from '../../../machines/shared/integers.ts';
 import type { Refusal } from '../../../machines/shared/refusal.ts';
 import { BadOperationError, ValueTooLargeError } from '../../client/application-errors.ts';
-import { bytesOver, isIntegerAtLeast } from '../../client/limits.ts';
+import { bytesOver } from '../../client/limits.ts';
 import { checkWith, validated } from '../validation.ts';
 
 /** Maximum length of a sender name, in UTF-8 bytes. */

@@ -6,12 +6,12 @@ import type {
   ReadableState,
 } from '../../../machines/replication/application/application.ts';
 import { declareDirectForms } from '../../../machines/replication/application/direct-access.ts';
+import { isIntegerAtLeast } from '../../../machines/shared/integers.ts';
 import type { Refusal } from '../../../machines/shared/refusal.ts';
 import { isSameValue } from '../../../machines/shared/same-value.ts';
 import { BadOperationError } from '../../client/application-errors.ts';
 import {
   boundProblemOf,
-  isIntegerAtLeast,
   KEY_BYTES_MAX,
   keyProblemOf,
   VALUE_BYTES_MAX,
