@@ -55,4 +55,15 @@ describe('RetransmissionWindow', () => {
     window.rewind();
     expect(window.noteGap(3)).to.equal(true);
   });
+
+  it('lists the unacknowledged items, and numbers new items as requested after it is cleared', () => {
+    const window = new RetransmissionWindow<{ readonly name: string }>();
+    for (const name of 'abc') window.push({ name });
+    window.acknowledge(2);
+    expect(window.toArray()).to.deep.equal([{ name: 'a' }, { name: 'c' }]);
+    window.clear(3);
+    expect([window.size, window.nextToSend, window.at(3)]).to.deep.equal([0, 3, undefined]);
+    window.push({ name: 'd' });
+    expect(window.at(3)).to.deep.equal({ name: 'd' });
+  });
 });
