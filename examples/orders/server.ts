@@ -98,8 +98,8 @@ async function stop(): Promise<void> {
   await sleep(Number(DRAIN_MS));
   setTimeout(() => server.closeAllConnections(), FINISH_MS).unref();
   await once(server.close(), 'close');
-  await inspector?.[Symbol.asyncDispose]();
-  await system[Symbol.asyncDispose]();
+  await inspector?.close();
+  await system.close();
   if ('server' in provider) provider.server.close();
 }
 
