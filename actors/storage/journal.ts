@@ -40,6 +40,34 @@ export interface JournalView {
   ): IterableIterator<readonly [JournalKey, Uint8Array]>;
 }
 
+/** One record, or the first `countMax` records that {@link JournalView.range} yields. `countMax` may be `Infinity`. */
+export type JournalRequest =
+  | { readonly key: JournalKey }
+  | { readonly prefix: JournalKey; readonly from: JournalKey | undefined; readonly countMax: number };
+
+/**
+ * The capability of a journal that holds only some of its records in memory. Its `get` and `range` may be used
+ * only for records that are *present*. To know that a record does not exist counts as having it present.
+ *
+ * - Present records are current: like any read, they reflect every durable transaction, including one that became
+ *   durable while they were being loaded.
+ * - The records of a load are present from the call of `done` until the next call of {@link load}.
+ * - Any other record may cease to be present between two turns of the reader, or in a call of {@link load}.
+ */
+export interface OnDemand {
+  has(key: JournalKey): boolean;
+  /**
+   * Returns how many records at the start of a range are present, or `Infinity` if the range is present to its end.
+   */
+  countPresent(prefix: JournalKey, from: JournalKey | undefined): number;
+  /**
+   * Makes records present, and then calls `done`. The requests may overlap, and may name records that are present
+   * already. The reader has one load in flight at a time. A load cannot fail: the journal retries it, or stops the
+   * reader.
+   */
+  load(requests: readonly JournalRequest[], done: () => void): void;
+}
+
 /**
  * A node's durable store. Reads reflect every transaction whose `durable` callback has been called, and may
  * reflect later ones. A role must keep its own copy of writes that are not yet acknowledged.
@@ -58,6 +86,8 @@ export interface Journal extends JournalView {
    * Undefined if reads never block.
    */
   readonly settled?: JournalView;
+  /** Undefined if all records can be read at any time. Only the shard of an actor system supports it. */
+  readonly onDemand?: OnDemand;
   /** The number of completed flushes. Transactions that share a flush count once. */
   readonly flushes: number;
 }

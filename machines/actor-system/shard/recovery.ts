@@ -1,6 +1,47 @@
-import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { readTable, TABLES } from '../data/records.ts';
 import { convertFormat4 } from '../legacy/format-4.ts';
+import { keyOf, type Operation } from '../messages/operations.ts';
+import type { ShardBackend } from './backend.ts';
+import { RESTORED } from './delivery/restored-operations.ts';
 import { Sessions } from './delivery/sessions.ts';
+import { ActorRecords } from './storage/actor-records.ts';
+import type { Reads } from './storage/reads.ts';
+
+/** The tables that a shard reads completely when it starts. None of them grows with the number of idle actors. */
+const RECOVERED_TABLES = [
+  TABLES.group,
+  TABLES.machine,
+  TABLES.mailbox,
+  TABLES.session,
+  TABLES.reply,
+  TABLES.forward,
+  TABLES.notice,
+];
+const RECOVERED_KEYS: readonly JournalKey[] = [
+  [TABLES.indexed],
+  [TABLES.reported],
+  [TABLES.permitEpoch],
+  [TABLES.partitions],
+  [TABLES.sessionCounters, 'client'],
+  [TABLES.sessionCounters, 'shard'],
+];
+
+/** Returns whether the records are present that {@link upgradeJournal} and the constructor of a shard read. */
+export function canRecover(reads: Reads, nodes: readonly string[], { fitsKey }: ShardBackend): boolean {
+  const { journal } = reads;
+  const records = new ActorRecords(journal);
+  const hasFirstActor = reads.isReady(() => records.isEmpty(), 1);
+  const probe = (): void => {
+    convertFormat4(journal);
+    for (const table of RECOVERED_TABLES) Array.from(journal.range([table]));
+    for (const key of RECOVERED_KEYS) journal.get(key);
+    for (const node of nodes) journal.get([TABLES.forwarded, node]);
+    for (const [, operation] of readTable<Operation>(journal, TABLES.forward, RESTORED))
+      if (fitsKey(keyOf(operation))) records.probe(keyOf(operation));
+  };
+  return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasFirstActor;
+}
 
 /** Returns the writes that upgrade a journal or initialize an empty one, or none if the journal is current. */
 export function upgradeJournal(journal: JournalView, nodes: readonly string[]): JournalWrite[] {

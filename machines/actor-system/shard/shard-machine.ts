@@ -4,8 +4,9 @@ import type { ReadyToStop } from '../../../actors/core/program.ts';
 import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { SHARD, type ToShard } from '../messages/client-messages.ts';
-import { upgradeJournal } from './recovery.ts';
+import { canRecover, upgradeJournal } from './recovery.ts';
 import { Shard, type ShardOptions } from './shard.ts';
+import { Reads } from './storage/reads.ts';
 
 /** State shared between the shard statechart and the program that runs it. */
 export interface ShardHandle {
@@ -21,6 +22,9 @@ export interface ShardInput {
 }
 
 interface ShardContext extends ShardInput {
+  readonly reads: Reads;
+  /** Whether the shard is waiting for the records that it needs to start. */
+  isReading: boolean;
   /** Requests that arrived while the shard was recovering. */
   readonly early: Received<ToShard>[];
   isEndOfTurnScheduled: boolean;
@@ -58,12 +62,20 @@ function onEach<Action extends string>(types: readonly ToShard['type'][], action
 export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInput> = setup({
   types: {} as { context: ShardContext; events: Arguments['event']; input: ShardInput },
   guards: {
+    hasRead: ({ context }: OnlyContext) => context.isReading && !context.reads.isLoading,
     isHostClosing: ({ context }: OnlyContext) => context.handle.closing !== undefined,
     hasSettled: ({ context }: OnlyContext) => !context.handle.shard!.isServing,
   },
   actions: {
-    upgradeJournal({ context: { options } }: OnlyContext): Effect[] {
-      const writes = options.backend.isDurable ? upgradeJournal(options.journal, options.nodes) : [];
+    upgradeJournal({ context }: OnlyContext): Effect[] {
+      const {
+        reads,
+        options: { nodes, backend },
+      } = context;
+      context.isReading = !canRecover(reads, nodes, backend);
+      reads.load();
+      if (context.isReading) return [];
+      const writes = backend.isDurable ? upgradeJournal(reads.journal, nodes) : [];
       return [{ effect: 'persist', writes }, awaitDurable(0)];
     },
 
@@ -73,7 +85,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
     },
 
     recover({ context }: OnlyContext): Effect[] {
-      context.handle.shard = new Shard(context.options);
+      context.handle.shard = new Shard(context.options, context.reads);
       for (const request of context.early.splice(0)) context.handle.shard.handle(request);
       return scheduleEndOfTurn(context);
     },
@@ -106,17 +118,24 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
   },
 }).createMachine({
   id: 'shard',
-  context: ({ input }) => ({ ...input, early: [], isEndOfTurnScheduled: false }),
+  context: ({ input }) => ({
+    ...input,
+    reads: new Reads(input.options.journal, input.options.wake),
+    isReading: false,
+    early: [],
+    isEndOfTurnScheduled: false,
+  }),
   initial: 'recovering',
   states: {
     /**
-     * Upgrades the journal to the current format if necessary, and waits until the upgrade is durable before
-     * reading it.
+     * Waits for the records that the shard reads at its start. Upgrades them to the current format if necessary, and
+     * waits until the upgrade is durable.
      */
     recovering: {
       entry: 'upgradeJournal',
       on: {
         ...onEach([...WORK, ...OTHERS], 'keepRequest'),
+        wake: { guard: 'hasRead', actions: 'upgradeJournal' },
         persisted: { target: 'open', actions: 'recover' },
       },
     },

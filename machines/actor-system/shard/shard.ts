@@ -4,7 +4,7 @@ import type { ActorState } from '../../../actors/core/inspection/views.ts';
 import type { ProgramContext, ReadyToStop } from '../../../actors/core/program.ts';
 import type { NodeWorker, WorkerEnd } from '../../../actors/core/worker.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
-import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
@@ -20,7 +20,7 @@ import { RestoredOperations } from './delivery/restored-operations.ts';
 import { Senders } from './delivery/senders.ts';
 import { Balancer } from './executors/balancer.ts';
 import { Drain } from './executors/drain.ts';
-import { type ExecutorLink, Executors } from './executors/executors.ts';
+import { type Defer, type ExecutorLink, Executors } from './executors/executors.ts';
 import { Permits } from './executors/permits.ts';
 import { Activations } from './lifecycle/activations.ts';
 import { Crashes } from './lifecycle/crashes.ts';
@@ -49,6 +49,7 @@ import { MailboxEntries } from './state/mailbox-entries.ts';
 import type { ManagedActor } from './state/managed-actor.ts';
 import { ActorRecords } from './storage/actor-records.ts';
 import { MachineRecords } from './storage/machine-records.ts';
+import type { Reads, ShardJournal } from './storage/reads.ts';
 import { Transaction } from './storage/transaction.ts';
 import { Eviction } from './timers/eviction.ts';
 import { startRetention } from './timers/retention.ts';
@@ -58,11 +59,13 @@ import { WakeUps } from './timers/wake-ups.ts';
  * How long a commit waits for the results of its operations, so that operations and results share one flush.
  */
 const RESULTS_WAIT_MS = 2;
+/** Further messages are dropped while this many wait for records. Their senders repeat them. */
+const WAITING_MAX = 10_000;
 
 export interface ShardOptions
   extends Pick<ProgramContext, 'node' | 'nodes' | 'clock' | 'random' | 'tracer' | 'workerPool'>,
     Required<Pick<ProgramContext, 'timeMs' | 'alarm'>> {
-  readonly journal: JournalView;
+  readonly journal: ShardJournal;
   readonly backend: ShardBackend;
   readonly settings: ShardSettings;
   readonly workers: readonly NodeWorker[];
@@ -86,6 +89,7 @@ export interface ShardOptions
 export class Shard {
   readonly #options: ShardOptions;
   readonly #clock: ShardClock;
+  readonly #reads: Reads;
   readonly #transaction: Transaction;
   readonly #entries: MailboxEntries;
   readonly #directory: Directory;
@@ -100,6 +104,7 @@ export class Shard {
   readonly #runner: Runner;
   readonly #results: Results;
   readonly #crashes: Crashes;
+  readonly #stranded: StrandedActors;
   readonly #deploys: Deploys;
   readonly #intake: Intake;
   readonly #senders: Senders;
@@ -124,9 +129,10 @@ export class Shard {
   /** Set once the host closes. */
   #drain: Drain | undefined;
 
-  /** Recovers the shard's state from the journal. */
-  constructor(options: ShardOptions) {
-    const { node, nodes, journal, backend, settings, workers, run, random, timeMs, tracer } = options;
+  /** Recovers the shard's state from the journal. `canRecover` must list every record that this reads. */
+  constructor(options: ShardOptions, reads: Reads) {
+    const { journal } = reads;
+    const { node, nodes, backend, settings, workers, run, random, timeMs, tracer } = options;
     const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
     const { isDurable, mayHaveUnindexedRuns, fitsKey, snapshot } = backend;
     const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
@@ -139,6 +145,7 @@ export class Shard {
     const clock = new ShardClock(options);
     this.#options = options;
     this.#clock = clock;
+    this.#reads = reads;
 
     // storage/
     const transaction = new Transaction();
@@ -162,7 +169,7 @@ export class Shard {
     });
     const index = new ActorIndex(journal, transaction, timeMs);
     const repair = new IndexRepair({
-      journal,
+      reads,
       records,
       index,
       transaction,
@@ -178,6 +185,7 @@ export class Shard {
       repair,
       histories,
       transaction,
+      reads,
     });
     this.#entries = entries;
     this.#committed = entries.last;
@@ -193,7 +201,7 @@ export class Shard {
         },
         ended: (end, link) => this.#handleEnd(end, link),
       },
-      (callback) => clock.defer(callback),
+      this.#deferExecutorEvent,
     );
     const permits = new Permits({ node, nodes, origin, journal, transaction, executors, clock });
     this.#executors = executors;
@@ -202,7 +210,7 @@ export class Shard {
     // lifecycle/
     const monitor = new Monitor({ node, tracer, inspection });
     const watchers = new Watchers(directory, this.#outgoing);
-    const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable });
+    const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable, reads });
     const activations = new Activations({ executors, permits, replies, streams, clock });
     const { loads } = activations;
     const runner = new Runner({
@@ -228,6 +236,7 @@ export class Shard {
       monitor,
       timeMs,
     });
+    this.#stranded = stranded;
     this.#monitor = monitor;
     this.#watchers = watchers;
     this.#activations = activations;
@@ -263,6 +272,7 @@ export class Shard {
       transaction,
       clock,
       thread,
+      reads,
     });
     const balancer = this.#connectExecutors();
     this.#balancer = balancer;
@@ -283,20 +293,29 @@ export class Shard {
       fitsKey,
       nonce,
     });
-    const senders = new Senders({ intake, replies, streams, notices, transaction, nodes, journal, random });
-    const others = nodes.filter((other) => other !== node);
+    const senders = new Senders({ intake, replies, streams, notices, transaction, nodes, reads, random });
     this.#intake = intake;
     this.#senders = senders;
-    this.#outbox = new Outbox({ nodes: others, run: origin, journal, transaction, clock });
+    this.#outbox = new Outbox({ nodes, run: origin, journal, transaction, clock });
 
     // timers/
-    const wakeUps = new WakeUps({ directory, runner, loads, executors, permits, records, clock, isDurable });
+    const wakeUps = new WakeUps({
+      directory,
+      runner,
+      loads,
+      executors,
+      permits,
+      records,
+      clock,
+      isDurable,
+      reads,
+    });
     this.#wakeUps = wakeUps;
     this.#eviction = isDurable
       ? new Eviction({ directory, runner, permits, wakeUps, records, transaction, clock, settings })
       : undefined;
     startRetention(
-      { directory, index, runner, intake, journal, transaction, clock, isDurable },
+      { directory, index, runner, intake, reads, transaction, clock, isDurable },
       settings.retention,
     );
 
@@ -325,6 +344,7 @@ export class Shard {
       transaction,
       clock,
       isDurable,
+      reads,
     });
     this.#backups = new BackupServer({ nodes, snapshot, senders, transaction, clock, nonce });
 
@@ -352,7 +372,111 @@ export class Shard {
     return this.#drain?.isSettling ?? true;
   }
 
+  /** Handles the messages of each sender in order, once the records of their actors are present. */
   handle(message: Received<ToShard>): void {
+    if (this.#reads.waitingCount >= WAITING_MAX) return;
+    const operations =
+      message.type === 'submit' || message.type === 'forward' ? message.operations : undefined;
+    this.#reads.when(
+      message.from,
+      () => this.#intake.probe(operations ?? []),
+      () => {
+        // The shard may have begun to drain while the message was waiting.
+        if (operations === undefined || this.isServing) this.#handleMessage(message);
+      },
+    );
+  }
+
+  runDeferred(): void {
+    this.#clock.runDeferred();
+  }
+
+  noteDurable(): void {
+    this.#transaction.noteDurable();
+  }
+
+  /**
+   * Sends new tasks to the executors, and commits the turn's changes unless the commit can wait for their
+   * results.
+   */
+  endTurn(): Effect[] {
+    this.#reads.resume();
+    const { isServing } = this;
+    const { backend, settings } = this.#options;
+    if (isServing) {
+      this.#balancer?.advance();
+      this.#wakeUps.wake();
+      this.#deploys.advance();
+      this.#repair.advance(this.#isInMemory);
+    }
+    this.#activations.resume(this.#advance);
+    this.#route();
+    this.#inquiries.advance();
+    if (isServing) this.#permits.grant(this.#load);
+    if (isServing) this.#eviction?.check();
+    this.#reads.load();
+    const hasSentTasks = this.#executors.send();
+    const mayWait = backend.isDurable && this.#transaction.urgency === 'required' && isServing;
+    const { resultsWaitMs = RESULTS_WAIT_MS } = settings;
+    if (mayWait && hasSentTasks)
+      this.#cancelWait ??= this.#clock.after(resultsWaitMs, () => this.#transaction.hurry());
+    const effects = mayWait && this.#cancelWait !== undefined ? [] : this.#commit();
+    return effects.concat(this.#transaction.takeWarnings());
+  }
+
+  /**
+   * Lets the executors finish their tasks and promises, and stop their actors. Calls `done` when their last
+   * results are durable.
+   */
+  drain(done: () => void, ready: ReadyToStop | undefined): void {
+    this.#backups.close();
+    this.#drain = new Drain(this.#executors.links, {
+      executors: this.#executors,
+      clock: this.#clock,
+      graceMs: this.#options.settings.closeGraceMs,
+      hasCallers: this.#options.backend.hasSuccessor,
+      ready: ready && ((stop) => ready(() => this.#clock.defer(stop))),
+      done: () => this.#transaction.afterDurable(done),
+    });
+  }
+
+  /** Stops the actors on this node because another node is taking over. */
+  stop(): void {
+    this.#backups.close();
+    this.#executors.close();
+  }
+
+  actors(): Iterable<ActorState> {
+    return this.#monitor.statesOf(this.#directory.all);
+  }
+
+  readonly #load = (key: ActorKey): ManagedActor | undefined => {
+    if (!this.#directory.canFind(key)) {
+      this.#wakeUps.noteInterrupted(key);
+      return undefined;
+    }
+    const actor = this.#directory.find(key)!;
+    this.#runner.advance(actor);
+    return actor;
+  };
+
+  /** All events of executors share one queue, so that none overtakes a report that waits for records. */
+  readonly #deferExecutorEvent: Defer = (run, reports = []) => {
+    const probe = (): void => {
+      for (const report of reports) {
+        if (report[0] === 'arrived') this.#directory.probe(keyOf(report[3]));
+        const actor = report[0] === 'unreadable' ? this.#activations.actorOf(report[1]) : undefined;
+        if (actor !== undefined) this.#stranded.probe(actor);
+      }
+    };
+    this.#clock.defer(() => this.#reads.when(this.#executors, probe, run));
+  };
+
+  readonly #advance = (actor: ManagedActor): void => this.#runner.advance(actor);
+
+  readonly #isInMemory = (key: ActorKey): boolean => this.#directory.inMemory(key) !== undefined;
+
+  #handleMessage(message: Received<ToShard>): void {
     switch (message.type) {
       case 'submit':
         this.#senders.submit(message);
@@ -401,88 +525,17 @@ export class Shard {
     }
   }
 
-  runDeferred(): void {
-    this.#clock.runDeferred();
-  }
-
-  noteDurable(): void {
-    this.#transaction.noteDurable();
-  }
-
-  /**
-   * Sends new tasks to the executors, and commits the turn's changes unless the commit can wait for their
-   * results.
-   */
-  endTurn(): Effect[] {
-    const { isServing } = this;
-    const { backend, settings } = this.#options;
-    if (isServing) {
-      this.#balancer?.advance();
-      this.#wakeUps.wake();
-      this.#deploys.advance();
-      this.#repair.advance(this.#isInMemory);
-    }
-    this.#activations.resume(this.#advance);
-    this.#route();
-    this.#inquiries.advance();
-    if (isServing) this.#permits.grant(this.#load);
-    if (isServing) this.#eviction?.check();
-    const hasSentTasks = this.#executors.send();
-    const mayWait = backend.isDurable && this.#transaction.urgency === 'required' && isServing;
-    const { resultsWaitMs = RESULTS_WAIT_MS } = settings;
-    if (mayWait && hasSentTasks)
-      this.#cancelWait ??= this.#clock.after(resultsWaitMs, () => this.#transaction.hurry());
-    const effects = mayWait && this.#cancelWait !== undefined ? [] : this.#commit();
-    return effects.concat(this.#transaction.takeWarnings());
-  }
-
-  /**
-   * Lets the executors finish their tasks and promises, and stop their actors. Calls `done` when their last
-   * results are durable.
-   */
-  drain(done: () => void, ready: ReadyToStop | undefined): void {
-    this.#backups.close();
-    this.#drain = new Drain(this.#executors.links, {
-      executors: this.#executors,
-      clock: this.#clock,
-      graceMs: this.#options.settings.closeGraceMs,
-      hasCallers: this.#options.backend.hasSuccessor,
-      ready: ready && ((stop) => ready(() => this.#clock.defer(stop))),
-      done: () => this.#transaction.afterDurable(done),
-    });
-  }
-
-  /** Stops the actors on this node because another node is taking over. */
-  stop(): void {
-    this.#backups.close();
-    this.#executors.close();
-  }
-
-  actors(): Iterable<ActorState> {
-    return this.#monitor.statesOf(this.#directory.all);
-  }
-
-  readonly #load = (key: ActorKey): ManagedActor => {
-    const actor = this.#directory.find(key)!;
-    this.#runner.advance(actor);
-    return actor;
-  };
-
-  readonly #advance = (actor: ManagedActor): void => this.#runner.advance(actor);
-
-  readonly #isInMemory = (key: ActorKey): boolean => this.#directory.inMemory(key) !== undefined;
-
   /** Gives each of the node's executors a partition, or returns a balancer for the executors of all members. */
   #connectExecutors(): Balancer | undefined {
-    const { workers, workerPool: pool, journal, run } = this.#options;
+    const { workers, workerPool: pool, run } = this.#options;
     if (pool !== undefined)
       return new Balancer({
         executors: this.#executors,
         transaction: this.#transaction,
         clock: this.#clock,
         pool,
-        journal,
-        defer: (callback) => this.#clock.defer(callback),
+        journal: this.#reads.journal,
+        defer: this.#deferExecutorEvent,
         introduce: (link) => this.#introduce(link),
         interrupt: (partitions) => this.#wakeLater(this.#crashes.interrupt(partitions)),
         left: (link) => this.#drain?.noteDrained(link),
@@ -503,13 +556,15 @@ export class Shard {
 
   #route(): void {
     const { node, nodes } = this.#options;
-    for (
-      let operation = this.#outgoing.shift();
-      operation !== undefined;
-      operation = this.#outgoing.shift()
-    ) {
+    while (this.#outgoing.length > 0) {
+      const operation = this.#outgoing.shift()!;
       const destination = placeActor(keyOf(operation), nodes);
-      if (destination === node) this.#intake.accept(operation);
+      // An operation that must wait for records is stored in the outbox, because the step that sent it commits now.
+      const isDirect =
+        destination === node &&
+        this.#reads.isReady(() => this.#intake.probe([operation])) &&
+        this.#outbox.isEmptyFor(node);
+      if (isDirect) this.#intake.accept(operation);
       else this.#outbox.push(destination, operation);
     }
   }

@@ -1,5 +1,7 @@
 import { expect } from 'chai';
+import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
+import { Reads } from '../../../machines/actor-system/shard/storage/reads.ts';
 import { Retention, type RetentionOptions } from '../../../machines/actor-system/shard/timers/retention.ts';
 
 describe('Retention', () => {
@@ -16,6 +18,7 @@ describe('Retention', () => {
           return () => {};
         },
       },
+      reads: new Reads(new MemoryJournal(), () => {}),
       directory: { find: () => ({ mailbox: [], summary: ['done', '', 0], stops: 0 }) },
       intake: { accept: () => stored-- },
     };

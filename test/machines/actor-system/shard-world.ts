@@ -5,6 +5,10 @@ import { machinesOf, userCodeOf } from '../../../machines/actor-system/executor/
 import type { ActorSettings } from '../../../machines/actor-system/shard/settings.ts';
 import { LocalBackend } from '../../../src/actor-system/backends/local/local-backend.ts';
 import { ActorSystem, type ActorSystemEvents } from '../../../src/actor-system/system/actor-system.ts';
+import {
+  type Instrument,
+  instrumentedProgram,
+} from '../../../src/tools/simulation/watch/instrumented-program.ts';
 import { moduleBeside } from '../../files.ts';
 import * as machines from './shard-machines.ts';
 
@@ -13,6 +17,7 @@ const LIMIT_MS = 600_000;
 export interface ShardWorldOptions extends ActorSettings, ActorSystemEvents {
   readonly shards?: number;
   readonly isDurable?: boolean;
+  readonly instruments?: readonly Instrument[];
 }
 
 /**
@@ -22,24 +27,27 @@ export class ShardWorld implements AsyncDisposable {
   readonly host: SimulatedHost;
   system!: ActorSystem<typeof machines>;
   readonly #open: () => Promise<ActorSystem<typeof machines>>;
+  readonly #instrumented: ReturnType<typeof instrumentedProgram> | undefined;
   /** The types of the messages that the client has sent. */
   readonly sent: string[] = [];
   /** Returns whether to drop a message to or from the client. */
   drops: (envelope: Envelope) => boolean = () => false;
 
-  private constructor({ shards = 1, isDurable = true, ...options }: ShardWorldOptions) {
+  private constructor({ shards = 1, isDurable = true, instruments, ...options }: ShardWorldOptions) {
     const { onActorFailed = () => {}, onDeadLetter, onWarning, ...settings } = options;
+    const program = actorSystemProgram({
+      ...settings,
+      machines: moduleBeside('./shard-machines', import.meta.url).href,
+      isDurable,
+    });
+    this.#instrumented = instruments && instrumentedProgram(program, instruments, { isComplete: true });
     const host = new SimulatedHost({
       seed: 1,
       // The host cannot see the messages that tests drop, so it would postpone the polls that recover them.
       skipIdle: false,
       nodes: Array.from({ length: shards }, (_, node) => String(node)),
       journal: isDurable ? 'lmdb' : 'memory',
-      program: actorSystemProgram({
-        ...settings,
-        machines: moduleBeside('./shard-machines', import.meta.url).href,
-        isDurable,
-      }),
+      program: this.#instrumented?.reference ?? program,
     });
     const [send, attach] = [host.send.bind(host), host.attach.bind(host)];
     const undropped = (envelopes: readonly Envelope[]) =>
@@ -95,5 +103,6 @@ export class ShardWorld implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     machines.effects.listener = undefined;
     await this.until(this.system[Symbol.asyncDispose]());
+    this.#instrumented?.[Symbol.dispose]();
   }
 }

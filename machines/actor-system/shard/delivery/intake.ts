@@ -55,6 +55,13 @@ export class Intake {
     this.#options = options;
   }
 
+  /** Makes the reads with which operations are accepted. See `Reads`. */
+  probe(operations: readonly Operation[]): void {
+    const { directory, fitsKey } = this.#options;
+    for (const operation of operations)
+      if (operation[0] !== 'unsubscribe' && fitsKey(keyOf(operation))) directory.probe(keyOf(operation));
+  }
+
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */
   accept(operation: Operation, caller?: Caller, openStream?: () => Stream | undefined): Result {
     const { directory, runner, activations, streams } = this.#options;
@@ -117,7 +124,7 @@ export class Intake {
       case 'read': {
         if (actor === undefined) return 'noActor';
         const isBehindOthers = actor.mailbox.length > 0 && (actor.state !== 'unreadable' || actor.stops > 0);
-        const reply = isBehindOthers ? undefined : this.#options.runner.read(actor);
+        const reply = isBehindOthers || actor.isUnparking ? undefined : this.#options.runner.read(actor);
         return reply === undefined
           ? this.#enqueue(actor, operation, caller)
           : this.#reply(caller!, reply, true);

@@ -27,7 +27,7 @@ interface Destination {
 }
 
 export interface OutboxOptions {
-  /** The other shards. */
+  /** All shards. This shard forwards an operation to itself if the records of the receiver must be loaded first. */
   readonly nodes: readonly string[];
   /** See {@link Forward}. */
   readonly run: number;
@@ -63,6 +63,10 @@ export class Outbox {
   push(node: string, operation: Operation): void {
     this.#destinations.get(node)!.operations.push(operation);
     this.#options.transaction.require();
+  }
+
+  isEmptyFor(node: string): boolean {
+    return this.#destinations.get(node)!.operations.length === 0;
   }
 
   acknowledge(node: string, { run, upTo }: Forwarded): void {

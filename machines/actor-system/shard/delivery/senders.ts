@@ -1,6 +1,5 @@
 import { nodeOf, type Received } from '../../../../actors/core/address.ts';
 import type { Random } from '../../../../actors/core/world.ts';
-import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { Writes } from '../../data/records.ts';
 import type {
   CloseSession,
@@ -15,6 +14,7 @@ import { isReadOnly } from '../../messages/operations.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Streams } from '../responses/streams.ts';
+import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { Intake } from './intake.ts';
 import { peerSessionOf, Sessions } from './sessions.ts';
@@ -26,7 +26,7 @@ export interface SendersOptions {
   readonly notices: Notices;
   readonly transaction: Transaction;
   readonly nodes: readonly string[];
-  readonly journal: JournalView;
+  readonly reads: Reads;
   readonly random: Random;
 }
 
@@ -44,12 +44,12 @@ export class Senders {
   #heldForwards: Received<Forward>[] | undefined;
 
   constructor(options: SendersOptions) {
-    const { nodes, journal, random } = options;
+    const { nodes, reads, random } = options;
     this.#options = options;
     // Skip a random number of sessions, so that a new or restored journal does not reuse session numbers that
     // clients still hold.
-    this.#clients = new Sessions('client', journal, random.integer(0, 2 ** 24));
-    this.#shards = new Sessions('shard', journal);
+    this.#clients = new Sessions('client', reads.journal, random.integer(0, 2 ** 24));
+    this.#shards = new Sessions('shard', reads.journal);
     for (const [index, node] of nodes.entries())
       this.#peers.set(node, { session: peerSessionOf(index), run: 0 });
   }
@@ -107,9 +107,15 @@ export class Senders {
   }
 
   resumeForwards(): void {
+    const { reads, intake } = this.#options;
     const held = this.#heldForwards ?? [];
     this.#heldForwards = undefined;
-    for (const message of held) this.forward(message);
+    for (const message of held)
+      reads.when(
+        message.from,
+        () => intake.probe(message.operations),
+        () => this.forward(message),
+      );
   }
 
   forward(message: Received<Forward>): void {

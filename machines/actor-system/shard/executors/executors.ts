@@ -30,6 +30,9 @@ export interface ExecutorsListener {
   ended(end: WorkerEnd, link: ExecutorLink): void;
 }
 
+/** Runs a callback in a turn of the shard that can handle `reports`. Callbacks run in order. */
+export type Defer = (run: () => void, reports?: readonly Report[]) => void;
+
 export interface ExecutorsOptions {
   readonly run: number;
   readonly durable: number;
@@ -45,17 +48,12 @@ export class Executors {
   readonly partitions: readonly Partition[];
   readonly run: number;
   readonly #listener: ExecutorsListener;
-  readonly #defer: (run: () => void) => void;
+  readonly #defer: Defer;
   /** The journal is durable up to this sequence number. */
   #durable: number;
   #lastActivation: number;
 
-  /** @param defer Runs a callback in a turn of the shard. Callbacks run in order. */
-  constructor(
-    { run, durable, partitions }: ExecutorsOptions,
-    listener: ExecutorsListener,
-    defer: (run: () => void) => void,
-  ) {
+  constructor({ run, durable, partitions }: ExecutorsOptions, listener: ExecutorsListener, defer: Defer) {
     this.run = run;
     this.#durable = durable;
     this.#listener = listener;
@@ -79,7 +77,7 @@ export class Executors {
         const [frameEpoch, reports] = unpack(frame) as ReportFrame;
         // A replacement executor reports epoch 0 until it receives its first task.
         if (frameEpoch === epoch || frameEpoch === 0)
-          this.#defer(() => this.#listener.reported(reports, link));
+          this.#defer(() => this.#listener.reported(reports, link), reports);
       },
       ended: (end) =>
         this.#defer(() => {

@@ -47,13 +47,18 @@ export class PermitPools<Request> {
   /** The pools whose demand must be reported. */
   readonly #changed = new Set<Pool<Request>>();
   readonly #inbox = new Queue<readonly [from: string, message: PermitDemand | PermitGrant]>();
+  readonly #previousEpoch: number;
   #knownEpoch: number | undefined;
   #isEpochUnwritten = false;
   #lastDemand = 0;
   #isRetryScheduled = false;
 
   constructor(options: PermitPoolsOptions) {
+    const { origin, journal } = options;
     this.#options = options;
+    this.#previousEpoch = this.#storesEpoch
+      ? (readValue<number>(journal.get([TABLES.permitEpoch])) ?? 0)
+      : origin;
   }
 
   request(name: string, limit: number, request: Request): void {
@@ -94,14 +99,16 @@ export class PermitPools<Request> {
     this.#isEpochUnwritten = false;
   }
 
+  get #storesEpoch(): boolean {
+    return this.#options.origin === 0 && this.#options.nodes.length > 1;
+  }
+
   /** Assigned on first use, so that a system without concurrency limits stores nothing. */
   get #epoch(): number {
     if (this.#knownEpoch !== undefined) return this.#knownEpoch;
-    const { nodes, origin, journal, transaction } = this.#options;
-    this.#isEpochUnwritten = origin === 0 && nodes.length > 1;
-    if (this.#isEpochUnwritten) transaction.require();
-    const last = this.#isEpochUnwritten ? readValue<number>(journal.get([TABLES.permitEpoch])) : origin;
-    this.#knownEpoch = (last ?? 0) + 1;
+    this.#isEpochUnwritten = this.#storesEpoch;
+    if (this.#isEpochUnwritten) this.#options.transaction.require();
+    this.#knownEpoch = this.#previousEpoch + 1;
     return this.#knownEpoch;
   }
 

@@ -100,12 +100,15 @@ export class Permits {
     return claimant !== undefined;
   }
 
-  /** Hands out the free permits. `load` returns the actor with this key, and loads it if it is evicted. */
-  grant(load: (key: ActorKey) => ManagedActor): void {
+  /**
+   * Hands out the free permits. `load` loads the actor with this key if it is evicted, and returns it unless its
+   * records must be read first.
+   */
+  grant(load: (key: ActorKey) => ManagedActor | undefined): void {
     this.pools.settle((request) => {
       request.state = 'granted';
       const actor = load(request.claimant.key);
-      if (actor.state === 'running') this.#send(actor, request);
+      if (actor?.state === 'running') this.#send(actor, request);
     });
   }
 

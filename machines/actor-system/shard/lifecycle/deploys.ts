@@ -8,6 +8,7 @@ import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { MachineRecords } from '../storage/machine-records.ts';
+import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { Loads } from './loads.ts';
 import type { Runner } from './runner.ts';
@@ -29,6 +30,7 @@ export interface DeploysOptions {
   readonly records: ActorRecords;
   readonly machines: MachineRecords;
   readonly stranded: StrandedActors;
+  readonly reads: Reads;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
   /** Names the shard in warnings. Undefined if the system has only one. */
@@ -70,17 +72,17 @@ export class Deploys {
   }
 
   *#applyDeploy(exported: ReadonlySet<string>): Work {
-    for (const machine of this.#options.records.machines())
+    for (const machine of yield* this.#read(() => this.#options.records.machines(), 1))
       if (!exported.has(machine)) yield* this.#warnOfMissing(machine);
     for (const machine of exported) yield* this.#retryStranded(machine);
     for (const machine of exported) yield* this.#reload(machine);
   }
 
   *#warnOfMissing(machine: string): Work {
-    const { records, transaction, thread } = this.#options;
+    const { transaction, thread } = this.#options;
     let count = 0;
     for (let after: string | undefined; ; yield* this.#nextTurn()) {
-      const ids = records.ids(TABLES.actor, machine, after, COUNTS_PER_TURN);
+      const ids = yield* this.#ids(TABLES.actor, machine, after, COUNTS_PER_TURN);
       count += ids.length;
       after = ids.at(-1);
       if (ids.length < COUNTS_PER_TURN) break;
@@ -90,9 +92,9 @@ export class Deploys {
 
   /** Runs at every start, because a fingerprint does not reveal a corrected migration or codec. */
   *#retryStranded(machine: string): Work {
-    const { records, stranded } = this.#options;
+    const { stranded } = this.#options;
     for (let after: string | undefined; ; ) {
-      const ids = records.ids(TABLES.stranded, machine, after, RELOADS_PER_PAGE);
+      const ids = yield* this.#ids(TABLES.stranded, machine, after, RELOADS_PER_PAGE);
       if (ids.length === 0) return;
       yield* this.#load(machine, ids, (key, actor) => {
         if (actor?.state !== 'unreadable') stranded.remove(key);
@@ -102,9 +104,9 @@ export class Deploys {
   }
 
   *#reload(machine: string): Work {
-    const { records, machines } = this.#options;
+    const { machines } = this.#options;
     for (let after = machines.reloadAfter(machine); after !== undefined; ) {
-      const ids = records.ids(TABLES.actor, machine, after[0], RELOADS_PER_PAGE);
+      const ids = yield* this.#ids(TABLES.actor, machine, after[0], RELOADS_PER_PAGE);
       if (ids.length > 0) yield* this.#load(machine, ids);
       after = ids.length < RELOADS_PER_PAGE ? undefined : [ids.at(-1)!];
       machines.noteReloaded(machine, after);
@@ -123,12 +125,15 @@ export class Deploys {
     const settle = (actor: ManagedActor): void => {
       // An actor is also in this state if its executor crashed while loading it.
       if (actor.state === 'evicted') runner.advance(actor);
-      if (actor.state === 'loading') return;
+      if (actor.state === 'loading' || actor.isUnparking) return;
       loading.delete(actor);
       loaded?.(actor.key, actor);
     };
-    for (const id of ids) {
-      while (loading.size > 0 && loads.bytes >= LOADING_BYTES_MAX) {
+    for (const [position, id] of ids.entries()) {
+      while (
+        (loading.size > 0 && loads.bytes >= LOADING_BYTES_MAX) ||
+        !this.#canFind(machine, ids, position)
+      ) {
         yield;
         loading.forEach(settle);
       }
@@ -145,6 +150,23 @@ export class Deploys {
       yield;
       loading.forEach(settle);
     }
+  }
+
+  /** If the records of an actor must be loaded, those of the following actors share that load. */
+  #canFind(machine: string, ids: readonly string[], position: number): boolean {
+    const { directory, reads } = this.#options;
+    if (directory.canFind([machine, ids[position]!])) return true;
+    if (!reads.isLoading) for (const id of ids.slice(position + 1)) directory.canFind([machine, id]);
+    return false;
+  }
+
+  #ids(table: string, machine: string, after: string | undefined, countMax: number): Work<string[]> {
+    return this.#read(() => this.#options.records.ids(table, machine, after, countMax), countMax + 1);
+  }
+
+  *#read<Value>(read: () => Value, countMax: number): Work<Value> {
+    while (!this.#options.reads.isReady(read, countMax)) yield;
+    return read();
   }
 
   /** Keeps the reload from outrunning the disk, which the writes of all other actors would then wait for. */

@@ -4,12 +4,14 @@ import { detached, isReadOnly, type Operation } from '../../messages/operations.
 import type { Replies } from '../responses/replies.ts';
 import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
 export interface MailboxesOptions {
   readonly entries: MailboxEntries;
   readonly replies: Replies;
   readonly transaction: Transaction;
+  readonly reads: Reads;
   readonly isDurable: boolean;
 }
 
@@ -83,7 +85,7 @@ export class Mailboxes {
     this.#parking.add(actor);
     transaction.afterDurable(() => {
       this.#parking.delete(actor);
-      if (actor.state !== 'unreadable') return;
+      if (actor.state !== 'unreadable' || actor.isUnparking) return;
       while (actor.mailbox.length > 0 && actor.mailbox.at(0)!.sequence <= last) {
         actor.parked ??= [];
         actor.parked.push(actor.shift().sequence);
@@ -92,17 +94,32 @@ export class Mailboxes {
     });
   }
 
-  /** Returns the parked entries to the head of the mailbox if the actor can now process or discard them. */
-  unpark(actor: ManagedActor): void {
+  /**
+   * Returns the parked entries to the head of the mailbox if the actor can now process or discard them. Returns
+   * false if they must be loaded first, and then calls `resume`.
+   */
+  unpark(actor: ManagedActor, resume: () => void): boolean {
+    const { entries, reads } = this.#options;
+    if (actor.isUnparking) return false;
     const { state, stops, parked, exists, record } = actor;
     // An actor without a snapshot needs its `start` entry to finish loading.
     const isUndecided = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
     const mayBeUnreadable = isUndecided || state === 'unreadable';
-    if (parked === undefined || (mayBeUnreadable && stops === 0)) return;
+    if (parked === undefined || (mayBeUnreadable && stops === 0)) return true;
+    const probe = (): void => entries.probe(parked);
+    if (!reads.isReady(probe)) {
+      actor.isUnparking = true;
+      reads.when(actor, probe, () => {
+        actor.isUnparking = false;
+        resume();
+      });
+      return false;
+    }
     const later = Array.from({ length: actor.mailbox.length }, () => actor.shift());
-    for (const entry of this.#options.entries.read(parked)) actor.push(entry);
+    for (const entry of entries.read(parked)) actor.push(entry);
     for (const entry of later) actor.push(entry);
     actor.parked = undefined;
     actor.exists = exists;
+    return true;
   }
 }

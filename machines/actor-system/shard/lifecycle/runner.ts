@@ -67,14 +67,9 @@ export class Runner {
    * the executor.
    */
   advance(actor: ManagedActor): void {
-    const { directory, mailboxes, activations, isDurable } = this.#options;
     this.classify(actor);
-    if (actor.parked !== undefined) mailboxes.unpark(actor);
-    if (actor.state === 'evicted') this.change(actor, isStop(actor.mailbox.at(0)) ? 'stop' : 'load');
-    while (actor.mailbox.length > 0 && this.#handleHead(actor, actor.mailbox.at(0)!));
-    if (actor.state === 'loading' || actor.state === 'running') activations.dispatch(actor);
-    else if (actor.state === 'unreadable') mailboxes.park(actor);
-    else if (actor.state === 'absent' && !isDurable) directory.forget(actor);
+    if (actor.parked === undefined || this.#options.mailboxes.unpark(actor, () => this.advance(actor)))
+      this.#process(actor);
     const isAtExecutor = actor.state === 'loading' || actor.state === 'running' || actor.state === 'stopping';
     if (isAtExecutor && actor.mailbox.length > 0) this.busy.add(actor);
     else this.busy.delete(actor);
@@ -136,6 +131,15 @@ export class Runner {
     if (state === 'unreadable') return ['failed', result];
     const isKnown = state === 'running' || state === 'done' || state === 'failed';
     return isKnown ? ['snapshot', readableSnapshotOf(record!), record!.error] : undefined;
+  }
+
+  #process(actor: ManagedActor): void {
+    const { directory, mailboxes, activations, isDurable } = this.#options;
+    if (actor.state === 'evicted') this.change(actor, isStop(actor.mailbox.at(0)) ? 'stop' : 'load');
+    while (actor.mailbox.length > 0 && this.#handleHead(actor, actor.mailbox.at(0)!));
+    if (actor.state === 'loading' || actor.state === 'running') activations.dispatch(actor);
+    else if (actor.state === 'unreadable') mailboxes.park(actor);
+    else if (actor.state === 'absent' && !isDurable) directory.forget(actor);
   }
 
   /**

@@ -63,6 +63,11 @@ export class StrandedActors {
       transaction.warn(new SynodError('SYNOD_ACTOR_UNREADABLE', describeThrown(this.#codec.unpack(result!))));
   }
 
+  /** Makes the reads of {@link add}. See `Reads`. */
+  probe({ key }: ManagedActor): void {
+    this.#options.records.strandedIn(key);
+  }
+
   /** Removes the mark of an actor that has been loaded or no longer exists. */
   remove(key: ActorKey): void {
     this.#write(remove([TABLES.stranded, ...key]));

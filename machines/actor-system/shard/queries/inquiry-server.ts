@@ -17,6 +17,7 @@ import type { Directory } from '../state/directory.ts';
 import type { IndexRepair } from '../state/index-repair.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { Answers } from './answers.ts';
 import type { Meter } from './meter.ts';
@@ -32,6 +33,7 @@ export interface InquiryServerOptions {
   readonly entries: MailboxEntries;
   readonly runner: Runner;
   readonly repair: IndexRepair;
+  readonly reads: Reads;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
   readonly isDurable: boolean;
@@ -106,7 +108,7 @@ export class InquiryServer {
     const { inquiry, after } = waiting;
     if (this.#lacksIndex(inquiry)) return false;
     if (after === 0) return true;
-    if (directory.nextRecovered !== undefined) return false;
+    if (directory.recovered.size > 0) return false;
     const isBehind = (actor: ManagedActor | undefined): boolean =>
       actor !== undefined && runner.busy.has(actor) && actor.mailbox.at(0)!.sequence <= after;
     if (inquiry[0] === 'describe' || inquiry[0] === 'history')
@@ -122,14 +124,14 @@ export class InquiryServer {
   }
 
   #finish(waiting: Waiting): void {
-    const { answers, transaction, isDurable } = this.#options;
+    const { answers, reads, transaction, isDurable } = this.#options;
     const { inquiry, respond, cancelTimeout } = waiting;
     this.#waiting.delete(waiting);
     cancelTimeout();
     const [kind, ...parameters] = inquiry;
     const handler = answers[kind] as (...values: unknown[]) => InquiryResult;
-    const run = (): void =>
-      respond(this.#lacksIndex(inquiry) ? undefined : handler.apply(answers, parameters));
+    const answer = () => (this.#lacksIndex(inquiry) ? undefined : handler.apply(answers, parameters));
+    const run = (): void => reads.when(waiting, answer, () => respond(answer()));
     // These two read the journal, which must first have all changes so far.
     if (isDurable && (kind === 'list' || kind === 'history')) transaction.afterDurable(run);
     else run();

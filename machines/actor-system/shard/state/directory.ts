@@ -3,11 +3,12 @@ import type { Writes } from '../../data/records.ts';
 import { type ActorKey, type MachineOperation, uniqueName } from '../../messages/operations.ts';
 import { type ActorStatus, NO_STATE, type StateText } from '../../messages/summary.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
+import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
 import type { Histories } from './histories.ts';
 import type { IndexRepair } from './index-repair.ts';
-import type { MailboxEntries } from './mailbox-entries.ts';
+import type { MailboxEntries, RecoveredMailbox } from './mailbox-entries.ts';
 import { ManagedActor } from './managed-actor.ts';
 
 export interface DirectoryOptions {
@@ -18,6 +19,7 @@ export interface DirectoryOptions {
   readonly repair: IndexRepair;
   readonly histories: Histories;
   readonly transaction: Transaction;
+  readonly reads: Reads;
 }
 
 /**
@@ -44,13 +46,27 @@ export class Directory {
     return this.#actors.values();
   }
 
-  /** The key of the next actor whose recovered mailbox has not been loaded yet. */
-  get nextRecovered(): ActorKey | undefined {
-    return this.#options.entries.recovered.values().next().value?.key;
+  /** The recovered mailboxes that have not been loaded yet. */
+  get recovered(): ReadonlyMap<string, RecoveredMailbox> {
+    return this.#options.entries.recovered;
   }
 
   inMemory(key: ActorKey): ManagedActor | undefined {
     return this.#actors.get(uniqueName(key));
+  }
+
+  /** Makes the reads of {@link find} and {@link create}. See {@link Reads}. */
+  probe(key: ActorKey): void {
+    const { records, entries } = this.#options;
+    const name = uniqueName(key);
+    if (this.#actors.has(name)) return;
+    records?.probe(key);
+    entries.probe(entries.recovered.get(name)?.sequences ?? []);
+  }
+
+  /** Returns whether {@link find} may be called in this turn. If not, the actor's records are loaded. */
+  canFind(key: ActorKey): boolean {
+    return this.#options.reads.isReady(() => this.probe(key));
   }
 
   /**

@@ -1,4 +1,3 @@
-import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { put, readValue, TABLES, type Writes } from '../../data/records.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
@@ -6,6 +5,7 @@ import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
+import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
 import type { IndexProgress, RepairPosition } from './index-records.ts';
@@ -19,7 +19,7 @@ const BUILD_BATCH = { countMax: 1000, bytesMax: 8 * 1024 * 1024 };
 const CHECK_BATCH = { countMax: 100, bytesMax: 1024 * 1024 };
 
 export interface IndexRepairOptions {
-  readonly journal: JournalView;
+  readonly reads: Reads;
   readonly records: ActorRecords;
   readonly index: ActorIndex;
   readonly transaction: Transaction;
@@ -42,10 +42,10 @@ export class IndexRepair {
 
   constructor(options: IndexRepairOptions) {
     this.#options = options;
-    const { journal, records, transaction, run, mayHaveUnindexedRuns } = options;
-    const stored = readValue<IndexProgress>(journal.get([TABLES.indexed]));
+    const { reads, records, transaction, run, mayHaveUnindexedRuns } = options;
+    const stored = readValue<IndexProgress>(reads.journal.get([TABLES.indexed]));
     const isMaintained = stored !== undefined && (!mayHaveUnindexedRuns || stored.run === run - 1);
-    const isEmpty = stored === undefined && records.machines().length === 0;
+    const isEmpty = stored === undefined && records.isEmpty();
     this.#progress = {
       run,
       isBuilt: stored?.isBuilt ?? isEmpty,
@@ -81,10 +81,19 @@ export class IndexRepair {
   advance(isInMemory: (key: ActorKey) => boolean): void {
     const { position, run } = this.#progress;
     if (position === undefined || this.#isWaiting) return;
-    const { records, transaction } = this.#options;
+    const { reads, records, transaction } = this.#options;
     const [table, after] = position;
     records.settle();
     const batch = this.isBuilt ? CHECK_BATCH : BUILD_BATCH;
+    const probe = (): void => {
+      let left = batch.countMax;
+      for (const key of records.keys(table, after)) {
+        if (left-- === 0) return;
+        records.probe(key);
+      }
+    };
+    // The range also includes the last key of the previous batch and the first key of the next.
+    if (!reads.isReady(probe, batch.countMax + 2)) return;
     let [count, bytes] = [0, 0];
     let last: ActorKey | undefined;
     let isLast = true;

@@ -1,10 +1,11 @@
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
-import type { Journal, JournalView } from '../../../../actors/storage/journal.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { remove, TABLES, type Writes } from '../../data/records.ts';
 import { type Caller, entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry.ts';
 import { type ActorKey, keyOf, type Operation, uniqueName } from '../../messages/operations.ts';
 import type { Subscription } from '../responses/streams.ts';
+import type { ShardJournal } from '../storage/reads.ts';
 
 /** An operation in the mailbox of its actor. */
 export interface Entry extends StoredEntry {
@@ -47,7 +48,7 @@ export interface RecoveredMailbox {
 export class MailboxEntries {
   /** The mailboxes found at startup by the unique name of their actor, until that actor enters memory. */
   readonly recovered = new Map<string, RecoveredMailbox>();
-  readonly #journal: JournalView & Pick<Partial<Journal>, 'settled'>;
+  readonly #journal: ShardJournal;
   readonly #run: ShardRun | undefined;
   readonly #unwritten = new Set<Entry>();
   #processed: number[] = [];
@@ -84,6 +85,11 @@ export class MailboxEntries {
       ...readEntry(journal.get([TABLES.mailbox, sequence])!),
       isStored: true,
     }));
+  }
+
+  /** Makes the reads of {@link read}. See `Reads`. */
+  probe(sequences: readonly number[]): void {
+    for (const sequence of sequences) this.#journal.get([TABLES.mailbox, sequence]);
   }
 
   /** The highest sequence number so far. */

@@ -31,6 +31,8 @@ export class ManagedActor {
   readonly mailbox = new Queue<Entry>();
   /** The sequence numbers of the entries that precede {@link mailbox} and are only on disk. See `Mailboxes.park`. */
   parked: number[] | undefined;
+  /** Whether the mailbox is blocked until the journal has loaded the parked entries. */
+  isUnparking = false;
   /**
    * The number of entries at the head of the mailbox that were sent to the current activation or do not need
    * to be sent.

@@ -1,9 +1,10 @@
-import type { Journal, JournalView } from '../../../../actors/storage/journal.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { type FoundRecord, readActor } from '../../data/actor-record.ts';
 import { readValue, TABLES } from '../../data/records.ts';
 import { fromFormat4 } from '../../legacy/format-4-actors.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
+import type { ShardJournal } from './reads.ts';
 
 /** A position in the `due` table: a time, optionally followed by an actor key. */
 export type DuePosition = readonly [dueMs: number, ...actor: readonly string[]];
@@ -13,14 +14,14 @@ export class ActorRecords {
   readonly #journal: JournalView;
   readonly #settled: JournalView;
 
-  constructor(journal: JournalView & Pick<Partial<Journal>, 'settled'>) {
+  constructor(journal: ShardJournal) {
     this.#journal = journal;
     this.#settled = journal.settled ?? journal;
   }
 
   /** Ensures that {@link actor} and {@link due} reflect all writes that are durable now. May block. */
   settle(): void {
-    this.#journal.get([TABLES.reported]);
+    if (this.#settled !== this.#journal) this.#journal.get([TABLES.reported]);
   }
 
   /** Reads an actor as of the last {@link settle}, or later. */
@@ -33,6 +34,17 @@ export class ActorRecords {
         storedWatchers: 0,
       }
     );
+  }
+
+  /** Makes the reads with which an actor enters memory. See `Reads`. */
+  probe(key: ActorKey): void {
+    this.actor(key);
+    this.summary(key);
+  }
+
+  isEmpty(): boolean {
+    const [first] = this.#settled.range([TABLES.actor]);
+    return first === undefined;
   }
 
   /** Reads the summary of an actor as of the last {@link settle}, or later. */

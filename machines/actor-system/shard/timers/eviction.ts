@@ -110,7 +110,7 @@ function wouldChange({ state, hasLosses }: ManagedActor): boolean {
   return hasLosses && state === 'running';
 }
 
-function isIdle({ state, mailbox, record }: ManagedActor): boolean {
-  if (mailbox.length > 0 || state === 'loading' || state === 'backingOff') return false;
+function isIdle({ state, mailbox, record, isUnparking }: ManagedActor): boolean {
+  if (mailbox.length > 0 || isUnparking || state === 'loading' || state === 'backingOff') return false;
   return state === 'unreadable' || record?.dueMs !== 0;
 }

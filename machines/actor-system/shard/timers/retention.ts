@@ -1,5 +1,4 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
-import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { ActorStatus } from '../../messages/summary.ts';
@@ -10,6 +9,7 @@ import type { RetentionSettings } from '../settings.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
 import { byTime } from '../state/index-scans.ts';
+import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
 /** The number of actors that a sweep may remove if no others are ending, so that the shard keeps serving calls. */
@@ -24,7 +24,7 @@ export interface RetentionOptions {
   readonly index: ActorIndex;
   readonly runner: Runner;
   readonly intake: Intake;
-  readonly journal: JournalView;
+  readonly reads: Reads;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
   readonly isDurable: boolean;
@@ -76,18 +76,31 @@ export class Retention {
   }
 
   #removeExpired(): void {
-    const nowMs = this.#options.clock.timeMs();
-    const expired: ActorKey[] = [];
+    const { directory, reads, clock } = this.#options;
+    const nowMs = clock.timeMs();
     const countMax = REMOVALS_PER_SWEEP + 2 * (this.#endedSinceFull ?? 0);
-    let nextMs = Number.POSITIVE_INFINITY;
+    const probe = (): void => {
+      for (const key of this.#findExpired(nowMs, countMax).expired) directory.probe(key);
+    };
+    reads.when(this, probe, () => this.#finishSweep(nowMs, countMax));
+  }
+
+  /** Also returns the entry times of the last candidate that it has seen, and of the first that remains. */
+  #findExpired(nowMs: number, countMax: number): { expired: ActorKey[]; lastMs: number; nextMs: number } {
+    const expired: ActorKey[] = [];
+    let lastMs = this.#fromMs;
     for (const [key, enteredAt] of this.#candidates()) {
-      this.#fromMs = enteredAt;
-      if (enteredAt + this.#keptMs > nowMs || expired.length === countMax) {
-        nextMs = enteredAt;
-        break;
-      }
+      lastMs = enteredAt;
+      if (enteredAt + this.#keptMs > nowMs || expired.length === countMax)
+        return { expired, lastMs, nextMs: enteredAt };
       expired.push(key);
     }
+    return { expired, lastMs, nextMs: Number.POSITIVE_INFINITY };
+  }
+
+  #finishSweep(nowMs: number, countMax: number): void {
+    const { expired, lastMs, nextMs } = this.#findExpired(nowMs, countMax);
+    this.#fromMs = lastMs;
     for (const key of expired) this.#remove(key, nowMs);
     const isFull = expired.length === countMax;
     this.#endedSinceFull = isFull ? 0 : undefined;
@@ -98,11 +111,11 @@ export class Retention {
 
   /** A candidate is consumed only when the next one is requested. */
   *#candidates(): IterableIterator<Ended> {
-    const { isDurable, journal, index } = this.#options;
+    const { isDurable, reads, index } = this.#options;
     for (; this.#ended.length > 0; this.#ended.shift()) yield this.#ended.at(0)!;
     if (!isDurable) return;
     const groups = index.groups({ status: this.#status });
-    for (const [[machine, id, , , enteredAt]] of byTime(journal, groups, undefined, [
+    for (const [[machine, id, , , enteredAt]] of byTime(reads.journal, groups, undefined, [
       'time',
       this.#fromMs,
       '',

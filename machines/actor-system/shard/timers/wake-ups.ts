@@ -1,6 +1,6 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
-import type { ActorKey } from '../../messages/operations.ts';
+import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors, Partition } from '../executors/executors.ts';
 import type { Permits } from '../executors/permits.ts';
@@ -8,11 +8,14 @@ import type { Loads } from '../lifecycle/loads.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ActorRecords, DuePosition } from '../storage/actor-records.ts';
+import type { Reads } from '../storage/reads.ts';
 
 /** The search for due actors pauses while this many wait for room in their partitions. */
 const POSTPONED_MAX = 100_000;
 /** Limits the work per turn for actors that need no load, such as those waiting for a restart. */
 const ACTORS_PER_TURN_MAX = 1000;
+/** The number of actors whose records are requested from the journal together. */
+const UNREAD_MAX = 256;
 
 export interface WakeUpsOptions {
   readonly directory: Directory;
@@ -21,6 +24,7 @@ export interface WakeUpsOptions {
   readonly executors: Executors;
   readonly permits: Permits;
   readonly records: ActorRecords;
+  readonly reads: Reads;
   readonly clock: ShardClock;
   readonly isDurable: boolean;
 }
@@ -37,6 +41,8 @@ export class WakeUps {
   /** Due actors whose partition is loading as much as it may, in the order in which they became due. */
   readonly #postponed = new Map<Partition, Queue<ActorKey>>();
   #postponedCount = 0;
+  /** The actors to wake once the journal has loaded their records, by unique name. */
+  readonly #unread = new Map<string, ActorKey>();
   /** No evicted actor is due before this position. */
   #from: DuePosition = [0];
   #isDue: boolean;
@@ -62,11 +68,16 @@ export class WakeUps {
    * makes room for the next.
    */
   wake(): void {
-    const { directory, runner, loads, clock } = this.#options;
-    const hasQueued = this.#interrupted.length > 0 || this.#postponedCount > 0;
-    if (loads.isFull || !(this.#isDue || hasQueued || directory.nextRecovered !== undefined)) return;
+    const { directory, runner, loads, reads, clock } = this.#options;
+    const hasQueued = this.#interrupted.length > 0 || this.#postponedCount > 0 || this.#unread.size > 0;
+    if (loads.isFull || reads.isLoading || !(this.#isDue || hasQueued || directory.recovered.size > 0))
+      return;
     let count = 0;
     for (const key of this.#waiting()) {
+      if (key !== undefined && !directory.canFind(key)) {
+        if (this.#unread.set(uniqueName(key), key).size >= UNREAD_MAX) return;
+        continue;
+      }
       const actor = key && directory.find(key);
       if (actor !== undefined) runner.advance(actor);
       if (loads.isFull) return;
@@ -79,7 +90,11 @@ export class WakeUps {
   /** Yields the actors to wake now, and undefined for each that it postpones. */
   *#waiting(): IterableIterator<ActorKey | undefined> {
     const { directory, executors, loads } = this.#options;
-    for (let key = directory.nextRecovered; key !== undefined; key = directory.nextRecovered) yield key;
+    for (const [name, key] of [...this.#unread]) {
+      this.#unread.delete(name);
+      yield key;
+    }
+    for (const { key } of directory.recovered.values()) yield key;
     for (const [partition, keys] of this.#postponed)
       while (keys.length > 0 && loads.hasRoomIn(partition)) {
         this.#postponedCount -= 1;
@@ -102,11 +117,13 @@ export class WakeUps {
   }
 
   *#due(): IterableIterator<ActorKey> {
-    const { directory, permits, records, clock } = this.#options;
+    const { directory, permits, records, reads, clock } = this.#options;
     while (this.#interrupted.length > 0) yield this.#interrupted.shift()!;
     if (!this.#isDue) return;
     const nowMs = clock.timeMs();
-    for (const [dueMs, key] of records.due(this.#from)) {
+    for (const due of reads.scan(records.due(this.#from))) {
+      if (due === undefined) return;
+      const [dueMs, key] = due;
       this.#from = [dueMs, ...key];
       if (dueMs > nowMs) {
         this.#isDue = false;

@@ -12,6 +12,10 @@ import {
 import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
+import {
+  type Instrument,
+  instrumentedProgram,
+} from '../../../../src/tools/simulation/watch/instrumented-program.ts';
 import { moduleBeside } from '../../../files.ts';
 import type { CodedError } from '../../../src/actor-system/harness.ts';
 import type { Release } from './deployed-machines.ts';
@@ -28,6 +32,7 @@ export interface DeployWorldOptions extends ActorSettings {
   readonly nodes?: number;
   readonly isReplicated?: boolean;
   readonly seed?: number;
+  readonly instruments?: readonly Instrument[];
 }
 
 /** Runs a durable or replicated actor system in virtual time. Each node can run a different release. */
@@ -37,16 +42,29 @@ export class DeployWorld implements AsyncDisposable {
   readonly deadLetters: string[] = [];
   readonly failures: unknown[] = [];
   system!: ActorSystem<Module> | ReplicatedActorSystem<Module>;
+  readonly #instrumented: ReturnType<typeof instrumentedProgram> | undefined;
   readonly #nodes: readonly number[];
 
-  private constructor({ nodes: count = 1, isReplicated, seed = 1, ...settings }: DeployWorldOptions) {
+  private constructor({
+    nodes: count = 1,
+    isReplicated,
+    seed = 1,
+    instruments,
+    ...settings
+  }: DeployWorldOptions) {
     this.#nodes = Array.from({ length: count }, (_, node) => node);
     const nodes = this.#nodes.map(String);
     const options = { ...settings, machines: MODULE };
     const program = isReplicated
       ? PROTOCOLS.raft.program({ nodes, applications: [replicatedSystem(options)] })
       : actorSystemProgram({ ...options, isDurable: true });
-    this.host = new SimulatedHost({ seed, nodes, journal: 'lmdb', program });
+    this.#instrumented = instruments && instrumentedProgram(program, instruments, { isComplete: true });
+    this.host = new SimulatedHost({
+      seed,
+      nodes,
+      journal: 'lmdb',
+      program: this.#instrumented?.reference ?? program,
+    });
   }
 
   static async start(release: Release, options: DeployWorldOptions = {}): Promise<DeployWorld> {
@@ -95,6 +113,7 @@ export class DeployWorld implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.until(this.system[Symbol.asyncDispose]());
+    this.#instrumented?.[Symbol.dispose]();
   }
 
   async #open(isReplicated: boolean): Promise<void> {

@@ -6,6 +6,7 @@ import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import { ActorIndex } from '../../../../machines/actor-system/shard/state/actor-index.ts';
 import { IndexRepair } from '../../../../machines/actor-system/shard/state/index-repair.ts';
 import { ActorRecords } from '../../../../machines/actor-system/shard/storage/actor-records.ts';
+import { Reads } from '../../../../machines/actor-system/shard/storage/reads.ts';
 import { Transaction } from '../../../../machines/actor-system/shard/storage/transaction.ts';
 import { openWithDisk, tableSizesOf } from './disks.ts';
 import { all, idsOf } from './systems.ts';
@@ -44,7 +45,7 @@ function repair(disk: MemoryDisk, run: number, commitsMax = Number.POSITIVE_INFI
   const timeMs = () => 0;
   const index = new ActorIndex(journal, transaction, timeMs);
   const pass = new IndexRepair({
-    journal,
+    reads: new Reads(journal, () => {}),
     records: new ActorRecords(journal),
     index,
     transaction,

@@ -1,0 +1,164 @@
+import type {
+  Journal,
+  JournalKey,
+  JournalRequest,
+  JournalView,
+  OnDemand,
+} from '../../../../actors/storage/journal.ts';
+import { Queue } from '../../../shared/queue.ts';
+
+/** How many records of a range are loaded at first, and by which factor that number grows if it is too small. */
+const RANGE = { countMax: 256, growth: 4 };
+
+export type ShardJournal = JournalView & Pick<Journal, 'settled' | 'onDemand'>;
+
+interface Waiting {
+  readonly probe: () => unknown;
+  readonly run: () => void;
+}
+
+/**
+ * Lets work wait for the records that it reads, if the journal loads them {@link OnDemand on demand}.
+ *
+ * Work is preceded by a *probe*: a function without side effects that makes the same reads. During a probe, a record
+ * that is not present appears not to exist, and is noted. The end of the turn loads all noted records together, and
+ * the turn after that load repeats the probes. A probe whose reads depend on earlier ones may take several loads.
+ *
+ * With any other journal, no probe is called and no work waits.
+ */
+export class Reads {
+  /** The view through which the shard must make all its reads. */
+  readonly journal: ShardJournal;
+  readonly #source: JournalView;
+  readonly #onDemand: OnDemand | undefined;
+  readonly #wake: () => void;
+  readonly #queues = new Map<unknown, Queue<Waiting>>();
+  #waitingCount = 0;
+  /** All that this turn has probed. Present records are requested too, so that the load does not evict them. */
+  #requests: JournalRequest[] = [];
+  #misses = 0;
+  /** Set during a probe. */
+  #countMax: number | undefined;
+  #isLoading = false;
+
+  /** @param wake Requests a turn. */
+  constructor(journal: ShardJournal, wake: () => void) {
+    this.#source = journal;
+    this.#onDemand = journal.onDemand;
+    this.#wake = wake;
+    this.journal =
+      journal.onDemand === undefined
+        ? journal
+        : {
+            get: (key) => (this.#countMax === undefined ? journal.get(key) : this.#probeKey(key)),
+            range: (prefix, from) =>
+              this.#countMax === undefined
+                ? journal.range(prefix, from)
+                : this.#probeRange(prefix, from, this.#countMax),
+          };
+  }
+
+  /** Whether a load is in flight. A turn follows when it ends. */
+  get isLoading(): boolean {
+    return this.#isLoading;
+  }
+
+  /** The number of calls of {@link when} that have not run yet. */
+  get waitingCount(): number {
+    return this.#waitingCount;
+  }
+
+  /**
+   * Returns whether the reads of a probe can be made in this turn. If not, the caller must ask again in each turn.
+   * @param countMax The number of records that the probe is expected to read from each range.
+   */
+  isReady(probe: () => unknown, countMax: number = RANGE.countMax): boolean {
+    if (this.#onDemand === undefined) return true;
+    const misses = this.#misses;
+    this.#countMax = countMax;
+    probe();
+    this.#countMax = undefined;
+    return this.#misses === misses;
+  }
+
+  /** Calls `run` as soon as the reads of a probe can be made, and earlier calls with the same `queue` have run. */
+  when(queue: unknown, probe: () => unknown, run: () => void): void {
+    if ((this.#waitingCount === 0 || !this.#queues.has(queue)) && this.isReady(probe)) {
+      run();
+      return;
+    }
+    if (!this.#queues.has(queue)) this.#queues.set(queue, new Queue());
+    this.#queues.get(queue)!.push({ probe, run });
+    this.#waitingCount += 1;
+  }
+
+  /** Yields the items of a generator that reads a range. Ends with undefined if the next item must be loaded first. */
+  *scan<Item>(items: IterableIterator<Item>): IterableIterator<Item | undefined> {
+    if (this.#onDemand === undefined) return yield* items;
+    try {
+      let next: IteratorResult<Item>;
+      const advance = (): void => {
+        next = items.next();
+      };
+      while (this.isReady(advance)) {
+        if (next!.done) return;
+        yield next!.value;
+      }
+      yield undefined;
+    } finally {
+      items.return?.();
+    }
+  }
+
+  /** Runs the work that no longer has to wait, and probes the rest for the next load. Called on every turn. */
+  resume(): void {
+    if (this.#waitingCount === 0 || this.#isLoading) return;
+    for (const [name, queue] of this.#queues) {
+      while (queue.length > 0 && this.isReady(queue.at(0)!.probe)) {
+        this.#waitingCount -= 1;
+        queue.shift()!.run();
+      }
+      if (queue.length === 0) this.#queues.delete(name);
+      for (const { probe } of queue.slice(1)) this.isReady(probe);
+    }
+  }
+
+  /** Starts one load for all that this turn has missed, unless a load is in flight. Called last in every turn. */
+  load(): void {
+    if (this.#requests.length === 0) return;
+    const requests = this.#requests;
+    const isDue = this.#misses > 0 && !this.#isLoading;
+    this.#requests = [];
+    this.#misses = 0;
+    if (!isDue) return;
+    this.#isLoading = true;
+    this.#onDemand!.load(requests, () => {
+      this.#isLoading = false;
+      this.#wake();
+    });
+  }
+
+  #probeKey(key: JournalKey): Uint8Array | undefined {
+    this.#requests.push({ key });
+    if (this.#onDemand!.has(key)) return this.#source.get(key);
+    this.#misses += 1;
+    return undefined;
+  }
+
+  *#probeRange(
+    prefix: JournalKey,
+    from: JournalKey | undefined,
+    countMax: number,
+  ): ReturnType<JournalView['range']> {
+    const request = { prefix, from, countMax };
+    const present = this.#onDemand!.countPresent(prefix, from);
+    this.#requests.push(request);
+    let count = 0;
+    for (const record of present === 0 ? [] : this.#source.range(prefix, from)) {
+      yield record;
+      if (++count === request.countMax) request.countMax *= RANGE.growth;
+      if (count === present) break;
+    }
+    if (count === present) this.#misses += 1;
+  }
+}
