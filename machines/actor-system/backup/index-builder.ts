@@ -1,5 +1,5 @@
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
-import { put, TABLES } from '../data/records.ts';
+import { TABLES } from '../data/records.ts';
 import type { ActorKey } from '../messages/operations.ts';
 import type { Summary } from '../messages/summary.ts';
 import {
@@ -8,11 +8,9 @@ import {
   type IndexProgress,
   memberWrite,
   newGroup,
+  progressWrite,
   summaryWrite,
 } from '../shard/state/index-records.ts';
-
-/** The index progress of a shard that was backed up, and the last run of that shard. */
-export type SourceIndex = readonly [progress: IndexProgress | undefined, run: number];
 
 /** Builds the index of a new shard from the summaries of its actors. */
 export class IndexBuilder {
@@ -30,16 +28,17 @@ export class IndexBuilder {
   /**
    * Returns the remaining records. Unless the index of every source was complete and current, the new shard
    * compares its index with its actors when it starts.
+   * @param sourceRun The last run of the shards that were backed up.
    */
-  finish(sources: readonly SourceIndex[], run: number): JournalWrite[] {
+  finish(sources: readonly (IndexProgress | undefined)[], sourceRun: number, run: number): JournalWrite[] {
     const isCurrent = sources.every(
-      ([progress, last]) => progress?.run === last && progress.position === undefined,
+      (progress) => progress?.run === sourceRun && progress.position === undefined,
     );
     const progress: IndexProgress = {
       run,
-      isBuilt: sources.every(([progress]) => progress?.isBuilt),
-      position: isCurrent ? undefined : [TABLES.actor],
+      isBuilt: sources.every((progress) => progress?.isBuilt),
+      position: isCurrent ? undefined : { table: TABLES.actor },
     };
-    return [...Array.from(this.#groups.values(), groupWrite), put([TABLES.indexed], progress)];
+    return [...Array.from(this.#groups.values(), groupWrite), progressWrite(progress)];
   }
 }

@@ -11,9 +11,9 @@ export function mergeMachines(
     const { fingerprint } = records[0]!;
     const isReloaded =
       records.length === shards.length &&
-      records.every((record) => record.fingerprint === fingerprint && record.reloadAfter === undefined);
+      records.every((record) => record.fingerprint === fingerprint && record.reload === undefined);
     const history = records.map((record) => record.history).reduce(mergeHistories);
-    merged.set(machine, { history, fingerprint, reloadAfter: isReloaded ? undefined : [] });
+    merged.set(machine, { history, fingerprint, reload: isReloaded ? undefined : {} });
   }
   return merged;
 }

@@ -1,9 +1,11 @@
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
+import { actorKeyIn, readDueKey } from '../data/actor-record.ts';
 import type { StoredRecord } from '../data/backup-pages.ts';
 import { KEPT_TABLES } from '../data/backup-tables.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
+import { entryWrite, readEntry } from '../data/stored-entry.ts';
 import type { Notice } from '../messages/client-messages.ts';
 import { type ActorKey, keyOf, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
@@ -11,8 +13,8 @@ import type { Summary } from '../messages/summary.ts';
 import { RESTORED } from '../shard/delivery/restored-operations.ts';
 import { exchangesOf } from '../shard/delivery/sessions.ts';
 import { upgradeJournal } from '../shard/recovery.ts';
-import type { IndexProgress } from '../shard/state/index-records.ts';
-import { readMachineRecords } from '../shard/storage/machine-records.ts';
+import { readProgress } from '../shard/state/index-records.ts';
+import { machineWrite, readMachineRecords } from '../shard/storage/machine-records.ts';
 import { IndexBuilder } from './index-builder.ts';
 import { mergeMachines } from './merge-machines.ts';
 
@@ -66,7 +68,7 @@ export class Repartition {
       } else if (treatment === 'mailbox') {
         this.#addEntry(value);
       } else {
-        const actor = (treatment === 'due' ? key.slice(2, 4) : key.slice(1, 3)) as unknown as ActorKey;
+        const actor = treatment === 'due' ? readDueKey(key).key : actorKeyIn(key);
         if (!this.#fits(actor)) continue;
         const { writes, index } = this.#targetOf(actor);
         if (treatment === 'summary') writes.push(...index.add(actor, readValue<Summary>(value)!));
@@ -91,12 +93,10 @@ export class Repartition {
     this.#addOperationsInTransit(nodes);
     this.#addNotices();
     const machines = mergeMachines(sources.map(readMachineRecords));
-    const indexes = sources.map(
-      (source) => [readValue<IndexProgress>(source.get([TABLES.indexed])), sourceRun] as const,
-    );
+    const indexes = sources.map(readProgress);
     for (const { writes, index } of this.#targets) {
-      for (const [machine, record] of machines) writes.push(put([TABLES.machine, machine], record));
-      for (const write of index.finish(indexes, this.#run)) writes.push(write);
+      for (const [machine, record] of machines) writes.push(machineWrite(machine, record));
+      for (const write of index.finish(indexes, sourceRun, this.#run)) writes.push(write);
     }
     if (this.#tooLong.size > 0) throw tooLongError([...this.#tooLong]);
     return this.#takeWrites();
@@ -104,18 +104,19 @@ export class Repartition {
 
   /** Appends a mailbox entry without its caller, whose session is not restored. */
   #addEntry(value: Uint8Array): void {
-    const [operation, _caller, ...rest] = readValue<readonly [Operation, ...unknown[]]>(value)!;
+    const entry = readEntry(value);
+    const { operation } = entry;
     if (!this.#fits(keyOf(operation))) return;
     const { writes, last } = this.#targetOf(keyOf(operation));
-    writes.push(put([TABLES.mailbox, ++last.entry], [operation, undefined, ...rest]));
+    writes.push(entryWrite(++last.entry, { ...entry, caller: undefined }));
   }
 
   #addOperationsInTransit(nodes: readonly string[]): void {
     const exchanges = this.#sources.map((source) => exchangesOf(source, nodes));
     for (const [sender, source] of this.#sources.entries()) {
-      for (const [key, value] of source.range([TABLES.forward])) {
-        const applied = key[1] === RESTORED ? 0 : exchanges[Number(key[1])]![sender]!.applied;
-        if (Number(key[2]) <= applied) continue;
+      for (const [[, receiver, number], value] of source.range([TABLES.forward])) {
+        const applied = receiver === RESTORED ? 0 : exchanges[Number(receiver)]![sender]!.applied;
+        if (Number(number) <= applied) continue;
         const operation = readValue<Operation>(value)!;
         if (operation[0] === 'start' && !this.#fits(keyOf(operation))) continue;
         const { writes, last } = this.#targetOf(keyOf(operation));

@@ -1,5 +1,5 @@
 import { packPooled } from '../../../actors/encoding/codec.ts';
-import type { JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import type { Reservation } from '../messages/executor-messages.ts';
 import type { History } from '../messages/history.ts';
 import type {
@@ -14,6 +14,9 @@ import { readValue, TABLES } from './records.ts';
 /** The incarnation of the actors and mailbox entries that were converted from format 4, which has none. */
 export const FORMAT_4_INCARNATION = '';
 
+/** The due time of an actor that must stay in memory, because it has running children. */
+export const ALWAYS_DUE = 0;
+
 /** The durable state of an actor. */
 export interface ActorRecord {
   /** Distinguishes this actor from earlier actors with the same id. See also {@link FORMAT_4_INCARNATION}. */
@@ -21,9 +24,7 @@ export interface ActorRecord {
   /** Undefined until the machine has initialized. */
   snapshot: Uint8Array | undefined;
   steps: number;
-  /**
-   * The time from which the actor must be in memory (see the `due` table), or 0 if it has running children.
-   */
+  /** The time from which the actor must be in memory (see the `due` table), or {@link ALWAYS_DUE}. */
   dueMs: number | undefined;
   /** Set once the actor has failed permanently. */
   error: Uint8Array | undefined;
@@ -150,4 +151,23 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   if (held) record.heldResponses = list(TABLES.heldResponse, held);
   if (error) record.failedOperation = readValue(journal.get([TABLES.failedOperation, ...key]));
   return { record, storedWatchers: count };
+}
+
+/** Returns the actor in the key of a table that is keyed by actor. */
+export function actorKeyIn([, machine, id]: JournalKey): ActorKey {
+  return [String(machine), String(id)];
+}
+
+/** A position in the `due` table. Without `key`, it precedes all actors with this time. */
+export interface DuePosition {
+  readonly dueMs: number;
+  readonly key?: ActorKey;
+}
+
+export function dueKey({ dueMs, key }: DuePosition): JournalKey {
+  return [TABLES.due, dueMs, ...(key ?? [])];
+}
+
+export function readDueKey([, dueMs, machine, id]: JournalKey): Required<DuePosition> {
+  return { dueMs: Number(dueMs), key: [String(machine), String(id)] };
 }

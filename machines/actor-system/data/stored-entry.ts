@@ -3,7 +3,11 @@ import type { MachineOperation, Operation } from '../messages/operations.ts';
 import { put, readValue, TABLES } from './records.ts';
 
 /** Identifies a client operation that is waiting for a reply. */
-export type Caller = readonly [session: number, operation: number];
+export interface Caller {
+  readonly session: number;
+  /** The number of the operation in its session. */
+  readonly operation: number;
+}
 
 /** What a retry must remember until it has succeeded. */
 export interface Retry {
@@ -37,7 +41,7 @@ export interface StoredEntry {
 
 type PackedEntry = readonly [
   operation: Operation,
-  caller: Caller | undefined,
+  caller: readonly [session: number, operation: number] | undefined,
   incarnation: string | undefined,
   afterTimersMs?: number | undefined,
   retry?: Retry | undefined,
@@ -45,7 +49,8 @@ type PackedEntry = readonly [
 ];
 
 export function entryWrite(sequence: number, entry: StoredEntry): JournalWrite {
-  const { operation, caller, incarnation, afterTimersMs, retry, childFloor } = entry;
+  const { operation, incarnation, afterTimersMs, retry, childFloor } = entry;
+  const caller: PackedEntry[1] = entry.caller && [entry.caller.session, entry.caller.operation];
   const packed: PackedEntry =
     (afterTimersMs ?? retry ?? childFloor) === undefined
       ? [operation, caller, incarnation]
@@ -54,6 +59,7 @@ export function entryWrite(sequence: number, entry: StoredEntry): JournalWrite {
 }
 
 export function readEntry(bytes: Uint8Array): StoredEntry {
-  const [operation, caller, incarnation, afterTimersMs, retry, childFloor] = readValue<PackedEntry>(bytes)!;
+  const [operation, packed, incarnation, afterTimersMs, retry, childFloor] = readValue<PackedEntry>(bytes)!;
+  const caller = packed && { session: packed[0], operation: packed[1] };
   return { operation, caller, incarnation, afterTimersMs, retry, childFloor };
 }

@@ -1,6 +1,6 @@
 import { nextTurn } from '../../../actors/platform/real-time.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
-import type { ActorRecord } from '../../../machines/actor-system/data/actor-record.ts';
+import { type ActorRecord, actorKeyIn } from '../../../machines/actor-system/data/actor-record.ts';
 import { fitsJournal, readTable, readValue, TABLES } from '../../../machines/actor-system/data/records.ts';
 import { summaryOfStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { mailboxDepthInFormat4 } from '../../../machines/actor-system/legacy/format-4.ts';
@@ -21,7 +21,7 @@ import {
 } from '../../../machines/actor-system/messages/summary.ts';
 import { describeRecord } from '../../../machines/actor-system/shard/queries/answers.ts';
 import { readHistory } from '../../../machines/actor-system/shard/state/histories.ts';
-import { type IndexProgress, newGroup } from '../../../machines/actor-system/shard/state/index-records.ts';
+import { newGroup, readProgress } from '../../../machines/actor-system/shard/state/index-records.ts';
 import { pageOf, readPage, type Scanned } from '../../../machines/actor-system/shard/state/index-scans.ts';
 import { MailboxEntries } from '../../../machines/actor-system/shard/state/mailbox-entries.ts';
 import { ActorRecords } from '../../../machines/actor-system/shard/storage/actor-records.ts';
@@ -54,7 +54,7 @@ export class FolderShard implements InquiredShard {
 
   constructor(options: FolderShardOptions) {
     const { journal, nowMs, onMissingTime } = options;
-    const progress = readValue<IndexProgress>(journal.get([TABLES.indexed]));
+    const progress = readProgress(journal);
     this.#options = options;
     this.#records = new ActorRecords(journal);
     // During a rolling upgrade, the last leader may have been a release that does not maintain the index.
@@ -115,7 +115,8 @@ export class FolderShard implements InquiredShard {
 
   #derivedGroups(): GroupCount[] {
     const groups = new Map<string, GroupCount>();
-    for (const [[machine, , status, state]] of this.#scan(undefined)) {
+    for (const { actor } of this.#scan(undefined)) {
+      const [machine, , status, state] = actor;
       const name = JSON.stringify([machine, status, state]);
       groups.set(name, [machine, status, state, (groups.get(name)?.[3] ?? 0) + 1]);
     }
@@ -131,12 +132,12 @@ export class FolderShard implements InquiredShard {
 
   *#scan(from: ListCursor | undefined, onMissingTime?: () => void): IterableIterator<Scanned> {
     const { journal } = this.#options;
-    for (const [[, machine, id]] of journal.range([TABLES.actor], from && [TABLES.actor, from[1], from[2]])) {
-      const key: ActorKey = [String(machine), String(id)];
-      yield [
-        [...key, ...this.#derivedSummary(this.#records.actor(key)!.record, onMissingTime)],
-        ['id', ...key],
-      ];
+    for (const [stored] of journal.range([TABLES.actor], from && [TABLES.actor, from[1], from[2]])) {
+      const key = actorKeyIn(stored);
+      yield {
+        actor: [...key, ...this.#derivedSummary(this.#records.actor(key)!.record, onMissingTime)],
+        cursor: ['id', ...key],
+      };
     }
   }
 

@@ -66,7 +66,7 @@ export class Intake {
   accept(operation: Operation, caller?: Caller, openStream?: () => Stream | undefined): Result {
     const { directory, runner, activations, streams } = this.#options;
     if (operation[0] === 'unsubscribe') {
-      streams.unsubscribe(caller![0], operation[3]);
+      streams.unsubscribe(caller!.session, operation[3]);
       return null;
     }
     const key = keyOf(operation);

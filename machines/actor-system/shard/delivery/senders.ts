@@ -75,15 +75,15 @@ export class Senders {
     const { session, first, operations, stream, received, awaiting, from } = message;
     const openStream = () => streams.open(session, stream, from);
     const applied = this.#clients.apply(session, message, (operation, number) =>
-      this.#options.intake.accept(operation, [session, number], openStream),
+      this.#options.intake.accept(operation, { session, operation: number }, openStream),
     );
     if (applied.kind === 'expired') {
       transaction.send<FromShard>(from, { type: 'sessionExpired', session, first });
       return;
     }
     replies.noteContact(session, from);
-    for (const number of received) replies.acknowledge([session, number]);
-    for (const number of awaiting) replies.resend([session, number]);
+    for (const number of received) replies.acknowledge({ session, operation: number });
+    for (const number of awaiting) replies.resend({ session, operation: number });
     if (applied.kind === 'gap') {
       transaction.send<FromShard>(from, { type: 'sessionGap', session, expected: applied.expected });
     } else if (operations.length > 0) {

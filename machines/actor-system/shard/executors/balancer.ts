@@ -1,6 +1,6 @@
 import type { LeasedWorker, WorkerPool } from '../../../../actors/core/worker.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
-import type { JournalView } from '../../../../actors/storage/journal.ts';
+import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { MachinesDifferError } from '../../api/errors.ts';
 import { put, readValue, TABLES, type Writes } from '../../data/records.ts';
 import type { ExecutorStatus } from '../../messages/client-messages.ts';
@@ -19,7 +19,8 @@ const GATHER_MS = 250;
 /** A crashed executor keeps its partitions if its replacement loads within this time. */
 const RESTART_MS_MAX = 5000;
 
-type StoredAssignment = readonly [node: string, thread: number, epoch: number] | undefined;
+/** The executor that a partition was last assigned to. */
+type Owner = Pick<LeasedWorker, 'node' | 'index' | 'epoch'> | undefined;
 
 /** The version and fingerprint of each machine, by name. */
 type Code = ReadonlyMap<string, string>;
@@ -75,7 +76,7 @@ export class Balancer {
   readonly #options: BalancerOptions;
   readonly #members = new Map<ExecutorLink, Member>();
   readonly #assignments: (Assignment | undefined)[];
-  readonly #stored: StoredAssignment[];
+  readonly #stored: Owner[];
   #leaderCode: Code | undefined;
   #isGathering: boolean;
   #isPlanDue = false;
@@ -84,7 +85,7 @@ export class Balancer {
   constructor(options: BalancerOptions) {
     const { pool, journal, executors, clock, defer } = options;
     this.#options = options;
-    const stored = readValue<StoredAssignment[]>(journal.get([TABLES.partitions])) ?? [];
+    const stored = readOwners(journal);
     this.#stored = executors.partitions.map(({ number }) => stored[number]);
     this.#assignments = executors.partitions.map(() => undefined);
     this.#isGathering = stored.length > 0;
@@ -162,8 +163,8 @@ export class Balancer {
     for (const member of members) this.#warnOfDifferences(member);
     this.#isPlanDue = false;
     const previousOwner = (number: number): Member | undefined => {
-      const [node, thread] = this.#stored[number] ?? [];
-      return eligible.find(({ worker }) => worker.node === node && worker.index === thread);
+      const { node, index } = this.#stored[number] ?? {};
+      return eligible.find(({ worker }) => worker.node === node && worker.index === index);
     };
     if (this.#isGathering) {
       for (const [number, assignment] of this.#assignments.entries()) {
@@ -178,15 +179,17 @@ export class Balancer {
       return assignment.isReleasing || assignment.member.isLeaving ? 'releasing' : assignment.member;
     });
     const { assignments, releases } = planMoves(owners, eligible, previousOwner);
-    for (const [number, member] of assignments) this.#assign(number, member);
+    for (const { partition, executor } of assignments) this.#assign(partition, executor);
     for (const member of members) {
-      const numbers = releases.filter(([, from]) => from === member).map(([number]) => number);
+      const numbers = releases
+        .filter(({ executor }) => executor === member)
+        .map(({ partition }) => partition);
       if (numbers.length > 0) this.#release(member, numbers);
     }
   }
 
   collect(writes: Writes): void {
-    if (this.#isStoreDue) writes?.push(put([TABLES.partitions], this.#stored));
+    if (this.#isStoreDue) writes?.push(ownersWrite(this.#stored));
     this.#isStoreDue = false;
   }
 
@@ -235,7 +238,7 @@ export class Balancer {
     const { node, index, epoch } = member.worker;
     const assignment: Assignment = { member, isReleasing: false };
     this.#assignments[number] = assignment;
-    this.#stored[number] = [node, index, epoch];
+    this.#stored[number] = { node, index, epoch };
     this.#isStoreDue = true;
     transaction.afterDurable(() => {
       if (this.#assignments[number] === assignment && !assignment.isReleasing && this.#options.isServing())
@@ -309,4 +312,18 @@ export class Balancer {
       ({ worker: a }, { worker: b }) => Number(a.node) - Number(b.node) || a.index - b.index,
     );
   }
+}
+
+type PackedOwner = readonly [node: string, index: number, epoch: number] | undefined;
+
+function ownersWrite(owners: readonly Owner[]): JournalWrite {
+  return put(
+    [TABLES.partitions],
+    owners.map((owner): PackedOwner => owner && [owner.node, owner.index, owner.epoch]),
+  );
+}
+
+function readOwners(journal: JournalView): Owner[] {
+  const owners = readValue<PackedOwner[]>(journal.get([TABLES.partitions])) ?? [];
+  return owners.map((owner) => owner && { node: owner[0], index: owner[1], epoch: owner[2] });
 }

@@ -5,6 +5,10 @@ import type { Report, ReportFrame, Task, TaskFrame } from '../../messages/execut
 import { type ActorKey, bytesOf } from '../../messages/operations.ts';
 import { placeActor } from '../../messages/placement.ts';
 
+/** Each run has its own range of activation numbers. The ranges repeat before the numbers become unsafe integers. */
+const ACTIVATIONS_PER_RUN = 2 ** 36;
+const RUNS_MAX = 2 ** 16;
+
 /** The shard's end of the link to one executor. */
 export interface ExecutorLink {
   readonly worker: Pick<NodeWorker, 'post' | 'listen'>;
@@ -58,7 +62,7 @@ export class Executors {
     this.#durable = durable;
     this.#listener = listener;
     this.#defer = defer;
-    this.#lastActivation = (run % 2 ** 16) * 2 ** 36;
+    this.#lastActivation = (run % RUNS_MAX) * ACTIVATIONS_PER_RUN;
     this.partitions = Array.from({ length: partitions }, (_, number) => ({
       number,
       link: undefined,

@@ -1,7 +1,12 @@
-/** The moves that spread partitions evenly. Both lists pair the number of a partition with an executor. */
+export interface Move<Executor> {
+  readonly partition: number;
+  readonly executor: Executor;
+}
+
+/** The moves that spread partitions evenly. */
 export interface Plan<Executor> {
-  readonly assignments: readonly (readonly [partition: number, to: Executor])[];
-  readonly releases: readonly (readonly [partition: number, from: Executor])[];
+  readonly assignments: readonly Move<Executor>[];
+  readonly releases: readonly Move<Executor>[];
 }
 
 /**
@@ -32,15 +37,15 @@ export function planMoves<Executor extends object>(
     return true;
   };
 
-  const releases: [number, Executor][] = [];
+  const releases: Move<Executor>[] = [];
   const free: number[] = [];
   for (const [partition, owner] of owners.entries()) {
     if (owner === 'free') free.push(partition);
-    else if (owner !== 'releasing' && !take(owner)) releases.push([partition, owner]);
+    else if (owner !== 'releasing' && !take(owner)) releases.push({ partition, executor: owner });
   }
-  const assignments: [number, Executor][] = [];
+  const assignments: Move<Executor>[] = [];
   const assign = (partition: number, executor: Executor | undefined): boolean =>
-    take(executor) && assignments.push([partition, executor]) > 0;
+    take(executor) && assignments.push({ partition, executor }) > 0;
   for (const partition of free.filter((partition) => !assign(partition, preferred(partition))))
     executors.some((executor) => assign(partition, executor));
   return { assignments, releases };

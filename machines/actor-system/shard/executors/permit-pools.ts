@@ -46,7 +46,7 @@ export class PermitPools<Request> {
   readonly #ledgers = new Map<string, PermitLedger>();
   /** The pools whose demand must be reported. */
   readonly #changed = new Set<Pool<Request>>();
-  readonly #inbox = new Queue<readonly [from: string, message: PermitDemand | PermitGrant]>();
+  readonly #inbox = new Queue<{ readonly from: string; readonly message: PermitDemand | PermitGrant }>();
   readonly #previousEpoch: number;
   #knownEpoch: number | undefined;
   #isEpochUnwritten = false;
@@ -76,7 +76,7 @@ export class PermitPools<Request> {
   }
 
   receive(from: string, message: PermitDemand | PermitGrant): void {
-    this.#inbox.push([from, message]);
+    this.#inbox.push({ from, message });
   }
 
   /** Processes the messages and changes of this turn, and calls `granted` for each request that gets a permit. */
@@ -84,7 +84,7 @@ export class PermitPools<Request> {
     if (this.#inbox.length === 0 && this.#changed.size === 0) return;
     do {
       while (this.#inbox.length > 0) {
-        const [from, message] = this.#inbox.shift()!;
+        const { from, message } = this.#inbox.shift()!;
         if (message.type === 'permitGrant') this.#accept(message, granted);
         else this.#ledgerOf(message.pool).note(from, message);
       }

@@ -105,12 +105,12 @@ export class Deploys {
 
   *#reload(machine: string): Work {
     const { machines } = this.#options;
-    for (let after = machines.reloadAfter(machine); after !== undefined; ) {
-      const ids = yield* this.#ids(TABLES.actor, machine, after[0], RELOADS_PER_PAGE);
+    for (let reload = machines.reloadOf(machine); reload !== undefined; ) {
+      const ids = yield* this.#ids(TABLES.actor, machine, reload.afterId, RELOADS_PER_PAGE);
       if (ids.length > 0) yield* this.#load(machine, ids);
-      after = ids.length < RELOADS_PER_PAGE ? undefined : [ids.at(-1)!];
-      machines.noteReloaded(machine, after);
-      if (after !== undefined) yield* this.#untilDurable();
+      reload = ids.length < RELOADS_PER_PAGE ? undefined : { afterId: ids.at(-1) };
+      machines.noteReloaded(machine, reload);
+      if (reload !== undefined) yield* this.#untilDurable();
     }
   }
 

@@ -15,7 +15,7 @@ const TOTAL_BYTES_MAX = 64 * 1024 * 1024;
 export class Loads {
   readonly #executors: Executors;
   readonly #shareBytes: number;
-  readonly #loads = new Map<ManagedActor, readonly [partition: number, bytes: number]>();
+  readonly #loads = new Map<ManagedActor, { readonly partition: number; readonly bytes: number }>();
   readonly #bytesByPartition: number[];
   #bytes = 0;
   #countedBytes = 0;
@@ -42,7 +42,7 @@ export class Loads {
   add(actor: ManagedActor): void {
     const { number } = this.#executors.partitionOf(actor.key);
     const bytes = LOAD_BYTES + (actor.record!.snapshot?.byteLength ?? 0);
-    this.#loads.set(actor, [number, bytes]);
+    this.#loads.set(actor, { partition: number, bytes });
     this.#count(number, bytes);
   }
 
@@ -50,7 +50,7 @@ export class Loads {
     const load = this.#loads.get(actor);
     if (load === undefined) return;
     this.#loads.delete(actor);
-    this.#count(load[0], -load[1]);
+    this.#count(load.partition, -load.bytes);
   }
 
   #count(partition: number, change: number): void {

@@ -16,6 +16,7 @@ import { invocationNumberOf, isEvent, type MachineOperation, partiesOf } from '.
 const STEADY_MS = 10_000;
 /** The names of causes are stored. */
 const INITIALIZATION_CAUSE = 'i';
+const PROGRESS_PREFIX = 'p';
 
 /** Notes a failure, and resets the count of restarts if the actor has recovered from all earlier ones. */
 export function noteFailure(record: ActorRecord, failed: MachineOperation | undefined, nowMs: number): void {
@@ -43,11 +44,11 @@ function causeOf(record: ActorRecord, failed: MachineOperation | undefined): str
 
 /** Names a failure in code that has no outcome, such as a callback. It is pending until any step succeeds. */
 function progressCause({ steps }: ActorRecord): string {
-  return `p${steps}`;
+  return `${PROGRESS_PREFIX}${steps}`;
 }
 
 function expires(cause: string): boolean {
-  return cause === EVENT_CAUSE || cause.startsWith('p');
+  return cause === EVENT_CAUSE || cause.startsWith(PROGRESS_PREFIX);
 }
 
 function pendingCauses(record: ActorRecord): string[] {

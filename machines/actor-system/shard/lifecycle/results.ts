@@ -1,4 +1,5 @@
 import { UncaughtError } from '../../api/errors.ts';
+import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import type { Notification } from '../../messages/client-messages.ts';
@@ -62,7 +63,7 @@ export class Results {
     if (report[0] === 'loaded' || report[0] === 'stepped' || report[0] === 'fired') {
       this.#applyState(actor, report);
     } else if (report[0] === 'pinned') {
-      actor.record!.dueMs = 0;
+      actor.record!.dueMs = ALWAYS_DUE;
       directory.noteChanged(actor);
     } else if (report[0] === 'skipped') {
       watchers.releaseLink(actor, actor.mailbox.at(0)!.operation);

@@ -47,11 +47,7 @@ export class Lists {
     for (let position = low; position < sorted.length; position++) {
       const key = sorted[position]!;
       const summary = directory.inMemory(key)?.summary;
-      if (summary !== undefined)
-        yield [
-          [...key, ...summary],
-          ['id', ...key],
-        ];
+      if (summary !== undefined) yield { actor: [...key, ...summary], cursor: ['id', ...key] };
     }
   }
 }

@@ -1,5 +1,5 @@
 import type { Address } from '../../../../actors/core/address.ts';
-import type { JournalView } from '../../../../actors/storage/journal.ts';
+import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
@@ -27,18 +27,18 @@ class CallerMap<Value> {
   readonly #sessions = new Map<number, Map<number, Value>>();
 
   get(caller: Caller): Value | undefined {
-    return this.#sessions.get(caller[0])?.get(caller[1]);
+    return this.#sessions.get(caller.session)?.get(caller.operation);
   }
 
   set(caller: Caller, value: Value): void {
-    const operations = this.#sessions.get(caller[0]);
-    if (operations === undefined) this.#sessions.set(caller[0], new Map().set(caller[1], value));
-    else operations.set(caller[1], value);
+    const operations = this.#sessions.get(caller.session);
+    if (operations === undefined) this.#sessions.set(caller.session, new Map().set(caller.operation, value));
+    else operations.set(caller.operation, value);
   }
 
   delete(caller: Caller): void {
-    const operations = this.#sessions.get(caller[0]);
-    if (operations?.delete(caller[1]) && operations.size === 0) this.#sessions.delete(caller[0]);
+    const operations = this.#sessions.get(caller.session);
+    if (operations?.delete(caller.operation) && operations.size === 0) this.#sessions.delete(caller.session);
   }
 
   valuesOf(session: number): Iterable<Value> {
@@ -72,13 +72,7 @@ export class Replies {
   constructor(journal: JournalView, transaction: Transaction, clock: ShardClock) {
     this.#clock = clock;
     this.#transaction = transaction;
-    const stored = Array.from(
-      journal.range([TABLES.reply]),
-      ([[, session, operation], bytes]): RetainedReply => {
-        const [reply, atMs] = readValue<readonly [Reply, number]>(bytes)!;
-        return { caller: [Number(session), Number(operation)], reply, atMs, isStored: true };
-      },
-    );
+    const stored = Array.from(journal.range([TABLES.reply]), ([key, bytes]) => readReply(key, bytes));
     for (const retained of stored.sort((a, b) => a.atMs - b.atMs)) this.#retain(retained);
   }
 
@@ -98,7 +92,7 @@ export class Replies {
    * Reserves space for a reply of about this size. Returns false if the client must first receive earlier
    * replies.
    */
-  reserve([session, operation]: Caller, bytes: number): boolean {
+  reserve({ session, operation }: Caller, bytes: number): boolean {
     return this.#channelOf(session).reserve(operation, bytes, this.#clock.now());
   }
 
@@ -122,7 +116,7 @@ export class Replies {
   }
 
   acknowledge(caller: Caller): void {
-    this.#channels.get(caller[0])?.remove(caller[1]);
+    this.#channels.get(caller.session)?.remove(caller.operation);
     const retained = this.#byCaller.get(caller);
     if (retained === undefined) return;
     this.#retained.delete(retained);
@@ -159,10 +153,10 @@ export class Replies {
   }
 
   collect(writes: Writes): void {
-    for (const caller of this.#discarded) writes?.push(remove([TABLES.reply, ...caller]));
+    for (const caller of this.#discarded) writes?.push(remove(replyKey(caller)));
     for (const retained of this.#unwritten) {
       retained.isStored = true;
-      writes?.push(put([TABLES.reply, ...retained.caller], [retained.reply, retained.atMs]));
+      writes?.push(replyWrite(retained));
     }
     this.#discarded = [];
     this.#unwritten.clear();
@@ -193,7 +187,7 @@ export class Replies {
     if (before > 0 && after > 0) this.#bytes -= change * data.byteLength;
   }
 
-  #enqueue([session, operation]: Caller, reply: Reply): void {
+  #enqueue({ session, operation }: Caller, reply: Reply): void {
     const channel = this.#channelOf(session);
     channel.push(operation, reply, this.#clock.now());
     this.#sending.set(session, channel);
@@ -208,4 +202,19 @@ export class Replies {
     }
     return channel;
   }
+}
+
+type PackedReply = readonly [reply: Reply, atMs: number];
+
+function replyKey({ session, operation }: Caller): JournalKey {
+  return [TABLES.reply, session, operation];
+}
+
+function replyWrite({ caller, reply, atMs }: RetainedReply): JournalWrite {
+  return put(replyKey(caller), [reply, atMs] satisfies PackedReply);
+}
+
+function readReply([, session, operation]: JournalKey, bytes: Uint8Array): RetainedReply {
+  const [reply, atMs] = readValue<PackedReply>(bytes)!;
+  return { caller: { session: Number(session), operation: Number(operation) }, reply, atMs, isStored: true };
 }

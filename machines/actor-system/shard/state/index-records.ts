@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { JournalKey, JournalWrite } from '../../../../actors/storage/journal.ts';
+import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { put, putOrRemove, readValue, remove, TABLES } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { ActorStatus, GroupCount, StateText, Summary } from '../../messages/summary.ts';
@@ -53,8 +53,20 @@ export function idOfMember(key: JournalKey, value: Uint8Array): string {
   return value.byteLength === 0 ? String(key[3]) : readValue<string>(value)!;
 }
 
+/** Decodes a record of the `member` table. `indexedId` is the id as it appears in the key. */
+export function readMember(
+  key: JournalKey,
+  value: Uint8Array,
+): { id: string; indexedId: string; enteredAt: number } {
+  return { id: idOfMember(key, value), indexedId: String(key[3]), enteredAt: Number(key[2]) };
+}
+
 /** The position of a pass that compares the index with the actors. */
-export type RepairPosition = readonly [table: string, after?: ActorKey | undefined];
+export interface RepairPosition {
+  readonly table: string;
+  /** The last actor of the table that was compared. */
+  readonly after?: ActorKey | undefined;
+}
 
 /** The record of the `indexed` table. */
 export interface IndexProgress {
@@ -64,4 +76,20 @@ export interface IndexProgress {
   readonly isBuilt: boolean;
   /** Undefined unless a pass is in progress. */
   readonly position: RepairPosition | undefined;
+}
+
+interface PackedProgress extends Omit<IndexProgress, 'position'> {
+  readonly position: readonly [table: string, after?: ActorKey] | undefined;
+}
+
+export function progressWrite({ run, isBuilt, position }: IndexProgress): JournalWrite {
+  const packed: PackedProgress['position'] =
+    position && (position.after ? [position.table, position.after] : [position.table]);
+  return put([TABLES.indexed], { run, isBuilt, position: packed } satisfies PackedProgress);
+}
+
+export function readProgress(journal: JournalView): IndexProgress | undefined {
+  const packed = readValue<PackedProgress>(journal.get([TABLES.indexed]));
+  const position = packed?.position && { table: packed.position[0], after: packed.position[1] };
+  return packed && { ...packed, position };
 }

@@ -1,5 +1,5 @@
 import type { ActorRecord } from '../../data/actor-record.ts';
-import { put, readValue, TABLES, type Writes } from '../../data/records.ts';
+import { TABLES, type Writes } from '../../data/records.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
@@ -8,7 +8,7 @@ import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
-import type { IndexProgress, RepairPosition } from './index-records.ts';
+import { type IndexProgress, progressWrite, type RepairPosition, readProgress } from './index-records.ts';
 
 /** Limits the work per commit, so that the shard keeps serving calls. */
 const BUILD_BATCH = { countMax: 1000, bytesMax: 8 * 1024 * 1024 };
@@ -43,13 +43,13 @@ export class IndexRepair {
   constructor(options: IndexRepairOptions) {
     this.#options = options;
     const { reads, records, transaction, run, mayHaveUnindexedRuns } = options;
-    const stored = readValue<IndexProgress>(reads.journal.get([TABLES.indexed]));
+    const stored = readProgress(reads.journal);
     const isMaintained = stored !== undefined && (!mayHaveUnindexedRuns || stored.run === run - 1);
     const isEmpty = stored === undefined && records.isEmpty();
     this.#progress = {
       run,
       isBuilt: stored?.isBuilt ?? isEmpty,
-      position: isMaintained ? stored.position : isEmpty ? undefined : [TABLES.actor],
+      position: isMaintained ? stored.position : isEmpty ? undefined : { table: TABLES.actor },
     };
     this.#isChanged = stored?.run !== run;
     if (this.#isChanged) transaction.require();
@@ -82,7 +82,7 @@ export class IndexRepair {
     const { position, run } = this.#progress;
     if (position === undefined || this.#isWaiting) return;
     const { reads, records, transaction } = this.#options;
-    const [table, after] = position;
+    const { table, after } = position;
     records.settle();
     const batch = this.isBuilt ? CHECK_BATCH : BUILD_BATCH;
     const probe = (): void => {
@@ -110,11 +110,11 @@ export class IndexRepair {
     }
     // Only an index that was built before can have entries for actors that no longer exist.
     const nextTable: RepairPosition | undefined =
-      table === TABLES.actor && this.isBuilt ? [TABLES.summary] : undefined;
+      table === TABLES.actor && this.isBuilt ? { table: TABLES.summary } : undefined;
     this.#progress = {
       run,
       isBuilt: this.isBuilt || isLast,
-      position: isLast ? nextTable : [table, last],
+      position: isLast ? nextTable : { table, after: last },
     };
     this.#isChanged = true;
     this.#isWaiting = true;
@@ -126,7 +126,7 @@ export class IndexRepair {
   }
 
   collect(writes: Writes): void {
-    if (this.#isChanged) writes?.push(put([TABLES.indexed], this.#progress));
+    if (this.#isChanged) writes?.push(progressWrite(this.#progress));
     this.#isChanged = false;
   }
 }

@@ -1,15 +1,19 @@
 import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
+import { actorKeyIn } from '../../data/actor-record.ts';
 import { readValue, TABLES } from '../../data/records.ts';
 import type { ActorPage, ListCursor, ListedActor } from '../../messages/inquiries.ts';
 import { groupMatcher, matchesActor, type Summary, type SummaryFilter } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
-import { type Group, idOfMember } from './index-records.ts';
+import { type Group, readMember } from './index-records.ts';
 
 /** The number of entries after which a page ends even if it is not full, so that the shard keeps serving calls. */
 const SCANNED_MAX = 10_000;
 
 /** An actor, and the cursor from which a scan would yield that actor again. */
-export type Scanned = readonly [actor: ListedActor, cursor: ListCursor];
+export interface Scanned {
+  readonly actor: ListedActor;
+  readonly cursor: ListCursor;
+}
 
 export interface IndexSource {
   readonly journal: JournalView;
@@ -38,7 +42,7 @@ export function pageOf(scan: Iterable<Scanned>, filter: SummaryFilter, countMax:
   const actors: ListedActor[] = [];
   let scanned = 0;
   let last: ListCursor | undefined;
-  for (const [actor, cursor] of scan) {
+  for (const { actor, cursor } of scan) {
     // Actors of different machines can have the same cursor. The next page could not start between them.
     const isTie = cursor[1] === last?.[1] && cursor[2] === last[2];
     if ((actors.length >= countMax || ++scanned > SCANNED_MAX) && !isTie) return { actors, next: cursor };
@@ -68,12 +72,9 @@ function* byId(
     if (machine < fromMachine || !fitsKey([machine, first])) continue;
     const prefix = [TABLES.summary, machine];
     for (const [key, bytes] of journal.range(prefix, first === '' ? undefined : [...prefix, first])) {
-      const id = String(key[2]);
+      const [, id] = actorKeyIn(key);
       if (!id.startsWith(idPrefix)) break;
-      yield [
-        [machine, id, ...readValue<Summary>(bytes)!],
-        ['id', machine, id],
-      ];
+      yield { actor: [machine, id, ...readValue<Summary>(bytes)!], cursor: ['id', machine, id] };
     }
   }
 }
@@ -100,18 +101,17 @@ export function* byTime(
   const readNext = (group: Group, rest: Head['rest']): void => {
     const { done, value } = rest.next();
     if (done) return;
-    const [key, bytes] = value;
-    const enteredAt = Number(key[2]);
+    const { id, indexedId, enteredAt } = readMember(...value);
     if (enteredBefore !== undefined && enteredAt >= enteredBefore) return;
-    const scanned: Scanned = [
-      [group.machine, idOfMember(key, bytes), group.status, group.state, enteredAt],
-      ['time', enteredAt, String(key[3])],
-    ];
+    const scanned: Scanned = {
+      actor: [group.machine, id, group.status, group.state, enteredAt],
+      cursor: ['time', enteredAt, indexedId],
+    };
     // A machine with parallel states can have thousands of groups.
     let [low, high] = [0, heads.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (compare(heads[middle]!.scanned[1], scanned[1]) >= 0) low = middle + 1;
+      if (compare(heads[middle]!.scanned.cursor, scanned.cursor) >= 0) low = middle + 1;
       else high = middle;
     }
     heads.splice(low, 0, { scanned, group, rest });

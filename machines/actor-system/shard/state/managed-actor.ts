@@ -1,7 +1,7 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
-import { type ActorRecord, actorWrite, type FoundRecord } from '../../data/actor-record.ts';
+import { type ActorRecord, actorWrite, dueKey, type FoundRecord } from '../../data/actor-record.ts';
 import { put, putOrRemove, remove, TABLES } from '../../data/records.ts';
 import {
   type ActorKey,
@@ -131,8 +131,8 @@ export class ManagedActor {
     const stored = this.#stored;
     writes.push(record === undefined ? remove([TABLES.actor, ...key]) : actorWrite(key, record));
     if (dueMs !== stored.dueMs) {
-      if (stored.dueMs !== undefined) writes.push(remove([TABLES.due, stored.dueMs, ...key]));
-      if (dueMs !== undefined) writes.push({ key: [TABLES.due, dueMs, ...key], value: NOTHING });
+      if (stored.dueMs !== undefined) writes.push(remove(dueKey({ dueMs: stored.dueMs, key })));
+      if (dueMs !== undefined) writes.push({ key: dueKey({ dueMs, key }), value: NOTHING });
     }
     if (this.#replacedWatchers !== undefined) {
       for (const index of this.#replacedWatchers)

@@ -1,13 +1,16 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
-import { type FoundRecord, readActor } from '../../data/actor-record.ts';
+import {
+  type DuePosition,
+  dueKey,
+  type FoundRecord,
+  readActor,
+  readDueKey,
+} from '../../data/actor-record.ts';
 import { readValue, TABLES } from '../../data/records.ts';
 import { fromFormat4 } from '../../legacy/format-4-actors.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
 import type { ShardJournal } from './reads.ts';
-
-/** A position in the `due` table: a time, optionally followed by an actor key. */
-export type DuePosition = readonly [dueMs: number, ...actor: readonly string[]];
 
 /** Reads actors from the journal of a shard. */
 export class ActorRecords {
@@ -56,9 +59,8 @@ export class ActorRecords {
    * Yields the actors that have a due time, earliest first. Reflects at least the state at the last
    * {@link settle}.
    */
-  *due(from: DuePosition): IterableIterator<readonly [dueMs: number, actor: ActorKey]> {
-    for (const [[, dueMs, machine, id]] of this.#settled.range([TABLES.due], [TABLES.due, ...from]))
-      yield [Number(dueMs), [String(machine), String(id)]];
+  *due(from: DuePosition): IterableIterator<Required<DuePosition>> {
+    for (const [key] of this.#settled.range([TABLES.due], dueKey(from))) yield readDueKey(key);
   }
 
   /** Returns the run of the shard that last failed to load an actor, as of the last {@link settle}. */

@@ -1,4 +1,4 @@
-import type { JournalView } from '../../../../actors/storage/journal.ts';
+import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { fitsJournal, put, readTable, TABLES, type Writes } from '../../data/records.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import { type VersionHistory, withDeployed, withEarlier } from '../../messages/versions.ts';
@@ -9,15 +9,32 @@ export interface MachineRecord {
   readonly history: VersionHistory;
   /** The fingerprint of the code that ran last. */
   readonly fingerprint: string;
-  /**
-   * Set while that code has not loaded all actors of the machine: the last id that it has loaded, or no id
-   * before the first.
-   */
+  /** Set while that code has not loaded all actors of the machine. `afterId` is the last id that it has loaded. */
+  readonly reload: { readonly afterId?: string | undefined } | undefined;
+}
+
+interface PackedMachine extends Omit<MachineRecord, 'reload'> {
   readonly reloadAfter: readonly [id?: string] | undefined;
 }
 
+export function machineWrite(machine: string, { history, fingerprint, reload }: MachineRecord): JournalWrite {
+  const reloadAfter: PackedMachine['reloadAfter'] =
+    reload && (reload.afterId === undefined ? [] : [reload.afterId]);
+  return put([TABLES.machine, machine], { history, fingerprint, reloadAfter } satisfies PackedMachine);
+}
+
 export function readMachineRecords(journal: JournalView): Map<string, MachineRecord> {
-  return new Map(readTable<MachineRecord>(journal, TABLES.machine) as Iterable<[string, MachineRecord]>);
+  const records = new Map<string, MachineRecord>();
+  for (const [machine, { history, fingerprint, reloadAfter }] of readTable<PackedMachine>(
+    journal,
+    TABLES.machine,
+  ))
+    records.set(String(machine), {
+      history,
+      fingerprint,
+      reload: reloadAfter && { afterId: reloadAfter[0] },
+    });
+  return records;
 }
 
 /** Stores which versions of each machine have run, and how far the actors have been reloaded since a change. */
@@ -35,8 +52,8 @@ export class MachineRecords {
     return Array.from(this.#records, ([machine, { history }]) => [machine, history]);
   }
 
-  reloadAfter(machine: string): MachineRecord['reloadAfter'] {
-    return this.#records.get(machine)?.reloadAfter;
+  reloadOf(machine: string): MachineRecord['reload'] {
+    return this.#records.get(machine)?.reload;
   }
 
   /** Records the code that an executor runs. Returns whether it differs from the code that ran before. */
@@ -46,7 +63,7 @@ export class MachineRecords {
     this.#set(machine, {
       history: withDeployed(known?.history ?? [], deployed),
       fingerprint,
-      reloadAfter: [],
+      reload: {},
     });
     return true;
   }
@@ -56,14 +73,13 @@ export class MachineRecords {
     if (known !== undefined) this.#set(machine, { ...known, history: withEarlier(known.history, version) });
   }
 
-  noteReloaded(machine: string, reloadAfter: MachineRecord['reloadAfter']): void {
-    this.#set(machine, { ...this.#records.get(machine)!, reloadAfter });
+  noteReloaded(machine: string, reload: MachineRecord['reload']): void {
+    this.#set(machine, { ...this.#records.get(machine)!, reload });
   }
 
   collect(writes: Writes): void {
     if (this.#changed.size === 0) return;
-    for (const machine of this.#changed)
-      writes?.push(put([TABLES.machine, machine], this.#records.get(machine)));
+    for (const machine of this.#changed) writes?.push(machineWrite(machine, this.#records.get(machine)!));
     this.#changed.clear();
   }
 

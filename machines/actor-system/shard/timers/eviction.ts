@@ -1,3 +1,4 @@
+import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Permits } from '../executors/permits.ts';
 import type { Runner } from '../lifecycle/runner.ts';
@@ -112,5 +113,5 @@ function wouldChange({ state, hasLosses }: ManagedActor): boolean {
 
 function isIdle({ state, mailbox, record, isUnparking }: ManagedActor): boolean {
   if (mailbox.length > 0 || isUnparking || state === 'loading' || state === 'backingOff') return false;
-  return state === 'unreadable' || record?.dueMs !== 0;
+  return state === 'unreadable' || record?.dueMs !== ALWAYS_DUE;
 }

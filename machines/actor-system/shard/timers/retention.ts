@@ -17,7 +17,10 @@ const REMOVALS_PER_SWEEP = 1000;
 /** The pause after a sweep that has removed actors. Under steady load, sweeps would otherwise never stop. */
 const PAUSE_MS = 250;
 
-type Ended = readonly [key: ActorKey, enteredAt: number];
+interface Ended {
+  readonly key: ActorKey;
+  readonly enteredAt: number;
+}
 
 export interface RetentionOptions {
   readonly directory: Directory;
@@ -60,7 +63,7 @@ export class Retention {
 
   /** Notes an actor that has just received the status. */
   note(key: ActorKey, enteredAt: number): void {
-    if (!this.#options.isDurable) this.#ended.push([key, enteredAt]);
+    if (!this.#options.isDurable) this.#ended.push({ key, enteredAt });
     this.#notedMs = Math.min(this.#notedMs, enteredAt);
     if (this.#endedSinceFull !== undefined) this.#endedSinceFull += 1;
     if (!this.#isSweeping) this.#setAlarm(enteredAt);
@@ -89,7 +92,7 @@ export class Retention {
   #findExpired(nowMs: number, countMax: number): { expired: ActorKey[]; lastMs: number; nextMs: number } {
     const expired: ActorKey[] = [];
     let lastMs = this.#fromMs;
-    for (const [key, enteredAt] of this.#candidates()) {
+    for (const { key, enteredAt } of this.#candidates()) {
       lastMs = enteredAt;
       if (enteredAt + this.#keptMs > nowMs || expired.length === countMax)
         return { expired, lastMs, nextMs: enteredAt };
@@ -115,12 +118,10 @@ export class Retention {
     for (; this.#ended.length > 0; this.#ended.shift()) yield this.#ended.at(0)!;
     if (!isDurable) return;
     const groups = index.groups({ status: this.#status });
-    for (const [[machine, id, , , enteredAt]] of byTime(reads.journal, groups, undefined, [
-      'time',
-      this.#fromMs,
-      '',
-    ]))
-      yield [[machine, id], enteredAt];
+    for (const { actor } of byTime(reads.journal, groups, undefined, ['time', this.#fromMs, ''])) {
+      const [machine, id, , , enteredAt] = actor;
+      yield { key: [machine, id], enteredAt };
+    }
   }
 
   #remove(key: ActorKey, nowMs: number): void {

@@ -1,5 +1,6 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
+import type { DuePosition } from '../../data/actor-record.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors, Partition } from '../executors/executors.ts';
@@ -7,7 +8,7 @@ import type { Permits } from '../executors/permits.ts';
 import type { Loads } from '../lifecycle/loads.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Directory } from '../state/directory.ts';
-import type { ActorRecords, DuePosition } from '../storage/actor-records.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 
 /** The search for due actors pauses while this many wait for room in their partitions. */
@@ -44,7 +45,7 @@ export class WakeUps {
   /** The actors to wake once the journal has loaded their records, by unique name. */
   readonly #unread = new Map<string, ActorKey>();
   /** No evicted actor is due before this position. */
-  #from: DuePosition = [0];
+  #from: DuePosition = { dueMs: 0 };
   #isDue: boolean;
   #alarmMs = Number.POSITIVE_INFINITY;
   #cancelAlarm: Cancel | undefined;
@@ -55,7 +56,7 @@ export class WakeUps {
   }
 
   noteEvicted(dueMs: number): void {
-    if (dueMs <= this.#from[0]) this.#from = [dueMs];
+    if (dueMs <= this.#from.dueMs) this.#from = { dueMs };
     this.#setAlarm(dueMs);
   }
 
@@ -123,8 +124,8 @@ export class WakeUps {
     const nowMs = clock.timeMs();
     for (const due of reads.scan(records.due(this.#from))) {
       if (due === undefined) return;
-      const [dueMs, key] = due;
-      this.#from = [dueMs, ...key];
+      const { dueMs, key } = due;
+      this.#from = due;
       if (dueMs > nowMs) {
         this.#isDue = false;
         this.#setAlarm(dueMs);

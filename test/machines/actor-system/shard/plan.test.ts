@@ -25,9 +25,9 @@ describe('planMoves', () => {
           );
           for (const [partition, owner] of current.entries())
             if (owner === 'releasing') current[partition] = 'free';
-          for (const [partition, to] of assignments) current[partition] = to;
-          for (const [partition] of releases) current[partition] = 'releasing';
-          released.push(...releases.map(([partition]) => partition));
+          for (const { partition, executor } of assignments) current[partition] = executor;
+          for (const { partition } of releases) current[partition] = 'releasing';
+          released.push(...releases.map(({ partition }) => partition));
         }
         const countsIn = (list: Owner[]) =>
           executors.map((executor) => list.filter((owner) => owner === executor).length);
@@ -47,7 +47,7 @@ describe('planMoves', () => {
     const [executor] = EXECUTORS;
     expect(planMoves([executor!, 'free'], [], () => undefined)).to.deep.equal({
       assignments: [],
-      releases: [[0, executor]],
+      releases: [{ partition: 0, executor }],
     });
   });
 });

@@ -272,12 +272,12 @@ describe('a backup of several threads', () => {
 
   it('merges the version histories of the threads, and reloads a machine on which they disagree', () => {
     const shard = (fingerprint: string, ...history: VersionHistory) =>
-      new Map([['order', { history, fingerprint, reloadAfter: undefined }]]);
+      new Map([['order', { history, fingerprint, reload: undefined }]]);
     const merged = mergeMachines([
       shard('x', ['b', false], ['d', false]),
       shard('y', ['a', true], ['b', true], ['c', false], ['d', false], ['e', false]),
     ]).get('order')!;
     expect(merged.history.join(' ')).to.equal('a,true b,true c,false d,false e,false');
-    expect(merged.reloadAfter).to.deep.equal([]);
+    expect(merged.reload).to.deep.equal({});
   });
 });
