@@ -74,13 +74,10 @@ export class Results {
       if (record.snapshot !== undefined) record.lastChild = Math.max(record.lastChild, report[3]);
       else record.failedStart = report[6] && new Uint8Array(report[6]);
       if (report[4] !== undefined) record.reservations = report[4].length > 0 ? report[4] : undefined;
-      supervisor.fail(
-        actor,
-        new Uint8Array(report[2]),
-        report[0] === 'threw',
-        true,
-        report[5] && detached(report[5]),
-      );
+      supervisor.fail(actor, new Uint8Array(report[2]), {
+        kind: report[0],
+        timer: report[5] && detached(report[5]),
+      });
     } else if (report[0] === 'unreadable') {
       supervisor.strand(actor, new Uint8Array(report[2]));
     }
@@ -91,21 +88,25 @@ export class Results {
     const { directory, runner, watchers, permits, streams, monitor, timeMs } = this.#options;
     const record = actor.record!;
     const before = record.snapshot;
-    const isStep = kind !== 'loaded';
     const dueMs = permits.update(actor, claims, nextMs);
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
     actor.hasLosses = hasLosses;
     if (snapshot !== undefined) record.snapshot = new Uint8Array(snapshot);
     const status = output === undefined ? 'active' : 'done';
-    // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.
-    const isAdapted = !isStep && value !== actor.summary?.[1] && status === actor.summary?.[0];
-    directory.setStatus(actor, status, value, isAdapted ? summaryOfStored(record, timeMs())[2] : undefined);
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
-    if (isStep) directory.addStep(actor, type, operation);
-    if (isStep) monitor.noteEvent(actor.key[0]);
-    monitor.noteState(actor, type, isStep ? before : undefined);
-    if (isStep || notifications.length > 0) {
+    if (kind === 'loaded') {
+      // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.
+      const isAdapted = value !== actor.summary?.[1] && status === actor.summary?.[0];
+      directory.setStatus(actor, status, value, isAdapted ? summaryOfStored(record, timeMs())[2] : undefined);
+      monitor.noteState(actor, type, undefined);
+    } else {
+      directory.setStatus(actor, status, value);
+      directory.addStep(actor, type, operation);
+      monitor.noteEvent(actor.key[0]);
+      monitor.noteState(actor, type, before);
+    }
+    if (kind !== 'loaded' || notifications.length > 0) {
       record.steps += 1;
       if (streams.isObserved(actor.name)) {
         const copies = notifications.map(

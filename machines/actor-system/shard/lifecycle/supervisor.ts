@@ -17,6 +17,15 @@ import type { Runner } from './runner.ts';
 import type { StrandedActors } from './stranded-actors.ts';
 import type { Watchers } from './watchers.ts';
 
+/** Why an actor has failed. */
+export type FailureCause =
+  /** The machine threw while it processed the first mailbox entry. */
+  | { readonly kind: 'threw' }
+  /** The machine threw at any other time. `timer` is set if an overdue timer was firing. */
+  | { readonly kind: 'failed'; readonly timer: InputOperation | undefined }
+  /** The first mailbox entry, or asynchronous code, keeps ending its thread. A restart would only repeat that. */
+  | { readonly kind: 'poisonedEntry' | 'poisonedCode' };
+
 export interface SupervisorOptions {
   readonly supervision: Supervision;
   readonly directory: Directory;
@@ -39,18 +48,8 @@ export class Supervisor {
     this.#options = options;
   }
 
-  /**
-   * Restarts or permanently fails an actor, whose record still holds the last good snapshot.
-   * `isCausedByEntry` is true if the first mailbox entry caused the error, and `timer` is set if an overdue timer
-   * did.
-   */
-  fail(
-    actor: ManagedActor,
-    error: Uint8Array,
-    isCausedByEntry: boolean,
-    mayRestart: boolean,
-    timer?: InputOperation,
-  ): void {
+  /** Restarts or permanently fails an actor, whose record still holds the last good snapshot. */
+  fail(actor: ManagedActor, error: Uint8Array, cause: FailureCause): void {
     const { supervision, directory, runner, watchers, streams, notices, monitor, timeMs } = this.#options;
     const { restartsMax, backOffMs } = supervision;
     const record = actor.record!;
@@ -58,6 +57,9 @@ export class Supervisor {
     const head = actor.mailbox.at(0);
     const kind = head?.operation[0];
     const isRetry = head?.retry !== undefined;
+    const isCausedByEntry = cause.kind === 'threw' || cause.kind === 'poisonedEntry';
+    const mayRestart = cause.kind === 'threw' || cause.kind === 'failed';
+    const timer = cause.kind === 'failed' ? cause.timer : undefined;
     // Whatever the cause, a later retry needs the input of an actor that has no snapshot.
     const endsEntry = isCausedByEntry || isRetry || (kind === 'start' && record.snapshot === undefined);
     const failed = endsEntry ? failedOperationOf(head!) : timer;
@@ -121,7 +123,9 @@ export class Supervisor {
       reason,
     );
     this.#options.monitor.noteCrashed(actor, error);
-    this.fail(actor, this.#codec.pack(error), operation !== undefined, false);
+    this.fail(actor, this.#codec.pack(error), {
+      kind: operation === undefined ? 'poisonedCode' : 'poisonedEntry',
+    });
   }
 
   /** Handles an actor that its executor could not load. */

@@ -98,7 +98,7 @@ export class Watchers {
     }
     const kept = state === 'done' || state === 'failed' ? this.#notifyOfEnd(actor, watcher) : watcher;
     if (kept === undefined) return;
-    if (actor.hasWatcher(watcher)) actor.removeWatcher(watcher);
+    if (isInvocationPath(watcher[2])) actor.removeWatcher(watcher);
     record.watchers.push(kept);
     this.#directory.noteChanged(actor);
   }
