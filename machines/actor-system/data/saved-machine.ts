@@ -9,8 +9,11 @@ export interface SavedTimer {
   readonly target?: AnyActorRef | RemoteActor;
   readonly id: string;
   readonly event: EventObject;
+  /** The due time, as a wall-clock timestamp. */
   readonly dueMs: number;
+  /** Distinguishes this timer from earlier and later timers with the same id. */
   readonly number: number;
+  /** Whether XState can no longer cancel this timer, because another timer was started with the same id. */
   readonly isForgotten: boolean;
 }
 

@@ -49,7 +49,8 @@ export function reviveSnapshot(
   const family = completeActors(addresses, saved, hasReferences);
   const root: AnyMachineSnapshot = actor.getSnapshot();
   keepTemplate(machine, saved, root);
-  for (const [member, { snapshot: part }] of family) {
+  for (const { actor: member, entry } of family) {
+    const part = entry.snapshot;
     const path = addresses.pathOf(member);
     member.send = (event) => outgoing.sent(key, event, path);
     completeStandIn(withGuardsRejected(member.getSnapshot(), part), part);

@@ -270,7 +270,7 @@ export class Activation implements InstanceOptions {
 
   /** Starts the attempt that was waiting for this permit. */
   grant(ticket: string): void {
-    this.#instance?.attempts.grant(ticket);
+    this.#instance?.grant(ticket);
   }
 
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */

@@ -21,7 +21,7 @@ export class ChildNumbers {
   #reserved: readonly Reservation[];
   /** The input of the current step, or undefined between steps. */
   #cause: string | undefined;
-  #assigned: (readonly [child: AnyActorRef, number: number])[] | undefined;
+  #assigned: { readonly child: AnyActorRef; readonly number: number }[] | undefined;
 
   constructor(saved: SavedInstance | undefined, reservations: readonly Reservation[] | undefined) {
     this.last = saved?.lastChild ?? 0;
@@ -32,7 +32,7 @@ export class ChildNumbers {
   get reservations(): readonly Reservation[] {
     const assigned = this.#assigned ?? [];
     return [
-      ...assigned.map(([child, number]): Reservation => [this.#cause!, pathOf(child), number]),
+      ...assigned.map(({ child, number }): Reservation => [this.#cause!, pathOf(child), number]),
       ...this.#reserved,
     ];
   }
@@ -54,7 +54,7 @@ export class ChildNumbers {
     if (this.#cause === undefined) return this.#next();
     const number = this.#takeReserved(child) ?? this.#next();
     this.#assigned ??= [];
-    this.#assigned.push([child, number]);
+    this.#assigned.push({ child, number });
     return number;
   }
 

@@ -19,7 +19,7 @@ import {
 import type { Reservation } from '../../messages/executor-messages.ts';
 import { outcomeCause } from '../../messages/executor-messages.ts';
 import type { ActorKey, ChildPath } from '../../messages/operations.ts';
-import { isMachineSnapshot, isPromise, isTask, runsOnStart } from '../definitions/logic-kinds.ts';
+import { isIdle, isMachineSnapshot, isPromise, isTask, runsOnStart } from '../definitions/logic-kinds.ts';
 import { Addresses } from './addresses.ts';
 import { ChildNumbers } from './child-numbers.ts';
 import { ChildTable } from './child-table.ts';
@@ -31,6 +31,7 @@ import {
   hasEnded,
   isStopped,
   markStopped,
+  someRunning,
   stopDescendantsOf,
 } from './children.ts';
 import { completeActors, endAgain, type Restored, startInOrder } from './restore.ts';
@@ -115,7 +116,7 @@ export class Family implements ActorHost {
   /** Created on demand, because most actors have no children. */
   #childTable: ChildTable | undefined;
   #listeners: Set<Listener> | undefined;
-  #held: (readonly [child: AnyActorRef, start: AnyActorRef['start']])[] | undefined;
+  #held: { readonly child: AnyActorRef; readonly start: AnyActorRef['start'] }[] | undefined;
   /** The children that are being resumed, with their stored snapshots. Their parents have already seen these. */
   #resuming: Map<AnyActorRef, object> | undefined;
   /** The inputs that the current step has put behind the mailbox. */
@@ -147,7 +148,12 @@ export class Family implements ActorHost {
    */
   get held(): 'none' | 'promises' | 'others' {
     if (this.#held === undefined) return 'none';
-    return this.#held.every(([child]) => isPromise(child) || isStopped(child)) ? 'promises' : 'others';
+    return this.#held.every(({ child }) => isPromise(child) || isStopped(child)) ? 'promises' : 'others';
+  }
+
+  /** Whether the actor can change only in response to an event or a timer. */
+  get isIdle(): boolean {
+    return !someRunning(this.addresses.root!, (child) => !isIdle(child));
   }
 
   numberOf(child: AnyActorRef): number {
@@ -171,7 +177,7 @@ export class Family implements ActorHost {
     this.#isRestoring = false;
     if (saved?.snapshot === undefined) return [];
     const restored = completeActors(this.addresses, saved.snapshot as SavedMachine);
-    for (const [actor, entry] of restored) {
+    for (const { actor, entry } of restored) {
       const { status, error } = actor.getSnapshot();
       if (status === 'error' && entry.snapshot.status !== 'error') throw error;
     }
@@ -234,8 +240,8 @@ export class Family implements ActorHost {
   startHeld(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
-    for (const [child, original] of held) {
-      child.start = original;
+    for (const { child, start } of held) {
+      child.start = start;
       if (!isStopped(child)) child.start();
     }
   }
@@ -266,7 +272,7 @@ export class Family implements ActorHost {
     this.#identify(child);
     if (this.#mode !== 'early' || parentOf(child) !== this.addresses.root) return;
     this.#held ??= [];
-    this.#held.push([child, child.start]);
+    this.#held.push({ child, start: child.start });
     child.start = () => child;
   }
 
@@ -372,9 +378,9 @@ export class Family implements ActorHost {
       this.#identify(child);
       this.#resuming.set(child, child.getSnapshot());
     }
-    const running = children.filter(([, entry]) => isRunning(entry)).map(([child]) => child);
+    const running = children.filter(({ entry }) => isRunning(entry)).map(({ actor }) => actor);
     startInOrder(running.sort((one, other) => this.numberOf(one) - this.numberOf(other)));
-    for (const [child, entry] of children) {
+    for (const { actor: child, entry } of children) {
       const { snapshot } = entry;
       if (isRunning(entry)) continue;
       if (snapshot.hasResult) {

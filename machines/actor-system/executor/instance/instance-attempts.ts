@@ -6,19 +6,15 @@ import type { Claim } from '../../messages/executor-messages.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { staticPathOf } from './children.ts';
+import type { Family, Input } from './family.ts';
 
 export interface InstanceAttemptsOptions {
   readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
+  arrived(input: Input): void;
   traceAttempt?(child: AnyActorRef, attempt: number): AttemptTrace;
-}
-
-/** The operations that the instance performs on its children. */
-export interface AttemptChildren {
-  numberOf(child: AnyActorRef): number;
-  post(child: AnyActorRef, event: EventObject): void;
 }
 
 interface Request {
@@ -33,12 +29,12 @@ interface Request {
  */
 export class InstanceAttempts implements AttemptHost {
   readonly #options: InstanceAttemptsOptions;
-  readonly #children: AttemptChildren;
+  readonly #family: Family;
   readonly #requests = new Map<string, Request>();
 
-  constructor(options: InstanceAttemptsOptions, children: AttemptChildren) {
+  constructor(options: InstanceAttemptsOptions, family: Family) {
     this.#options = options;
-    this.#children = children;
+    this.#family = family;
   }
 
   /** The attempts that hold a permit or are waiting for one, or undefined if there are none. */
@@ -60,7 +56,7 @@ export class InstanceAttempts implements AttemptHost {
   }
 
   post(child: AnyActorRef, event: EventObject): void {
-    this.#children.post(child, event);
+    this.#options.arrived(this.#family.inputOf(child, event, undefined));
   }
 
   traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace | undefined {
@@ -68,7 +64,7 @@ export class InstanceAttempts implements AttemptHost {
   }
 
   acquire(child: AnyActorRef, attempt: number, limit: number, start: () => void): Cancel {
-    const ticket = `${this.#children.numberOf(child)}.${attempt}`;
+    const ticket = `${this.#family.numberOf(child)}.${attempt}`;
     this.#requests.set(ticket, {
       claim: [ticket, this.#poolOf(child), limit],
       start,

@@ -1,23 +1,17 @@
 import type { AnyActorRef } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
-import { cancelTimer, type ScheduledEvent, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
+import {
+  cancelTimer,
+  type ScheduledEvent,
+  scheduledEventsOf,
+  scheduleTimer,
+} from '../../../../actors/xstate/actors.ts';
 import { BadDelayError } from '../../api/errors.ts';
+import type { SavedTimer } from '../../data/saved-machine.ts';
+import type { Addresses } from './addresses.ts';
+import type { Input } from './family.ts';
 
-/** The part of a timer that survives a restart. */
-interface PersistentTimer {
-  /** The due time, as a wall-clock timestamp. */
-  readonly dueMs: number;
-  /** Distinguishes this timer from earlier and later timers with the same id. */
-  readonly number: number;
-  /** Whether XState can no longer cancel this timer, because another timer was started with the same id. */
-  readonly isForgotten: boolean;
-}
-
-export interface CurrentTimer extends PersistentTimer {
-  readonly scheduled: ScheduledEvent;
-}
-
-interface Timer extends Omit<PersistentTimer, 'isForgotten'> {
+interface Timer extends Pick<SavedTimer, 'dueMs' | 'number'> {
   readonly scheduled: ScheduledEvent;
   /** Delivers the event. */
   readonly fire: () => void;
@@ -25,23 +19,24 @@ interface Timer extends Omit<PersistentTimer, 'isForgotten'> {
 }
 
 export interface InstanceTimersOptions {
-  readonly root: AnyActorRef;
   readonly alarm: Alarm;
   readonly timeMs: () => number;
   /** Called when a timer is due. The timer stays pending until it is fired or cancelled. */
-  due(event: ScheduledEvent, number: number): void;
+  arrived(input: Input): void;
 }
 
 /** Manages the delayed events of an actor and its descendants. */
 export class InstanceTimers {
   readonly #options: InstanceTimersOptions;
+  readonly #addresses: Addresses;
   readonly #timers = new Map<ScheduledEvent, Timer>();
   /** The stored timer that is currently being rescheduled with XState. */
-  #resuming: PersistentTimer | undefined;
+  #resuming: SavedTimer | undefined;
   #last: number;
 
   /** @param last The number of the last timer started before a restart. */
-  constructor(options: InstanceTimersOptions, last = 0) {
+  constructor(options: InstanceTimersOptions, addresses: Addresses, last: number) {
+    this.#addresses = addresses;
     this.#options = options;
     this.#last = last;
   }
@@ -56,8 +51,8 @@ export class InstanceTimers {
    * @throws BadDelayError if the delay is NaN.
    */
   start(run: () => void, ms: number): Cancel {
-    const { root, timeMs } = this.#options;
-    const scheduled = scheduledEventsOf(root).findLast((event) => !this.#timers.has(event))!;
+    const { timeMs } = this.#options;
+    const scheduled = scheduledEventsOf(this.#addresses.root!).findLast((event) => !this.#timers.has(event))!;
     if (Number.isNaN(ms)) throw new BadDelayError(scheduled.event.type, ms);
     const { dueMs, number } = this.#resuming ?? { dueMs: timeMs() + Math.max(0, ms), number: ++this.#last };
     const fire = () => {
@@ -73,18 +68,13 @@ export class InstanceTimers {
   }
 
   /**
-   * Resumes stored timers. `schedule` passes one timer to XState and returns its source actor. Timers are
-   * scheduled in their original order, because XState tracks only the last timer for each id. Overdue timers
-   * fire in order of due time.
+   * Resumes stored timers. They are scheduled in their original order, because XState tracks only the last timer
+   * for each id. Overdue timers fire in order of due time.
    */
-  resume<Stored extends PersistentTimer & { readonly id: string }>(
-    stored: readonly Stored[],
-    schedule: (timer: Stored) => ScheduledEvent['source'] | undefined,
-  ): void {
+  resume(stored: readonly SavedTimer[]): void {
     for (const timer of stored.toSorted((a, b) => a.number - b.number)) {
       this.#resuming = timer;
-      const source = schedule(timer);
-      if (source !== undefined && timer.isForgotten) cancelTimer(source, timer.id);
+      this.#schedule(timer);
     }
     this.#resuming = undefined;
     const unarmed = [...this.#timers.values()].filter(({ cancelAlarm }) => cancelAlarm === undefined);
@@ -97,30 +87,47 @@ export class InstanceTimers {
     return undefined;
   }
 
-  /** Returns the timers that were due before a time, in the order in which they fire. */
-  dueBefore(timeMs: number): Pick<Timer, 'scheduled' | 'number'>[] {
+  /** Returns the inputs that fire the timers that were due before a time, earliest first. */
+  dueBefore(timeMs: number): Input[] {
     const due = [...this.#timers.values()].filter(({ dueMs }) => dueMs < timeMs);
-    return due.sort((a, b) => a.dueMs - b.dueMs || a.number - b.number);
+    return due.sort((a, b) => a.dueMs - b.dueMs || a.number - b.number).map((timer) => this.#inputOf(timer));
   }
 
-  get current(): CurrentTimer[] {
+  /** The pending events, which may refer to children. */
+  get events(): ScheduledEvent[] {
+    return [...this.#timers.keys()];
+  }
+
+  save(): SavedTimer[] {
     if (this.#timers.size === 0) return [];
-    const tracked = new Set(scheduledEventsOf(this.#options.root));
-    return Array.from(this.#timers.values(), ({ scheduled, dueMs, number }) => ({
-      scheduled,
-      dueMs,
-      number,
-      isForgotten: !tracked.has(scheduled),
-    }));
+    const tracked = new Set(scheduledEventsOf(this.#addresses.root!));
+    return Array.from(this.#timers.values(), ({ scheduled, dueMs, number }) => {
+      const { source, target, id, event } = scheduled;
+      const isForgotten = !tracked.has(scheduled);
+      return { source: this.#addresses.pathOf(source), target, id, event, dueMs, number, isForgotten };
+    });
   }
 
   cancelAll(): void {
     for (const timer of this.#timers.values()) this.#remove(timer);
   }
 
+  #schedule({ source, target, id, event, dueMs, isForgotten }: SavedTimer): void {
+    const from = this.#addresses.find(source);
+    if (from === undefined) return;
+    const to = target === undefined ? from : (this.#addresses.actorOf(target) as AnyActorRef);
+    const delayMs = Math.max(0, dueMs - this.#options.timeMs());
+    scheduleTimer(from, to, this.#addresses.withActors(event), delayMs, id);
+    if (isForgotten) cancelTimer(from, id);
+  }
+
   #arm(timer: Timer): void {
-    const { alarm, due } = this.#options;
-    timer.cancelAlarm = alarm(timer.dueMs, () => due(timer.scheduled, timer.number));
+    const { alarm } = this.#options;
+    timer.cancelAlarm = alarm(timer.dueMs, () => this.#options.arrived(this.#inputOf(timer)));
+  }
+
+  #inputOf({ scheduled: { source: receiver, event: delayed }, number }: Timer): Input {
+    return { path: this.#addresses.pathOf(receiver), timer: number, delayed, between: { receiver } };
   }
 
   #remove({ scheduled, cancelAlarm }: Timer): void {

@@ -15,7 +15,10 @@ import { adopt, isStopped, listedIn } from './children.ts';
 import { statesOfParallel } from './save-actor.ts';
 
 /** An actor that XState has restored, and what was saved of it. */
-export type Restored = readonly [actor: AnyActorRef, entry: SavedChild];
+export interface Restored {
+  readonly actor: AnyActorRef;
+  readonly entry: SavedChild;
+}
 
 /**
  * Returns the snapshot to pass to XState. If there are no children, the context is omitted and
@@ -47,7 +50,8 @@ export function completeActors(addresses: Addresses, saved: SavedMachine, hasRef
   arrange(addresses.root!, { snapshot: saved }, addresses, family);
   const resolve = (value: unknown): unknown =>
     hasReferences ? withActors(value, (reference) => addresses.actorOf(reference)) : value;
-  for (const [actor, { snapshot: part }] of family) {
+  for (const { actor, entry } of family) {
+    const part = entry.snapshot;
     const snapshot: object = actor.getSnapshot();
     if (!isMachineSnapshot(snapshot) || 'opaque' in part) {
       resolve(snapshot);
@@ -66,7 +70,7 @@ export function completeActors(addresses: Addresses, saved: SavedMachine, hasRef
 
 /** Gives the children of an actor their ids and their places in its snapshot. XState has used their stored keys. */
 function arrange(actor: AnyActorRef, entry: SavedChild, addresses: Addresses, family: Restored[]): void {
-  family.push([actor, entry]);
+  family.push({ actor, entry });
   const { children } = entry.snapshot;
   const snapshot = actor.getSnapshot();
   if (isEmpty(children) || !isMachineSnapshot(snapshot)) return;

@@ -3,7 +3,6 @@ import { enteredStatesOf } from '../../../../actors/xstate/machines.ts';
 import type { SavedMachine, VersionLabel } from '../../data/saved-machine.ts';
 import { declaredBy, hasComputedDelay } from '../definitions/declarations.ts';
 import { activeStatesOf } from '../definitions/state-tree.ts';
-import { DelayContexts } from './delay-contexts.ts';
 
 export type SavedEntries = Pick<SavedMachine, 'entered' | 'declared' | 'changedContext' | keyof VersionLabel>;
 
@@ -57,5 +56,37 @@ export class StateEntries {
     }
     const changedContext = this.#contexts?.changedIn(context, nodes);
     return changedContext === undefined ? this.#saved : { ...this.#saved, changedContext };
+  }
+}
+
+type Context = Readonly<Record<string, unknown>>;
+
+/**
+ * Remembers the context with which each state computed its delays. After a deploy, a delay can be computed
+ * again only from the properties that have not changed since.
+ */
+class DelayContexts {
+  readonly #byState = new Map<
+    AnyStateNode,
+    { readonly context: Context; readonly changed: readonly string[] }
+  >();
+
+  /** @param changed The properties that had already changed when the actor was saved. */
+  note(state: AnyStateNode, context: unknown, changed: readonly string[] = []): void {
+    this.#byState.set(state, { context: (context ?? {}) as Context, changed });
+  }
+
+  /** Returns the properties that have changed for any of the active states, or undefined if there are none. */
+  changedIn(current: Context | undefined, active: readonly AnyStateNode[]): string[] | undefined {
+    const keys = new Set<string>();
+    for (const [state, { context, changed }] of this.#byState) {
+      if (!active.includes(state)) {
+        this.#byState.delete(state);
+        continue;
+      }
+      for (const key of changed) keys.add(key);
+      for (const key in current) if (!Object.is(current[key], context[key])) keys.add(key);
+    }
+    return keys.size === 0 ? undefined : [...keys];
   }
 }

@@ -1,6 +1,6 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
 import type { Executor } from '../../../../../machines/actor-system/executor/executor.ts';
-import type { Instance } from '../../../../../machines/actor-system/executor/instance/instance.ts';
+import type { InstanceGate } from '../../../../../machines/actor-system/executor/instance/instance-gate.ts';
 import type { Update } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { invocationPath } from '../../../../../machines/actor-system/messages/operations.ts';
 import type { Sessions } from '../../../../../machines/actor-system/shard/delivery/sessions.ts';
@@ -104,10 +104,11 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
     what: 'all invocations of an actor share one reply address',
     invariants: ['A request gets its own reply'],
     async plant() {
-      const { prototype } = (await importExecutorModule('instance/instance')).Instance as typeof Instance;
+      const { prototype } = (await importExecutorModule('instance/instance-gate'))
+        .InstanceGate as typeof InstanceGate;
       const { uniqueAddressOf } = prototype;
       return patch(prototype, {
-        uniqueAddressOf(this: Instance, child) {
+        uniqueAddressOf(this: InstanceGate, child) {
           return Object.assign(uniqueAddressOf.call(this, child), { path: invocationPath(0, '') });
         },
       });

@@ -1,6 +1,7 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
 import type { SavedMachine } from '../../../../../machines/actor-system/data/saved-machine.ts';
 import type { Instance } from '../../../../../machines/actor-system/executor/instance/instance.ts';
+import type { InstanceGate } from '../../../../../machines/actor-system/executor/instance/instance-gate.ts';
 import type { InstanceTimers } from '../../../../../machines/actor-system/executor/instance/instance-timers.ts';
 import { attemptOf } from '../../../../../machines/actor-system/index.ts';
 import type { PermitLedger } from '../../../../../machines/actor-system/shard/executors/permit-ledger.ts';
@@ -16,10 +17,10 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Attempts share one key'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<Instance>('executor/instance/instance', 'Instance');
+      const prototype = await prototypeOf<InstanceGate>('executor/instance/instance-gate', 'InstanceGate');
       const { childKey } = prototype;
       return patch(prototype, {
-        childKey(this: Instance, child) {
+        childKey(this: InstanceGate, child) {
           return `${childKey.call(this, child)}.${attemptOf(child)}`;
         },
       });

@@ -1,0 +1,71 @@
+import type { AnyActorRef, AnyStateNode } from 'xstate';
+import { parentOf } from '../../../../actors/xstate/actors.ts';
+import type { EventGate } from '../../api/gated-machine.ts';
+import { type Outgoing, RemoteActor, referenceTo } from '../../api/remote-actor.ts';
+import type { Claim } from '../../messages/executor-messages.ts';
+import { invocationPath } from '../../messages/operations.ts';
+import { staticPathOf } from './children.ts';
+import type { Family, FamilyOptions } from './family.ts';
+import { InstanceAttempts, type InstanceAttemptsOptions } from './instance-attempts.ts';
+import type { InstanceSaver } from './instance-saver.ts';
+
+/** Serves the calls that the machines of an instance make to their system, such as `actorOf` and `idempotencyKey`. */
+export class InstanceGate implements EventGate {
+  readonly #options: FamilyOptions & InstanceAttemptsOptions;
+  readonly #family: Family;
+  readonly #saver: InstanceSaver;
+  /** Created on demand, because most actors use no `withRetry`. */
+  #attempts: InstanceAttempts | undefined;
+
+  constructor(options: FamilyOptions & InstanceAttemptsOptions, family: Family, saver: InstanceSaver) {
+    this.#options = options;
+    this.#family = family;
+    this.#saver = saver;
+  }
+
+  get outgoing(): Outgoing {
+    return this.#options.outgoing;
+  }
+
+  get attempts(): InstanceAttempts {
+    this.#attempts ??= new InstanceAttempts(this.#options, this.#family);
+    return this.#attempts;
+  }
+
+  get claims(): Claim[] | undefined {
+    return this.#attempts?.claims;
+  }
+
+  attach(root: AnyActorRef): void {
+    this.#family.attach(root);
+  }
+
+  noteEntry(actor: AnyActorRef, state: AnyStateNode, context: unknown): void {
+    this.#saver.noteEntry(actor, state, context);
+  }
+
+  addressOf(actor: AnyActorRef): RemoteActor {
+    return this.#family.addresses.addressOf(actor);
+  }
+
+  uniqueAddressOf(child: AnyActorRef): RemoteActor {
+    const { key, incarnation, outgoing } = this.#options;
+    return new RemoteActor(...key, invocationPath(this.#family.numberOf(child), incarnation), outgoing);
+  }
+
+  referenceTo(machine: string, id: string): RemoteActor {
+    return referenceTo(machine, id, [], this.outgoing);
+  }
+
+  childKey(child: AnyActorRef): string {
+    const { key, incarnation } = this.#options;
+    const { addresses } = this.#family;
+    const number =
+      parentOf(child) === undefined
+        ? 0
+        : (addresses.aliasOf(child)?.keyNumber ?? this.#family.numberOf(child));
+    if (incarnation === '') return `${key.join('/')}/${addresses.pathOf(child).join('/')}#${number}`;
+    const path = staticPathOf(child, (member) => addresses.aliasOf(member)?.keyName);
+    return `${key.join('/')}/${path.join('/')}#${number}@${incarnation}`;
+  }
+}
