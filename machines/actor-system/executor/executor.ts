@@ -20,16 +20,12 @@ import { Totals } from '../messages/measurements.ts';
 import type { ActorKey, ChildPath } from '../messages/operations.ts';
 import { placeAmong } from '../messages/placement.ts';
 import { type TraceContext, traceOf, withTrace } from '../messages/trace-context.ts';
-import {
-  Activation,
-  type ActivationHost,
-  type Delivery,
-  type MachineEntry,
-} from './activation/activation.ts';
-import { checkActorKey, reportOfSent } from './activation/sent-events.ts';
+import { Activation, type ActivationHost, type MachineEntry } from './activation/activation.ts';
+import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { DeployedVersions } from './definitions/deployed-versions.ts';
 import { LogicLocator } from './definitions/logic-locator.ts';
 import { PureEvents } from './definitions/pure-events.ts';
+import type { Delivery } from './instance/family.ts';
 import { Successors } from './instance/successors.ts';
 import { checkMigrations } from './module/check-migrations.ts';
 import type { UserCode } from './module/machines-module.ts';

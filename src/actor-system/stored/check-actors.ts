@@ -3,18 +3,9 @@ import { NotExportedError } from '../../../machines/actor-system/api/errors.ts';
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import type { ActorRecord } from '../../../machines/actor-system/data/actor-record.ts';
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
-import {
-  fromStored,
-  type StoredSnapshot,
-  snapshotPath,
-  toStored,
-} from '../../../machines/actor-system/data/stored-snapshot.ts';
-import { UserData } from '../../../machines/actor-system/data/user-data.ts';
-import { DeployedVersions } from '../../../machines/actor-system/executor/definitions/deployed-versions.ts';
-import { LogicLocator } from '../../../machines/actor-system/executor/definitions/logic-locator.ts';
-import { dryRun } from '../../../machines/actor-system/executor/instance/dry-run.ts';
+import type { StoredSnapshot } from '../../../machines/actor-system/data/stored-snapshot.ts';
+import { DryRun } from '../../../machines/actor-system/executor/activation/dry-run.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import { reconcile } from '../../../machines/actor-system/executor/reconcile/reconcile.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import { type ActorGroup, ActorGroups } from './actor-groups.ts';
 import type { StoredShard } from './stored-actors.ts';
@@ -107,10 +98,7 @@ function loaderOf(
   code: UserCode,
   nowMs: number,
 ): (key: ActorKey, record: ActorRecord) => Verdict {
-  const data = new UserData({ codecs: code.codecs, strictData: false, outgoing: { sent() {} }, warn() {} });
-  const logic = new LogicLocator(code.exported);
-  const versions = new DeployedVersions(code);
-  versions.resume(shard.histories());
+  const dryRun = new DryRun(code, shard.histories(), nowMs);
   return (key, { snapshot, incarnation }) => {
     const [name] = key;
     const machine = code.machines.get(name);
@@ -119,14 +107,9 @@ function loaderOf(
     try {
       if (machine === undefined) throw new NotExportedError(name);
       if (snapshot === undefined) return { changes: [] };
-      stored = fromStored(data.unpack(snapshot));
+      stored = dryRun.unpack(key, snapshot);
       state = (stored.snapshot as SavedMachine).value;
-      const { saved, changes } = reconcile(stored, { name, code, versions, logic, nowMs });
-      if (changes.length === 0) return { changes };
-      const resumed = dryRun(saved, { key, incarnation, machine, logic, timeMs: () => nowMs });
-      // A migration or the step may have added a value that cannot be stored.
-      data.pack(key, toStored(resumed, machine.version), { pathOf: snapshotPath });
-      return { changes };
+      return { changes: dryRun.load(key, incarnation, stored) };
     } catch (error) {
       const [version = null, newVersion = null] = [stored?.version, machine?.version];
       return { machine: name, state, version, newVersion, cause: describeThrown(error) };

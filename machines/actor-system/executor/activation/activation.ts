@@ -1,59 +1,37 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Alarm } from '../../../../actors/core/world.ts';
 import type { SynodError } from '../../../../actors/support/errors.ts';
-import { CannotRetryError } from '../../api/actor-errors.ts';
 import {
   ChildLostError,
   DelayLostError,
   ListenerLostError,
-  NotExportedError,
-  RefusedLoadError,
   UncaughtError,
   UnreadableActorError,
 } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
-import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
-import type { SavedInstance } from '../../data/saved-machine.ts';
-import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../../data/stored-snapshot.ts';
-import { DATA_BYTES_MAX, EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
-import { INIT, isOutcome, isSnapshotOfChild } from '../../messages/child-events.ts';
+import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
+import { INIT, isOutcome } from '../../messages/child-events.ts';
 import type { Load, Origin, Report, State } from '../../messages/executor-messages.ts';
-import { type InspectionSender, inspectedActorOf } from '../../messages/inspection-channel.ts';
 import {
   type ActorKey,
   type InputOperation,
-  isInput,
-  isInvocationPath,
   type MachineOperation,
-  partiesOf,
-  sourceOf,
   uniqueName,
 } from '../../messages/operations.ts';
-import { stateTextOf } from '../../messages/summary.ts';
 import { type TraceContext, withTrace } from '../../messages/trace-context.ts';
-import type { DeployedVersions } from '../definitions/deployed-versions.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { PureEvents } from '../definitions/pure-events.ts';
-import type { Input, StepMode } from '../instance/family.ts';
+import type { Delivery, Input, StepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
 import type { Successors } from '../instance/successors.ts';
-import type { UserCode } from '../module/machines-module.ts';
-import { ActivationInspector } from '../monitoring/activation-inspector.ts';
-import { ActivationTracer } from '../monitoring/activation-tracer.ts';
-import { type MonitorHost, StepMonitor } from '../monitoring/step-monitor.ts';
-import type { ExecutorTracing } from '../monitoring/tracing/executor-tracing.ts';
+import { ActivationMonitor, type MonitorHost } from '../monitoring/activation-monitor.ts';
 import { releaseAbandonedWatches } from '../reconcile/abandoned-watches.ts';
-import { type Reconciled, reconcile } from '../reconcile/reconcile.ts';
-import { forRetry, hasInvocations, withoutError } from '../reconcile/resumption.ts';
-
-/**
- * The size limit for snapshots of in-memory actors. They are not stored, but must fit into a frame to reach
- * callers.
- */
-const IN_MEMORY_BYTES_MAX = 60 * 1024 * 1024;
-const EMITTED: PackOptions = { ...EVENT, isTolerant: true };
-const NO_NOTIFICATIONS: State[3] = [];
+import type { Reconciled } from '../reconcile/reconcile.ts';
+import { deliveryOf, operationOfInput } from './conversions.ts';
+import { prepareLoad } from './loading.ts';
+import { type SnapshotServices, Snapshots } from './snapshots.ts';
+import { StatePacker } from './state-packer.ts';
 
 /** A machine that the user's module exports. */
 export interface MachineEntry {
@@ -64,28 +42,15 @@ export interface MachineEntry {
 }
 
 /** The services that an executor provides to its activations. */
-export interface ActivationHost extends Outgoing, MonitorHost {
-  readonly code: UserCode;
-  readonly logic: LogicLocator;
-  readonly data: UserData;
-  readonly versions: DeployedVersions;
+export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices {
   readonly successors: Successors;
-  readonly tracing: ExecutorTracing;
-  readonly inspection: InspectionSender | undefined;
-  readonly isDurable: boolean;
   readonly alarm: Alarm;
-  readonly timeMs: () => number;
   machineNamed(name: string): MachineEntry | undefined;
   /** Runs code that strands the actor, instead of failing it, if the code hangs or crashes the thread. */
   adapt<Result>(activation: number, run: () => Result): Result;
   report(report: Report): void;
   warn(warning: SynodError): void;
 }
-
-/** An unpacked operation. */
-export type Delivery = Input | { readonly input: unknown };
-
-type Observation = { readonly snapshot: AnyMachineSnapshot } | { readonly emitted: EventObject };
 
 /**
  * An actor that is loaded on an executor. Runs tasks as steps of the actor's instance, and reports the
@@ -97,22 +62,12 @@ export class Activation implements InstanceOptions {
   readonly incarnation: string;
   readonly #host: ActivationHost;
   readonly #entry: MachineEntry | undefined;
-  readonly #monitor: StepMonitor;
-  readonly #tracer: ActivationTracer;
+  readonly #monitor: ActivationMonitor;
+  readonly #snapshots: Snapshots;
+  readonly #packer: StatePacker;
   #instance: Instance | undefined;
-  /** Undefined until the system has an observer. */
-  #inspector: ActivationInspector | undefined;
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
-  /** Collects snapshots and emitted events during a step. Undefined unless the actor has subscribers. */
-  #observations: Observation[] | undefined;
-  /**
-   * The last saved state before packing, kept only if packing lost values, so that a supervised restart
-   * preserves them.
-   */
-  #unpacked: StoredSnapshot | undefined;
-  /** The version that snapshots are saved with. */
-  #version: string | undefined;
   #eventType = INIT;
   /** The overdue timer whose step is running or has thrown. */
   #firing: Input | undefined;
@@ -125,11 +80,15 @@ export class Activation implements InstanceOptions {
     this.key = key;
     this.incarnation = incarnation;
     this.#host = host;
-    this.#monitor = new StepMonitor(key, host);
-    this.#tracer = new ActivationTracer(key, host.tracing);
     this.#entry = host.machineNamed(key[0]);
-    this.#version = this.#entry?.machine.version;
-    this.#attachInspector();
+    this.#snapshots = new Snapshots(key, host);
+    this.#packer = new StatePacker(key, this.#snapshots, host.data);
+    this.#monitor = new ActivationMonitor(this, host);
+  }
+
+  /** Undefined before the actor has started, and after it has left memory. */
+  get instance(): Instance | undefined {
+    return this.#instance;
   }
 
   /** Whether the actor has finished, failed or been unloaded. */
@@ -155,7 +114,7 @@ export class Activation implements InstanceOptions {
 
   /** The trace of the current or last step. */
   get stepTrace(): TraceContext | undefined {
-    return this.#tracer.stepTrace;
+    return this.#monitor.tracer.stepTrace;
   }
 
   get held(): Instance['held'] {
@@ -164,12 +123,12 @@ export class Activation implements InstanceOptions {
 
   /** Reports the actor's current state to an observer that has just attached. */
   announce(): void {
-    if (!this.#attachInspector() && this.#host.inspection?.isOn) this.#inspector?.announce();
+    this.#monitor.announce();
   }
 
   /** Resumes the actor from its snapshot, if it has one. */
   load(load: Load, previous: Activation | undefined): void {
-    if (previous !== undefined) this.#unpacked = previous.#unpacked;
+    if (previous !== undefined) this.#snapshots.inherit(previous.#snapshots);
     if (load.snapshot === undefined && this.#entry !== undefined) return;
     const resumeUnchanged = this.#host.adapt(this.number, () => this.#adapt(load));
     resumeUnchanged?.();
@@ -180,16 +139,7 @@ export class Activation implements InstanceOptions {
    * @throws Error if a codec is missing or throws.
    */
   unpack(operation: MachineOperation, origin: Origin): Delivery {
-    const { data } = this.#host;
-    if (origin === 'live') return this.#arrived!.shift()!;
-    if (operation[0] === 'start') return { input: data.unpack(operation[3]) };
-    const [kind, , , bytes, path, source] = operation;
-    // An in-memory actor's input that could not be packed is mapped to timer 0, which never exists, so it is
-    // skipped.
-    if (kind === 'timer' || (bytes === undefined && typeof source === 'number'))
-      return { path, timer: kind === 'timer' ? source : 0 };
-    const parties = isInput(operation) ? partiesOf(operation) : undefined;
-    return { path, event: data.eventOf(operation), child: parties?.sender, receiver: parties?.receiver };
+    return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.#host.data);
   }
 
   /**
@@ -212,20 +162,14 @@ export class Activation implements InstanceOptions {
    * `skipped` and returns false instead.
    */
   step(delivery: Delivery, mode: StepMode, isObserved: boolean, trace?: TraceContext): boolean {
-    this.#observations = isObserved ? [] : undefined;
-    this.#attachInspector();
-    this.#monitor.begin(delivery, this.#instance);
-    if ('input' in delivery && this.#instance === undefined) {
-      this.#tracer.beginStep(INIT, trace);
-      this.#instance = this.#tracer.inStep(() => new Instance(this, delivery, mode));
+    if (!('input' in delivery)) {
+      if (this.#deliver(delivery, mode, isObserved, trace)) return true;
+    } else if (this.#instance === undefined) {
+      this.#packer.reset(isObserved);
+      this.#monitor.begin(delivery, INIT, trace);
+      this.#instance = this.#monitor.tracer.inStep(() => new Instance(this, delivery, mode));
       return true;
     }
-    if (!('input' in delivery)) {
-      this.#eventType = this.#instance?.eventType(delivery) ?? '';
-      if (this.#deliver(delivery, mode, trace)) return true;
-    }
-    this.#observations = undefined;
-    this.#monitor.cancel();
     this.#instance?.endStep();
     this.#host.report(['skipped', this.number]);
     return false;
@@ -241,15 +185,9 @@ export class Activation implements InstanceOptions {
 
   /** Fires a timer that has no mailbox entry, unless an earlier step has cancelled it. */
   fire(timer: Input, isObserved: boolean): void {
-    this.#observations = isObserved ? [] : undefined;
-    this.#eventType = this.#instance!.eventType(timer) ?? '';
     this.#firing = timer;
-    this.#attachInspector();
-    this.#monitor.begin(timer, this.#instance);
-    if (this.#deliver(timer, 'normal', undefined)) this.#reportState('fired', true);
-    else this.#monitor.cancel();
+    if (this.#deliver(timer, 'normal', isObserved, undefined)) this.#reportState('fired', true);
     this.#firing = undefined;
-    this.#observations = undefined;
   }
 
   /** Notes that the step waits for the journal before {@link startHeld} continues it. */
@@ -264,7 +202,7 @@ export class Activation implements InstanceOptions {
   startHeld(isPartOfStep: boolean): void {
     if (isPartOfStep) this.#monitor.resume();
     const start = () => this.#instance?.startHeld(isPartOfStep);
-    if (isPartOfStep) this.#tracer.inStep(start);
+    if (isPartOfStep) this.#monitor.tracer.inStep(start);
     else this.#host.tracing.run(undefined, start);
   }
 
@@ -278,11 +216,10 @@ export class Activation implements InstanceOptions {
     const lastChild = this.#instance?.lastChild ?? 0;
     const reservations = this.#instance?.reservations;
     const bytes = this.#host.data.packThrown(error);
-    const timer = this.#firing && withTrace(this.#operationOf(this.#firing), this.stepTrace);
-    const failedStart = this.#eventType === INIT ? this.#packFailedStart() : undefined;
-    this.#monitor.end();
-    this.#tracer.failStep(error);
-    this.#inspector?.end({ status: 'error', error });
+    const timer =
+      this.#firing && withTrace(operationOfInput(this.key, this.#firing, this.#host), this.stepTrace);
+    const failedStart = this.#eventType === INIT ? this.#packer.packFailedStart(this.#instance) : undefined;
+    this.#monitor.fail(error);
     this.stop();
     this.#host.report([kind, this.number, bytes, lastChild, reservations, timer, failedStart]);
   }
@@ -290,31 +227,33 @@ export class Activation implements InstanceOptions {
   /** Aborts the actor's promises and runs its cleanups. Any resulting state changes are not saved. */
   stop(): void {
     const instance = this.#instance;
-    this.#inspector?.close();
     this.#instance = undefined;
-    this.#observations = undefined;
+    this.#packer.reset();
     this.#isOver = true;
-    try {
-      this.#host.tracing.run(undefined, () => instance?.stop());
-    } catch (error) {
-      this.#host.warn(new UncaughtError(error));
-    }
-    this.#tracer.release();
+    this.#monitor.close(() => {
+      try {
+        this.#host.tracing.run(undefined, () => instance?.stop());
+      } catch (error) {
+        this.#host.warn(new UncaughtError(error));
+      }
+    });
   }
 
   /** Stops the actor because its system closes. An in-memory actor never resumes. */
   shutDown(): void {
-    if (!this.#host.isDurable) this.#inspector?.end({ status: 'stopped' });
+    if (!this.#host.isDurable) this.#monitor.noteStopped();
     this.stop();
   }
 
   unload(): void {
-    this.#inspector?.close();
-    if (this.#instance?.isIdle === false) this.stop();
-    this.#wasEvicted = this.#instance !== undefined;
-    this.#instance?.release();
-    if (this.#instance !== undefined) this.#host.successors.noteEvicted(this.#name, this.#instance);
-    this.#tracer.release();
+    const instance = this.#instance;
+    if (instance === undefined || !instance.isIdle) {
+      this.stop();
+      return;
+    }
+    this.#wasEvicted = true;
+    this.#monitor.close(() => instance.release());
+    this.#host.successors.noteEvicted(this.#name, instance);
     this.#instance = undefined;
     this.#isOver = true;
   }
@@ -326,7 +265,7 @@ export class Activation implements InstanceOptions {
   }
 
   get inspect(): InstanceOptions['inspect'] {
-    return this.#inspector?.note;
+    return this.#monitor.inspect;
   }
 
   get logic(): LogicLocator {
@@ -350,17 +289,20 @@ export class Activation implements InstanceOptions {
   }
 
   noteChild(child: AnyActorRef, number: number): void {
-    this.#tracer.noteChild(child, number);
+    this.#monitor.tracer.noteChild(child, number);
   }
 
   traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace {
-    return this.#tracer.traceAttempt(child, attempt);
+    return this.#monitor.tracer.traceAttempt(child, attempt);
   }
 
   arrived(input: Input): void {
     let operation: InputOperation;
     try {
-      operation = withTrace(this.#operationOf(input), this.#tracer.traceOfArrived(input));
+      operation = withTrace(
+        operationOfInput(this.key, input, this.#host),
+        this.#monitor.tracer.traceOfArrived(input),
+      );
     } catch (error) {
       this.failed(error);
       return;
@@ -385,11 +327,11 @@ export class Activation implements InstanceOptions {
   }
 
   observed(snapshot: AnyMachineSnapshot): void {
-    this.#observations?.push({ snapshot });
+    this.#packer.noteSnapshot(snapshot);
   }
 
   emitted(emitted: EventObject): void {
-    this.#observations?.push({ emitted });
+    this.#packer.noteEmitted(emitted);
   }
 
   logged(values: readonly unknown[]): void {
@@ -400,33 +342,17 @@ export class Activation implements InstanceOptions {
     return `${uniqueName(this.key)}@${this.incarnation}`;
   }
 
-  /** Starts reporting to the system's observers, if there are any. Returns whether this call has started it. */
-  #attachInspector(): boolean {
-    const { inspection } = this.#host;
-    if (this.#inspector !== undefined || !inspection?.isOn || this.#isOver) return false;
-    const identity = inspectedActorOf(this.key, this.incarnation);
-    this.#inspector = new ActivationInspector(inspection, identity, () => this.#instance);
-    this.#inspector.announce();
-    return true;
-  }
-
-  /** A step without a receiver has no span, because a span is exported only when it ends. */
-  #deliver(input: Input, mode: StepMode, trace: TraceContext | undefined): boolean {
+  /** Returns false, and discards the step, if the input has no receiver. */
+  #deliver(input: Input, mode: StepMode, isObserved: boolean, trace: TraceContext | undefined): boolean {
     const instance = this.#instance;
-    if (instance === undefined) return false;
-    if (this.#inspector !== undefined) this.#inspector.source = input.between?.sender;
-    this.#tracer.beginStep(this.#eventType, trace ?? this.#storedTraceOf(input, instance));
-    if (this.#tracer.inStep(() => instance.deliver(input, mode))) return true;
-    this.#tracer.beginStep(this.#eventType, undefined);
+    this.#eventType = instance?.eventType(input) ?? '';
+    this.#packer.reset(isObserved);
+    this.#monitor.begin(input, this.#eventType, trace);
+    if (instance !== undefined && this.#monitor.tracer.inStep(() => instance.deliver(input, mode)))
+      return true;
+    this.#packer.reset();
+    this.#monitor.cancel();
     return false;
-  }
-
-  /** An overdue timer has no operation, and a response has no trace if its sender had none. */
-  #storedTraceOf(input: Input, instance: Instance): TraceContext | undefined {
-    if ('timer' in input) return this.#tracer.traceOfTimer(input.timer);
-    return isInvocationPath(input.path)
-      ? this.#tracer.traceOfChild(instance.receiverAt(input.path))
-      : undefined;
   }
 
   /**
@@ -434,43 +360,12 @@ export class Activation implements InstanceOptions {
    * function that resumes the actor, because a hang in that function is not due to a deploy.
    */
   #adapt(load: Load): (() => void) | undefined {
-    const { snapshot, lastChild, refusal, retry } = load;
-    let stored: StoredSnapshot = { snapshot: undefined, version: undefined, timers: [] };
-    let reconciled: Reconciled;
-    const refuse = (): void => {
-      if (refusal !== undefined) throw new RefusedLoadError(refusal);
-    };
-    try {
-      if (refusal?.of === 'decoding') refuse();
-      if (snapshot !== undefined) stored = this.#unpacked ?? fromStored(this.#host.data.unpack(snapshot));
-      const resumable = withoutError(stored);
-      if (this.#entry === undefined) throw new NotExportedError(this.key[0]);
-      const { code, versions } = this.#host;
-      if (versions.ageOf(this.key[0], stored.version, this.machine.version) === 'newer')
-        this.#version = stored.version;
-      reconciled = reconcile(
-        { ...resumable, lastChild: Math.max(lastChild, stored.lastChild ?? 0) },
-        {
-          name: this.key[0],
-          code,
-          versions,
-          logic: this.logic,
-          nowMs: this.timeMs(),
-          beforeAdapting: refuse,
-        },
-      );
-      if (resumable !== stored && hasInvocations(this.machine, reconciled.saved)) {
-        this.#refuseLoad(new CannotRetryError(`${this.key[0]} '${this.key[1]}'`, 'noInput'));
-        return undefined;
-      }
-      if (retry !== undefined) {
-        const saved = forRetry(reconciled.saved, retry, (input) => this.#host.data.eventOf(input, true));
-        reconciled = { ...reconciled, saved };
-      }
-    } catch (cause) {
-      this.#reportUnreadable(stored, cause);
+    const loaded = prepareLoad(load, this.#entry?.machine, this.#snapshots, this.#host.data);
+    if ('error' in loaded) {
+      this.#refuseLoad(loaded.error);
       return undefined;
     }
+    const { stored, reconciled } = loaded;
     const resume = (): void => this.#resume(stored, reconciled, load);
     if (reconciled.changes.length === 0) return resume;
     resume();
@@ -484,11 +379,11 @@ export class Activation implements InstanceOptions {
   ): void {
     const isChanged = changes.length > 0;
     try {
-      this.#observations = isObserved ? [] : undefined;
-      this.#tracer.restore(saved);
-      if (this.#inspector !== undefined) this.#inspector.isResuming = true;
-      this.#tracer.beginStep('synod.retry', trace);
-      this.#instance = this.#tracer.inStep(() => new Instance(this, { saved, reservations, senders }));
+      this.#packer.reset(isObserved);
+      this.#monitor.beginLoad(saved, trace);
+      this.#instance = this.#monitor.tracer.inStep(
+        () => new Instance(this, { saved, reservations, senders }),
+      );
       this.#host.successors.noteLoaded(this.#name, this.#instance);
       for (const type of lostDelays) this.#warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
       if (isChanged && this.#instance.snapshot.status === 'active')
@@ -502,19 +397,6 @@ export class Activation implements InstanceOptions {
     this.#reportState('loaded', hasChanged, isAdapted ? stored : undefined);
   }
 
-  #operationOf(input: Input): InputOperation {
-    const { data, isDurable } = this.#host;
-    if ('timer' in input) return ['timer', ...this.key, data.tryPack(input.delayed), input.path, input.timer];
-    const { event, path, child: sender, receiver } = input;
-    // Do not check child snapshots for data loss: an observable's snapshot contains its subscription, which
-    // XState does not persist either.
-    const isChecked = isDurable && !isSnapshotOfChild(event);
-    const bytes = isChecked ? data.pack(this.key, event, EVENT) : data.tryPack(event);
-    const kind =
-      isOutcome(event) || isSnapshotOfChild(event) || event.type === ATTEMPT_ENDED ? 'outcome' : 'input';
-    return [kind, ...this.key, bytes, path, sourceOf({ sender, receiver })];
-  }
-
   #reportUnreadable(stored: StoredSnapshot, cause: unknown): void {
     this.#refuseLoad(
       new UnreadableActorError(this.key.join('/'), stored, this.#entry?.machine.version, cause),
@@ -522,8 +404,7 @@ export class Activation implements InstanceOptions {
   }
 
   #refuseLoad(error: SynodError): void {
-    this.#tracer.failStep(error);
-    this.#inspector?.end({ status: 'error', error });
+    this.#monitor.fail(error);
     this.stop();
     this.#host.report(['unreadable', this.number, this.#host.data.packThrown(error)]);
   }
@@ -535,7 +416,7 @@ export class Activation implements InstanceOptions {
   #reportState(kind: 'loaded' | 'stepped' | 'fired', hasChanged: boolean, reconciled?: StoredSnapshot): void {
     const instance = this.#instance!;
     const failure = kind === 'stepped' ? 'threw' : 'failed';
-    const { status, error, output, value } = instance.snapshot;
+    const { status, error, value } = instance.snapshot;
     if (status === 'error') {
       if (reconciled === undefined) this.fail(failure, error);
       else this.#reportUnreadable(reconciled, error);
@@ -543,31 +424,16 @@ export class Activation implements InstanceOptions {
     }
     let state: State;
     try {
-      const saved = this.#tracer.save(instance.save());
-      const isActive = status === 'active';
-      const staysInMemory = this.#checkUnsaved(instance) || !instance.isIdle;
-      const notifications = this.#packObservations(instance);
-      state = [
-        hasChanged ? this.#packSnapshot(saved) : undefined,
-        !isActive ? undefined : staysInMemory ? 0 : nextDueMs(saved),
-        isActive ? undefined : (this.#host.data.tryPack(output) ?? this.#host.data.tryPack(undefined)),
-        notifications,
-        this.#eventType,
-        stateTextOf(value),
-      ];
-      const { claims } = instance;
-      const hasLosses = this.#unpacked !== undefined;
-      if ((claims !== undefined || hasLosses) && isActive)
-        state = [state[0], state[1], state[2], state[3], state[4], state[5], claims, hasLosses];
+      const saved = this.#monitor.tracer.save(instance.save());
+      const isPinned = this.#checkUnsaved(instance) || !instance.isIdle;
+      state = this.#packer.pack(instance, saved, this.#eventType, hasChanged, isPinned);
     } catch (cause) {
       if (reconciled === undefined) this.fail(failure, cause);
       else this.#reportUnreadable(reconciled, cause);
       return;
     }
     if (kind !== 'loaded') instance.endStep();
-    this.#monitor.end();
-    this.#tracer.endStep(value);
-    this.#inspector?.flush();
+    this.#monitor.end(value);
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
     this.#host.report([kind, this.number, state]);
@@ -589,56 +455,4 @@ export class Activation implements InstanceOptions {
     if (!warned.has(topic)) this.#host.warn(warning());
     warned.add(topic);
   }
-
-  #packSnapshot(saved: SavedInstance, isLast = true): Uint8Array {
-    const { data, isDurable } = this.#host;
-    const version = this.#version;
-    let hasLosses = false;
-    const bytes = data.pack(this.key, toStored(saved, version), {
-      pathOf: snapshotPath,
-      isTolerant: !isDurable || !isLast,
-      bytesMax: isDurable ? DATA_BYTES_MAX : IN_MEMORY_BYTES_MAX,
-      onLoss: () => {
-        hasLosses = true;
-      },
-    });
-    if (isLast) this.#unpacked = hasLosses ? { ...saved, version } : undefined;
-    return bytes;
-  }
-
-  /** Packs the initial state of a machine whose entry action has thrown. A context factory that throws leaves none. */
-  #packFailedStart(): Uint8Array | undefined {
-    const instance = this.#instance;
-    if (instance?.snapshot.value === undefined) return undefined;
-    try {
-      // The error is stored separately, and may be impossible to store with the snapshot.
-      return this.#packSnapshot(instance.save({ ...instance.snapshot, error: undefined }), false);
-    } catch {
-      // The actor fails either way, and its own error is the one to report.
-      return undefined;
-    }
-  }
-
-  #packObservations(instance: Instance): State[3] {
-    const observations = this.#observations;
-    this.#observations = undefined;
-    if (observations === undefined) return NO_NOTIFICATIONS;
-    return observations.map((observation) => {
-      if ('emitted' in observation)
-        return ['emitted', this.#host.data.pack(this.key, observation.emitted, EMITTED)];
-      const isLast = observation.snapshot === instance.snapshot;
-      return [
-        'snapshot',
-        isLast ? undefined : this.#packSnapshot(instance.save(observation.snapshot), false),
-      ];
-    });
-  }
-}
-
-/**
- * Returns the due time of the earliest timer as a positive integer, so that it can be part of a journal key.
- */
-function nextDueMs({ timers }: SavedInstance): number | undefined {
-  const dueMs = timers.reduce((earliest, timer) => Math.min(earliest, timer.dueMs), Number.POSITIVE_INFINITY);
-  return dueMs > Number.MAX_SAFE_INTEGER ? undefined : Math.max(1, Math.ceil(dueMs));
 }

@@ -56,6 +56,9 @@ export type Input = {
     }
 );
 
+/** An input, or the `input` with which the machine starts. */
+export type Delivery = Input | { readonly input: unknown };
+
 /**
  * How a step treats the children that it creates.
  *

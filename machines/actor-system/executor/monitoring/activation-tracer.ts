@@ -4,8 +4,10 @@ import { ATTEMPT_ENDED, type AttemptTrace } from '../../api/retry/attempt-host.t
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import { isOutcome } from '../../messages/child-events.ts';
 import type { ActorKey } from '../../messages/operations.ts';
+import { isInvocationPath } from '../../messages/operations.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import type { Input } from '../instance/family.ts';
+import type { Instance } from '../instance/instance.ts';
 import type { ExecutorTracing } from './tracing/executor-tracing.ts';
 import type { ActorSpan } from './tracing/types.ts';
 
@@ -65,6 +67,11 @@ export class ActivationTracer {
     this.#step?.setAttribute('synod.state', typeof value === 'string' ? value : JSON.stringify(value)).end();
   }
 
+  /** A span is exported only when it ends, so this drops it. */
+  cancelStep(): void {
+    this.#step = undefined;
+  }
+
   failStep(error: unknown): void {
     this.#step?.fail(error);
     this.#step?.end();
@@ -78,7 +85,7 @@ export class ActivationTracer {
     }
     const timers = tracesOf(
       saved.timers.map(({ number }) => number),
-      (number) => this.traceOfTimer(number),
+      (number) => this.#traceOfTimer(number),
     );
     const children = tracesOf(saved.children?.map(([, number]) => number) ?? [], (number) =>
       this.#children?.get(number),
@@ -90,14 +97,20 @@ export class ActivationTracer {
 
   /** Returns the trace of an input that originates inside the actor. */
   traceOfArrived(input: Input): TraceContext | undefined {
-    if ('timer' in input) return this.traceOfTimer(input.timer);
+    if ('timer' in input) return this.#traceOfTimer(input.timer);
     const { event, between } = input;
-    if (event.type === ATTEMPT_ENDED) return this.traceOfChild(between?.receiver);
+    if (event.type === ATTEMPT_ENDED) return this.#traceOfChild(between?.receiver);
     if (between?.sender === undefined || !isOutcome(event)) return this.#tracing.active;
     return this.#invocations?.get(between.sender)?.span?.context;
   }
 
-  traceOfChild(child: AnyActorRef | undefined): TraceContext | undefined {
+  /** An overdue timer has no operation, and a response has no trace if its sender had none. */
+  storedTraceOf(input: Input, instance: Instance): TraceContext | undefined {
+    if ('timer' in input) return this.#traceOfTimer(input.timer);
+    return isInvocationPath(input.path) ? this.#traceOfChild(instance.receiverAt(input.path)) : undefined;
+  }
+
+  #traceOfChild(child: AnyActorRef | undefined): TraceContext | undefined {
     return child && this.#invocations?.get(child)?.cause;
   }
 
@@ -165,7 +178,7 @@ export class ActivationTracer {
     return span;
   }
 
-  traceOfTimer(number: number): TraceContext | undefined {
+  #traceOfTimer(number: number): TraceContext | undefined {
     return number > this.#lastTimer ? this.stepTrace : this.#timers?.get(number);
   }
 

@@ -1,15 +1,65 @@
+// Converts between the events of machines and the operations that a shard stores.
 import type { EventObject } from 'xstate';
 import { BadOptionError, isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
 import { type Command, isCommand } from '../../api/commands.ts';
 import { DataLossError } from '../../api/errors.ts';
 import { REPLY_TO, RESPONSE, type Response } from '../../api/responses.ts';
+import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import { fitsJournal } from '../../data/records.ts';
 import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
+import { isOutcome, isSnapshotOfChild } from '../../messages/child-events.ts';
 import type { ActorKey, ChildPath, Operation, Watcher } from '../../messages/operations.ts';
-import { isInvocationPath } from '../../messages/operations.ts';
+import {
+  type InputOperation,
+  isInput,
+  isInvocationPath,
+  type MachineOperation,
+  partiesOf,
+  sourceOf,
+} from '../../messages/operations.ts';
+import type { Delivery, Input } from '../instance/family.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
+
+/** No timer has this number. */
+const NO_TIMER = 0;
+/** Limits the type of an event that is reported without its data. */
+const TYPE_LENGTH_MAX = 1000;
+
+/**
+ * Returns the unpacked input or event of an operation.
+ * @throws Error if a codec is missing or throws.
+ */
+export function deliveryOf(operation: MachineOperation, data: UserData): Delivery {
+  if (operation[0] === 'start') return { input: data.unpack(operation[3]) };
+  const [kind, , , bytes, path, source] = operation;
+  // An in-memory actor's input that could not be packed is skipped.
+  if (kind === 'timer' || (bytes === undefined && typeof source === 'number'))
+    return { path, timer: kind === 'timer' ? source : NO_TIMER };
+  const parties = isInput(operation) ? partiesOf(operation) : undefined;
+  return { path, event: data.eventOf(operation), child: parties?.sender, receiver: parties?.receiver };
+}
+
+/**
+ * Returns the operation with which an input passes through the mailbox of its own actor.
+ * @throws Error if the event cannot be stored.
+ */
+export function operationOfInput(
+  key: ActorKey,
+  input: Input,
+  { data, isDurable }: { readonly data: UserData; readonly isDurable: boolean },
+): InputOperation {
+  if ('timer' in input) return ['timer', ...key, data.tryPack(input.delayed), input.path, input.timer];
+  const { event, path, child: sender, receiver } = input;
+  // Do not check child snapshots for data loss: an observable's snapshot contains its subscription, which
+  // XState does not persist either.
+  const isChecked = isDurable && !isSnapshotOfChild(event);
+  const bytes = isChecked ? data.pack(key, event, EVENT) : data.tryPack(event);
+  const kind =
+    isOutcome(event) || isSnapshotOfChild(event) || event.type === ATTEMPT_ENDED ? 'outcome' : 'input';
+  return [kind, ...key, bytes, path, sourceOf({ sender, receiver })];
+}
 
 interface Sender {
   readonly data: UserData;
@@ -27,7 +77,7 @@ export function reportOfSent(
   path: ChildPath,
 ): readonly [kind: 'sent' | 'unsent', operation: Operation] {
   const { data } = sender;
-  if (isCommand(event)) return ['sent', operationOf(data, to, event)];
+  if (isCommand(event)) return ['sent', operationOfCommand(data, to, event)];
   try {
     return ['sent', ['post', ...to, data.pack(to, event, EVENT), path]];
   } catch (cause) {
@@ -35,14 +85,14 @@ export function reportOfSent(
     const error = isSynodError(cause) ? cause : new DataLossError(to.join('/'), 'an event', problem);
     sender.warn(error);
     if (!isInvocationPath(path))
-      return ['unsent', ['post', ...to, data.tryPack({ type: event.type.slice(0, 1000) })!, path]];
+      return ['unsent', ['post', ...to, data.tryPack({ type: event.type.slice(0, TYPE_LENGTH_MAX) })!, path]];
     // The invocation would otherwise wait forever for this reply.
     const rejection: Response = { type: RESPONSE, kind: 'replyWithError', value: error };
     return ['sent', ['post', ...to, data.tryPack(rejection)!, path]];
   }
 }
 
-function operationOf(data: UserData, to: ActorKey, command: Command): Operation {
+function operationOfCommand(data: UserData, to: ActorKey, command: Command): Operation {
   const { by } = command;
   const watcher: Watcher = [by.machine, by.id, by.path];
   switch (command.type) {

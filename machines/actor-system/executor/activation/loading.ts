@@ -1,10 +1,18 @@
 import type { AnyStateMachine, EventObject } from 'xstate';
+import type { SynodError } from '../../../../actors/support/errors.ts';
+import { CannotRetryError } from '../../api/actor-errors.ts';
+import { RefusedLoadError, UnreadableActorError } from '../../api/errors.ts';
 import { isLastResult } from '../../api/retry/attempt.ts';
-import { addressNameOf, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
+import type { SavedInstance } from '../../data/saved-machine.ts';
+import { addressNameOf, type SavedMachine } from '../../data/saved-machine.ts';
+import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
+import type { UserData } from '../../data/user-data.ts';
 import { isOutcome } from '../../messages/child-events.ts';
 import type { Load } from '../../messages/executor-messages.ts';
 import { type InputOperation, invocationNumberOf, isInput } from '../../messages/operations.ts';
 import { activeStatesOf } from '../definitions/state-tree.ts';
+import type { Reconciled } from '../reconcile/reconcile.ts';
+import type { Snapshots } from './snapshots.ts';
 
 /**
  * The number of child numbers that a skip leaves unused. A step that has crashed its thread could not report
@@ -12,8 +20,42 @@ import { activeStatesOf } from '../definitions/state-tree.ts';
  */
 const SKIPPED_CHILD_NUMBERS = 1000;
 
+/** The state from which an actor resumes, or the error that prevents it. */
+export type Loaded =
+  | { readonly stored: StoredSnapshot; readonly reconciled: Reconciled }
+  | { readonly error: SynodError };
+
+/** Unpacks the snapshot of a load, fits it to the current machine, and prepares it for a retry. Starts nothing. */
+export function prepareLoad(
+  { key, snapshot, lastChild, refusal, retry }: Load,
+  machine: AnyStateMachine | undefined,
+  snapshots: Snapshots,
+  data: UserData,
+): Loaded {
+  let stored: StoredSnapshot = { snapshot: undefined, version: undefined, timers: [] };
+  const refuse = (): void => {
+    if (refusal !== undefined) throw new RefusedLoadError(refusal);
+  };
+  try {
+    if (refusal?.of === 'decoding') refuse();
+    if (snapshot !== undefined) stored = snapshots.unpack(snapshot);
+    const resumable = withoutError(stored);
+    const reconciled = snapshots.reconcile(
+      { ...resumable, lastChild: Math.max(lastChild, stored.lastChild ?? 0) },
+      refuse,
+    );
+    if (resumable !== stored && hasInvocations(machine!, reconciled.saved))
+      return { error: new CannotRetryError(`${key[0]} '${key[1]}'`, 'noInput') };
+    if (retry === undefined) return { stored, reconciled };
+    const saved = forRetry(reconciled.saved, retry, (input) => data.eventOf(input, true));
+    return { stored, reconciled: { ...reconciled, saved } };
+  } catch (cause) {
+    return { error: new UnreadableActorError(key.join('/'), stored, machine?.version, cause) };
+  }
+}
+
 /** Format 4 stored the error of a failed actor in its last good snapshot. */
-export function withoutError<Saved extends SavedInstance>(saved: Saved): Saved {
+function withoutError<Saved extends SavedInstance>(saved: Saved): Saved {
   const snapshot = saved.snapshot as SavedMachine | undefined;
   if (snapshot?.status !== 'error') return saved;
   return { ...saved, snapshot: { ...snapshot, status: 'active', error: undefined } };
@@ -23,7 +65,7 @@ export function withoutError<Saved extends SavedInstance>(saved: Saved): Saved {
  * Returns whether an active state invokes anything. Format 4 dropped a child that had failed, along with its
  * idempotency key, so such an invocation could only start again under a new key.
  */
-export function hasInvocations({ root }: AnyStateMachine, { snapshot }: SavedInstance): boolean {
+function hasInvocations({ root }: AnyStateMachine, { snapshot }: SavedInstance): boolean {
   return activeStatesOf(root, (snapshot as SavedMachine).value).some(({ invoke }) => invoke.length > 0);
 }
 
@@ -32,7 +74,7 @@ export function hasInvocations({ root }: AnyStateMachine, { snapshot }: SavedIns
  * event made the actor fail. The child must not run again, because its outcome is stored, and a skipped timer must
  * not fire again.
  */
-export function forRetry<Saved extends SavedInstance>(
+function forRetry<Saved extends SavedInstance>(
   saved: Saved,
   [isSkipping, input]: NonNullable<Load['retry']>,
   eventOf: (input: InputOperation) => EventObject,

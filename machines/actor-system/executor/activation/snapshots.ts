@@ -1,0 +1,79 @@
+import { NotExportedError } from '../../api/errors.ts';
+import type { SavedInstance } from '../../data/saved-machine.ts';
+import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../../data/stored-snapshot.ts';
+import { DATA_BYTES_MAX, type UserData } from '../../data/user-data.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import { type Reconciled, type ReconcileOptions, reconcile } from '../reconcile/reconcile.ts';
+
+/**
+ * The size limit for snapshots of in-memory actors. They are not stored, but must fit into a frame to reach
+ * callers.
+ */
+const IN_MEMORY_BYTES_MAX = 60 * 1024 * 1024;
+
+export interface SnapshotServices extends Pick<ReconcileOptions, 'code' | 'logic' | 'versions'> {
+  readonly data: UserData;
+  readonly isDurable: boolean;
+  readonly timeMs: () => number;
+}
+
+/** Converts the snapshots of one actor between their stored form and the form that its current machine needs. */
+export class Snapshots {
+  readonly #key: ActorKey;
+  readonly #services: SnapshotServices;
+  /**
+   * The last saved state before packing, kept only if packing lost values, so that a supervised restart
+   * preserves them.
+   */
+  #unpacked: StoredSnapshot | undefined;
+  /** The version that snapshots are saved with. */
+  #version: string | undefined;
+
+  constructor(key: ActorKey, services: SnapshotServices) {
+    this.#key = key;
+    this.#services = services;
+    this.#version = services.code.machines.get(key[0])?.version;
+  }
+
+  /** Whether the last packed snapshot lacks values that the actor has in memory. */
+  get hasLosses(): boolean {
+    return this.#unpacked !== undefined;
+  }
+
+  /** Takes over the values that the activation before a supervised restart could not store. */
+  inherit(previous: Snapshots): void {
+    this.#unpacked = previous.#unpacked;
+  }
+
+  /** @throws Error if a codec is missing or throws. */
+  unpack(bytes: Uint8Array): StoredSnapshot {
+    return this.#unpacked ?? fromStored(this.#services.data.unpack(bytes));
+  }
+
+  /** @throws Error if the actor cannot continue with its current machine. */
+  reconcile(stored: StoredSnapshot, beforeAdapting?: () => void): Reconciled {
+    const [name] = this.#key;
+    const { code, versions, logic, timeMs } = this.#services;
+    const machine = code.machines.get(name);
+    if (machine === undefined) throw new NotExportedError(name);
+    if (versions.ageOf(name, stored.version, machine.version) === 'newer') this.#version = stored.version;
+    return reconcile(stored, { name, code, versions, logic, nowMs: timeMs(), beforeAdapting });
+  }
+
+  /** @param isLast False for a snapshot that only callers read, and from which the actor never resumes. */
+  pack(saved: SavedInstance, isLast = true): Uint8Array {
+    const { data, isDurable } = this.#services;
+    const version = this.#version;
+    let hasLosses = false;
+    const bytes = data.pack(this.#key, toStored(saved, version), {
+      pathOf: snapshotPath,
+      isTolerant: !isDurable || !isLast,
+      bytesMax: isDurable ? DATA_BYTES_MAX : IN_MEMORY_BYTES_MAX,
+      onLoss: () => {
+        hasLosses = true;
+      },
+    });
+    if (isLast) this.#unpacked = hasLosses ? { ...saved, version } : undefined;
+    return bytes;
+  }
+}

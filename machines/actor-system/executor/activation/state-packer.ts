@@ -1,0 +1,101 @@
+import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import type { SavedInstance } from '../../data/saved-machine.ts';
+import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
+import type { State } from '../../messages/executor-messages.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import { stateTextOf } from '../../messages/summary.ts';
+import type { Instance } from '../instance/instance.ts';
+
+import type { Snapshots } from './snapshots.ts';
+
+const EMITTED: PackOptions = { ...EVENT, isTolerant: true };
+const NO_NOTIFICATIONS: State[3] = [];
+/** The due time of an actor that must stay in memory. */
+const ALWAYS_DUE = 0;
+
+type Observation = { readonly snapshot: AnyMachineSnapshot } | { readonly emitted: EventObject };
+
+/** Packs the result of each step for the shard: the snapshot, and what the actor's subscribers see. */
+export class StatePacker {
+  readonly #key: ActorKey;
+  readonly #snapshots: Snapshots;
+  readonly #data: UserData;
+  /** Collects snapshots and emitted events during a step. Undefined unless the actor has subscribers. */
+  #observations: Observation[] | undefined;
+
+  constructor(key: ActorKey, snapshots: Snapshots, data: UserData) {
+    this.#key = key;
+    this.#snapshots = snapshots;
+    this.#data = data;
+  }
+
+  /** Discards the observations so far, and sets whether to collect further ones. */
+  reset(isObserved = false): void {
+    this.#observations = isObserved ? [] : undefined;
+  }
+
+  noteSnapshot(snapshot: AnyMachineSnapshot): void {
+    this.#observations?.push({ snapshot });
+  }
+
+  noteEmitted(emitted: EventObject): void {
+    this.#observations?.push({ emitted });
+  }
+
+  /** @throws Error if the snapshot cannot be stored. */
+  pack(
+    instance: Instance,
+    saved: SavedInstance,
+    eventType: string,
+    hasChanged: boolean,
+    isPinned: boolean,
+  ): State {
+    const { status, output, value } = instance.snapshot;
+    const isActive = status === 'active';
+    const notifications = this.#packObservations(instance);
+    const snapshot = hasChanged ? this.#snapshots.pack(saved) : undefined;
+    const dueMs = !isActive ? undefined : isPinned ? ALWAYS_DUE : nextDueMs(saved);
+    const result = isActive ? undefined : (this.#data.tryPack(output) ?? this.#data.tryPack(undefined));
+    const text = stateTextOf(value);
+    const { claims } = instance;
+    const { hasLosses } = this.#snapshots;
+    return isActive && (claims !== undefined || hasLosses)
+      ? [snapshot, dueMs, result, notifications, eventType, text, claims, hasLosses]
+      : [snapshot, dueMs, result, notifications, eventType, text];
+  }
+
+  /** Packs the initial state of a machine whose entry action has thrown. A context factory that throws leaves none. */
+  packFailedStart(instance: Instance | undefined): Uint8Array | undefined {
+    if (instance?.snapshot.value === undefined) return undefined;
+    try {
+      // The error is stored separately, and may be impossible to store with the snapshot.
+      return this.#snapshots.pack(instance.save({ ...instance.snapshot, error: undefined }), false);
+    } catch {
+      // The actor fails either way, and its own error is the one to report.
+      return undefined;
+    }
+  }
+
+  #packObservations(instance: Instance): State[3] {
+    const observations = this.#observations;
+    this.#observations = undefined;
+    if (observations === undefined) return NO_NOTIFICATIONS;
+    return observations.map((observation) => {
+      if ('emitted' in observation)
+        return ['emitted', this.#data.pack(this.#key, observation.emitted, EMITTED)];
+      const isLast = observation.snapshot === instance.snapshot;
+      return [
+        'snapshot',
+        isLast ? undefined : this.#snapshots.pack(instance.save(observation.snapshot), false),
+      ];
+    });
+  }
+}
+
+/**
+ * Returns the due time of the earliest timer as a positive integer, so that it can be part of a journal key.
+ */
+function nextDueMs({ timers }: SavedInstance): number | undefined {
+  const dueMs = timers.reduce((earliest, timer) => Math.min(earliest, timer.dueMs), Number.POSITIVE_INFINITY);
+  return dueMs > Number.MAX_SAFE_INTEGER ? undefined : Math.max(1, Math.ceil(dueMs));
+}
