@@ -77,6 +77,17 @@ export function operandsOf(guard: object): readonly unknown[] | undefined {
   return 'guards' in guard && Array.isArray(guard.guards) ? guard.guards : undefined;
 }
 
+/** Returns the values by which an action or a guard may refer to implementations. Only strings are names. */
+export function namesUsedBy(use: unknown): {
+  name: unknown;
+  src: unknown;
+  delay: unknown;
+  operands: readonly unknown[];
+} {
+  const { type: name = use, src, delay, guards: operands = [] } = Object(use);
+  return { name, src, delay, operands };
+}
+
 export const HOOK = 'xstate.synod.hook';
 
 /**

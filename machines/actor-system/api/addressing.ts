@@ -1,14 +1,15 @@
 import type { AnyActorLogic, AnyActorRef, InputFrom } from 'xstate';
+import { isWellFormedString } from '../../../actors/encoding/plain-data.ts';
 import {
   anything,
   checkOption,
   checkOptions,
   optionsOf,
+  type Rule,
   required,
   text,
 } from '../../../actors/support/options.ts';
 import { isActor, rootOf } from '../../../actors/xstate/actors.ts';
-import { ACTOR_ID } from './actor-id.ts';
 import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
 import { localMachineName, localReference } from './local-actors.ts';
@@ -23,6 +24,14 @@ export type StartActorOptions<Target = unknown> = {
 } & (undefined extends InputOf<Target>
   ? { readonly input?: InputOf<Target> }
   : { readonly input: InputOf<Target> });
+
+/** Ids are limited in length because they are part of journal keys. */
+const ID_BYTES_MAX = 512;
+
+export const ACTOR_ID: Rule = required({
+  expected: `a string of 1 to ${ID_BYTES_MAX} bytes in UTF-8`,
+  accepts: (value) => isWellFormedString(value) && value !== '' && Buffer.byteLength(value) <= ID_BYTES_MAX,
+});
 
 const SELF = required({
   expected: 'the `self` argument of an action or of invoked logic',

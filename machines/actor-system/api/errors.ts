@@ -2,8 +2,7 @@ import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { describeValue } from '../../../actors/support/wording.ts';
 import { NewerVersionError } from '../messages/versions.ts';
-import { redact } from './redact.ts';
-import { describeFailure, describeThrown } from './thrown.ts';
+import { describeFailure, describeThrown, redact } from './thrown.ts';
 
 interface Saved {
   readonly snapshot: unknown;

@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import type { AnyStateNode, StateValue } from 'xstate';
 import { checkOption, countMax, oneOf, optionsOf, type Rule, text } from '../../../actors/support/options.ts';
-import { ACTOR_ID } from '../../../machines/actor-system/api/actor-id.ts';
+import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
 import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/messages/dead-letters.ts';
 import {
   ACTOR_STATUSES,

@@ -8,7 +8,7 @@ import {
   optionsOf,
   required,
 } from '../../../actors/support/options.ts';
-import { ACTOR_ID } from '../../../machines/actor-system/api/actor-id.ts';
+import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
 import type { Count, Counted } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Inquired, Measure, Measured } from '../../../machines/actor-system/messages/inquiries.ts';
 import type { Measurement } from '../../../machines/actor-system/messages/measurements.ts';

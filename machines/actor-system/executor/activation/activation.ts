@@ -26,10 +26,9 @@ import type { Delivery, Input, StepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
 import type { Successors } from '../instance/successors.ts';
 import { ActivationMonitor, type MonitorHost } from '../monitoring/activation-monitor.ts';
-import { releaseAbandonedWatches } from '../reconcile/abandoned-watches.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
-import { prepareLoad } from './loading.ts';
+import { prepareLoad, releaseAbandonedWatches } from './loading.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
 import { StatePacker } from './state-packer.ts';
 

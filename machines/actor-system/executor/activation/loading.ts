@@ -1,7 +1,10 @@
 import type { AnyStateMachine, EventObject } from 'xstate';
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import { CannotRetryError } from '../../api/actor-errors.ts';
+import { sendCommand } from '../../api/commands.ts';
 import { RefusedLoadError, UnreadableActorError } from '../../api/errors.ts';
+import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
+import { WAITING_AT } from '../../api/responses.ts';
 import { isLastResult } from '../../api/retry/attempt.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import { addressNameOf, type SavedMachine } from '../../data/saved-machine.ts';
@@ -9,7 +12,12 @@ import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import type { UserData } from '../../data/user-data.ts';
 import { isOutcome } from '../../messages/child-events.ts';
 import type { Load } from '../../messages/executor-messages.ts';
-import { type InputOperation, invocationNumberOf, isInput } from '../../messages/operations.ts';
+import {
+  type ActorKey,
+  type InputOperation,
+  invocationNumberOf,
+  isInput,
+} from '../../messages/operations.ts';
 import { activeStatesOf } from '../definitions/state-tree.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { Snapshots } from './snapshots.ts';
@@ -105,4 +113,30 @@ function withChanges(saved: SavedMachine, [name, ...rest]: readonly string[], ch
       : child,
   ]);
   return { ...saved, children: Object.fromEntries(children) };
+}
+
+/**
+ * Removes the watches of the `fromRequest` and `fromOutput` invocations that were waiting before an actor was
+ * reconciled, but no longer are. They were dropped without being started, so they could not do it themselves.
+ */
+export function releaseAbandonedWatches(
+  key: ActorKey,
+  before: unknown,
+  after: unknown,
+  outgoing: Outgoing,
+): void {
+  const remaining = new Map(waitingIn(after as SavedMachine));
+  for (const [address, target] of waitingIn(before as SavedMachine)) {
+    if (remaining.has(address)) continue;
+    const by = new RemoteActor(...key, [address], outgoing);
+    sendCommand(new RemoteActor(...target, [], outgoing), { type: 'synod.unwatch', by });
+  }
+}
+
+function* waitingIn({ children = {} }: SavedMachine): Iterable<readonly [address: string, target: ActorKey]> {
+  for (const { snapshot } of Object.values(children)) {
+    const { [WAITING_AT]: address, target } = snapshot as { [WAITING_AT]?: string; target?: ActorKey };
+    if (address !== undefined) yield [address, target!];
+    yield* waitingIn(snapshot);
+  }
 }

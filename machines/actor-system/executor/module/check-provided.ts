@@ -2,7 +2,7 @@ import type { AnyStateMachine } from 'xstate';
 import { callback, having, type Rule } from '../../../../actors/support/options.ts';
 import { nearestName } from '../../../../actors/support/wording.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
-import { redact } from '../../api/redact.ts';
+import { redact } from '../../api/thrown.ts';
 import { describeType, isPlainObject } from './config.ts';
 import { ProvideFailedError } from './errors.ts';
 import { implementationNames, KINDS, type Kind } from './implementation-names.ts';

@@ -1,15 +1,8 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import { namesUsedBy } from '../../../../actors/xstate/machines.ts';
 
 export const KINDS = ['actors', 'actions', 'guards', 'delays'] as const;
 export type Kind = (typeof KINDS)[number];
-
-/** The properties by which built-in actions and guards refer to other implementations. */
-interface Referrer {
-  readonly type?: unknown;
-  readonly src?: unknown;
-  readonly delay?: unknown;
-  readonly guards?: readonly unknown[];
-}
 
 /** Returns the names of the implementations that a machine declares in `setup`, or refers to in its states. */
 export function implementationNames(machine: AnyStateMachine): Record<Kind, Set<string>> {
@@ -24,8 +17,8 @@ export function implementationNames(machine: AnyStateMachine): Record<Kind, Set<
     if (typeof name === 'string' && !name.startsWith('xstate.')) names[kind].add(name);
   };
   const addUse = (kind: 'actions' | 'guards', use: unknown): void => {
-    const { type, src, delay, guards: operands = [] }: Referrer = Object(use);
-    add(kind, type ?? use);
+    const { name, src, delay, operands } = namesUsedBy(use);
+    add(kind, name);
     add('actors', src);
     add('delays', delay);
     for (const operand of operands) addUse('guards', operand);

@@ -10,7 +10,7 @@ import {
   text,
   whole,
 } from '../../../../actors/support/options.ts';
-import { ACTOR_ID } from '../../../../machines/actor-system/api/actor-id.ts';
+import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
 import type { ActorKey, Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import { type GroupCount, stateValueOf } from '../../../../machines/actor-system/messages/summary.ts';
 import type { ActorClient } from '../../../actor-system/client/actor-client.ts';
