@@ -99,6 +99,19 @@ export function isRunning({ snapshot, isStopped }: SavedChild): boolean {
   return snapshot.status === 'active' && isStopped === undefined;
 }
 
+/** Yields the running descendants of a saved machine, parents first. `key` is the child's key in `children`. */
+export function* runningChildrenOf(
+  { children = {} }: SavedMachine,
+  parent: readonly string[] = [],
+): Iterable<{ readonly key: string; readonly child: SavedChild; readonly path: string[] }> {
+  for (const [key, child] of Object.entries(children)) {
+    if (!isRunning(child)) continue;
+    const path = [...parent, addressNameOf(key, child)];
+    yield { key, child, path };
+    yield* runningChildrenOf(child.snapshot, path);
+  }
+}
+
 export function isEmpty(value: unknown): boolean {
   for (const _ in value as object) return false;
   return true;

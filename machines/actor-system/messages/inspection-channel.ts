@@ -1,5 +1,5 @@
-import { BroadcastChannel } from 'node:worker_threads';
 import type { InspectedActor, InspectionEvent } from '../../../actors/core/inspection/inspection.ts';
+import { BroadcastReceiver, broadcast } from '../../../actors/platform/broadcast.ts';
 import type { ActorKey } from './operations.ts';
 
 // Executors and shards send inspection events straight to the thread that created the system. The events need no
@@ -47,7 +47,6 @@ export function inspectedActorOf([machine, id]: ActorKey, incarnation: string): 
 /** Sends inspection events, and drops them while the observers lag too far behind. */
 export class InspectionSender {
   readonly #channel: InspectionChannel;
-  #port: BroadcastChannel | undefined;
 
   constructor(channel: InspectionChannel) {
     this.#channel = channel;
@@ -58,7 +57,7 @@ export class InspectionSender {
   }
 
   onAttached(listener: () => void): void {
-    new BroadcastChannel(attachmentsOf(this.#channel)).unref().onmessage = listener;
+    new BroadcastReceiver(attachmentsOf(this.#channel), listener);
   }
 
   /** Calls `build` and sends its result, unless the `count` events have to be dropped. Never throws. */
@@ -70,8 +69,7 @@ export class InspectionSender {
         const batch = build();
         bytes = Math.min(batch.bytes + batch.events.length * EVENT_BYTES, PENDING_BYTES_MAX);
         Atomics.add(cells, CELLS.pendingBytes, bytes);
-        this.#port ??= this.#open(name);
-        this.#port.postMessage({ ...batch, bytes });
+        broadcast(name, { ...batch, bytes });
         return;
       }
     } catch {
@@ -79,18 +77,5 @@ export class InspectionSender {
       Atomics.sub(cells, CELLS.pendingBytes, bytes);
     }
     Atomics.add(cells, CELLS.dropped, count);
-  }
-
-  /**
-   * A broadcast also reaches the other senders, where it would queue up. The port is therefore open only until
-   * the current task ends.
-   */
-  #open(name: string): BroadcastChannel {
-    const port = new BroadcastChannel(name).unref();
-    queueMicrotask(() => {
-      this.#port = undefined;
-      port.close();
-    });
-    return port;
   }
 }

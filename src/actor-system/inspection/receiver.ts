@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
-import { BroadcastChannel, receiveMessageOnPort } from 'node:worker_threads';
 import type { Chart } from '../../../actors/core/inspection/chart.ts';
 import type { InspectionEvent } from '../../../actors/core/inspection/inspection.ts';
+import { BroadcastReceiver, broadcast } from '../../../actors/platform/broadcast.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import {
@@ -25,7 +25,7 @@ export class InspectionReceiver {
   readonly #warn: (warning: Error) => void;
   /** Parsed charts by their JSON, so that all children of one machine share a chart. */
   readonly #charts = new Map<string, Chart>();
-  #port: BroadcastChannel | undefined;
+  #port: BroadcastReceiver<InspectionBatch> | undefined;
   #hasWarned = false;
 
   constructor(onWarning: (warning: Error) => void = (warning) => process.emitWarning(warning)) {
@@ -36,25 +36,17 @@ export class InspectionReceiver {
   listen(slot: 'option' | 'method', listener: Listener | undefined): void {
     if (listener === undefined) this.#listeners.delete(slot);
     else this.#listeners.set(slot, isolatedCallback('inspect', listener));
-    if (listener !== undefined && this.#port === undefined) {
-      this.#port = new BroadcastChannel(this.channel.name).unref();
-      this.#port.onmessage = (message) => this.#deliver((message as { readonly data: InspectionBatch }).data);
-    }
+    if (listener !== undefined)
+      this.#port ??= new BroadcastReceiver(this.channel.name, (batch) => this.#deliver(batch));
     Atomics.store(this.channel.cells, CELLS.isOn, Math.min(1, this.#listeners.size));
-    if (listener === undefined) return;
-    const attachments = new BroadcastChannel(attachmentsOf(this.channel));
-    attachments.postMessage(undefined);
-    attachments.close();
+    if (listener !== undefined) broadcast(attachmentsOf(this.channel), undefined);
   }
 
   /** Delivers the events that are still in transit, and stops. */
   close(): void {
     const port = this.#port;
-    if (port === undefined) return;
     this.#port = undefined;
-    const next = () => receiveMessageOnPort(port as never);
-    for (let received = next(); received !== undefined; received = next()) this.#deliver(received.message);
-    port.close();
+    port?.close();
   }
 
   #deliver({ events, bytes, charts }: InspectionBatch): void {

@@ -1,10 +1,6 @@
 import type { StateValue } from 'xstate';
 import type { RetryProgress } from '../../../machines/actor-system/api/retry/with-retry.ts';
-import {
-  addressNameOf,
-  isRunning,
-  type SavedMachine,
-} from '../../../machines/actor-system/data/saved-machine.ts';
+import { runningChildrenOf, type SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
@@ -70,26 +66,21 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
         dueAt: Math.ceil(dueMs),
         ...(source.length > 0 && { child: source }),
       })),
-    invocations: isDone || saved === undefined ? [] : [...invocationsOf(saved, [])],
+    invocations: isDone || saved === undefined ? [] : [...invocationsOf(saved)],
     mailboxDepth,
   };
 }
 
-function* invocationsOf(
-  { children = {} }: SavedMachine,
-  parent: readonly string[],
-): IterableIterator<InvocationDescription> {
-  for (const [id, child] of Object.entries(children)) {
+function* invocationsOf(saved: SavedMachine): Iterable<InvocationDescription> {
+  for (const { key, child, path } of runningChildrenOf(saved)) {
     const { src, snapshot } = child;
-    if (!isRunning(child)) continue;
-    const path = [...parent, addressNameOf(id, child)];
     const {
       attempt = 1,
       isBackingOff = false,
       lastError,
     } = (snapshot as { retry?: RetryProgress }).retry ?? {};
     yield {
-      id: child.unlistedId ?? id,
+      id: child.unlistedId ?? key,
       path,
       src: typeof src === 'string' ? src : undefined,
       attempt,
@@ -97,6 +88,5 @@ function* invocationsOf(
       lastError,
       ...(snapshot.value !== undefined && { value: snapshot.value as StateValue, context: snapshot.context }),
     };
-    yield* invocationsOf(snapshot, path);
   }
 }

@@ -1,7 +1,7 @@
 import { isResponse } from '../../api/responses.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
-import { addressNameOf, isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
+import { runningChildrenOf, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
 import { storedSnapshotOf } from '../../data/stored-snapshot.ts';
 import { isSnapshotOfChild } from '../../messages/child-events.ts';
 import { EVENT_CAUSE, outcomeCause, timerCause } from '../../messages/executor-messages.ts';
@@ -54,7 +54,9 @@ function expires(cause: string): boolean {
 function pendingCauses(record: ActorRecord): string[] {
   if (record.snapshot === undefined) return [INITIALIZATION_CAUSE, progressCause(record)];
   const saved: SavedInstance = storedSnapshotOf(record.snapshot) ?? { snapshot: {}, timers: [] };
-  const running = new Set(runningPathsIn(saved.snapshot as SavedMachine, []));
+  const running = new Set(
+    Array.from(runningChildrenOf(saved.snapshot as SavedMachine), ({ path }) => JSON.stringify(path)),
+  );
   return [
     progressCause(record),
     ...saved.timers.map(({ number }) => timerCause(number)),
@@ -62,13 +64,4 @@ function pendingCauses(record: ActorRecord): string[] {
       running.has(JSON.stringify(path)) ? outcomeCause(number) : [],
     ),
   ];
-}
-
-function* runningPathsIn({ children = {} }: SavedMachine, parent: readonly string[]): Iterable<string> {
-  for (const [key, child] of Object.entries(children)) {
-    if (!isRunning(child)) continue;
-    const path = [...parent, addressNameOf(key, child)];
-    yield JSON.stringify(path);
-    yield* runningPathsIn(child.snapshot, path);
-  }
 }

@@ -1,10 +1,5 @@
-import {
-  BroadcastChannel,
-  getEnvironmentData,
-  receiveMessageOnPort,
-  setEnvironmentData,
-  threadId,
-} from 'node:worker_threads';
+import { getEnvironmentData, setEnvironmentData, threadId } from 'node:worker_threads';
+import { BroadcastReceiver, broadcast } from '../../../../../actors/platform/broadcast.ts';
 import { freshId } from '../../../../../actors/platform/real-time.ts';
 import { isolatedCallback } from '../../../../../actors/support/isolated-callback.ts';
 import { acceptsSpanIds, exportSpan, type FinishedSpan } from './finished-span.ts';
@@ -24,8 +19,7 @@ interface Exporter {
 const EXPORTER = 'synod.spanExporter';
 
 let name: string | undefined;
-let receiver: { readonly channel: BroadcastChannel; users: number } | undefined;
-let sender: BroadcastChannel | undefined;
+let receiver: { readonly port: BroadcastReceiver<FinishedSpan>; users: number } | undefined;
 
 /**
  * Exports the spans of the threads that start from now on. The returned function exports those that are still in
@@ -40,15 +34,13 @@ export function receiveSpans(): () => void {
     acceptsSpanIds: acceptsSpanIds(),
   } satisfies Exporter);
   const record = isolatedCallback('a span processor', exportSpan);
-  receiver ??= { channel: new BroadcastChannel(name).unref(), users: 0 };
+  receiver ??= { port: new BroadcastReceiver(name, record), users: 0 };
   const shared = receiver;
   shared.users += 1;
-  shared.channel.onmessage = (message) => record((message as { readonly data: FinishedSpan }).data);
   return () => {
-    const next = () => receiveMessageOnPort(shared.channel as never);
-    for (let received = next(); received !== undefined; received = next()) record(received.message);
+    shared.port.drain();
     if (--shared.users > 0) return;
-    shared.channel.close();
+    shared.port.close();
     receiver = undefined;
   };
 }
@@ -67,12 +59,8 @@ export function keepsSpanIds(): boolean {
 export function sendSpan(span: FinishedSpan): void {
   const exporter = remoteExporter();
   try {
-    if (exporter === undefined) {
-      exportSpan(span);
-      return;
-    }
-    sender ??= new BroadcastChannel(exporter.channel).unref();
-    sender.postMessage(span);
+    if (exporter === undefined) exportSpan(span);
+    else broadcast(exporter.channel, span);
   } catch {
     // An attribute that cannot be cloned, or a span processor that throws, must not fail an actor.
   }
