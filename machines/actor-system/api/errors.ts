@@ -83,16 +83,22 @@ function describeActors(machine: string, count: number, thread: string | undefin
   return `${count} ${count === 1 ? 'actor' : 'actors'} of the machine '${machine}'${where}`;
 }
 
-const SYMPTOMS: Readonly<Record<WorkerEnd['reason'], readonly [what: string, remedy: string]>> = {
-  hung: ['blocked its thread for longer than hungMs', 'Look for an endless loop, or raise hungMs'],
-  exited: ['terminated its thread', 'Look for a call to process.exit'],
-  outOfMemory: ['ran out of memory', 'Look for data that grows without bound, or raise memoryMbMax'],
+const SYMPTOMS: Readonly<Record<WorkerEnd['reason'], { readonly what: string; readonly remedy: string }>> = {
+  hung: {
+    what: 'blocked its thread for longer than hungMs',
+    remedy: 'Look for an endless loop, or raise hungMs',
+  },
+  exited: { what: 'terminated its thread', remedy: 'Look for a call to process.exit' },
+  outOfMemory: {
+    what: 'ran out of memory',
+    remedy: 'Look for data that grows without bound, or raise memoryMbMax',
+  },
 };
 
 /** The reason why an actor is unreadable if loading it would probably end its thread. */
 export class RefusedLoadError extends Error {
   constructor({ reason, isCulprit }: { readonly reason: WorkerEnd['reason']; readonly isCulprit: boolean }) {
-    const [what, remedy] = SYMPTOMS[reason];
+    const { what, remedy } = SYMPTOMS[reason];
     const whose = isCulprit ? 'this actor' : 'several other actors of its machine';
     super(`a migration, a codec or other code ${what} while loading ${whose}. ${remedy}, and deploy again`);
   }
@@ -105,7 +111,7 @@ export class PoisonousEventError extends SynodError {
    * a promise.
    */
   constructor(actor: string, event: string | undefined, reason: WorkerEnd['reason']) {
-    const [what, remedy] = SYMPTOMS[reason];
+    const { what, remedy } = SYMPTOMS[reason];
     const when = event === undefined ? 'in a promise or a callback' : `while processing ${event}`;
     super('SYNOD_POISONOUS_EVENT', `${actor} ${what} ${when}. ${remedy}`);
   }
@@ -117,7 +123,7 @@ export class PoisonousEventError extends SynodError {
  */
 export class ExecutorEndedError extends SynodError {
   constructor(actor: string | undefined, reason: WorkerEnd['reason']) {
-    const [what, remedy] = SYMPTOMS[reason];
+    const { what, remedy } = SYMPTOMS[reason];
     super(
       'SYNOD_EXECUTOR_ENDED',
       `${actor ?? 'code that belongs to no running actor'} ${what}. The thread was replaced, and its other actors ` +

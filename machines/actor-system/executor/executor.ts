@@ -42,6 +42,9 @@ const SLICE_MS = 4;
  */
 const SLICE_TASKS_MAX = 64;
 
+/** Takes the place of a mailbox entry's sequence number while code runs that belongs to no entry. */
+const NO_ENTRY = 0;
+
 export interface ExecutorSettings {
   readonly isDurable: boolean;
   readonly strictData: boolean;
@@ -169,7 +172,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   uncaught(error: unknown, owner: number): void {
     const activation = this.#activations.get(owner);
     if (activation?.isOver === false) {
-      this.#context.runAs(owner, 0, () => activation.fail('failed', error));
+      this.#context.runAs(owner, NO_ENTRY, () => activation.fail('failed', error));
       return;
     }
     const warning = new UncaughtError(error, this.#config);
@@ -265,12 +268,12 @@ export class Executor implements WorkerProgram, ActivationHost {
       if (this.#phase === 'draining') return true;
       if (!this.#isDurableUpTo(sequence)) return false;
       const load = task[3];
-      const previous = this.#activations.get(load.previous ?? 0);
-      this.#activations.delete(load.previous ?? 0);
+      const previous = load.previous === undefined ? undefined : this.#activations.get(load.previous);
+      if (previous !== undefined) this.#activations.delete(previous.number);
       const activation = new Activation(number, load, this);
       this.#activations.set(number, activation);
       if (load.retry !== undefined) this.totals.increment('operator', load.key[0]);
-      return this.#inStep(activation, 0, [], () => {
+      return this.#inStep(activation, NO_ENTRY, [], () => {
         activation.load(load, previous);
         return true;
       });
@@ -286,12 +289,14 @@ export class Executor implements WorkerProgram, ActivationHost {
       );
     }
     if (task[0] === 'permit') {
-      this.#context.runAs(number, 0, () => activation.grant(task[3]));
+      this.#context.runAs(number, NO_ENTRY, () => activation.grant(task[3]));
       return true;
     }
     if (task[0] === 'stop' && activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;
     this.#activations.delete(number);
-    this.#context.runAs(number, 0, () => (task[0] === 'stop' ? activation.stop() : activation.unload()));
+    this.#context.runAs(number, NO_ENTRY, () =>
+      task[0] === 'stop' ? activation.stop() : activation.unload(),
+    );
     if (task[0] === 'stop') this.report(['stopped', number]);
     return true;
   }
@@ -305,7 +310,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       try {
         return run();
       } catch (error) {
-        activation.fail(sequence === 0 ? 'failed' : 'threw', error);
+        activation.fail(sequence === NO_ENTRY ? 'failed' : 'threw', error);
         return true;
       }
     });
@@ -332,7 +337,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const timer of activation.timersDueBefore(beforeMs)) {
       if (!this.#isDurableUpTo(sequence)) return false;
       if (activation.isOver) break;
-      this.#inStep(activation, 0, [], () => {
+      this.#inStep(activation, NO_ENTRY, [], () => {
         activation.fire(timer, isObserved);
         return true;
       });
@@ -382,7 +387,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   #startHeld(): void {
     while (this.#held.length > 0 && this.#held.at(0)!.sequence <= this.#durable) {
       const { activation } = this.#held.shift()!;
-      this.#context.runAs(activation.number, 0, () => activation.startHeld(false));
+      this.#context.runAs(activation.number, NO_ENTRY, () => activation.startHeld(false));
     }
   }
 
@@ -449,7 +454,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (this.#phase !== 'serving') this.#hasCleanups ||= activations.some((actor) => actor.hasActiveChildren);
     for (const { number } of activations) this.#activations.delete(number);
     for (const activation of activations)
-      this.#context.runAs(activation.number, 0, () => activation.shutDown());
+      this.#context.runAs(activation.number, NO_ENTRY, () => activation.shutDown());
   }
 }
 

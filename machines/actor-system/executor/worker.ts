@@ -28,8 +28,8 @@ export const worker: LoadWorker = async (context, options) => {
   await prepareThreadSdk();
   const loaded = await loadCode(source);
   let onUncaught: (error: unknown) => void;
-  const uncaught = new Promise<readonly [unknown]>((resolve) => {
-    onUncaught = (error) => resolve([error]);
+  const uncaught = new Promise<{ readonly error: unknown }>((resolve) => {
+    onUncaught = (error) => resolve({ error });
   });
   if (loaded.provide !== undefined)
     context.noteOpening?.('the provide function of the machines', (error) => onUncaught(error));

@@ -42,7 +42,7 @@ interface FittedState {
   readonly initial: string;
   readonly isFlattened: boolean;
   /** Converts the state's value to the key of the active entry and its value, which is undefined for a leaf. */
-  activeOf(value: unknown): readonly [key: string, value: unknown];
+  activeOf(value: unknown): { readonly key: string; readonly value?: unknown };
 }
 
 /**
@@ -52,11 +52,12 @@ interface FittedState {
  */
 export function fitChart(chart: Chart): FittedChart {
   const root = { key: chart.key, depth: 1, depthMin: 1, allowsSiblings: false };
+  const rootOf = ({ entries }: FittedState): object => Object.fromEntries(entries)[chart.key]!;
   const fitted = fitState(chart, root, new Set(pathIdsOf(chart, chart.id)))!;
-  if (!fitted.isFlattened) return { config: fitted.entries[0]![1], fitValue: (value) => value };
+  if (!fitted.isFlattened) return { config: rootOf(fitted), fitValue: (value) => value };
   // The ids are no longer paths of keys.
-  const { entries, activeOf } = fitState(chart, root, new Set())!;
-  return { config: entries[0]![1], fitValue: (value) => activeOf(value)[1] };
+  const flat = fitState(chart, root, new Set())!;
+  return { config: rootOf(flat), fitValue: (value) => flat.activeOf(value).value };
 }
 
 /** Returns undefined if the state does not fit unless a state above it is flattened. */
@@ -67,7 +68,7 @@ function fitState(state: ChartState, place: Place, plainIds: ReadonlySet<string>
   const { states } = state;
   const isParallel = state.type === 'parallel';
   if (states.length === 0) {
-    const activeOf = () => [key, isParallel ? {} : undefined] as const;
+    const activeOf = () => ({ key, value: isParallel ? {} : undefined });
     return { entries: [[key, config]], initial: key, isFlattened: false, activeOf };
   }
 
@@ -94,9 +95,10 @@ function fitState(state: ChartState, place: Place, plainIds: ReadonlySet<string>
       isFlattened: nested.some(({ isFlattened }) => isFlattened),
       activeOf(value) {
         const active = activeIn(nested, value);
-        if (isParallel) return [key, Object.fromEntries(active.map(([region, its]) => [region, its ?? {}]))];
-        const [child, its] = active[0] ?? [];
-        return [key, its === undefined ? child : { [child!]: its }];
+        if (isParallel)
+          return { key, value: Object.fromEntries(active.map((region) => [region.key, region.value ?? {}])) };
+        const [child] = active;
+        return { key, value: child?.value === undefined ? child?.key : { [child.key]: child.value } };
       },
     };
   }
@@ -113,7 +115,7 @@ function fitState(state: ChartState, place: Place, plainIds: ReadonlySet<string>
     entries: [[key, config], ...siblings.flatMap(({ entries }) => entries)],
     initial: siblings[first]?.initial ?? key,
     isFlattened: true,
-    activeOf: (value) => activeIn(siblings, value)[0] ?? [key, undefined],
+    activeOf: (value) => activeIn(siblings, value)[0] ?? { key },
   };
 }
 

@@ -53,22 +53,32 @@ export interface Declaration {
 /** The stored form of a declaration is a JSON array of these values. */
 type Encoded = [
   id: string,
-  delays: [key: string, duration: string, handlers: string, exits: 0 | 1][],
-  invocations: [string, string, LogicKind | '', string, string, string, number?][],
+  delays: EncodedDelay[],
+  invocations: EncodedInvocation[],
   always: string,
   isDone: 0 | 1,
 ];
+type EncodedDelay = [key: string, duration: string, handlers: string, exits: 0 | 1];
+type EncodedInvocation = [
+  id: string,
+  name: string,
+  kind: LogicKind | '',
+  code: string,
+  input: string,
+  handlers: string,
+  namesakes?: number,
+];
 
-const encodings = new WeakMap<AnyStateNode, readonly [pending: string, done: string]>();
+const encodings = new WeakMap<AnyStateNode, { readonly pending: string; readonly done: string }>();
 
 /** Returns the stored form of a state's declaration, or an empty string if the state declares nothing. */
 function encodedDeclarationOf(state: AnyStateNode, isDone: boolean): string {
   let encoding = encodings.get(state);
   if (encoding === undefined) {
-    encoding = [encode(state, false), encode(state, true)];
+    encoding = { pending: encode(state, false), done: encode(state, true) };
     encodings.set(state, encoding);
   }
-  return encoding[isDone ? 1 : 0];
+  return isDone ? encoding.done : encoding.pending;
 }
 
 /** Returns the stored declarations of the active states, or undefined if they declare nothing. */
@@ -164,7 +174,7 @@ function encode(state: AnyStateNode, isDone: boolean): string {
   ] satisfies Encoded);
 }
 
-function encodeDelay(state: AnyStateNode, key: string): Encoded[1][number] {
+function encodeDelay(state: AnyStateNode, key: string): EncodedDelay {
   const transitions = state.after.filter(({ delay }) => String(delay) === key);
   const duration = durationOf(state, key);
   return [
@@ -175,7 +185,7 @@ function encodeDelay(state: AnyStateNode, key: string): Encoded[1][number] {
   ];
 }
 
-function encodeInvocation(state: AnyStateNode, index: number): Encoded[2][number] {
+function encodeInvocation(state: AnyStateNode, index: number): EncodedInvocation {
   const { id, src, input } = state.invoke[index]!;
   const logic = invokedLogicOf(state, index);
   const name = String(src).startsWith('xstate.invoke.') ? '' : String(src);

@@ -7,6 +7,9 @@ import { argumentsOfBuiltIn, isMachine } from '../../../../actors/xstate/machine
 const DEPTH_MAX = 7;
 const HASH_LENGTH = 6;
 
+/** The position of each signature in a profile. */
+const PROFILE = { text: 0, outline: 1, shape: 2 } as const;
+
 /** Matches a comment, a string or a property access. */
 const TOKEN = /\/\*.*?\*\/|\/\/[^\n]*|(["'`])((?:\\.|(?!\1)[^\\])*)\1|(?<!\.)\.([A-Za-z_$][\w$]*)/gs;
 const INTERPOLATION = /\$\{([^}]*)\}/;
@@ -39,15 +42,15 @@ export function profileOf(value: unknown): string {
 }
 
 export function hasSameText(profile: string, other: string): boolean {
-  return agreeAt(0, profile, other);
+  return agreeAt(PROFILE.text, profile, other);
 }
 
 export function hasSameOutline(profile: string, other: string): boolean {
-  return hasSameText(profile, other) || agreeAt(1, profile, other);
+  return hasSameText(profile, other) || agreeAt(PROFILE.outline, profile, other);
 }
 
 export function hasSameShape(profile: string, other: string): boolean {
-  return agreeAt(2, profile, other);
+  return agreeAt(PROFILE.shape, profile, other);
 }
 
 function agreeAt(index: number, profile: string, other: string): boolean {

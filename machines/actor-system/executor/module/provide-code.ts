@@ -34,7 +34,7 @@ export async function provideCode(
   code: UserCode,
   config: unknown,
   provide: AnyProvide | undefined = code.provide,
-  uncaught?: Promise<readonly [error: unknown]>,
+  uncaught?: Promise<{ readonly error: unknown }>,
 ): Promise<ProvidedCode> {
   const closers: (() => unknown)[] = [];
   const close = (withinMs = CLOSE_MS): Promise<void> => closeAll(closers, config, withinMs);
@@ -42,7 +42,7 @@ export async function provideCode(
   try {
     const called = call(provide, config, closers);
     // The function may be waiting for a connection whose failure caused that error.
-    const interrupted = uncaught?.then(([error]) => {
+    const interrupted = uncaught?.then(({ error }) => {
       const problem = redact(describeFailure(error), config);
       throw new ProvideFailedError(`caused an uncaught error: ${problem}. Await or catch it`);
     });

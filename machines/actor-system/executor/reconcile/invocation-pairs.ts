@@ -17,7 +17,7 @@ import { describeState } from './state-value.ts';
 export interface OldInvocation extends DeclaredInvocation {
   readonly state: PastState;
   /** The child after migrations, and its key in `children`. Undefined if an action has stopped the child. */
-  readonly child: readonly [id: string, entry: SavedChild] | undefined;
+  readonly child: { readonly key: string; readonly entry: SavedChild } | undefined;
 }
 
 export interface NewInvocation extends DeclaredInvocation {
@@ -39,7 +39,7 @@ const isReplaced: InvocationRule = (old, current) =>
 
 /** Whether the user has stated the identity, with an `id` or with a migration that renames the child. */
 const hasChosenId: InvocationRule = ({ id, child }, current) => {
-  if (child !== undefined && child[0] !== id) return child[0] === current.id;
+  if (child !== undefined && child.key !== id) return child.key === current.id;
   const config = [current.state.config.invoke].flat()[current.index] as { readonly id?: string };
   return config.id === id;
 };
@@ -152,17 +152,20 @@ function checkHasNotMoved(old: OldInvocation, { machine, states }: Comparison): 
   throw new UnsafeEditError(
     `its running invocation ${describeInvocation(old)} has moved to ${inactive.map(describeState).join(' or ')}, ` +
       'where it would run again with another idempotency key: keep it in its state, or export a migration ' +
-      `that sets \`value\` to its new state. To cancel it, delete \`children['${old.child![0]}']\` in a migration`,
+      `that sets \`value\` to its new state. To cancel it, delete \`children['${old.child!.key}']\` in a migration`,
   );
 }
 
 export function isRunning({ child }: OldInvocation): boolean {
-  return child?.[1].snapshot.status === 'active';
+  return child?.entry.snapshot.status === 'active';
 }
 
 function oldInvocationsOf({ olds, past, saved }: Comparison): OldInvocation[] {
   const children = new Map(
-    Object.entries(saved.children ?? {}).map((child) => [originOf(...child, past)?.id, child]),
+    Object.entries(saved.children ?? {}).map(([key, entry]) => [
+      originOf(key, entry, past)?.id,
+      { key, entry },
+    ]),
   );
   return (
     olds

@@ -31,14 +31,14 @@ export function reconcileInvocations(comparison: Comparison, plan: Plan): Reconc
   const children = { ...saved.children };
   const pending: PendingInvocation[] = [];
   for (const { child } of [...pairs.olds, ...pairs.all.values()])
-    if (child !== undefined) delete children[child[0]];
+    if (child !== undefined) delete children[child.key];
   // Callers read the stored snapshot, which must not keep a finished child whose logic they cannot find.
   const drop = (old: OldInvocation) =>
     plan.note(path, `${isRunning(old) ? 'cancels the' : 'drops the finished'} invocation '${old.id}'`);
   for (const old of pairs.olds) if (old.child !== undefined) drop(old);
   for (const [current, old] of pairs.all) {
     if (old.child === undefined) continue;
-    const [id, child] = old.child;
+    const { key: id, entry: child } = old.child;
     if (Object.hasOwn(children, current.id)) throw idTaken(current);
     if (canContinue(old, current)) {
       const { src, systemId, onSnapshot } = current.state.invoke[current.index]!;
@@ -80,7 +80,7 @@ function canContinue(old: OldInvocation, current: NewInvocation): boolean {
 
 /** Returns an alias that preserves the address and the idempotency key of an invocation's child. */
 function aliasOf({ id, child }: OldInvocation): ChildAlias {
-  return { name: id, keyName: id, ...child![1].alias };
+  return { name: id, keyName: id, ...child!.entry.alias };
 }
 
 function restart(
@@ -102,7 +102,7 @@ function restart(
     !hasSameText(old.input, current.input) &&
     !hasSameInput(old.input, current.input) &&
     'value' in evaluate(state.invoke[index]!.input, comparison.saved.context);
-  const kept = isRewritten ? undefined : inputOf(old.child![1]);
+  const kept = isRewritten ? undefined : inputOf(old.child!.entry);
   if (kept === undefined || current.kind === '') checkCanStart(current, comparison);
   return { state, index, kept, alias: { ...alias, ...(keyNumber !== undefined && { keyNumber }) } };
 }
@@ -111,12 +111,12 @@ function restart(
 function checkKeepsKey(old: OldInvocation, { id, kind, state, index }: NewInvocation): void {
   const machine = kind === 'machine' ? (invokedLogicOf(state, index) as AnyStateMachine) : undefined;
   const isWrapped = machine !== undefined && statesOf(machine.root).some(({ invoke }) => invoke.length > 0);
-  const isUnwrapped = Object.keys(old.child![1].snapshot.children ?? {}).length > 0;
+  const isUnwrapped = Object.keys(old.child!.entry.snapshot.children ?? {}).length > 0;
   if (isWrapped || isUnwrapped)
     throw new UnsafeEditError(
       `the running invocation '${id}' ${isWrapped ? 'is now' : 'was'} a machine with invocations of its own, so its ` +
         'work would run again with another idempotency key: keep the previous logic until it has finished, or ' +
-        `delete \`children['${old.child![0]}']\` in a migration to start it again`,
+        `delete \`children['${old.child!.key}']\` in a migration to start it again`,
     );
 }
 

@@ -4,7 +4,7 @@ import { activeTrace, loadApi, type OpenTelemetry } from './open-telemetry.ts';
 import { registerThreadSdk } from './thread-sdk.ts';
 import type { ActorSpan, SpanClock } from './types.ts';
 
-const SCOPE = ['synod'] as const;
+const SCOPE = { name: 'synod' };
 /** The values of `SpanKind`. */
 const KINDS = { internal: 0, consumer: 4 } as const;
 

@@ -4,14 +4,14 @@ import { isRegistered, loadApi, toSpanContext } from './open-telemetry.ts';
 
 /** A span as plain data, which can be passed to another thread. */
 export interface FinishedSpan {
-  readonly scope: readonly [name: string, version?: string | undefined];
+  readonly scope: { readonly name: string; readonly version?: string | undefined };
   readonly parent: TraceContext;
   readonly spanId: string;
   readonly kind: SpanKind;
   readonly startTime: TimeInput;
   readonly attributes: Attributes;
-  readonly events: (readonly [name: string, attributes: Attributes | undefined, time: TimeInput])[];
-  readonly links: (readonly [target: TraceContext, attributes: Attributes | undefined])[];
+  readonly events: { readonly name: string; readonly attributes?: Attributes; readonly time: TimeInput }[];
+  readonly links: { readonly target: TraceContext; readonly attributes: Attributes | undefined }[];
   name: string;
   status?: SpanStatus;
   endTime?: TimeInput;
@@ -60,15 +60,17 @@ export function exportSpan(finished: FinishedSpan): void {
   const api = isRegistered('trace') ? loadApi() : undefined;
   if (api === undefined) return;
   const { scope, parent, spanId, name, kind, startTime, attributes, events, status, endTime } = finished;
-  const links = finished.links.map(([target, attributes = {}]) => ({
+  const links = finished.links.map(({ target, attributes = {} }) => ({
     context: toSpanContext(target),
     attributes,
   }));
   const context = api.trace.setSpanContext(api.ROOT_CONTEXT, toSpanContext(parent));
-  const span = api.trace.getTracer(...scope).startSpan(name, { kind, startTime, attributes, links }, context);
+  const span = api.trace
+    .getTracer(scope.name, scope.version)
+    .startSpan(name, { kind, startTime, attributes, links }, context);
   if (!span.isRecording()) return;
   setSpanId(span, spanId);
-  for (const event of events) span.addEvent(...event);
+  for (const event of events) span.addEvent(event.name, event.attributes, event.time);
   if (status !== undefined) span.setStatus(status);
   span.end(endTime);
 }

@@ -89,14 +89,16 @@ export class ForwardedSpan implements Span, ActorSpan {
       attributesOrTime instanceof Date;
     if (this.#data !== undefined && this.#data.events.length < ITEMS_MAX)
       this.#data.events.push(
-        isTime ? [name, undefined, attributesOrTime] : [name, { ...attributesOrTime }, time ?? this.#nowMs],
+        isTime
+          ? { name, time: attributesOrTime }
+          : { name, attributes: { ...attributesOrTime }, time: time ?? this.#nowMs },
       );
     return this;
   }
 
   addLink({ context, attributes }: Link): this {
     if (this.#data !== undefined && this.#data.links.length < ITEMS_MAX)
-      this.#data.links.push([toTraceContext(context), attributes]);
+      this.#data.links.push({ target: toTraceContext(context), attributes });
     return this;
   }
 

@@ -42,7 +42,7 @@ export function registerThreadSdk(api: OpenTelemetry, clock: SpanClock): void {
   if (!isRegistered('context')) api.context.setGlobalContextManager(contextManagerOf(api));
   if (!isRegistered('propagation')) api.propagation.setGlobalPropagator(propagatorOf(api));
   if (isRegistered('trace')) return;
-  const provider: TracerProvider = { getTracer: (name, version) => tracerOf(api, clock, [name, version]) };
+  const provider: TracerProvider = { getTracer: (name, version) => tracerOf(api, clock, { name, version }) };
   api.trace.setGlobalTracerProvider(provider);
   importedProvider?.setDelegate?.(provider);
 }
