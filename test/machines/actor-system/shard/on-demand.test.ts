@@ -62,6 +62,16 @@ describe('a shard whose journal loads records on demand', () => {
     expect((await world.until(to!.getSnapshot())).context.items).to.deep.equal([1, 2, 3, 4]);
   });
 
+  it('drains without waiting for the grace period while a load is in flight, and keeps the waiting event', async () => {
+    const { world, lists } = await withColdLists(2);
+    const [sender, to] = lists;
+    await world.until(sender!.ask({ type: 'pass', to, item: 1 }));
+    const startMs = world.host.clock.now();
+    await world[Symbol.asyncDispose]();
+    expect(world.host.clock.now() - startMs).to.be.below(100);
+    expect(world.recordsIn(TABLES.forward)).to.equal(1);
+  });
+
   it('rebuilds a missing index, and lists more actors than one load of a range has', async () => {
     const { world } = await withColdLists(1100);
     await using _ = world;

@@ -17,7 +17,7 @@ const SEEDS = isLong ? 50 : 1;
 describe('simulated actor systems whose journals load records on demand', () => {
   for (const [index, workload] of WORKLOADS.entries())
     it(`violate no invariant under the ${workload} workload`, async () => {
-      // Actors leave memory at once, so that most operations have to wait for records.
+      // Actors are evicted immediately, so that most operations have to wait for records.
       const settings = { ...NONE, [workload]: true, mode: 'durable', idleMs: 1, inMemoryMax: 1 };
       for (let round = 0; round < SEEDS; round++) {
         const seed = 1 + index + round * WORKLOADS.length;
