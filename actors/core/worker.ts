@@ -96,7 +96,7 @@ export interface NodeWorker {
   readonly channel?: number | undefined;
 }
 
-/** Owners are divided into this many groups, so that programs can number their owners independently. */
+/** Owners are divided into this many groups, so that programs and their runs can number their owners independently. */
 export const OWNER_GROUPS = 2 ** 16;
 const OWNERS_PER_GROUP = 2 ** 36;
 

@@ -1,5 +1,6 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { checkOption, type Rule } from '../../../actors/support/options.ts';
+import type { EventOperation } from '../messages/operations.ts';
 import {
   type EndOperation,
   isEvent,
@@ -69,12 +70,12 @@ export function waitingAddressOf(child: AnyActorRef): string | undefined {
 }
 
 export function isResponse(operation: Operation): boolean {
-  return isEvent(operation) && isInvocationPath(operation[4]);
+  return isEvent(operation) && isInvocationPath(operation.path);
 }
 
 /** Returns the invocation that sent an operation, if the operation is a request. */
 export function requesterOf(operation: Operation): Watcher | undefined {
-  return operation[0] === 'post' ? operation[5] : undefined;
+  return operation.kind === 'post' ? operation.requester : undefined;
 }
 
 /** Returns the operation that rejects a request, or undefined if the operation is not a request. */
@@ -85,12 +86,13 @@ export function rejectionOf(
 ): EndOperation | undefined {
   const requester = requesterOf(operation);
   if (requester === undefined) return undefined;
-  const [machine, id, path] = requester;
-  return ['error', machine, id, error, path, keyOf(operation), reason, undefined, operation[3] as Uint8Array];
+  const { machine, id, path } = requester;
+  const request = (operation as EventOperation).data;
+  return { kind: 'error', machine, id, data: error, path, watched: keyOf(operation), reason, request };
 }
 
 /** Converts the notification of a watcher to a response. A stopped actor is `done` without an output. */
-export function responseOf([kind, , , data, , , reason]: EndOperation, value: unknown): Response {
+export function responseOf({ kind, data, reason }: EndOperation, value: unknown): Response {
   const end = kind === 'error' ? 'failed' : data === undefined ? 'stopped' : 'done';
   return { type: RESPONSE, kind: reason ?? end, value };
 }

@@ -50,7 +50,10 @@ function watchLocally(self: AnyActorRef, other: RemoteActor): void {
  * Builds the event that a watcher receives. Its `actor` property distinguishes it from the done or error
  * event of a child.
  */
-export function endEventOf([kind, , , , , [machine, id]]: EndOperation, outputOrError: unknown): EventObject {
+export function endEventOf(
+  { kind, watched: [machine, id] }: EndOperation,
+  outputOrError: unknown,
+): EventObject {
   return endEvent(kind, `${machine}/${id}`, referenceTo(machine, id), outputOrError);
 }
 

@@ -8,10 +8,11 @@ import { readableSnapshotOf } from '../data/actor-record.ts';
 import { fitsJournal } from '../data/records.ts';
 import type { MachinesSource } from '../executor/worker.ts';
 import type { Reply } from '../messages/client-messages.ts';
-import { FRAME_VERSION } from '../messages/executor-messages.ts';
+import { REPLY } from '../messages/client-messages.ts';
+import { FRAME_VERSION, packTasks } from '../messages/executor-frames.ts';
+import type { Encoded } from '../messages/format.ts';
 import type { ActorKey } from '../messages/operations.ts';
 import type { ShardBackend } from '../shard/backend.ts';
-import { stopFrame } from '../shard/executors/executors.ts';
 import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
 import { ActorRecords } from '../shard/storage/actor-records.ts';
 import { executorOf, shardProgram } from './shard-program.ts';
@@ -19,7 +20,7 @@ import { executorOf, shardProgram } from './shard-program.ts';
 /** A query that reads an actor from a single replica, which may lag behind the leader. */
 export type ActorQuery = readonly [kind: 'look', actor: ActorKey];
 
-export type ActorsApplication = Application<never, unknown, ActorQuery, Reply>;
+export type ActorsApplication = Application<never, unknown, ActorQuery, Encoded<Reply>>;
 
 export interface ReplicatedSettings
   extends ActorSettings,
@@ -61,15 +62,19 @@ export function replicatedActors({
     workers: Array.from({ length: overrides.threads ?? 1 }, () =>
       executorOf(source, { ...settings, isDurable: true }, config),
     ),
-    sharedWorkers: partitions === undefined ? undefined : { version: FRAME_VERSION, stopFrame },
+    sharedWorkers:
+      partitions === undefined
+        ? undefined
+        : { version: FRAME_VERSION, stopFrame: (epoch) => packTasks({ kind: 'stop', epoch }) },
     graceMs: settings.closeGraceMs,
     program: (context) => shardProgram(context, settings, BACKEND),
-    query([, actor]: ActorQuery, journal): Reply {
+    query([, actor]: ActorQuery, journal): Encoded<Reply> {
       const record = BACKEND.fitsKey(actor) ? new ActorRecords(journal).actor(actor)?.record : undefined;
       const snapshot = record && readableSnapshotOf(record);
-      return snapshot === undefined && record?.error === undefined
-        ? ['noActor']
-        : ['snapshot', snapshot, record?.error];
+      const error = record?.error;
+      return REPLY.encode(
+        (snapshot ?? error) === undefined ? { kind: 'noActor' } : { kind: 'snapshot', snapshot, error },
+      );
     },
   });
 }

@@ -17,12 +17,13 @@ export class IndexBuilder {
   readonly #groups = new Map<string, Group>();
 
   add(key: ActorKey, summary: Summary): JournalWrite[] {
-    const [status, state, enteredAt] = summary;
-    const name = JSON.stringify([key[0], status, state]);
-    const group = this.#groups.get(name) ?? newGroup(key[0], status, state);
+    const [machine, id] = key;
+    const { status, state, enteredAt } = summary;
+    const name = JSON.stringify([machine, status, state]);
+    const group = this.#groups.get(name) ?? newGroup(machine, status, state);
     this.#groups.set(name, group);
     group.count += 1;
-    return [summaryWrite(key, summary), memberWrite(group, enteredAt, key[1])];
+    return [summaryWrite(key, summary), memberWrite(group, enteredAt, id)];
   }
 
   /**

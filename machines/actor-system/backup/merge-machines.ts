@@ -23,7 +23,7 @@ function mergeHistories(history: VersionHistory, other: VersionHistory): Version
   let merged = history;
   let position = 0;
   for (const deployed of other) {
-    const index = merged.findIndex(([version]) => version === deployed[0]);
+    const index = merged.findIndex(({ version }) => version === deployed.version);
     merged = index < 0 ? merged.toSpliced(position, 0, deployed) : withDeployed(merged, deployed);
     position = Math.max(position, (index < 0 ? position : index) + 1);
   }

@@ -6,10 +6,11 @@ import type { StoredRecord } from '../data/backup-pages.ts';
 import { KEPT_TABLES } from '../data/backup-tables.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
 import { entryWrite, readEntry } from '../data/stored-entry.ts';
-import type { Notice } from '../messages/client-messages.ts';
-import { type ActorKey, keyOf, type Operation } from '../messages/operations.ts';
+import type { Notice } from '../messages/dead-letters.ts';
+import { NOTICE } from '../messages/dead-letters.ts';
+import { type ActorKey, keyOf, OPERATION } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
-import type { Summary } from '../messages/summary.ts';
+import { SUMMARY } from '../messages/summary.ts';
 import { RESTORED } from '../shard/delivery/restored-operations.ts';
 import { exchangesOf } from '../shard/delivery/sessions.ts';
 import { upgradeJournal } from '../shard/recovery.ts';
@@ -71,7 +72,7 @@ export class Repartition {
         const actor = treatment === 'due' ? readDueKey(key).key : actorKeyIn(key);
         if (!this.#fits(actor)) continue;
         const { writes, index } = this.#targetOf(actor);
-        if (treatment === 'summary') writes.push(...index.add(actor, readValue<Summary>(value)!));
+        if (treatment === 'summary') writes.push(...index.add(actor, readValue(value, SUMMARY)!));
         else writes.push({ key, value });
       }
     }
@@ -117,8 +118,8 @@ export class Repartition {
       for (const [[, receiver, number], value] of source.range([TABLES.forward])) {
         const applied = receiver === RESTORED ? 0 : exchanges[Number(receiver)]![sender]!.applied;
         if (Number(number) <= applied) continue;
-        const operation = readValue<Operation>(value)!;
-        if (operation[0] === 'start' && !this.#fits(keyOf(operation))) continue;
+        const operation = readValue(value, OPERATION)!;
+        if (operation.kind === 'start' && !this.#fits(keyOf(operation))) continue;
         const { writes, last } = this.#targetOf(keyOf(operation));
         writes.push({ key: [TABLES.forward, RESTORED, ++last.operation], value });
       }
@@ -131,16 +132,18 @@ export class Repartition {
     const unreported: Notice[] = [];
     for (const source of this.#sources) {
       const lastReported = readValue<number>(source.get([TABLES.reported])) ?? 0;
-      for (const [number, notice] of readTable<Notice>(source, TABLES.notice))
+      for (const [number, notice] of readTable(source, [TABLES.notice], NOTICE))
         if (Number(number) > lastReported) unreported.push(notice);
-        else if (notice[0] === 'deadLetter') reported.push(notice);
+        else if (notice.kind === 'deadLetter') reported.push(notice);
     }
     const append = (notice: Notice): void => {
-      const { writes, last } = this.#targetOf(notice[0] === 'deadLetter' ? keyOf(notice[1]) : notice[1]);
-      writes.push(put([TABLES.notice, ++last.notice], notice));
+      const { writes, last } = this.#targetOf(
+        notice.kind === 'deadLetter' ? keyOf(notice.operation) : notice.actor,
+      );
+      writes.push(put([TABLES.notice, ++last.notice], notice, NOTICE));
     };
     // A shard that has too many notices drops the first ones, which should be the oldest.
-    const timeOf = (notice: Notice): number => (notice[0] === 'deadLetter' && notice[3]) || 0;
+    const timeOf = (notice: Notice): number => (notice.kind === 'deadLetter' && notice.atMs) || 0;
     for (const notice of reported.sort((a, b) => timeOf(a) - timeOf(b))) append(notice);
     for (const { writes, last } of this.#targets) writes.push(put([TABLES.reported], last.notice));
     for (const notice of unreported) append(notice);

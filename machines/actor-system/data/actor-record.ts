@@ -1,14 +1,19 @@
 import { packPooled } from '../../../actors/encoding/codec.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import type { Reservation } from '../messages/executor-messages.ts';
-import type { History } from '../messages/history.ts';
+import { RESERVATIONS } from '../messages/executor-messages.ts';
+import type { Encoded, Format } from '../messages/format.ts';
+import type { History, Step } from '../messages/history.ts';
+import { STEPS } from '../messages/history.ts';
 import type {
   ActorKey,
   EndOperation,
   EventOperation,
   MachineOperation,
+  Revision,
   Watcher,
 } from '../messages/operations.ts';
+import { operationFormat, WATCHER } from '../messages/operations.ts';
 import { readValue, TABLES } from './records.ts';
 
 /** The incarnation of the actors and mailbox entries that were converted from format 4, which has none. */
@@ -67,6 +72,10 @@ export function newRecord(incarnation: string): ActorRecord {
   };
 }
 
+export function revisionOf({ incarnation, steps }: ActorRecord): Revision {
+  return { incarnation, steps };
+}
+
 /** Returns the snapshot that a read of the actor yields. */
 export function readableSnapshotOf({ snapshot, error, failedStart }: ActorRecord): Uint8Array | undefined {
   return snapshot ?? (error && failedStart);
@@ -86,8 +95,8 @@ type PackedRecord = readonly [
   lastChild: number,
   watchers: number,
   // Earlier releases lack the remaining fields, and ignore them.
-  reservations?: readonly Reservation[] | undefined,
-  history?: readonly [end: number, chunks: History['chunks'], tail: History['tail']] | undefined,
+  reservations?: Encoded<readonly Reservation[]> | undefined,
+  history?: readonly [end: number, chunks: History['chunks'], tail: Encoded<readonly Step[]>] | undefined,
   heldResponses?: number,
   restartCauses?: readonly string[] | undefined,
   failedStart?: Uint8Array | undefined,
@@ -106,8 +115,8 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
     restartMs,
     lastChild,
     watchers.length,
-    reservations,
-    history && [history.end, history.chunks, history.tail],
+    reservations && RESERVATIONS.encode(reservations),
+    history && [history.end, history.chunks, STEPS.encode(history.tail)],
     heldResponses?.length ?? 0,
     restartCauses,
     error && record.failedStart,
@@ -127,12 +136,12 @@ export interface FoundRecord {
 /** Decodes the value of an actor's record, and reads the records that it refers to. Returns undefined for format 4. */
 export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array): FoundRecord | undefined {
   if (bytes[0] !== FORMAT_5) return undefined;
-  const list = <Value>(table: string, length: number): Value[] =>
-    Array.from({ length }, (_, index) => readValue<Value>(journal.get([table, ...key, index]))!);
+  const list = <Value>(table: string, length: number, format: Format<Value>): Value[] =>
+    Array.from({ length }, (_, index) => readValue(journal.get([table, ...key, index]), format)!);
   const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, ...later] =
     readValue<PackedRecord>(bytes.subarray(1))!;
   const [reservations, history, held, restartCauses, failedStart] = later;
-  const watchers = list<Watcher>(TABLES.watcher, count);
+  const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
     incarnation,
     snapshot,
@@ -144,12 +153,17 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     lastChild,
     watchers,
   };
-  if (reservations) record.reservations = reservations;
+  if (reservations) record.reservations = RESERVATIONS.decode(reservations);
   if (restartCauses) record.restartCauses = restartCauses;
-  if (history) record.history = { end: history[0], chunks: history[1], tail: history[2] };
+  if (history) record.history = { end: history[0], chunks: history[1], tail: [...STEPS.decode(history[2])] };
   if (failedStart) record.failedStart = failedStart;
-  if (held) record.heldResponses = list(TABLES.heldResponse, held);
-  if (error) record.failedOperation = readValue(journal.get([TABLES.failedOperation, ...key]));
+  if (held)
+    record.heldResponses = list(TABLES.heldResponse, held, operationFormat<EventOperation | EndOperation>());
+  if (error)
+    record.failedOperation = readValue(
+      journal.get([TABLES.failedOperation, ...key]),
+      operationFormat<MachineOperation>(),
+    );
   return { record, storedWatchers: count };
 }
 

@@ -11,7 +11,7 @@ const data = new UserData({ codecs: undefined, strictData: false, outgoing: { se
 
 /** Decodes the event that an operation delivers, and returns its type. Never throws. */
 export function eventTypeOf(operation: MachineOperation | undefined): string {
-  if (operation?.[0] === 'start') return INIT;
+  if (operation?.kind === 'start') return INIT;
   const type: unknown = operation && eventOfOperation(operation)?.type;
   return typeof type === 'string' ? type : NO_EVENT;
 }

@@ -3,6 +3,7 @@ import { KEY_BYTES_MAX, keyBytes } from '../../../actors/encoding/key-bytes.ts';
 import { RECORD_KEY_BYTES_MAX } from '../../../actors/storage/cache/record-memory.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { recordKeyOf } from '../../replication/primary/record-keys.ts';
+import type { Encoded, Format } from '../messages/format.ts';
 import type { ActorKey } from '../messages/operations.ts';
 
 /**
@@ -62,32 +63,40 @@ export const TABLES = {
  */
 export type Writes = JournalWrite[] | undefined;
 
-export function put(key: JournalKey, value: unknown): JournalWrite {
-  return { key, value: packPooled(value) };
+/** @param format Omitted for a value that is stored as it is. */
+export function put<Value>(key: JournalKey, value: Value, format?: Format<Value>): JournalWrite {
+  return { key, value: packPooled(format === undefined ? value : format.encode(value)) };
 }
 
 export function remove(key: JournalKey): JournalWrite {
   return { key, value: undefined };
 }
 
-export function putOrRemove(key: JournalKey, value: unknown): JournalWrite {
-  return value === undefined ? remove(key) : put(key, value);
+export function putOrRemove<Value>(
+  key: JournalKey,
+  value: Value | undefined,
+  format: Format<Value>,
+): JournalWrite {
+  return value === undefined ? remove(key) : put(key, value, format);
 }
 
 /** Yields the records under a key prefix, each with the last part of its key. */
 export function* readTable<Value>(
   journal: JournalView,
-  ...prefix: JournalKey
+  prefix: JournalKey,
+  format: Format<Value>,
 ): IterableIterator<readonly [last: string | number, value: Value]> {
-  for (const [key, bytes] of journal.range(prefix)) yield [key.at(-1)!, readValue<Value>(bytes)!];
+  for (const [key, bytes] of journal.range(prefix)) yield [key.at(-1)!, readValue(bytes, format)!];
 }
 
 /**
  * Unpacks a journal value. The bytes are copied first, because binaries in the result are views and the
  * journal may reuse its buffer.
  */
-export function readValue<Value>(bytes: Uint8Array | undefined): Value | undefined {
-  return bytes && (unpack(new Uint8Array(bytes)) as Value);
+export function readValue<Value>(bytes: Uint8Array | undefined, format?: Format<Value>): Value | undefined {
+  if (bytes === undefined) return undefined;
+  const data = unpack(new Uint8Array(bytes));
+  return format === undefined ? (data as Value) : format.decode(data as Encoded<Value>);
 }
 
 /**

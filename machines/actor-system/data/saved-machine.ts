@@ -1,5 +1,6 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { RemoteActor } from '../api/remote-actor.ts';
+import type { Encoded } from '../messages/format.ts';
 import type { TraceContext } from '../messages/trace-context.ts';
 
 /** A saved delayed event. `dueMs` is a wall-clock timestamp, so it stays valid across restarts. */
@@ -27,7 +28,9 @@ export interface SavedInstance {
   /** The number of the most recently started timer. */
   readonly lastTimer?: number;
   /** The trace in which each timer and child was started, by its number. Absent if none has a trace. */
-  readonly traces?: Readonly<Record<'timers' | 'children', readonly (readonly [number, TraceContext])[]>>;
+  readonly traces?: Readonly<
+    Record<'timers' | 'children', readonly (readonly [number, Encoded<TraceContext>])[]>
+  >;
 }
 
 /** The persisted snapshot of a machine and its children. */

@@ -1,5 +1,7 @@
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
+import { mapOf, PLAIN, tupleOf } from '../messages/format.ts';
 import type { MachineOperation, Operation } from '../messages/operations.ts';
+import { OPERATION, operationFormat } from '../messages/operations.ts';
 import { put, readValue, TABLES } from './records.ts';
 
 /** Identifies a client operation that is waiting for a reply. */
@@ -39,27 +41,22 @@ export interface StoredEntry {
   retry?: Retry | undefined;
 }
 
-type PackedEntry = readonly [
-  operation: Operation,
-  caller: readonly [session: number, operation: number] | undefined,
-  incarnation: string | undefined,
-  afterTimersMs?: number | undefined,
-  retry?: Retry | undefined,
-  childFloor?: number | undefined,
-];
+const STORED_ENTRY = tupleOf<StoredEntry>({
+  operation: OPERATION,
+  caller: tupleOf<Caller>({ session: PLAIN, operation: PLAIN }),
+  incarnation: PLAIN,
+  afterTimersMs: PLAIN,
+  retry: mapOf<Retry>({ unrepeated: operationFormat() }),
+  childFloor: PLAIN,
+});
 
 export function entryWrite(sequence: number, entry: StoredEntry): JournalWrite {
-  const { operation, incarnation, afterTimersMs, retry, childFloor } = entry;
-  const caller: PackedEntry[1] = entry.caller && [entry.caller.session, entry.caller.operation];
-  const packed: PackedEntry =
-    (afterTimersMs ?? retry ?? childFloor) === undefined
-      ? [operation, caller, incarnation]
-      : [operation, caller, incarnation, afterTimersMs, retry, childFloor];
-  return put([TABLES.mailbox, sequence], packed);
+  const { operation, caller, incarnation, afterTimersMs, retry, childFloor } = entry;
+  const isShort = (afterTimersMs ?? retry ?? childFloor) === undefined;
+  const fields = { operation, caller, incarnation, ...(!isShort && { afterTimersMs, retry, childFloor }) };
+  return put([TABLES.mailbox, sequence], fields, STORED_ENTRY);
 }
 
 export function readEntry(bytes: Uint8Array): StoredEntry {
-  const [operation, packed, incarnation, afterTimersMs, retry, childFloor] = readValue<PackedEntry>(bytes)!;
-  const caller = packed && { session: packed[0], operation: packed[1] };
-  return { operation, caller, incarnation, afterTimersMs, retry, childFloor };
+  return readValue(bytes, STORED_ENTRY)!;
 }

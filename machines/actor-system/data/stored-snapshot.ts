@@ -98,7 +98,11 @@ export function summaryOfStored(
   const saved = savedMachineOf(snapshot);
   const state = stateTextOf(saved?.value);
   // The time of a failure was not stored. An earlier time would make retention remove the actor too soon.
-  if (error !== undefined) return ['error', state, Math.floor(nowMs)];
+  if (error !== undefined) return { status: 'error', state, enteredAt: Math.floor(nowMs) };
   const enteredAt = saved?.entered?.length ? Math.max(...saved.entered) : nowMs;
-  return [saved?.status === 'done' ? 'done' : 'active', state, Math.max(0, Math.floor(enteredAt))];
+  return {
+    status: saved?.status === 'done' ? 'done' : 'active',
+    state,
+    enteredAt: Math.max(0, Math.floor(enteredAt)),
+  };
 }

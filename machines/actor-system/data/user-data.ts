@@ -6,7 +6,7 @@ import { responseOf } from '../api/responses.ts';
 import { describeThrown, stackOf } from '../api/thrown.ts';
 import { endEventOf } from '../api/watch.ts';
 import type { ActorKey, EndOperation, EventOperation, InputOperation } from '../messages/operations.ts';
-import { isInvocationPath } from '../messages/operations.ts';
+import { isEnd, isInvocationPath } from '../messages/operations.ts';
 import { type CodecSource, DataCodec, type DataLoss, formatPath, PackError } from './codec/data-codec.ts';
 
 /**
@@ -116,9 +116,9 @@ export class UserData {
 
   /** Returns the event that an operation delivers. Throws in the same cases as {@link unpack}. */
   eventOf(operation: EventOperation | EndOperation | InputOperation, isLenient = false): EventObject {
-    const data = this.unpack(operation[3], isLenient);
-    if (operation[0] !== 'done' && operation[0] !== 'error') return data as EventObject;
-    if (isInvocationPath(operation[4])) return responseOf(operation, data);
+    const data = this.unpack(operation.data, isLenient);
+    if (!isEnd(operation)) return data as EventObject;
+    if (isInvocationPath(operation.path)) return responseOf(operation, data);
     return withOutgoing(this.#options.outgoing, () => endEventOf(operation, data));
   }
 

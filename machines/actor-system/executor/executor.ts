@@ -2,24 +2,20 @@ import type { EventObject } from 'xstate';
 import { type Chart, chartOf } from '../../../actors/core/inspection/chart.ts';
 import type { WorkerContext, WorkerProgram } from '../../../actors/core/worker.ts';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
-import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
 import { Queue } from '../../shared/queue.ts';
 import { UncaughtError } from '../api/errors.ts';
 import { rejectionOf, requesterOf } from '../api/responses.ts';
 import { UserData } from '../data/user-data.ts';
-import {
-  ADAPTING,
-  type Report,
-  type ReportFrame,
-  type Task,
-  type TaskFrame,
-} from '../messages/executor-messages.ts';
+import { packReports, unpackTasks } from '../messages/executor-frames.ts';
+import type { DeliverTask } from '../messages/executor-messages.ts';
+import { ADAPTING, NO_ENTRY, type Report, type Task } from '../messages/executor-messages.ts';
 import { type InspectionChannel, InspectionSender } from '../messages/inspection-channel.ts';
 import { Totals } from '../messages/measurements.ts';
 import type { ActorKey, ChildPath } from '../messages/operations.ts';
+import { machineOf, withTrace } from '../messages/operations.ts';
 import { placeAmong } from '../messages/placement.ts';
-import { type TraceContext, traceOf, withTrace } from '../messages/trace-context.ts';
+import type { TraceContext } from '../messages/trace-context.ts';
 import { Activation, type ActivationHost, type MachineEntry } from './activation/activation.ts';
 import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { DeployedVersions } from './definitions/deployed-versions.ts';
@@ -42,16 +38,13 @@ const SLICE_MS = 4;
  */
 const SLICE_TASKS_MAX = 64;
 
-/** Takes the place of a mailbox entry's sequence number while code runs that belongs to no entry. */
-const NO_ENTRY = 0;
-
 export interface ExecutorSettings {
   readonly isDurable: boolean;
   readonly strictData: boolean;
   readonly inspection?: InspectionChannel | undefined;
 }
 
-type DeliverTask = Extract<Task, { readonly 0: 'deliver' }>;
+type QueuedTask = Exclude<Task, { readonly kind: 'release' }>;
 
 /** The saved progress of the task at the head of the queue while it waits for the journal. */
 interface Suspended {
@@ -85,7 +78,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly #config: unknown;
   readonly #machines = new Map<string, MachineEntry>();
   readonly #activations = new Map<number, Activation>();
-  readonly #tasks = new Queue<Task>();
+  readonly #tasks = new Queue<QueuedTask>();
   #suspended: Suspended | undefined;
   /** Activations whose promises are held back until the journal is durable up to `sequence`. */
   readonly #held = new Queue<{ readonly activation: Activation; readonly sequence: number }>();
@@ -96,6 +89,8 @@ export class Executor implements WorkerProgram, ActivationHost {
    */
   #sentInStep: Report[] | undefined;
   #epoch = 0;
+  /** Whether the shard has stopped the epoch, and no longer reads its reports. */
+  #isFenced = false;
   #durable = 0;
   /** The highest sequence number that the shard was asked to make durable. */
   #requested = 0;
@@ -129,7 +124,9 @@ export class Executor implements WorkerProgram, ActivationHost {
     });
     this.code = code;
     this.logic = new LogicLocator(code.exported);
-    this.versions = new DeployedVersions(code, (...earlier) => this.report(['earlierVersion', ...earlier]));
+    this.versions = new DeployedVersions(code, (machine, version) =>
+      this.report({ kind: 'earlierVersion', machine, version }),
+    );
     const warn = (warning: SynodError) => this.warn(warning);
     this.data = new UserData({ codecs: code.codecs, strictData, outgoing: this, warn });
     const machines = [...code.machines];
@@ -142,16 +139,19 @@ export class Executor implements WorkerProgram, ActivationHost {
     return this.#machines.get(name);
   }
 
-  receive(frame: Uint8Array): void {
-    const [epoch, durable, tasks] = unpack(frame) as TaskFrame;
-    if (epoch < this.#epoch || this.#isStopped) return;
-    if (epoch > this.#epoch) this.#beginEpoch(epoch);
-    if (this.#phase === 'drained') return;
-    this.#durable = durable;
-    for (const task of tasks) {
-      if (task[0] === 'release') this.#release(task[3], task[4]);
+  receive(bytes: Uint8Array): void {
+    const frame = unpackTasks(bytes);
+    if (this.#isStopped || frame.epoch < this.#epoch || (frame.epoch === this.#epoch && this.#isFenced))
+      return;
+    if (frame.epoch > this.#epoch || frame.kind === 'stop') this.#beginEpoch(frame.epoch);
+    this.#isFenced = frame.kind === 'stop';
+    if (frame.kind === 'stop' || this.#phase === 'drained') return;
+    this.#durable = frame.durable;
+    for (const task of frame.tasks) {
+      if (task.kind === 'release') this.#release(task.count, task.partitions);
       else this.#tasks.push(task);
-      if (task[0] === 'drain') this.#cancelLimits.push(this.clock.after(task[3], () => this.#endDrain()));
+      if (task.kind === 'drain')
+        this.#cancelLimits.push(this.clock.after(task.withinMs, () => this.#endDrain()));
     }
     if (!this.#isScheduled) this.#work();
   }
@@ -196,7 +196,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const report = reportOfSent(this, to, event, path);
     if (this.#sentInStep !== undefined) this.#sentInStep.push(report);
     // Between steps, an invocation stops only because its actor is unloaded. It resumes later and needs its watch.
-    else if (report[1][0] !== 'unwatch') this.report(traced(report, this.tracing.active));
+    else if (report.operation.kind !== 'unwatch') this.report(traced(report, this.tracing.active));
   }
 
   adapt<Result>(activation: number, run: () => Result): Result {
@@ -209,7 +209,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   warn({ code, message }: SynodError): void {
-    this.report(['warning', code as `SYNOD_${string}`, message]);
+    this.report({ kind: 'warning', code: code as `SYNOD_${string}`, message });
   }
 
   #schedule(): void {
@@ -232,7 +232,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       if (isWaiting) continue;
       this.#tasks.shift();
       this.#suspended = undefined;
-      if (this.#busy !== undefined) this.#updateBusy(this.#activations.get(task[1]));
+      if (this.#busy !== undefined) this.#updateBusy(this.#activationOf(task));
     }
     this.#checkBusy();
     this.#post();
@@ -243,36 +243,40 @@ export class Executor implements WorkerProgram, ActivationHost {
   #post(): void {
     if (this.#reports.length === 0) return;
     const totals = this.totals.take();
-    if (totals.length > 0) this.#reports.push(['totals', totals]);
-    this.#context.post(pack([this.#epoch, this.#reports] satisfies ReportFrame));
+    if (totals.length > 0) this.#reports.push({ kind: 'totals', totals });
+    if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports: this.#reports }));
     this.#reports = [];
   }
 
+  #activationOf(task: Task): Activation | undefined {
+    return 'activation' in task ? this.#activations.get(task.activation) : undefined;
+  }
+
   /** Runs a task. Returns false if the task has to wait for the journal. */
-  #runTask(task: Task): boolean {
-    const [, number, sequence] = task;
-    if (task[0] === 'describe') {
+  #runTask(task: QueuedTask): boolean {
+    if (task.kind === 'describe') {
       // The executor serves a new leader, so the last drain was not for its own host.
       this.#hasCleanups = false;
       for (const warning of checkMigrations(this.code)) this.warn(warning);
-      this.report(['machines', this.versions.resume(task[3])]);
+      this.report({ kind: 'machines', machines: this.versions.resume(task.histories) });
       return true;
     }
-    if (task[0] === 'settle' || task[0] === 'drain') {
-      if (task[0] === 'drain') this.#phase = 'draining';
+    if (task.kind === 'settle' || task.kind === 'drain') {
+      if (task.kind === 'drain') this.#phase = 'draining';
       this.#busy = new Set(this.#activations.values());
       for (const activation of this.#busy) this.#updateBusy(activation);
       return true;
     }
-    if (task[0] === 'load') {
+    const { activation: number, sequence } = task;
+    if (task.kind === 'load') {
       if (this.#phase === 'draining') return true;
       if (!this.#isDurableUpTo(sequence)) return false;
-      const load = task[3];
+      const { load } = task;
       const previous = load.previous === undefined ? undefined : this.#activations.get(load.previous);
       if (previous !== undefined) this.#activations.delete(previous.number);
       const activation = new Activation(number, load, this);
       this.#activations.set(number, activation);
-      if (load.retry !== undefined) this.totals.increment('operator', load.key[0]);
+      if (load.retry !== undefined) this.totals.increment('operator', machineOf(load.key));
       return this.#inStep(activation, NO_ENTRY, [], () => {
         activation.load(load, previous);
         return true;
@@ -280,24 +284,25 @@ export class Executor implements WorkerProgram, ActivationHost {
     }
     const activation = this.#activations.get(number);
     if (activation === undefined) return true;
-    if (task[0] === 'deliver') {
-      activation.setChildFloor(task[7] ?? 0);
-      if (task[6] !== undefined && !this.#fireOverdue(activation, task[6], task)) return false;
+    if (task.kind === 'deliver') {
+      activation.setChildFloor(task.childFloor ?? 0);
+      if (task.afterTimersMs !== undefined && !this.#fireOverdue(activation, task.afterTimersMs, task))
+        return false;
       if (activation.isOver) return true;
       return this.#inStep(activation, sequence, this.#suspended?.sent ?? [], () =>
         this.#deliver(activation, task),
       );
     }
-    if (task[0] === 'permit') {
-      this.#context.runAs(number, NO_ENTRY, () => activation.grant(task[3]));
+    if (task.kind === 'permit') {
+      this.#context.runAs(number, NO_ENTRY, () => activation.grant(task.ticket));
       return true;
     }
-    if (task[0] === 'stop' && activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;
+    if (task.kind === 'stop' && activation.hasActiveChildren && !this.#isDurableUpTo(sequence)) return false;
     this.#activations.delete(number);
     this.#context.runAs(number, NO_ENTRY, () =>
-      task[0] === 'stop' ? activation.stop() : activation.unload(),
+      task.kind === 'stop' ? activation.stop() : activation.unload(),
     );
-    if (task[0] === 'stop') this.report(['stopped', number]);
+    if (task.kind === 'stop') this.report({ kind: 'stopped', activation: number });
     return true;
   }
 
@@ -328,11 +333,7 @@ export class Executor implements WorkerProgram, ActivationHost {
    * Fires the timers that precede a delivery, each in a step of its own. Returns false if it has to wait for the
    * journal, because only the stored entry fixes this order.
    */
-  #fireOverdue(
-    activation: Activation,
-    beforeMs: number,
-    [, , sequence, , , isObserved]: DeliverTask,
-  ): boolean {
+  #fireOverdue(activation: Activation, beforeMs: number, { sequence, isObserved }: DeliverTask): boolean {
     if (this.#suspended !== undefined) return true;
     for (const timer of activation.timersDueBefore(beforeMs)) {
       if (!this.#isDurableUpTo(sequence)) return false;
@@ -345,7 +346,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     return true;
   }
 
-  #deliver(activation: Activation, [, , sequence, operation, origin, isObserved]: DeliverTask): boolean {
+  #deliver(activation: Activation, { sequence, operation, origin, isObserved }: DeliverTask): boolean {
     if (this.#suspended?.sent !== undefined) {
       if (!this.#isDurableUpTo(sequence)) return false;
       activation.startHeld(true);
@@ -360,8 +361,9 @@ export class Executor implements WorkerProgram, ActivationHost {
     }
     const mode = isEarly ? 'early' : origin === 'format4' ? 'format4' : 'normal';
     const isUnhandled = requesterOf(operation) !== undefined && activation.ignores(delivery);
-    if (!activation.step(delivery, mode, isObserved, traceOf(operation))) return true;
-    if (isUnhandled) this.#sentInStep!.push(['sent', rejectionOf(operation, 'unhandled')!]);
+    if (!activation.step(delivery, mode, isObserved, operation.trace)) return true;
+    if (isUnhandled)
+      this.#sentInStep!.push({ kind: 'sent', operation: rejectionOf(operation, 'unhandled')! });
     const { held } = activation;
     if (held === 'others') {
       this.#suspended = { delivery, sent: this.#sentInStep! };
@@ -379,7 +381,7 @@ export class Executor implements WorkerProgram, ActivationHost {
    */
   #isDurableUpTo(sequence: number): boolean {
     if (sequence <= this.#durable) return true;
-    if (sequence > this.#requested) this.report(['waiting', sequence]);
+    if (sequence > this.#requested) this.report({ kind: 'waiting', sequence });
     this.#requested = Math.max(this.#requested, sequence);
     return false;
   }
@@ -407,7 +409,8 @@ export class Executor implements WorkerProgram, ActivationHost {
   #updateBusy(activation: Activation | undefined): boolean {
     if (activation === undefined || !this.#busy!.has(activation)) return false;
     // A suspended task may hold the result of a promise.
-    const isSuspended = this.#suspended !== undefined && this.#tasks.at(0)![1] === activation.number;
+    const isSuspended =
+      this.#suspended !== undefined && this.#activationOf(this.#tasks.at(0)!) === activation;
     if (isSuspended || activation.hasRunningPromises) return true;
     this.#busy!.delete(activation);
     if (this.#phase === 'draining') this.#shutDown([activation]);
@@ -420,14 +423,14 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const activation of this.#busy) if (this.#updateBusy(activation)) return;
     this.#busy = undefined;
     if (this.#phase === 'draining') this.#endDrain();
-    else this.report(['settled']);
+    else this.report({ kind: 'settled' });
   }
 
   #endDrain(): void {
     this.#phase = 'drained';
     this.#post();
     this.#stopAll();
-    this.report(['drained']);
+    this.report({ kind: 'drained' });
   }
 
   #stopAll(): void {
@@ -444,10 +447,10 @@ export class Executor implements WorkerProgram, ActivationHost {
     const released = new Set(partitions);
     const isReleased = (key: ActorKey): boolean => released.has(placeAmong(key, count));
     for (const task of this.#tasks.takeAll())
-      if (task[0] !== 'load' || !isReleased(task[3].key)) this.#tasks.push(task);
+      if (task.kind !== 'load' || !isReleased(task.load.key)) this.#tasks.push(task);
     const activations = [...this.#activations.values()].filter(({ key }) => isReleased(key));
     this.#shutDown(activations);
-    this.report(['released', partitions]);
+    this.report({ kind: 'released', partitions });
   }
 
   #shutDown(activations: readonly Activation[]): void {
@@ -459,5 +462,7 @@ export class Executor implements WorkerProgram, ActivationHost {
 }
 
 function traced(report: Report, trace: TraceContext | undefined): Report {
-  return trace !== undefined && report[0] === 'sent' ? ['sent', withTrace(report[1], trace)] : report;
+  return trace !== undefined && report.kind === 'sent'
+    ? { kind: 'sent', operation: withTrace(report.operation, trace) }
+    : report;
 }

@@ -19,7 +19,7 @@ export function fromFormat4(bytes: Uint8Array): ActorRecord {
     const stored = fromStored(codec.unpack(bytes));
     const { dueMs, watchedBy = [] } = stored as { dueMs?: number; watchedBy?: readonly RemoteActor[] };
     const { status, error, value } = stored.snapshot as SavedMachine;
-    const watchers = watchedBy.map(({ machine, id, path }): Watcher => [machine, id, path]);
+    const watchers = watchedBy.map(({ machine, id, path }): Watcher => ({ machine, id, path }));
     if (status !== 'error') return { ...record, dueMs, watchers };
     return { ...record, snapshot: value === undefined ? undefined : bytes, error: codec.pack(error) };
   } catch {

@@ -7,6 +7,7 @@ import { put, remove, TABLES } from '../data/records.ts';
 import { entryWrite } from '../data/stored-entry.ts';
 import { isOutcome } from '../messages/child-events.ts';
 import type { ActorKey, ChildPath, Operation } from '../messages/operations.ts';
+import { OPERATION } from '../messages/operations.ts';
 
 /**
  * The key of a deliberately undecodable record. A release that supports only format 4 unpacks the whole
@@ -60,7 +61,7 @@ export function convertFormat4(journal: JournalView): Conversion | undefined {
     const [node, first] = [key[1]!, Number(key[2])];
     firstUnacknowledged.set(node, Math.min(first, firstUnacknowledged.get(node) ?? first));
     for (const [index, operation] of convert(value).entries())
-      writes.push(put([TABLES.forward, node, first + index], operation));
+      writes.push(put([TABLES.forward, node, first + index], operation, OPERATION));
   }
   for (const [node, first] of firstUnacknowledged) writes.push(put([TABLES.forwarded, node], first - 1));
   return { writes, lastFrom: (node) => received.get(`shard ${node}`) };
@@ -76,14 +77,22 @@ export function mailboxDepthInFormat4(journal: JournalView, [machine, id]: Actor
 
 function operationOf(entry: LegacyEntry, codec: DataCodec): Operation {
   const [, machine, id] = entry;
-  if (entry[0] === 'stop') return ['stop', machine, id];
-  if (entry[0] === 'start') return ['start', machine, id, codec.pack(entry[3])];
+  if (entry[0] === 'stop') return { kind: 'stop', machine, id };
+  if (entry[0] === 'start') return { kind: 'start', machine, id, data: codec.pack(entry[3]) };
   if (entry[0] === 'send') {
     const event = entry[3];
-    if (isCommand(event)) return ['watch', machine, id, [event.by.machine, event.by.id, event.by.path]];
-    return ['post', machine, id, codec.pack(event), entry[4] ?? []];
+    if (isCommand(event))
+      return {
+        kind: 'watch',
+        machine,
+        id,
+        watcher: { machine: event.by.machine, id: event.by.id, path: event.by.path },
+      };
+    return { kind: 'post', machine, id, data: codec.pack(event), path: entry[4] ?? [] };
   }
   const input = entry[3];
-  if ('timer' in input) return ['timer', machine, id, undefined, input.path, input.timer];
-  return [isOutcome(input.event) ? 'outcome' : 'input', machine, id, codec.pack(input.event), input.path, 0];
+  if ('timer' in input)
+    return { kind: 'timer', machine, id, data: undefined, path: input.path, timer: input.timer };
+  const kind = isOutcome(input.event) ? 'outcome' : 'input';
+  return { kind, machine, id, data: codec.pack(input.event), path: input.path, parties: {} };
 }

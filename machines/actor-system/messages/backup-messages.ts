@@ -1,4 +1,5 @@
 import type { JournalKey } from '../../../actors/storage/journal.ts';
+import { type Encoded, type Format, PLAIN, variantsOf } from './format.ts';
 
 /** A pause ends after this long, even if the client does not end it. */
 export const PAUSE_MS_MAX = 3000;
@@ -23,12 +24,20 @@ export interface Page {
 /** The steps of a backup, in order. Each is idempotent. */
 export type BackupStep =
   /** Stops applying the operations of other shards. */
-  | readonly [kind: 'pause']
-  | readonly [kind: 'snapshot']
-  | readonly [kind: 'resume']
-  | readonly [kind: 'read', snapshot: string, from: JournalKey | undefined]
+  | { readonly kind: 'pause' }
+  | { readonly kind: 'snapshot' }
+  | { readonly kind: 'resume' }
+  | { readonly kind: 'read'; readonly snapshot: string; readonly from: JournalKey | undefined }
   /** Ends the pause, if any, and frees the snapshot. */
-  | readonly [kind: 'release'];
+  | { readonly kind: 'release' };
+
+export const BACKUP_STEP: Format<BackupStep> = variantsOf<BackupStep>({
+  pause: {},
+  snapshot: {},
+  resume: {},
+  read: { snapshot: PLAIN, from: PLAIN },
+  release: {},
+});
 
 export interface BackupResults {
   /** False if the shard has no journal of its own. */
@@ -46,7 +55,7 @@ export type BackupRequest = {
   readonly id: number;
   /** Identifies one attempt of one backup. */
   readonly ticket: string;
-  readonly step: BackupStep;
+  readonly step: Encoded<BackupStep>;
 };
 
 export type BackupResponse = {

@@ -1,9 +1,10 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { CLIENTS } from '../../../actors/core/host.ts';
 import type { BackupRequest, BackupResponse } from './backup-messages.ts';
-import type { DeadLetterNotice } from './dead-letters.ts';
+import type { Notice } from './dead-letters.ts';
+import { type Encoded, type Format, formatOf, listOf, PLAIN, tupleOf, variantsOf } from './format.ts';
 import type { Inquire, Inquired } from './inquiries.ts';
-import type { ActorKey, Operation, Revision } from './operations.ts';
+import { type ActorKey, type Operation, REVISION, type Revision } from './operations.ts';
 
 // Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.
 
@@ -31,9 +32,9 @@ export type CloseSession = {
  * A batch of consecutively numbered operations from one sender. The shard applies each operation once, in
  * order.
  */
-export interface Numbered {
+export interface Numbered<Op = Encoded<Operation>> {
   readonly first: number;
-  readonly operations: readonly Operation[];
+  readonly operations: readonly Op[];
   /** The sender has received the results of all operations up to this number. */
   readonly acknowledged: number;
 }
@@ -76,13 +77,46 @@ export type RetryRejection = 'notFailed' | 'restarting' | 'noSnapshot' | 'noInpu
  */
 export type Result = null | 'pending' | Rejection;
 
-/**
- * The outcome of an operation whose result was `pending`. An actor that failed to initialize has no snapshot.
- */
+export interface SnapshotReply {
+  readonly kind: 'snapshot';
+  /** An actor that failed to initialize has no snapshot. */
+  readonly snapshot: Uint8Array | undefined;
+  readonly error: Uint8Array | undefined;
+}
+
+/** The outcome of an operation whose result was `pending`. */
 export type Reply =
   | null
-  | readonly [kind: 'snapshot', snapshot: Uint8Array | undefined, error: Uint8Array | undefined]
-  | readonly [kind: Rejection, error?: Uint8Array | undefined];
+  | SnapshotReply
+  | { readonly kind: Rejection; readonly error?: Uint8Array | undefined };
+
+type Bytes = Uint8Array | undefined;
+type ReplyData =
+  | null
+  | readonly ['snapshot', snapshot: Bytes, error: Bytes]
+  | readonly [Rejection, error?: Bytes];
+
+export const REPLY: Format<Reply> = formatOf<Reply, ReplyData>(
+  (reply) => {
+    if (reply?.kind === 'snapshot') return [reply.kind, reply.snapshot, reply.error];
+    return reply && ('error' in reply ? [reply.kind, reply.error] : [reply.kind]);
+  },
+  (data) => {
+    if (data?.[0] === 'snapshot') return { kind: data[0], snapshot: data[1], error: data[2] };
+    return data && (data.length > 1 ? { kind: data[0], error: data[1] } : { kind: data[0] });
+  },
+);
+
+export interface NumberedReply {
+  /** The number of the operation. */
+  readonly number: number;
+  readonly reply: Reply;
+}
+
+export const NUMBERED_REPLY: Format<NumberedReply> = tupleOf<NumberedReply>({
+  number: PLAIN,
+  reply: REPLY,
+});
 
 export type Submitted = {
   readonly type: 'submitted';
@@ -93,7 +127,7 @@ export type Submitted = {
 export type Replies = {
   readonly type: 'replies';
   readonly session: number;
-  readonly replies: readonly (readonly [operation: number, reply: Reply])[];
+  readonly replies: readonly Encoded<NumberedReply>[];
 };
 /** Reports that the message was not applied, because the operations starting at `expected` are missing. */
 export type SessionGap = { readonly type: 'sessionGap'; readonly session: number; readonly expected: number };
@@ -141,23 +175,40 @@ export type PermitGrant = {
 /**
  * A snapshot or an emitted event that a step produces for subscribers. Notifications are delivered in order.
  */
-export type Notification = readonly [kind: 'snapshot' | 'emitted', data: Uint8Array];
+export interface Notification {
+  readonly kind: 'snapshot' | 'emitted';
+  readonly data: Uint8Array;
+}
 
 export type Change =
   /** The first change that a subscription receives, unless the actor does not exist or has failed. */
-  | readonly [kind: 'current', revision: Revision, snapshot: Uint8Array]
-  | readonly [kind: 'step', revision: Revision, notifications: readonly Notification[]]
-  | readonly [kind: 'failed', error: Uint8Array]
-  | readonly [kind: 'absent' | 'stopped'];
+  | { readonly kind: 'current'; readonly revision: Revision; readonly snapshot: Uint8Array }
+  | { readonly kind: 'step'; readonly revision: Revision; readonly notifications: readonly Notification[] }
+  | { readonly kind: 'failed'; readonly error: Uint8Array }
+  | { readonly kind: 'absent' | 'stopped' };
 
-export type Update = readonly [subscriptions: readonly number[], change: Change];
+export interface Update {
+  readonly subscriptions: readonly number[];
+  readonly change: Change;
+}
+
+export const UPDATE: Format<Update> = tupleOf<Update>({
+  subscriptions: PLAIN,
+  change: variantsOf<Change>({
+    current: { revision: REVISION, snapshot: PLAIN },
+    step: { revision: REVISION, notifications: listOf(tupleOf<Notification>({ kind: PLAIN, data: PLAIN })) },
+    failed: { error: PLAIN },
+    absent: {},
+    stopped: {},
+  }),
+});
 
 /** A batch of updates. A stream carries the numbered updates for all subscriptions of one client. */
 export type Updates = {
   readonly type: 'updates';
   readonly stream: number;
   readonly first: number;
-  readonly updates: readonly Update[];
+  readonly updates: readonly Encoded<Update>[];
 };
 /**
  * Reports that the shard has dropped a stream and its subscriptions. The client must resubscribe on a new
@@ -165,18 +216,10 @@ export type Updates = {
  */
 export type StreamLost = { readonly type: 'streamLost'; readonly stream: number };
 
-/**
- * A dead letter or an actor failure. Notices are reported to the application whether or not a caller is
- * waiting.
- */
-export type Notice =
-  | DeadLetterNotice
-  | readonly [kind: 'failed', actor: ActorKey, error: Uint8Array, restarts: boolean];
-
 /** A page of notices, starting at number `first`. `last` is the number of the shard's latest notice. */
-export interface NoticePage {
+export interface NoticePage<Item = Encoded<Notice>> {
   readonly first: number;
-  readonly notices: readonly Notice[];
+  readonly notices: readonly Item[];
   readonly last: number;
 }
 export interface NewNotices extends NoticePage {
@@ -274,7 +317,8 @@ const TRANSIT_MS_PER_MIB = 100;
 
 /** Returns the approximate size of a reply in bytes. */
 export function bytesOfReply(reply: Reply): number {
-  return REPLY_OVERHEAD_BYTES + (reply?.[1]?.byteLength ?? 0) + (reply?.[2]?.byteLength ?? 0);
+  const snapshot = reply?.kind === 'snapshot' ? reply.snapshot : undefined;
+  return REPLY_OVERHEAD_BYTES + (snapshot?.byteLength ?? 0) + (reply?.error?.byteLength ?? 0);
 }
 
 /** Returns the extra time to allow for a response while this many bytes are in flight. */

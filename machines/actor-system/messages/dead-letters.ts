@@ -1,4 +1,11 @@
-import type { EndOperation, EventOperation, InputOperation } from './operations.ts';
+import { type Format, PLAIN, variantsOf } from './format.ts';
+import {
+  type ActorKey,
+  type EndOperation,
+  type EventOperation,
+  type InputOperation,
+  operationFormat,
+} from './operations.ts';
 
 /**
  * The reason why an event was not processed.
@@ -23,10 +30,25 @@ export const DEAD_LETTER_REASONS = [
   'rejected',
 ] as const;
 
-export type DeadLetterNotice = readonly [
-  kind: 'deadLetter',
-  operation: EventOperation | EndOperation | InputOperation,
-  reason: DeadLetterReason,
+export interface DeadLetterNotice {
+  readonly kind: 'deadLetter';
+  readonly operation: EventOperation | EndOperation | InputOperation;
+  readonly reason: DeadLetterReason;
   /** Earlier releases did not store the time. */
-  atMs?: number,
-];
+  readonly atMs?: number;
+}
+
+export interface FailureNotice {
+  readonly kind: 'failed';
+  readonly actor: ActorKey;
+  readonly error: Uint8Array;
+  readonly restarts: boolean;
+}
+
+/** A dead letter or an actor failure. Notices are reported to the application whether or not a caller is waiting. */
+export type Notice = DeadLetterNotice | FailureNotice;
+
+export const NOTICE: Format<Notice> = variantsOf<Notice>({
+  deadLetter: { operation: operationFormat(), reason: PLAIN, atMs: PLAIN },
+  failed: { actor: PLAIN, error: PLAIN, restarts: PLAIN },
+});

@@ -1,4 +1,5 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
+import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
 import type { ActorKey, InputOperation, MachineOperation, Operation } from './operations.ts';
 import type { StateText } from './summary.ts';
@@ -11,14 +12,16 @@ import type { DeployedVersion, VersionHistory } from './versions.ts';
  * activation has no effect.
  */
 
-/**
- * The version of these messages. With partitions, they pass between hosts, so raise it with every change. A leader
- * then leaves out the executors of other releases.
- */
-export const FRAME_VERSION = 2;
-
 /** A child number that a rolled-back step assigned, and that only its repetition may use. See `ChildNumbers`. */
-export type Reservation = readonly [cause: string, path: string, number: number];
+export interface Reservation {
+  readonly cause: string;
+  readonly path: string;
+  readonly number: number;
+}
+
+export const RESERVATIONS: Format<readonly Reservation[]> = listOf(
+  tupleOf<Reservation>({ cause: PLAIN, path: PLAIN, number: PLAIN }),
+);
 
 /** The cause of a step that only `retry` repeats. The name is stored. */
 export const EVENT_CAUSE = 'e';
@@ -47,10 +50,16 @@ export interface Load {
   readonly previous: number | undefined;
   readonly isObserved: boolean;
   readonly refusal?: Refusal | undefined;
-  /** Set if the actor had failed permanently. `input` is the failed operation, if it concerns a timer or a child. */
-  readonly retry?: readonly [isSkipping: boolean, input: MachineOperation | undefined];
+  /** Set if the actor had failed permanently. */
+  readonly retry?: Retry;
   /** The trace of the retry. */
   readonly trace?: TraceContext | undefined;
+}
+
+export interface Retry {
+  readonly isSkipping: boolean;
+  /** The failed operation, if it concerns a timer or a child. */
+  readonly input: MachineOperation | undefined;
 }
 
 /** Names a part of loading that has ended a thread before. An actor that needs this part is unreadable. */
@@ -60,6 +69,9 @@ export interface Refusal {
   /** Whether this actor ended the thread, as opposed to other actors of its machine. */
   readonly isCulprit: boolean;
 }
+
+/** Takes the place of a mailbox entry's sequence number in a task or a step that belongs to no entry. */
+export const NO_ENTRY = 0;
 
 /** The `step` under which an executor decodes a snapshot and adapts it to changed code. No entry has this number. */
 export const ADAPTING = -1;
@@ -73,120 +85,168 @@ export const ADAPTING = -1;
  */
 export type Origin = 'stored' | 'live' | 'format4';
 
-/**
- * A unit of work for an executor. Tasks run in order, and a task has no side effects until the journal is
- * durable up to its `sequence`.
- */
+interface ForActivation {
+  readonly activation: number;
+}
+
+interface ActorTask extends ForActivation {
+  /** The task has no side effects until the journal is durable up to this number. */
+  readonly sequence: number;
+}
+
+export interface DeliverTask extends ActorTask {
+  readonly kind: 'deliver';
+  readonly operation: MachineOperation;
+  readonly origin: Origin;
+  readonly isObserved: boolean;
+  /** The timers that were due before this time fire first. */
+  readonly afterTimersMs?: number | undefined;
+  /** The children that these steps start get numbers above this one. */
+  readonly childFloor?: number | undefined;
+}
+
+/** The versions of a machine that have run so far. */
+export interface MachineHistory {
+  readonly machine: string;
+  readonly history: VersionHistory;
+}
+
+/** A unit of work for an executor. Tasks run in order. */
 export type Task =
-  | readonly [kind: 'load', activation: number, sequence: number, load: Load]
-  | readonly [
-      kind: 'deliver',
-      activation: number,
-      sequence: number,
-      operation: MachineOperation,
-      origin: Origin,
-      isObserved: boolean,
-      /** The timers that were due before this time fire first. */
-      afterTimersMs?: number | undefined,
-      /** The children that these steps start get numbers above this one. */
-      childFloor?: number | undefined,
-    ]
-  | readonly [kind: 'stop' | 'unload', activation: number, sequence: number]
+  | (ActorTask & { readonly kind: 'load'; readonly load: Load })
+  | DeliverTask
+  | (ActorTask & { readonly kind: 'stop' | 'unload' })
   /** Grants the permit for the {@link Claim} with this ticket. */
-  | readonly [kind: 'permit', activation: number, sequence: number, ticket: string]
+  | (ActorTask & { readonly kind: 'permit'; readonly ticket: string })
   /**
    * Stops the actors of some partitions, out of `count`. Unlike other tasks, it overtakes the queue, whose tasks for
    * these actors are dropped. The executor responds with `released`.
    */
-  | readonly [kind: 'release', activation: 0, sequence: 0, count: number, partitions: readonly number[]]
+  | { readonly kind: 'release'; readonly count: number; readonly partitions: readonly number[] }
   /** The executor responds with `settled` once each actor that has running promises now has had none. */
-  | readonly [kind: 'settle', activation: 0, sequence: 0]
+  | { readonly kind: 'settle' }
   /**
    * Stops each actor as soon as it has no running promises, and ignores later loads. `withinMs` after this task
    * has arrived, the executor stops all actors and drops its queue. It responds with `drained`.
    */
-  | readonly [kind: 'drain', activation: 0, sequence: 0, withinMs: number]
-  /** Passes the versions that have run so far. The executor responds with `machines`. */
-  | readonly [
-      kind: 'describe',
-      activation: 0,
-      sequence: 0,
-      histories: readonly (readonly [machine: string, history: VersionHistory])[],
-    ];
+  | { readonly kind: 'drain'; readonly withinMs: number }
+  /** The executor responds with `machines`. */
+  | { readonly kind: 'describe'; readonly histories: readonly MachineHistory[] };
 
 /** Describes a machine that an executor has loaded. */
-export type MachineSummary = readonly [machine: string, version: DeployedVersion, fingerprint: string];
+export interface MachineSummary {
+  readonly machine: string;
+  readonly version: DeployedVersion;
+  readonly fingerprint: string;
+}
 
 /**
- * A batch of tasks. A higher `epoch` stops the activations of earlier epochs. It is the epoch of the executor's
- * lease, or else the shard's run.
+ * A frame for an executor. Its epoch is that of the executor's lease, or else the shard's run. A higher epoch stops
+ * the activations of earlier ones.
  */
-export type TaskFrame = readonly [epoch: number, durable: number, tasks: readonly Task[]];
+export type TaskFrame =
+  /** The journal is durable up to the sequence number `durable`. */
+  | {
+      readonly kind: 'tasks';
+      readonly epoch: number;
+      readonly durable: number;
+      readonly tasks: readonly Task[];
+    }
+  /** Stops the activations of this epoch too, and makes the executor ignore its later frames. */
+  | { readonly kind: 'stop'; readonly epoch: number };
 
-/**
- * An attempt of `withRetry` that holds a permit or is waiting for one. The ticket identifies it within its
- * actor, and the pool identifies its logic within the system.
- */
-export type Claim = readonly [ticket: string, pool: string, limit: number];
+/** An attempt of `withRetry` that holds a permit or is waiting for one. */
+export interface Claim {
+  /** Identifies the attempt within its actor. */
+  readonly ticket: string;
+  /** Identifies its logic within the system. */
+  readonly pool: string;
+  readonly limit: number;
+}
+
+/** A notification for subscribers. Undefined data refers to the snapshot of its {@link State}. */
+export interface StateNotification {
+  readonly kind: 'snapshot' | 'emitted';
+  readonly data: Uint8Array | undefined;
+}
 
 /** The state of an actor after a load or a step. */
-export type State = readonly [
+export interface State {
   /** Undefined if loading left the snapshot unchanged. */
-  snapshot: Uint8Array | undefined,
+  readonly snapshot: Uint8Array | undefined;
   /**
    * The time from which the actor must be in memory: 0 while it has running children, otherwise the due time
    * of its next timer, if any.
    */
-  dueMs: number | undefined,
+  readonly dueMs: number | undefined;
   /** Set if the machine has reached a final state. */
-  output: Uint8Array | undefined,
-  /** Notifications for subscribers, if the actor has any. Undefined data refers to `snapshot` above. */
-  notifications: readonly (readonly [kind: 'snapshot' | 'emitted', data: Uint8Array | undefined])[],
+  readonly output: Uint8Array | undefined;
+  /** Empty unless the actor has subscribers. */
+  readonly notifications: readonly StateNotification[];
   /** The type of the processed event. */
-  type: string,
-  value: StateText,
-  claims?: readonly Claim[] | undefined,
+  readonly type: string;
+  readonly value: StateText;
+  readonly claims?: readonly Claim[] | undefined;
   /** Whether the snapshot lacks values that the actor has in memory. */
-  hasLosses?: boolean,
-];
+  readonly hasLosses?: boolean;
+}
+
+export interface StateReport extends ForActivation {
+  /** `fired`: an overdue timer has fired ahead of a delivery. This step has no mailbox entry. */
+  readonly kind: 'loaded' | 'stepped' | 'fired';
+  readonly state: State;
+}
+
+export interface FailureReport extends ForActivation {
+  /** `threw`: the error occurred during a delivery. `failed`: it occurred at any other time. */
+  readonly kind: 'threw' | 'failed';
+  readonly error: Uint8Array;
+  readonly lastChild: number;
+  readonly reservations: readonly Reservation[] | undefined;
+  /** The overdue timer that was firing. It has no mailbox entry. */
+  readonly timer: InputOperation | undefined;
+  /** The state before the first event, if the actor has failed there. Matters only if it has no snapshot yet. */
+  readonly failedStart: Uint8Array | undefined;
+}
+
+export interface SentReport {
+  /** `unsent`: the event could not be packed, so the operation contains only the event type. */
+  readonly kind: 'sent' | 'unsent';
+  readonly operation: Operation;
+}
 
 /**
  * A message from an executor to its shard. Each `deliver` task yields one of `stepped`, `skipped` and
  * `threw`, until the activation ends or fails.
  */
 export type Report =
-  /** `fired`: an overdue timer has fired ahead of a delivery. This step has no mailbox entry. */
-  | readonly [kind: 'loaded' | 'stepped' | 'fired', activation: number, state: State]
+  | StateReport
   /** `skipped`: the receiving child does not exist, or the sending child or timer was cancelled. */
-  | readonly [kind: 'skipped' | 'stopped', activation: number]
+  | (ForActivation & { readonly kind: 'skipped' | 'stopped' })
   /** The actor has acquired something between steps that an eviction would lose. */
-  | readonly [kind: 'pinned', activation: number]
-  /** `threw`: the error occurred during a delivery. `failed`: it occurred at any other time. */
-  | readonly [
-      kind: 'threw' | 'failed',
-      activation: number,
-      error: Uint8Array,
-      lastChild: number,
-      reservations: readonly Reservation[] | undefined,
-      /** The overdue timer that was firing. It has no mailbox entry. */
-      timer: InputOperation | undefined,
-      /** The state before the first event, if the actor has failed there. Matters only if it has no snapshot yet. */
-      failedStart: Uint8Array | undefined,
-    ]
-  | readonly [kind: 'unreadable', activation: number, error: Uint8Array]
-  | readonly [kind: 'arrived', activation: number, incarnation: string, operation: InputOperation]
-  /** `unsent`: the event could not be packed, so the operation contains only the event type. */
-  | readonly [kind: 'sent' | 'unsent', operation: Operation]
+  | (ForActivation & { readonly kind: 'pinned' })
+  | FailureReport
+  | (ForActivation & { readonly kind: 'unreadable'; readonly error: Uint8Array })
+  | (ForActivation & {
+      readonly kind: 'arrived';
+      readonly incarnation: string;
+      readonly operation: InputOperation;
+    })
+  | SentReport
   /** The executor is waiting for the journal to become durable up to this sequence number. */
-  | readonly [kind: 'waiting', sequence: number]
-  | readonly [kind: 'warning', code: `SYNOD_${string}`, message: string]
-  | readonly [kind: 'machines', machines: readonly MachineSummary[]]
+  | { readonly kind: 'waiting'; readonly sequence: number }
+  | { readonly kind: 'warning'; readonly code: `SYNOD_${string}`; readonly message: string }
+  | { readonly kind: 'machines'; readonly machines: readonly MachineSummary[] }
   /** A snapshot has a version that is older than the history of its machine. */
-  | readonly [kind: 'earlierVersion', machine: string, version: string | undefined]
+  | { readonly kind: 'earlierVersion'; readonly machine: string; readonly version: string | undefined }
   /** What the executor has counted since its last frame. */
-  | readonly [kind: 'totals', totals: readonly Total[]]
-  | readonly [kind: 'released', partitions: readonly number[]]
-  | readonly [kind: 'settled']
-  | readonly [kind: 'drained'];
+  | { readonly kind: 'totals'; readonly totals: readonly Total[] }
+  | { readonly kind: 'released'; readonly partitions: readonly number[] }
+  | { readonly kind: 'settled' }
+  | { readonly kind: 'drained' };
 
-export type ReportFrame = readonly [epoch: number, reports: readonly Report[]];
+export interface ReportFrame {
+  /** 0 until the executor has received its first frame. */
+  readonly epoch: number;
+  readonly reports: readonly Report[];
+}

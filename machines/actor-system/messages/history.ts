@@ -1,5 +1,5 @@
-import type { ChildPath, MachineOperation } from './operations.ts';
-import { isInvocationPath } from './operations.ts';
+import { type Format, listOf, mapOf, PLAIN, tupleOf } from './format.ts';
+import { type ChildPath, isInvocationPath, type MachineOperation, operationFormat } from './operations.ts';
 import type { StateText } from './summary.ts';
 
 /** The size limit for a payload in the history or in the description of an actor. */
@@ -21,8 +21,23 @@ export interface EventDetails {
   readonly error?: Uint8Array;
 }
 
-/** A step of an actor. `state` is the state after the step, or the last good state if the step failed. */
-export type Step = readonly [atMs: number, type: string, state: StateText, details?: EventDetails];
+export interface Step {
+  readonly atMs: number;
+  /** The type of the event. */
+  readonly type: string;
+  /** The state after the step, or the last good state if the step failed. */
+  readonly state: StateText;
+  readonly details?: EventDetails;
+}
+
+export const STEP: Format<Step> = tupleOf<Step>({
+  atMs: PLAIN,
+  type: PLAIN,
+  state: PLAIN,
+  details: mapOf<EventDetails>({ operation: operationFormat() }),
+});
+
+export const STEPS: Format<readonly Step[]> = listOf(STEP);
 
 /**
  * The history of an actor, as stored in its record. Steps are numbered from 0. The latest steps are part of the
@@ -38,16 +53,16 @@ export interface History {
 
 /** Returns the details of the event that an operation delivers, or undefined if there are none. */
 export function detailsOf(operation: MachineOperation, hasPayload: boolean): EventDetails | undefined {
-  const child = operation[4];
+  const child = operation.kind === 'start' ? undefined : operation.path;
   const isForChild = child !== undefined && child.length > 0 && !isInvocationPath(child);
-  const fits = hasPayload && (operation[3]?.byteLength ?? 0) <= PAYLOAD_BYTES_MAX;
+  const fits = hasPayload && (operation.data?.byteLength ?? 0) <= PAYLOAD_BYTES_MAX;
   return isForChild || fits ? { ...(isForChild && { child }), ...(fits && { operation }) } : undefined;
 }
 
 /** Returns the approximate packed size of a step in bytes. */
-export function bytesOfStep([, type, state, details]: Step): number {
+export function bytesOfStep({ type, state, details }: Step): number {
   const { operation, error } = details ?? {};
-  return 12 + type.length + state.length + (operation?.[3]?.byteLength ?? 0) + (error?.byteLength ?? 0);
+  return 12 + type.length + state.length + (operation?.data?.byteLength ?? 0) + (error?.byteLength ?? 0);
 }
 
 /** Yields the number of the first step of each chunk, and the number of steps in the chunk. */

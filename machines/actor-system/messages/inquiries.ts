@@ -1,17 +1,21 @@
-import type { DeadLetterNotice } from './dead-letters.ts';
-import type { Step } from './history.ts';
+import { type DeadLetterNotice, NOTICE } from './dead-letters.ts';
+import { type Encoded, type Format, listOf, mapOf, PLAIN, tupleOf, variantsOf } from './format.ts';
+import { STEP, STEPS, type Step } from './history.ts';
 import type { Measurement } from './measurements.ts';
-import type { ActorKey, Revision } from './operations.ts';
-import type { GroupCount, Summary, SummaryFilter } from './summary.ts';
+import { type ActorKey, REVISION, type Revision } from './operations.ts';
+import { GROUP_COUNT, type GroupCount, SUMMARY, type Summary, type SummaryFilter } from './summary.ts';
 
 // An inquiry is a request to a shard that changes nothing, loads no actor and waits in no mailbox.
 
 /** The position at which a listing continues. Each kind names an order, which a listing keeps to its end. */
-export type ListCursor =
-  | readonly [order: 'id', machine: string, id: string]
-  | readonly [order: 'time', enteredAt: number, indexedId: string];
+export type ListCursor = IdCursor | TimeCursor;
+export type IdCursor = { readonly kind: 'id'; readonly machine: string; readonly id: string };
+export type TimeCursor = { readonly kind: 'time'; readonly enteredAt: number; readonly indexedId: string };
 
-export type ListedActor = readonly [machine: string, id: string, ...summary: Summary];
+export interface ListedActor extends Summary {
+  readonly machine: string;
+  readonly id: string;
+}
 
 export interface ActorPage {
   readonly actors: readonly ListedActor[];
@@ -45,35 +49,105 @@ export interface DeadLetterPage {
   readonly next: number | undefined;
 }
 
-/** The arguments and the result of each kind of inquiry. A result of null means that the actor does not exist. */
-export interface Inquiries {
-  list(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): ActorPage;
-  groups(filter: SummaryFilter): readonly GroupCount[];
-  describe(actor: ActorKey): PackedDescription | null;
-  history(actor: ActorKey, from: Revision | undefined): HistoryPage | null;
-  deadLetters(from: number | undefined): DeadLetterPage;
+export type Inquiry =
+  | {
+      readonly kind: 'list';
+      readonly filter: SummaryFilter;
+      readonly from: ListCursor | undefined;
+      readonly countMax: number;
+    }
+  | { readonly kind: 'groups'; readonly filter: SummaryFilter }
+  | { readonly kind: 'describe'; readonly actor: ActorKey }
+  | { readonly kind: 'history'; readonly actor: ActorKey; readonly from: Revision | undefined }
+  | { readonly kind: 'deadLetters'; readonly from: number | undefined };
+
+export type InquiryKind = Inquiry['kind'];
+
+/** The result of each kind of inquiry. Null means that the actor does not exist. */
+export interface InquiryResults {
+  readonly list: ActorPage;
+  readonly groups: readonly GroupCount[];
+  readonly describe: PackedDescription | null;
+  readonly history: HistoryPage | null;
+  readonly deadLetters: DeadLetterPage;
 }
 
-export type InquiryKind = keyof Inquiries;
+export type InquiryResult<Kind extends InquiryKind = InquiryKind> = InquiryResults[Kind];
 
-export type Inquiry = {
-  [Kind in InquiryKind]: readonly [kind: Kind, ...Parameters<Inquiries[Kind]>];
-}[InquiryKind];
+/** Computes the results of inquiries, in a running shard or from a data folder. */
+export interface Inquiries {
+  list(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): InquiryResult<'list'>;
+  groups(filter: SummaryFilter): InquiryResult<'groups'>;
+  describe(actor: ActorKey): InquiryResult<'describe'>;
+  history(actor: ActorKey, from: Revision | undefined): InquiryResult<'history'>;
+  deadLetters(from: number | undefined): InquiryResult<'deadLetters'>;
+}
 
-export type InquiryResult<Kind extends InquiryKind = InquiryKind> = ReturnType<Inquiries[Kind]>;
+export function resultOfInquiry(inquiry: Inquiry, inquiries: Inquiries): InquiryResult {
+  switch (inquiry.kind) {
+    case 'list':
+      return inquiries.list(inquiry.filter, inquiry.from, inquiry.countMax);
+    case 'groups':
+      return inquiries.groups(inquiry.filter);
+    case 'describe':
+      return inquiries.describe(inquiry.actor);
+    case 'history':
+      return inquiries.history(inquiry.actor, inquiry.from);
+    default:
+      return inquiries.deadLetters(inquiry.from);
+  }
+}
 
-export type Inquire = { readonly type: 'inquire'; readonly id: number; readonly inquiry: Inquiry };
+/** Asks a running shard for its metrics. Unlike other inquiries, it never waits. */
+export type Measure = { readonly kind: 'measure' };
+
+export type Inquire = {
+  readonly type: 'inquire';
+  readonly id: number;
+  readonly inquiry: Encoded<Inquiry | Measure>;
+};
 export type Inquired = {
   readonly type: 'inquired';
   readonly id: number;
   /** Undefined if the shard is still indexing a data folder of an earlier format. The client then asks again. */
-  readonly result: InquiryResult | undefined;
+  readonly result: Encoded<InquiryResult> | undefined;
+};
+export type Measured = {
+  readonly type: 'measured';
+  readonly id: number;
+  readonly measurement: Encoded<Measurement>;
 };
 
-/** Asks a running shard for its metrics. Unlike other inquiries, it never waits. */
-export type Measure = {
-  readonly type: 'inquire';
-  readonly id: number;
-  readonly inquiry: readonly ['measure'];
+const LIST_CURSOR = variantsOf<ListCursor>({
+  id: { machine: PLAIN, id: PLAIN },
+  time: { enteredAt: PLAIN, indexedId: PLAIN },
+});
+const LISTED_ACTOR = tupleOf<ListedActor>({
+  machine: PLAIN,
+  id: PLAIN,
+  status: PLAIN,
+  state: PLAIN,
+  enteredAt: PLAIN,
+});
+
+export const INQUIRY: Format<Inquiry | Measure> = variantsOf<Inquiry | Measure>({
+  list: { filter: mapOf(), from: LIST_CURSOR, countMax: PLAIN },
+  groups: { filter: mapOf() },
+  describe: { actor: PLAIN },
+  history: { actor: PLAIN, from: REVISION },
+  deadLetters: { from: PLAIN },
+  measure: {},
+});
+
+const RESULTS: { readonly [Kind in InquiryKind]: Format<NonNullable<InquiryResult<Kind>>> } = {
+  list: mapOf<ActorPage>({ actors: listOf(LISTED_ACTOR), next: LIST_CURSOR }),
+  groups: listOf(GROUP_COUNT),
+  describe: mapOf<PackedDescription>({ summary: SUMMARY, failedStep: STEP }),
+  history: mapOf<HistoryPage>({ steps: STEPS, next: REVISION }),
+  deadLetters: mapOf<DeadLetterPage>({ deadLetters: listOf(NOTICE as Format<DeadLetterNotice>) }),
 };
-export type Measured = { readonly type: 'measured'; readonly id: number; readonly measurement: Measurement };
+
+/** Returns the format of the result for a kind of inquiry. */
+export function resultFormat<Kind extends InquiryKind>(kind: Kind): Format<InquiryResult<Kind>> {
+  return RESULTS[kind] as Format<InquiryResult<Kind>>;
+}

@@ -1,4 +1,5 @@
-import type { GroupCount } from './summary.ts';
+import { type Format, listOf, mapOf, PLAIN, tupleOf } from './format.ts';
+import { GROUP_COUNT, type GroupCount } from './summary.ts';
 
 /** The upper bounds of the buckets of each histogram, in milliseconds. Nodes and clients must agree on them. */
 export const BOUNDS_MS = {
@@ -15,11 +16,24 @@ export type RetryKind = (typeof RETRY_KINDS)[number];
 
 export type TotalName = 'events' | 'failures' | 'deadLetters' | RetryKind | HistogramName;
 
-/**
- * Values that only grow. A counter has one value. A histogram has a count for each bound, an overflow count and the
- * sum. The label is the name of a machine, or the reason for a dead letter.
- */
-export type Total = readonly [name: TotalName, label: string, values: readonly number[]];
+/** Values that only grow. */
+export interface Total {
+  readonly name: TotalName;
+  /** The name of a machine, or the reason for a dead letter. */
+  readonly label: string;
+  /** A counter has one value. A histogram has a count for each bound, an overflow count and the sum. */
+  readonly values: readonly number[];
+}
+
+export const TOTALS: Format<readonly Total[]> = listOf(
+  tupleOf<Total>({ name: PLAIN, label: PLAIN, values: PLAIN }),
+);
+
+/** The node of an executor, and the number of its partitions. */
+export interface PartitionCount {
+  readonly node: number;
+  readonly count: number;
+}
 
 /** The metrics of one shard. */
 export interface Measurement {
@@ -31,9 +45,15 @@ export interface Measurement {
   readonly inMemory: number;
   readonly mailboxDepth: number;
   readonly mailboxDepthMax: number;
-  /** For each executor, its node and the number of its partitions. Set if the members share the actors. */
-  readonly partitions?: readonly (readonly [node: number, count: number])[] | undefined;
+  /** Set if the members share the actors. */
+  readonly partitions?: readonly PartitionCount[] | undefined;
 }
+
+export const MEASUREMENT: Format<Measurement> = mapOf<Measurement>({
+  totals: TOTALS,
+  groups: listOf(GROUP_COUNT),
+  partitions: listOf(tupleOf<PartitionCount>({ node: PLAIN, count: PLAIN })),
+});
 
 /** A set of counters and histograms. */
 export class Totals {
@@ -42,7 +62,7 @@ export class Totals {
   get all(): Total[] {
     const all: Total[] = [];
     for (const [name, byLabel] of this.#values)
-      for (const [label, values] of byLabel) all.push([name, label, values.slice()]);
+      for (const [label, values] of byLabel) all.push({ name, label, values: values.slice() });
     return all;
   }
 
@@ -72,7 +92,7 @@ export class Totals {
   }
 
   /** Adds the growth of a total since it had the values `before`. */
-  add([name, label, values]: Total, before: readonly number[] = []): void {
+  add({ name, label, values }: Total, before: readonly number[] = []): void {
     const own = this.#valuesOf(name, label);
     for (const index of own.keys()) own[index]! += Math.max(0, (values[index] ?? 0) - (before[index] ?? 0));
   }

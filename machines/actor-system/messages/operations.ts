@@ -1,4 +1,5 @@
-import { isBinary } from '../../../actors/encoding/plain-data.ts';
+import { type Format, formatOf, GAP, PLAIN, tupleOf, variantsOf } from './format.ts';
+import { TRACE_CONTEXT, type TraceContext } from './trace-context.ts';
 
 /** Identifies an actor by the name of its machine and its id. */
 export type ActorKey = readonly [machine: string, id: string];
@@ -6,7 +7,12 @@ export type ActorKey = readonly [machine: string, id: string];
 /**
  * Identifies a version of an actor's state by its incarnation and the number of steps since it was started.
  */
-export type Revision = readonly [incarnation: string, steps: number];
+export interface Revision {
+  readonly incarnation: string;
+  readonly steps: number;
+}
+
+export const REVISION: Format<Revision> = tupleOf({ incarnation: PLAIN, steps: PLAIN });
 
 /** The ids that lead from an actor to one of its descendants; empty for the actor itself. */
 export type ChildPath = readonly string[];
@@ -30,69 +36,79 @@ export function invocationNumberOf([address]: ChildPath): number {
   return Number.parseInt(address!.slice(INVOCATION.length), 10);
 }
 
-/**
- * The address of an actor that has called `watch`, or of an invocation that is waiting for another actor.
- *
- * `isLink` marks the reverse entry, which is stored with the waiting actor. It names the other actor,
- * so that the watch can be removed there when the waiting actor ends. `isForOutput` marks the link of a
- * `fromOutput`. `isNotified` marks a watcher that was notified of a failure, and learns of no other until it asks again.
- * Otherwise, a second report could still be in transit when its actor is retried.
- */
-export type Watcher = readonly [
-  machine: string,
-  id: string,
-  path: ChildPath,
-  isLink?: true | undefined,
-  isForOutput?: boolean | undefined,
-  isNotified?: true,
-];
+/** The address of an actor that has called `watch`, or of an invocation that is waiting for another actor. */
+export interface Watcher {
+  readonly machine: string;
+  readonly id: string;
+  readonly path: ChildPath;
+  /**
+   * Marks the reverse entry, which is stored with the waiting actor. It names the other actor, so that the watch can
+   * be removed there when the waiting actor ends.
+   */
+  readonly isLink?: true | undefined;
+  /** Marks the link of a `fromOutput`. */
+  readonly isForOutput?: boolean | undefined;
+  /**
+   * Marks a watcher that was notified of a failure, and learns of no other until it asks again. Otherwise, a second
+   * report could still be in transit when its actor is retried.
+   */
+  readonly isNotified?: true;
+}
+
+export const WATCHER: Format<Watcher> = tupleOf({
+  machine: PLAIN,
+  id: PLAIN,
+  path: PLAIN,
+  isLink: PLAIN,
+  isForOutput: PLAIN,
+  isNotified: PLAIN,
+});
+
+/** The fields of every operation. */
+interface Addressed {
+  readonly machine: string;
+  readonly id: string;
+  /** The context of the span that caused the operation, if the operation is part of a trace. */
+  readonly trace?: TraceContext | undefined;
+}
+
+export interface StartOperation extends Addressed {
+  readonly kind: 'start';
+  /** The input. */
+  readonly data: Uint8Array;
+}
 
 /**
  * An event for an actor. The caller of `send` is notified when the event is stored, and the caller of `ask`
  * receives the resulting snapshot. A `post` has no waiting caller, so a rejected `post` always becomes a dead
- * letter. A `post` with a `requester` is a request: the requester is notified if the event is not processed,
- * and otherwise becomes a watcher. A request that `isRepeated` is dropped if its requester is a watcher already.
+ * letter.
  */
-export type EventOperation = readonly [
-  kind: 'send' | 'ask' | 'post',
-  machine: string,
-  id: string,
-  event: Uint8Array,
-  path: ChildPath,
-  requester?: Watcher | undefined,
-  isRepeated?: true,
-];
+export interface EventOperation extends Addressed {
+  readonly kind: 'send' | 'ask' | 'post';
+  /** The event. */
+  readonly data: Uint8Array;
+  readonly path: ChildPath;
+  /** Makes a `post` a request. The requester is notified if the event is not processed, and otherwise becomes a watcher. */
+  readonly requester?: Watcher | undefined;
+  /** A repeated request is dropped if its requester is a watcher already. */
+  readonly isRepeated?: true | undefined;
+}
 
 /** The reason why an invocation receives neither a reply nor an output. */
 export type NoResponse = 'noActor' | 'ended' | 'stopped' | 'failed' | 'unhandled';
 
 /** Notifies a watcher of the output or the error of the actor that it watches. */
-export type EndOperation = readonly [
-  kind: 'done' | 'error',
-  machine: string,
-  id: string,
-  outputOrError: Uint8Array | undefined,
-  path: ChildPath,
-  watched: ActorKey,
+export interface EndOperation extends Addressed {
+  readonly kind: 'done' | 'error';
+  /** The output or the error. */
+  readonly data: Uint8Array | undefined;
+  readonly path: ChildPath;
+  readonly watched: ActorKey;
   /** Set only for invocations. */
-  reason?: NoResponse,
-  trace?: unknown,
+  readonly reason?: NoResponse | undefined;
   /** The event of a rejected request, so that a retry of the requester can send it again. */
-  request?: Uint8Array | undefined,
-];
-
-/**
- * An input that originates inside an actor between two steps: the outcome of a promise, an event from a
- * callback, or a timer. `source` is the number of the timer, or else the result of {@link sourceOf}.
- */
-export type InputOperation = readonly [
-  kind: 'outcome' | 'input' | 'timer',
-  machine: string,
-  id: string,
-  event: Uint8Array | undefined,
-  path: ChildPath,
-  source: number,
-];
+  readonly request?: Uint8Array | undefined;
+}
 
 /** The numbers of the children between which an input passes. At most one is needed to identify both. */
 export interface Parties {
@@ -100,20 +116,46 @@ export interface Parties {
   readonly receiver?: number | undefined;
 }
 
-/** Encodes the receiver as a negative number, which earlier releases read as an unknown sender. */
-export function sourceOf({ sender, receiver }: Parties): number {
-  return sender ?? (receiver === undefined ? 0 : -receiver);
+/** The outcome of a promise, or an event from a callback. */
+export interface ChildOperation extends Addressed {
+  readonly kind: 'outcome' | 'input';
+  /** The event. */
+  readonly data: Uint8Array | undefined;
+  readonly path: ChildPath;
+  readonly parties: Parties;
 }
 
-export function partiesOf([kind, , , , , source]: InputOperation): Parties {
-  if (kind === 'timer' || source === 0) return {};
-  return source > 0 ? { sender: source } : { receiver: -source };
+export interface TimerOperation extends Addressed {
+  readonly kind: 'timer';
+  /** The event. */
+  readonly data: Uint8Array | undefined;
+  readonly path: ChildPath;
+  /** The number of the timer. */
+  readonly timer: number;
 }
 
-export type StartOperation = readonly [kind: 'start', machine: string, id: string, input: Uint8Array];
+/** An input that originates inside an actor between two steps. */
+export type InputOperation = ChildOperation | TimerOperation;
 
 /** An operation that is delivered to a machine on an executor. */
 export type MachineOperation = StartOperation | EventOperation | EndOperation | InputOperation;
+
+export interface RetryOperation extends Addressed {
+  readonly kind: 'retry';
+  readonly isSkipping: boolean;
+}
+
+export interface SubscribeOperation extends Addressed {
+  readonly kind: 'subscribe' | 'unsubscribe';
+  readonly subscription: number;
+  /** Whether the subscriber needs no step but the last. Earlier releases ignore it and send all steps. */
+  readonly skipsActive?: boolean;
+}
+
+export interface WatchOperation extends Addressed {
+  readonly kind: 'watch' | 'unwatch';
+  readonly watcher: Watcher;
+}
 
 /**
  * Any operation that can be addressed to an actor. User data stays packed, so that shards never have to
@@ -121,50 +163,106 @@ export type MachineOperation = StartOperation | EventOperation | EndOperation | 
  */
 export type Operation =
   | MachineOperation
-  | readonly [kind: 'stop' | 'read', machine: string, id: string]
-  | readonly [kind: 'retry', machine: string, id: string, isSkipping: boolean]
-  /** With `skipsActive`, the subscriber needs no step but the last. Earlier releases ignore it and send all steps. */
-  | readonly [kind: 'subscribe', machine: string, id: string, subscription: number, skipsActive?: boolean]
-  | readonly [kind: 'unsubscribe', machine: string, id: string, subscription: number]
-  | readonly [kind: 'watch' | 'unwatch', machine: string, id: string, watcher: Watcher];
+  | RetryOperation
+  | SubscribeOperation
+  | WatchOperation
+  | (Addressed & { readonly kind: 'stop' | 'read' });
 
-const MACHINE_KINDS: ReadonlySet<Operation[0]> = new Set([
-  'start',
-  'send',
-  'ask',
-  'post',
-  'done',
-  'error',
-  'outcome',
-  'input',
-  'timer',
-] as const);
+/** The receiver is a negative number, which earlier releases read as an unknown sender. */
+const PARTIES = formatOf<Parties, number>(
+  ({ sender, receiver }) => sender ?? (receiver === undefined ? 0 : -receiver),
+  (source) => (source > 0 ? { sender: source } : source < 0 ? { receiver: -source } : {}),
+);
+const ADDRESSED = { machine: PLAIN, id: PLAIN } as const;
+const FOR_PATH = { ...ADDRESSED, data: PLAIN, path: PLAIN } as const;
+// The trace has the same position in every operation, where earlier releases ignore it.
+const TRACE_AFTER_6 = { unused6: GAP, trace: TRACE_CONTEXT } as const;
+const TRACE_AFTER_4 = { unused4: GAP, unused5: GAP, ...TRACE_AFTER_6 } as const;
+const EVENT = { ...FOR_PATH, requester: WATCHER, isRepeated: PLAIN, trace: TRACE_CONTEXT } as const;
+const END = { ...FOR_PATH, watched: PLAIN, reason: PLAIN, trace: TRACE_CONTEXT, request: PLAIN } as const;
+const FROM_CHILD = { ...FOR_PATH, parties: PARTIES, ...TRACE_AFTER_6 } as const;
+const SUBSCRIPTION = {
+  ...ADDRESSED,
+  subscription: PLAIN,
+  skipsActive: PLAIN,
+  unused5: GAP,
+  ...TRACE_AFTER_6,
+} as const;
+const BARE = { ...ADDRESSED, unused3: GAP, ...TRACE_AFTER_4 } as const;
+const WATCH = { ...ADDRESSED, watcher: WATCHER, ...TRACE_AFTER_4 } as const;
+
+export const OPERATION: Format<Operation> = variantsOf<Operation>({
+  start: { ...ADDRESSED, data: PLAIN, ...TRACE_AFTER_4 },
+  send: EVENT,
+  ask: EVENT,
+  post: EVENT,
+  done: END,
+  error: END,
+  outcome: FROM_CHILD,
+  input: FROM_CHILD,
+  timer: { ...FOR_PATH, timer: PLAIN, ...TRACE_AFTER_6 },
+  retry: { ...ADDRESSED, isSkipping: PLAIN, ...TRACE_AFTER_4 },
+  subscribe: SUBSCRIPTION,
+  unsubscribe: SUBSCRIPTION,
+  watch: WATCH,
+  unwatch: WATCH,
+  stop: BARE,
+  read: BARE,
+});
+
+/** Returns {@link OPERATION} for a field that holds only some kinds of operations. */
+export function operationFormat<Some extends Operation>(): Format<Some> {
+  return OPERATION as Format<Some>;
+}
 
 export function isForMachine(operation: Operation): operation is MachineOperation {
-  return MACHINE_KINDS.has(operation[0]);
+  return operation.kind === 'start' || isEvent(operation) || isInput(operation);
 }
 
 export function isEvent(operation: Operation): operation is EventOperation | EndOperation {
-  const [kind] = operation;
+  const { kind } = operation;
   return kind === 'send' || kind === 'ask' || kind === 'post' || kind === 'done' || kind === 'error';
 }
 
 export function isEnd(operation: Operation): operation is EndOperation {
-  return operation[0] === 'done' || operation[0] === 'error';
+  return operation.kind === 'done' || operation.kind === 'error';
 }
 
 export function isInput(operation: Operation): operation is InputOperation {
-  const [kind] = operation;
+  const { kind } = operation;
   return kind === 'outcome' || kind === 'input' || kind === 'timer';
 }
 
 /** Returns whether an operation leaves its actor unchanged. */
-export function isReadOnly([kind]: Operation): boolean {
+export function isReadOnly({ kind }: Operation): boolean {
   return kind === 'read' || kind === 'subscribe' || kind === 'unsubscribe';
 }
 
-export function keyOf([, machine, id]: Operation): ActorKey {
+export function partiesOf(operation: InputOperation): Parties {
+  return operation.kind === 'timer' ? {} : operation.parties;
+}
+
+export function machineOf([machine]: ActorKey): string {
+  return machine;
+}
+
+export function idOf([, id]: ActorKey): string {
+  return id;
+}
+
+/** Returns the key of the actor that an operation addresses, or that a watcher belongs to. */
+export function keyOf({ machine, id }: Pick<Addressed, 'machine' | 'id'>): ActorKey {
   return [machine, id];
+}
+
+/** Reverses {@link keyOf}. */
+export function namesOf([machine, id]: ActorKey): Pick<Addressed, 'machine' | 'id'> {
+  return { machine, id };
+}
+
+/** Returns a copy of an operation that carries a trace context, or the operation itself if there is none. */
+export function withTrace<Op extends Operation>(operation: Op, trace: TraceContext | undefined): Op {
+  return trace === undefined ? operation : { ...operation, trace };
 }
 
 /** Returns a unique map key for an actor. The length prefix disambiguates names that contain a slash. */
@@ -176,15 +274,15 @@ const OVERHEAD_BYTES = 32;
 
 /** Returns the approximate packed size of an operation in bytes. */
 export function bytesOf(operation: Operation): number {
-  const [, machine, id, data] = operation;
-  const requestBytes = (isEnd(operation) && operation[8]?.byteLength) || 0;
-  return OVERHEAD_BYTES + machine.length + id.length + (isBinary(data) ? data.byteLength : 0) + requestBytes;
+  const { machine, id, data, request } = operation as Addressed & Partial<EndOperation>;
+  return OVERHEAD_BYTES + machine.length + id.length + (data?.byteLength ?? 0) + (request?.byteLength ?? 0);
 }
 
 /**
  * Returns the operation with its own copy of the data, because a view would keep the whole frame in memory.
  */
 export function detached<Op extends Operation>(operation: Op): Op {
-  const fields: readonly unknown[] = operation;
-  return fields.map((field) => (isBinary(field) ? new Uint8Array(field) : field)) as unknown as Op;
+  const { data, request } = operation as Partial<EndOperation>;
+  const copy = data ? { ...operation, data: new Uint8Array(data) } : operation;
+  return request ? { ...copy, request: new Uint8Array(request) } : copy;
 }

@@ -1,4 +1,5 @@
 import type { StateValue } from 'xstate';
+import { type Format, PLAIN, tupleOf } from './format.ts';
 
 export const ACTOR_STATUSES = ['active', 'done', 'error'] as const;
 
@@ -11,11 +12,30 @@ export type StateText = string;
 /** The state of an actor that has not initialized, or whose snapshot cannot be decoded. */
 export const NO_STATE: StateText = '';
 
-/** What the index knows about an actor. `enteredAt` is the time at which the other two last changed. */
-export type Summary = readonly [status: ActorStatus, state: StateText, enteredAt: number];
+/** What the index knows about an actor. */
+export interface Summary {
+  readonly status: ActorStatus;
+  readonly state: StateText;
+  /** The time at which the other two last changed. */
+  readonly enteredAt: number;
+}
+
+export const SUMMARY: Format<Summary> = tupleOf({ status: PLAIN, state: PLAIN, enteredAt: PLAIN });
 
 /** The number of actors of a machine that have the same status and state. */
-export type GroupCount = readonly [machine: string, status: ActorStatus, state: StateText, count: number];
+export interface GroupCount {
+  readonly machine: string;
+  readonly status: ActorStatus;
+  readonly state: StateText;
+  readonly count: number;
+}
+
+export const GROUP_COUNT: Format<GroupCount> = tupleOf({
+  machine: PLAIN,
+  status: PLAIN,
+  state: PLAIN,
+  count: PLAIN,
+});
 
 /** A validated filter, as plain data. */
 export interface SummaryFilter {

@@ -1,8 +1,16 @@
+import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 /** A version of a machine that has run, and whether it came with a migration. */
-export type DeployedVersion = readonly [version: string | undefined, hasMigration: boolean];
+export interface DeployedVersion {
+  readonly version: string | undefined;
+  readonly hasMigration: boolean;
+}
+
+export const DEPLOYED_VERSION: Format<DeployedVersion> = tupleOf({ version: PLAIN, hasMigration: PLAIN });
 
 /** The versions of a machine in the order in which they first ran. */
 export type VersionHistory = readonly DeployedVersion[];
+
+export const VERSION_HISTORY: Format<VersionHistory> = listOf(DEPLOYED_VERSION);
 
 /**
  * How a machine treats a stored snapshot.
@@ -33,7 +41,7 @@ export function ageOf(
   const mayBeConverted =
     indexIn(history, stored) < 0 ||
     history.some(
-      ([version, hasMigration]) => hasMigration && isAfter(version, current) && !isAfter(version, stored),
+      ({ version, hasMigration }) => hasMigration && isAfter(version, current) && !isAfter(version, stored),
     );
   if (mayBeConverted) throw new NewerVersionError(stored, current);
   return 'newer';
@@ -41,10 +49,10 @@ export function ageOf(
 
 /** Returns the history after a version has run. Returns the same history if that adds nothing. */
 export function withDeployed(history: VersionHistory, deployed: DeployedVersion): VersionHistory {
-  const [version, hasMigration] = deployed;
+  const { version, hasMigration } = deployed;
   const index = indexIn(history, version);
   if (index < 0) return [...history, deployed];
-  return hasMigration && !history[index]![1] ? history.with(index, deployed) : history;
+  return hasMigration && !history[index]!.hasMigration ? history.with(index, deployed) : history;
 }
 
 /**
@@ -53,11 +61,11 @@ export function withDeployed(history: VersionHistory, deployed: DeployedVersion)
  */
 export function withEarlier(history: VersionHistory, version: string | undefined): VersionHistory {
   // Whether that version had a migration is unknown, so assume that it had.
-  return indexIn(history, version) < 0 ? [[version, true], ...history] : history;
+  return indexIn(history, version) < 0 ? [{ version, hasMigration: true }, ...history] : history;
 }
 
 function indexIn(history: VersionHistory, wanted: string | undefined): number {
-  return history.findIndex(([version]) => version === wanted);
+  return history.findIndex(({ version }) => version === wanted);
 }
 
 /**

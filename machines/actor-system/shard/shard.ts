@@ -10,7 +10,7 @@ import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
 import type { Counted, ToShard } from '../messages/client-messages.ts';
 import type { Report } from '../messages/executor-messages.ts';
-import { type ActorKey, keyOf, type Operation } from '../messages/operations.ts';
+import { type ActorKey, keyOf, OPERATION, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
@@ -194,7 +194,12 @@ export class Shard {
 
     // executors/
     const executors = new Executors(
-      { run, durable: isDurable ? entries.last : Number.POSITIVE_INFINITY, partitions },
+      {
+        run,
+        channel: workers[0]?.channel,
+        durable: isDurable ? entries.last : Number.POSITIVE_INFINITY,
+        partitions,
+      },
       {
         reported: (reports, link) => {
           for (const report of reports) this.#handleReport(report, link);
@@ -379,7 +384,7 @@ export class Shard {
       message.type === 'submit' || message.type === 'forward' ? message.operations : undefined;
     this.#reads.when(
       message.from,
-      () => this.#intake.probe(operations ?? []),
+      () => this.#intake.probe(operations?.map(OPERATION.decode) ?? []),
       () => {
         // The shard may have begun to drain while the message was waiting.
         if (operations === undefined || this.isServing) this.#handleMessage(message);
@@ -464,8 +469,8 @@ export class Shard {
   readonly #deferExecutorEvent: Defer = (run, reports = []) => {
     const probe = (): void => {
       for (const report of reports) {
-        if (report[0] === 'arrived') this.#directory.probe(keyOf(report[3]));
-        const actor = report[0] === 'unreadable' ? this.#activations.actorOf(report[1]) : undefined;
+        if (report.kind === 'arrived') this.#directory.probe(keyOf(report.operation));
+        const actor = report.kind === 'unreadable' ? this.#activations.actorOf(report.activation) : undefined;
         if (actor !== undefined) this.#stranded.probe(actor);
       }
     };
@@ -585,35 +590,36 @@ export class Shard {
   }
 
   #handleReport(report: Report, link: ExecutorLink): void {
-    switch (report[0]) {
+    switch (report.kind) {
       case 'sent':
-        this.#watchers.send(report[1]);
+        this.#watchers.send(report.operation);
         return;
       case 'unsent':
-        this.#notices.deadLetter(report[1], 'rejected');
+        this.#notices.deadLetter(report.operation, 'rejected');
         return;
       case 'arrived':
-        this.#intake.acceptInput(report[3], report[1], report[2]);
+        this.#intake.acceptInput(report.operation, report.activation, report.incarnation);
         return;
       case 'waiting':
-        link.awaited = report[1];
-        if (report[1] > this.#executors.durable) this.#transaction.hurry();
+        link.awaited = report.sequence;
+        if (report.sequence > this.#executors.durable) this.#transaction.hurry();
         return;
       case 'warning':
-        this.#transaction.warn(new SynodError(report[1], report[2]));
+        this.#transaction.warn(new SynodError(report.code, report.message));
         return;
       case 'totals':
-        for (const total of report[1]) this.#monitor.totals.add(total);
+        for (const total of report.totals) this.#monitor.totals.add(total);
         return;
       case 'machines':
         // Only the leader's own machines count as deployed.
-        if (this.#balancer?.noteMachines(link, report[1]) ?? true) this.#deploys.noteMachines(report[1]);
+        if (this.#balancer?.noteMachines(link, report.machines) ?? true)
+          this.#deploys.noteMachines(report.machines);
         return;
       case 'earlierVersion':
-        this.#machines.noteEarlier(report[1], report[2]);
+        this.#machines.noteEarlier(report.machine, report.version);
         return;
       case 'released':
-        this.#balancer!.noteReleased(report[1]);
+        this.#balancer!.noteReleased(report.partitions);
         return;
       case 'settled':
         this.#noteSettled(link);

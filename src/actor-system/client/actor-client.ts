@@ -10,21 +10,17 @@ import type { SavedMachine } from '../../../machines/actor-system/data/saved-mac
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { EVENT, type PackOptions, UserData } from '../../../machines/actor-system/data/user-data.ts';
 import { activeTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
-import {
-  type Notice,
-  type Reply,
-  SYSTEM_NAME,
-} from '../../../machines/actor-system/messages/client-messages.ts';
-import type { DeadLetterReason } from '../../../machines/actor-system/messages/dead-letters.ts';
+import { type Reply, SYSTEM_NAME } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { DeadLetterReason, Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import {
   type ActorKey,
   type ChildPath,
   isForMachine,
   keyOf,
   type Operation,
+  withTrace,
 } from '../../../machines/actor-system/messages/operations.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
-import { withTrace } from '../../../machines/actor-system/messages/trace-context.ts';
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';
@@ -209,8 +205,8 @@ export class ActorClient implements Outgoing {
 
   /** Returns the error for a reply that is a rejection, or undefined for any other reply. */
   errorOf(operation: Operation, reply: Reply): Error | undefined {
-    if (reply === null || reply[0] === 'snapshot') return undefined;
-    return rejectionError(operation, reply[0], this.unpack(reply[1]));
+    if (reply === null || reply.kind === 'snapshot') return undefined;
+    return rejectionError(operation, reply.kind, this.unpack(reply.error));
   }
 
   /**
@@ -235,10 +231,11 @@ export class ActorClient implements Outgoing {
    * letter.
    */
   sent(key: ActorKey, event: EventObject, path: ChildPath): void {
-    const reject = () => this.#onDeadLetter?.({ machine: key[0], id: key[1] }, event, 'rejected');
+    const [machine, id] = key;
+    const reject = () => this.#onDeadLetter?.({ machine, id }, event, 'rejected');
     try {
       if (typeof event?.type !== 'string') throw new TypeError('not an event');
-      const operation: Operation = ['post', ...key, this.pack(key, 'event', event), path];
+      const operation: Operation = { kind: 'post', machine, id, data: this.pack(key, 'event', event), path };
       // Report a dead letter only if the event was never sent. Otherwise the actor may have processed it.
       const outcome = { resolve: () => {}, reject: () => submission.sends === 0 && reject() };
       const submission = this.#connectionOf(key).session.submit(
@@ -264,13 +261,14 @@ export class ActorClient implements Outgoing {
   }
 
   #report(notice: Notice): void {
-    if (notice[0] === 'failed') {
-      const [, [machine, id], error, restarts] = notice;
+    if (notice.kind === 'failed') {
+      const { actor, error, restarts } = notice;
+      const [machine, id] = actor;
       this.#onActorFailed({ machine, id }, this.unpack(error), restarts);
     } else if (this.#onDeadLetter !== undefined) {
-      const [, operation, reason] = notice;
+      const { operation, reason } = notice;
       this.#onDeadLetter(
-        { machine: operation[1], id: operation[2] },
+        { machine: operation.machine, id: operation.id },
         this.data.eventOf(operation, true),
         reason,
       );
@@ -292,7 +290,7 @@ function savedOf(stored: object): SavedMachine {
 
 /** Adds the caller's trace context to an operation that runs a machine. */
 function traced(operation: Operation): Operation {
-  return isForMachine(operation) || operation[0] === 'retry'
+  return isForMachine(operation) || operation.kind === 'retry'
     ? withTrace(operation, activeTrace())
     : operation;
 }

@@ -9,7 +9,7 @@ import {
   NoSuchActorError,
 } from './errors.ts';
 
-const NAMES: Partial<Record<Operation[0], string>> = {
+const NAMES: Partial<Record<Operation['kind'], string>> = {
   start: 'the start of',
   stop: 'the stop of',
   retry: 'the retry of',
@@ -22,7 +22,7 @@ export function describeActor([machine, id]: ActorKey): string {
 }
 
 export function describeOperation(operation: Operation): string {
-  return `${NAMES[operation[0]] ?? 'an event for'} ${describeActor(keyOf(operation))}`;
+  return `${NAMES[operation.kind] ?? 'an event for'} ${describeActor(keyOf(operation))}`;
 }
 
 /**
@@ -49,7 +49,7 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'tooLong':
       return new BadOptionError(
         'id',
-        operation[2],
+        operation.id,
         "an id that, together with the name of its machine, fits into a journal's key,",
       );
     case 'forgotten':

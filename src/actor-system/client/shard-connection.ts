@@ -1,10 +1,8 @@
 import type { Message } from '../../../actors/core/address.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
-import type {
-  FromShard,
-  Notice,
-  NoticePage,
-} from '../../../machines/actor-system/messages/client-messages.ts';
+import type { FromShard, NoticePage } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
+import { NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import { Backoff } from '../../client/call.ts';
 import type { GatewayUser } from '../../client/gateway.ts';
@@ -146,7 +144,7 @@ export class ShardConnection implements GatewayUser {
   #report({ first, notices }: NoticePage): void {
     for (const notice of notices.slice(this.#lastNotice! + 1 - first)) {
       this.#lastNotice! += 1;
-      this.#options.onNotice(notice);
+      this.#options.onNotice(NOTICE.decode(notice));
     }
   }
 

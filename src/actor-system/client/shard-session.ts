@@ -3,13 +3,19 @@ import { ClosedError } from '../../../actors/support/errors.ts';
 import {
   bytesOfReply,
   type FromShard,
+  NUMBERED_REPLY,
   type Reply,
   type Submit,
   type Submitted,
   type ToShard,
   transitMs,
 } from '../../../machines/actor-system/messages/client-messages.ts';
-import { bytesOf, isReadOnly, type Operation } from '../../../machines/actor-system/messages/operations.ts';
+import {
+  bytesOf,
+  isReadOnly,
+  OPERATION,
+  type Operation,
+} from '../../../machines/actor-system/messages/operations.ts';
 import { SESSION_RESULTS_MAX } from '../../../machines/replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../machines/shared/limits.ts';
 import { RetransmissionWindow } from '../../../machines/shared/retransmission-window.ts';
@@ -107,7 +113,7 @@ export class ShardSession implements GatewayUser {
    */
   submit(operation: Operation, timeoutMs: number, { resolve, reject }: Outcome): Submission {
     if (this.#isClosed) throw new ClosedError(describeOperation(operation));
-    const isSubscription = operation[0] === 'subscribe' || operation[0] === 'unsubscribe';
+    const isSubscription = operation.kind === 'subscribe' || operation.kind === 'unsubscribe';
     if (this.#queue.size + this.#awaiting.size >= SESSION_RESULTS_MAX && !isSubscription)
       throw new OverloadedError(
         describeOperation(operation),
@@ -167,7 +173,8 @@ export class ShardSession implements GatewayUser {
     else if (message.type === 'sessionGap' && message.expected > this.#acknowledged) this.#fillGap();
     else if (message.type === 'sessionExpired') this.#expire(message.first);
     else if (message.type === 'replies')
-      for (const [number, reply] of message.replies) this.#handleReply(number, reply);
+      for (const { number, reply } of message.replies.map(NUMBERED_REPLY.decode))
+        this.#handleReply(number, reply);
   }
 
   tick(nowMs: number): boolean {
@@ -220,7 +227,7 @@ export class ShardSession implements GatewayUser {
       type: 'submit',
       session: this.#session!,
       first,
-      operations,
+      operations: operations.map(OPERATION.encode),
       acknowledged: this.#acknowledged,
       stream: this.#streamId(),
       received: this.#received.splice(0),
@@ -247,7 +254,7 @@ export class ShardSession implements GatewayUser {
       else queue.nextToSend = queue.first;
       if (submission.hasReply) continue;
       if (result === 'pending') this.#awaiting.set(number, submission);
-      else this.#settle(submission, result && [result]);
+      else this.#settle(submission, result && { kind: result });
     }
     this.#backoff.reset(this.#now);
     while (this.#flushWaiters.length > 0 && this.#flushWaiters[0]!.upTo <= this.#acknowledged)
@@ -267,7 +274,7 @@ export class ShardSession implements GatewayUser {
 
   #settle(submission: Submission, reply: Reply): void {
     // The shard does not store every reply to a read, but a read is safe to retry.
-    if (reply?.[0] === 'forgotten' && isReadOnly(submission.operation))
+    if (reply?.kind === 'forgotten' && isReadOnly(submission.operation))
       this.#enqueue({ ...submission, sends: 0 });
     else submission.resolve(reply);
     submission.hasReply = true;

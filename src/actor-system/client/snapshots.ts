@@ -6,6 +6,7 @@ import { Addresses } from '../../../machines/actor-system/executor/instance/addr
 import { completeActors, restorable } from '../../../machines/actor-system/executor/instance/restore.ts';
 import { rejectGuardsInCan } from '../../../machines/actor-system/executor/module/provided-guards.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
+import { idOf } from '../../../machines/actor-system/messages/operations.ts';
 import { fromTemplate, keepTemplate } from './snapshot-templates.ts';
 import { completeStandIn, type Machines, withStandIns } from './stand-ins.ts';
 
@@ -43,7 +44,10 @@ export function reviveSnapshot(
   const known = hasReferences ? undefined : fromTemplate(machine, saved);
   if (known !== undefined) return withGuardsRejected(known, saved);
   const revivable = withStandIns(machine, saved, machines);
-  const actor = createActor(revivable.logic, { id: key[1], snapshot: restorable(revivable.saved) } as never);
+  const actor = createActor(revivable.logic, {
+    id: idOf(key),
+    snapshot: restorable(revivable.saved),
+  } as never);
   const addresses = new Addresses(key, outgoing);
   addresses.root = actor;
   const family = completeActors(addresses, saved, hasReferences);

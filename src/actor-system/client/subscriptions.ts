@@ -1,4 +1,5 @@
 import type { Change, Poll, Updates } from '../../../machines/actor-system/messages/client-messages.ts';
+import { UPDATE } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { ActorKey, Operation, Revision } from '../../../machines/actor-system/messages/operations.ts';
 
 /**
@@ -86,8 +87,10 @@ export class Subscriptions {
       hasSeenAnything: false,
       isResuming: false,
     });
+    const [machine, actorId] = key;
     return () => {
-      if (this.#subscriptions.delete(id)) this.#host.submit(['unsubscribe', ...key, id]);
+      if (this.#subscriptions.delete(id))
+        this.#host.submit({ kind: 'unsubscribe', machine, id: actorId, subscription: id });
     };
   }
 
@@ -114,7 +117,8 @@ export class Subscriptions {
       this.#noteGap();
       return;
     }
-    for (const [ids, change] of updates.slice(this.#received + 1 - first)) {
+    for (const update of updates.slice(this.#received + 1 - first)) {
+      const { subscriptions: ids, change } = UPDATE.decode(update);
       this.#received += 1;
       this.#unacknowledged.count += 1;
       this.#unacknowledged.bytes += bytesOf(change);
@@ -161,30 +165,36 @@ export class Subscriptions {
     const subscription = this.#subscriptions.get(id);
     if (subscription === undefined) return;
     const { revision: before, isResuming, hasSeenAnything } = subscription;
-    const after = change[0] === 'current' || change[0] === 'step' ? change[1] : undefined;
-    if (change[0] !== 'failed') subscription.revision = after;
+    const after = change.kind === 'current' || change.kind === 'step' ? change.revision : undefined;
+    if (change.kind !== 'failed') subscription.revision = after;
     subscription.hasSeenAnything = true;
     subscription.isResuming = false;
     // Any observer callback may unsubscribe, so check again before each call.
     const observer = () => (this.#subscriptions.has(id) ? subscription.observer : undefined);
     if (isResuming) {
-      const isUnchanged = before?.[0] === after?.[0] && before?.[1] === after?.[1];
-      if (hasSeenAnything && isUnchanged && change[0] !== 'failed') return;
+      const isUnchanged = before?.incarnation === after?.incarnation && before?.steps === after?.steps;
+      if (hasSeenAnything && isUnchanged && change.kind !== 'failed') return;
       observer()?.resync?.();
-      if (before !== undefined && change[0] !== 'failed' && before[0] !== after?.[0]) observer()?.stopped?.();
+      if (before !== undefined && change.kind !== 'failed' && before.incarnation !== after?.incarnation)
+        observer()?.stopped?.();
     }
-    if (change[0] === 'current') observer()?.snapshot?.(change[2]);
-    else if (change[0] === 'failed') observer()?.failed?.(change[1]);
-    else if (change[0] === 'step') for (const [kind, packed] of change[2]) observer()?.[kind]?.(packed);
-    else observer()?.[change[0]]?.();
+    if (change.kind === 'current') observer()?.snapshot?.(change.snapshot);
+    else if (change.kind === 'failed') observer()?.failed?.(change.error);
+    else if (change.kind === 'step')
+      for (const { kind, data } of change.notifications) observer()?.[kind]?.(data);
+    else observer()?.[change.kind]?.();
   }
 }
 
-function subscribeOperation(key: ActorKey, id: number, { skipsActive }: ActorObserver): Operation {
-  return skipsActive ? ['subscribe', ...key, id, true] : ['subscribe', ...key, id];
+function subscribeOperation(
+  [machine, id]: ActorKey,
+  subscription: number,
+  { skipsActive }: ActorObserver,
+): Operation {
+  return { kind: 'subscribe', machine, id, subscription, ...(skipsActive && { skipsActive }) };
 }
 
 function bytesOf(change: Change): number {
-  if (change[0] === 'step') return change[2].reduce((sum, [, data]) => sum + data.byteLength, 0);
-  return change[0] === 'current' ? change[2].byteLength : 0;
+  if (change.kind === 'step') return change.notifications.reduce((sum, { data }) => sum + data.byteLength, 0);
+  return change.kind === 'current' ? change.snapshot.byteLength : 0;
 }

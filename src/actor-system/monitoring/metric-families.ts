@@ -113,7 +113,7 @@ function countsOf(totals: Totals, name: TotalName, labelName: string, labels: La
 
 function partitionsByNode({ shards = [] }: Scrape): MetricValue[] {
   const counts = new Map<number, number>();
-  for (const [node, count] of shards.flatMap(({ partitions }) => partitions ?? []))
+  for (const { node, count } of shards.flatMap(({ partitions }) => partitions ?? []))
     counts.set(node, (counts.get(node) ?? 0) + count);
   // A member's own `node` label names the leader, which reports for all.
   return Array.from(counts, ([node, value]) => ({ labels: { member: String(node) }, value }));
@@ -123,7 +123,7 @@ function partitionsByNode({ shards = [] }: Scrape): MetricValue[] {
 function actorsByState({ shards = [] }: Scrape): MetricValue[] {
   if (shards.some(({ groups }) => groups === undefined)) return [];
   const series = new Map<string, MetricValue>();
-  for (const [machine, status, text, count] of shards.flatMap(({ groups }) => groups!)) {
+  for (const { machine, status, state: text, count } of shards.flatMap(({ groups }) => groups!)) {
     const paths = leafPathsOf(stateValueOf(text) ?? {});
     for (const state of paths.length === 0 ? [''] : paths) {
       const key = JSON.stringify([machine, state, status]);

@@ -29,8 +29,9 @@ export class Scraper {
     // `increase()` misses the first increment of a series that did not exist before.
     for (const machine of options.machines)
       for (const name of ['events', 'failures', ...RETRY_KINDS] as const)
-        this.#totals.add([name, machine, []]);
-    for (const reason of DEAD_LETTER_REASONS) this.#totals.add(['deadLetters', reason, []]);
+        this.#totals.add({ name, label: machine, values: [] });
+    for (const reason of DEAD_LETTER_REASONS)
+      this.#totals.add({ name: 'deadLetters', label: reason, values: [] });
   }
 
   /** Concurrent calls share one result, so that all metrics of a response describe the same moment. */
@@ -66,7 +67,7 @@ export class Scraper {
     const previous = this.#previous[shard]?.epoch === epoch ? this.#previous[shard].totals : undefined;
     const current = new Totals();
     for (const total of totals) {
-      this.#totals.add(total, previous?.named(total[0]).get(total[1]));
+      this.#totals.add(total, previous?.named(total.name).get(total.label));
       current.add(total);
     }
     this.#previous[shard] = { epoch, totals: current };

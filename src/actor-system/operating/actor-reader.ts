@@ -2,14 +2,13 @@ import type { AnyStateMachine } from 'xstate';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type {
-  Inquiries,
-  InquiryKind,
+  Inquiry,
   InquiryResult,
   ListCursor,
   ListedActor,
 } from '../../../machines/actor-system/messages/inquiries.ts';
 import type { Revision } from '../../../machines/actor-system/messages/operations.ts';
-import { type ActorKey, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
+import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
 import type { GroupCount, SummaryFilter } from '../../../machines/actor-system/messages/summary.ts';
 import { BadOptionError } from '../../errors.ts';
@@ -36,11 +35,7 @@ const PAGE_ACTORS_MAX = 1000;
 
 /** One shard of a running system or of a data folder. */
 export interface InquiredShard {
-  inquire<Kind extends InquiryKind>(
-    limits: CallLimits,
-    kind: Kind,
-    ...parameters: Parameters<Inquiries[Kind]>
-  ): Promise<InquiryResult<Kind>>;
+  inquire<Asked extends Inquiry>(limits: CallLimits, inquiry: Asked): Promise<InquiryResult<Asked['kind']>>;
 }
 
 export interface ActorReaderOptions {
@@ -78,16 +73,16 @@ export class ActorReader {
       return this.#storedGroups(wanted, limits);
     const groups = new Map<string, GroupCount>();
     for await (const page of this.#pages(wanted, filter?.limit, limits))
-      for (const [machine, , status, state] of page) {
+      for (const { machine, status, state } of page) {
         const name = `${status} ${uniqueName([machine, state])}`;
-        groups.set(name, [machine, status, state, (groups.get(name)?.[3] ?? 0) + 1]);
+        groups.set(name, { machine, status, state, count: (groups.get(name)?.count ?? 0) + 1 });
       }
     return [...groups.values()];
   }
 
   async describe(key: ActorKey, options?: WaitOptions): Promise<ActorDescription> {
     const { shards, data } = this.#options;
-    const packed = await placeActor(key, shards).inquire(limitsOf(options), 'describe', key);
+    const packed = await placeActor(key, shards).inquire(limitsOf(options), { kind: 'describe', actor: key });
     if (packed === null) throw new NoSuchActorError(describeActor(key));
     return descriptionOf(data, key, packed);
   }
@@ -97,7 +92,7 @@ export class ActorReader {
     const limits = limitsOf(options);
     let from: Revision | undefined;
     do {
-      const page = await placeActor(key, shards).inquire(limits, 'history', key, from);
+      const page = await placeActor(key, shards).inquire(limits, { kind: 'history', actor: key, from });
       if (page === null && from === undefined) throw new NoSuchActorError(describeActor(key));
       for (const step of page?.steps ?? []) yield historyEntryOf(data, step);
       from = page?.next;
@@ -112,13 +107,13 @@ export class ActorReader {
     const heads = await Promise.all(logs.map(async (log) => (await log.next()).value));
     let hasMachine = false;
     for (;;) {
-      const times = heads.map((head) => (head === undefined ? Number.POSITIVE_INFINITY : (head[3] ?? 0)));
+      const times = heads.map((head) => (head === undefined ? Number.POSITIVE_INFINITY : (head.atMs ?? 0)));
       const earliest = times.indexOf(Math.min(...times));
       const notice = heads[earliest];
       if (notice === undefined) break;
-      const [, operation, given] = notice;
-      hasMachine ||= operation[1] === machine;
-      if ((machine ?? operation[1]) === operation[1] && (id ?? operation[2]) === operation[2])
+      const { operation, reason: given } = notice;
+      hasMachine ||= operation.machine === machine;
+      if ((machine ?? operation.machine) === operation.machine && (id ?? operation.id) === operation.id)
         if ((reason ?? given) === given) yield deadLetterOf(this.#options.data, notice);
       heads[earliest] = (await logs[earliest]!.next()).value;
     }
@@ -138,9 +133,9 @@ export class ActorReader {
       do {
         if (remaining === 0) return;
         const countMax = Math.min(remaining, from === undefined ? FIRST_PAGE_ACTORS_MAX : PAGE_ACTORS_MAX);
-        const { actors, next } = await shard.inquire(limits, 'list', filter, from, countMax);
-        const mayRepeat = (from ?? next)?.[0] === 'time';
-        const page = actors.filter(([machine, id]) => !mayRepeat || addNew(seen, uniqueName([machine, id])));
+        const { actors, next } = await shard.inquire(limits, { kind: 'list', filter, from, countMax });
+        const mayRepeat = (from ?? next)?.kind === 'time';
+        const page = actors.filter((actor) => !mayRepeat || addNew(seen, uniqueName(keyOf(actor))));
         yield page.slice(0, remaining);
         remaining = Math.max(0, remaining - page.length);
         from = next;
@@ -150,7 +145,9 @@ export class ActorReader {
 
   async #storedGroups(filter: SummaryFilter, limits: CallLimits): Promise<GroupCount[]> {
     return (
-      await Promise.all(this.#options.shards.map((shard) => shard.inquire(limits, 'groups', filter)))
+      await Promise.all(
+        this.#options.shards.map((shard) => shard.inquire(limits, { kind: 'groups', filter })),
+      )
     ).flat();
   }
 
@@ -190,7 +187,7 @@ async function* deadLettersOf(
 ): AsyncGenerator<DeadLetterNotice, undefined> {
   let from: number | undefined;
   do {
-    const page = await shard.inquire(limits, 'deadLetters', from);
+    const page = await shard.inquire(limits, { kind: 'deadLetters', from });
     yield* page.deadLetters;
     from = page.next;
   } while (from !== undefined);

@@ -6,7 +6,7 @@ import type { ActorCounts } from './types.ts';
 export function countsOf(groups: Iterable<GroupCount>): ActorCounts {
   const byState = new Map<string, number>();
   const byStatus = { active: 0, done: 0, error: 0 };
-  for (const [, status, state, count] of groups) {
+  for (const { status, state, count } of groups) {
     byStatus[status] += count;
     for (const path of leafPathsOf(stateValueOf(state) ?? {}))
       byState.set(path, (byState.get(path) ?? 0) + count);

@@ -7,6 +7,7 @@ import type { DeadLetterNotice } from '../../../machines/actor-system/messages/d
 import type { Step } from '../../../machines/actor-system/messages/history.ts';
 import type { ListedActor, PackedDescription } from '../../../machines/actor-system/messages/inquiries.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
+import { namesOf } from '../../../machines/actor-system/messages/operations.ts';
 import { stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
 import type {
   ActorDescription,
@@ -20,12 +21,12 @@ import type {
 // Converts the results of inquiries into the values that users receive. A value whose codec is missing stays in
 // its encoded form, so that these functions also work in a process that does not have the machines.
 
-export function summaryOf([machine, id, status, state, enteredAt]: ListedActor): ActorSummary {
+export function summaryOf({ machine, id, status, state, enteredAt }: ListedActor): ActorSummary {
   return { machine, id, value: stateValueOf(state), status, enteredAt };
 }
 
 export function historyEntryOf(data: UserData, step: Step): HistoryEntry {
-  const [at, , state, { child, error } = {}] = step;
+  const { atMs: at, state, details: { child, error } = {} } = step;
   return {
     at,
     event: eventOf(data, step),
@@ -35,14 +36,14 @@ export function historyEntryOf(data: UserData, step: Step): HistoryEntry {
   };
 }
 
-function eventOf(data: UserData, [, type, , { operation } = {}]: Step): RecordedEvent {
+function eventOf(data: UserData, { type, details: { operation } = {} }: Step): RecordedEvent {
   if (operation === undefined) return { type };
-  if (operation[0] === 'start') return { type, input: data.unpack(operation[3], true) };
+  if (operation.kind === 'start') return { type, input: data.unpack(operation.data, true) };
   return { ...data.eventOf(operation, true), type };
 }
 
-export function deadLetterOf(data: UserData, [, operation, reason, at]: DeadLetterNotice): DeadLetter {
-  const [, machine, id] = operation;
+export function deadLetterOf(data: UserData, { operation, reason, atMs: at }: DeadLetterNotice): DeadLetter {
+  const { machine, id } = operation;
   return { at, machine, id, event: data.eventOf(operation, true) as RecordedEvent, reason };
 }
 
@@ -50,9 +51,9 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
   const { summary, snapshot, error, failedStep, isStranded, restartAt, mailboxDepth } = packed;
   const stored = snapshot && fromStored(data.unpack(snapshot, true));
   const saved = stored?.snapshot as SavedMachine | undefined;
-  const isDone = summary[0] === 'done';
+  const isDone = summary.status === 'done';
   return {
-    ...summaryOf([...key, ...summary]),
+    ...summaryOf({ ...namesOf(key), ...summary }),
     context: saved?.context,
     output: saved?.output,
     error: data.unpack(error, true),

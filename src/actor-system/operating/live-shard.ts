@@ -2,12 +2,12 @@ import type { Counted } from '../../../machines/actor-system/messages/client-mes
 import type {
   Inquire,
   Inquired,
-  Inquiries,
   Inquiry,
   InquiryKind,
   InquiryResult,
   Measured,
 } from '../../../machines/actor-system/messages/inquiries.ts';
+import { INQUIRY, resultFormat } from '../../../machines/actor-system/messages/inquiries.ts';
 import type { Gateway } from '../../client/gateway.ts';
 import type { Requests } from '../../client/requests.ts';
 import type { CallScope } from '../../cluster/call-scope.ts';
@@ -40,19 +40,18 @@ export class LiveShard implements InquiredShard {
     this.#options = options;
   }
 
-  inquire<Kind extends InquiryKind>(
+  inquire<Asked extends Inquiry>(
     { timeoutMs, signal }: CallLimits,
-    kind: Kind,
-    ...parameters: Parameters<Inquiries[Kind]>
-  ): Promise<InquiryResult<Kind>> {
+    inquiry: Asked,
+  ): Promise<InquiryResult<Asked['kind']>> {
     const { node, gateway, calls, requests } = this.#options;
-    const inquiry = [kind, ...parameters] as unknown as Inquiry;
+    const { kind } = inquiry;
     const route = () => (gateway.isUp(node) ? node : undefined);
     const timeout = () => {
       const error = new TimeoutError(NAMES[kind], timeoutMs, 'nothing was changed. Check `status()`');
       return gateway.outages.explain(error, timeoutMs, [node]);
     };
-    const ask = async (): Promise<InquiryResult<Kind>> => {
+    const ask = async (): Promise<InquiryResult<Asked['kind']>> => {
       if (!(await this.#afterEarlierCalls(timeoutMs))) throw timeout();
       // Each response without a result shows that the shard is alive and still building its index.
       for (;;) {
@@ -60,12 +59,13 @@ export class LiveShard implements InquiredShard {
         signal?.throwIfAborted();
         const response = await requests.ask(
           route,
-          (id): Inquire => ({ type: 'inquire', id, inquiry }),
+          (id): Inquire => ({ type: 'inquire', id, inquiry: INQUIRY.encode(inquiry) }),
           'inquired',
           timeoutMs,
         );
         if (response === undefined) throw timeout();
-        if (response.result !== undefined) return response.result as InquiryResult<Kind>;
+        if (response.result !== undefined)
+          return resultFormat(kind).decode(response.result) as InquiryResult<Asked['kind']>;
       }
     };
     return calls.run(NAMES[kind], () => abortable(ask, signal, NAMES[kind]));

@@ -26,7 +26,8 @@ export async function retryActor(
 ): Promise<void> {
   checkOptions(OPTIONS, options);
   const { skip = false, ...wait } = options ?? {};
-  const operation: Operation = ['retry', ...key, skip];
+  const [machine, id] = key;
+  const operation: Operation = { kind: 'retry', machine, id, isSkipping: skip };
   client.accepted(operation, await client.submit(operation, limitsOf(wait)));
 }
 
@@ -43,10 +44,10 @@ export async function retryActors(
   const limits = limitsOf(wait);
   const counts = { retried: 0, failed: 0 };
   await forEachActor(reader.list({ ...filter, status: 'error' }, wait), async (actor) => {
-    const operation: Operation = ['retry', actor.machine, actor.id, skip];
+    const operation: Operation = { kind: 'retry', machine: actor.machine, id: actor.id, isSkipping: skip };
     const reply: Reply = await client.submit(operation, limits);
     // Someone else has retried or stopped the actor since it was listed.
-    if (reply?.[0] === 'notFailed' || reply?.[0] === 'restarting' || reply?.[0] === 'noActor') return;
+    if (reply?.kind === 'notFailed' || reply?.kind === 'restarting' || reply?.kind === 'noActor') return;
     const error = client.errorOf(operation, reply);
     counts[error === undefined ? 'retried' : 'failed'] += 1;
     onProgress?.({ ...counts }, actor, error);

@@ -16,7 +16,7 @@ import {
 } from '../../../actors/support/options.ts';
 import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
-import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { ActorKey, Operation } from '../../../machines/actor-system/messages/operations.ts';
 import { GivenUpError } from '../../errors.ts';
 import type { ActorClient } from '../client/actor-client.ts';
@@ -182,7 +182,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     checkOptions(SNAPSHOT_OPTIONS, options);
     const { consistency, node, ...wait } = options ?? {};
     const limits = limitsOf(wait);
-    const operation: Operation = ['read', ...this.#key];
+    const operation: Operation = { kind: 'read', machine: this.machine, id: this.id };
     if (consistency !== 'stale' || this.#readStale === undefined)
       return this.#snapshotFromReply(operation, await this.#client.submit(operation, limits));
     const reply = await this.#readStale(this.#key, {
@@ -303,7 +303,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be deleted.
    */
   async delete(options?: WaitOptions): Promise<void> {
-    const operation: Operation = ['stop', ...this.#key];
+    const operation: Operation = { kind: 'stop', machine: this.machine, id: this.id };
     this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
   }
 
@@ -354,11 +354,17 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
 
   #operationOf(kind: 'send' | 'ask', event: unknown): Operation {
     checkOption(EVENT, event, 'event');
-    return [kind, this.machine, this.id, this.#client.pack(this.#key, 'event', event), ROOT];
+    return {
+      kind,
+      machine: this.machine,
+      id: this.id,
+      data: this.#client.pack(this.#key, 'event', event),
+      path: ROOT,
+    };
   }
 
   #snapshotFromReply(operation: Operation, reply: Reply): SnapshotFrom<Machine> {
-    const [, snapshot, packedError] = this.#client.accepted(operation, reply)!;
+    const { snapshot, error: packedError } = this.#client.accepted(operation, reply) as SnapshotReply;
     const failure = packedError && ({ status: 'error', error: this.#client.unpack(packedError) } as const);
     if (isSynodError(failure?.error)) throw failure.error;
     return this.#client.snapshotOf(this.#logic, this.#key, snapshot, failure) as SnapshotFrom<Machine>;

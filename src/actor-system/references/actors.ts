@@ -10,8 +10,10 @@ import {
 } from '../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
 import type { Count, Counted } from '../../../machines/actor-system/messages/client-messages.ts';
-import type { Inquired, Measure, Measured } from '../../../machines/actor-system/messages/inquiries.ts';
+import type { Inquire, Inquired, Measured } from '../../../machines/actor-system/messages/inquiries.ts';
+import { INQUIRY } from '../../../machines/actor-system/messages/inquiries.ts';
 import type { Measurement } from '../../../machines/actor-system/messages/measurements.ts';
+import { MEASUREMENT } from '../../../machines/actor-system/messages/measurements.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import { Requests } from '../../client/requests.ts';
 import type { CallScope } from '../../cluster/call-scope.ts';
@@ -80,7 +82,7 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
       const { id, input, timeoutMs = CALL_MS, signal } = options;
       const reference = this.get(machine, id);
       const packed = this.client.pack([machine, id], 'input', input);
-      const operation: Operation = ['start', machine, id, packed];
+      const operation: Operation = { kind: 'start', machine, id, data: packed };
       this.client.accepted(operation, await this.client.submit(operation, { timeoutMs, signal }));
       return reference;
     });
@@ -127,13 +129,18 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
 
   /** Resolves with the metrics of each shard, which are undefined if it does not respond in time. */
   measure(timeoutMs: number): Promise<(Measurement | undefined)[]> {
-    const request = (id: number): Measure => ({ type: 'inquire', id, inquiry: ['measure'] });
+    const request = (id: number): Inquire => ({
+      type: 'inquire',
+      id,
+      inquiry: INQUIRY.encode({ kind: 'measure' }),
+    });
     return Promise.all(
-      this.#options.nodes.map(async (node) =>
-        this.#isClosed
+      this.#options.nodes.map(async (node) => {
+        const response = this.#isClosed
           ? undefined
-          : (await this.#requests.ask(node, request, 'measured', timeoutMs))?.measurement,
-      ),
+          : await this.#requests.ask(node, request, 'measured', timeoutMs);
+        return response && MEASUREMENT.decode(response.measurement);
+      }),
     );
   }
 

@@ -4,16 +4,19 @@ import { type ActorRecord, actorKeyIn } from '../../../machines/actor-system/dat
 import { fitsJournal, readTable, readValue, TABLES } from '../../../machines/actor-system/data/records.ts';
 import { summaryOfStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { mailboxDepthInFormat4 } from '../../../machines/actor-system/legacy/format-4.ts';
-import type { Notice } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
+import { NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type {
   DeadLetterPage,
   Inquiries,
-  InquiryKind,
+  Inquiry,
   InquiryResult,
   ListCursor,
 } from '../../../machines/actor-system/messages/inquiries.ts';
-import { type ActorKey, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
+import { resultOfInquiry } from '../../../machines/actor-system/messages/inquiries.ts';
+import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
 import {
+  GROUP_COUNT,
   type GroupCount,
   groupMatcher,
   type Summary,
@@ -22,7 +25,12 @@ import {
 import { describeRecord } from '../../../machines/actor-system/shard/queries/answers.ts';
 import { readHistory } from '../../../machines/actor-system/shard/state/histories.ts';
 import { newGroup, readProgress } from '../../../machines/actor-system/shard/state/index-records.ts';
-import { pageOf, readPage, type Scanned } from '../../../machines/actor-system/shard/state/index-scans.ts';
+import {
+  pageOf,
+  readPage,
+  type Scanned,
+  scannedById,
+} from '../../../machines/actor-system/shard/state/index-scans.ts';
 import { MailboxEntries } from '../../../machines/actor-system/shard/state/mailbox-entries.ts';
 import { ActorRecords } from '../../../machines/actor-system/shard/storage/actor-records.ts';
 import type { CallLimits } from '../client/call-limits.ts';
@@ -63,7 +71,7 @@ export class FolderShard implements InquiredShard {
     this.#handlers = {
       list: (filter, from, countMax) => {
         if (!this.#isIndexed) return pageOf(this.#scan(from, onMissingTime), filter, countMax);
-        const groups = this.#groups(filter).map(([machine, status, state, count]) => ({
+        const groups = this.#groups(filter).map(({ machine, status, state, count }) => ({
           ...newGroup(machine, status, state),
           count,
         }));
@@ -90,15 +98,14 @@ export class FolderShard implements InquiredShard {
     };
   }
 
-  async inquire<Kind extends InquiryKind>(
+  async inquire<Asked extends Inquiry>(
     { signal }: CallLimits,
-    kind: Kind,
-    ...parameters: Parameters<Inquiries[Kind]>
-  ): Promise<InquiryResult<Kind>> {
+    inquiry: Asked,
+  ): Promise<InquiryResult<Asked['kind']>> {
     // Reads are synchronous, so signals would otherwise not be handled during a long listing.
     await nextTurn();
     signal?.throwIfAborted();
-    return (this.#handlers[kind] as (...values: unknown[]) => InquiryResult<Kind>)(...parameters);
+    return resultOfInquiry(inquiry, this.#handlers) as InquiryResult<Asked['kind']>;
   }
 
   #record(key: ActorKey): ActorRecord | undefined {
@@ -107,18 +114,18 @@ export class FolderShard implements InquiredShard {
 
   #groups(filter: SummaryFilter): GroupCount[] {
     this.#allGroups ??= this.#isIndexed
-      ? Array.from(readTable<GroupCount>(this.#options.journal, TABLES.group), ([, group]) => group)
+      ? Array.from(readTable(this.#options.journal, [TABLES.group], GROUP_COUNT), ([, group]) => group)
       : this.#derivedGroups();
     const matches = groupMatcher(filter);
-    return this.#allGroups.filter(([machine, status, state]) => matches(machine, status, state));
+    return this.#allGroups.filter(({ machine, status, state }) => matches(machine, status, state));
   }
 
   #derivedGroups(): GroupCount[] {
     const groups = new Map<string, GroupCount>();
     for (const { actor } of this.#scan(undefined)) {
-      const [machine, , status, state] = actor;
+      const { machine, status, state } = actor;
       const name = JSON.stringify([machine, status, state]);
-      groups.set(name, [machine, status, state, (groups.get(name)?.[3] ?? 0) + 1]);
+      groups.set(name, { machine, status, state, count: (groups.get(name)?.count ?? 0) + 1 });
     }
     return [...groups.values()];
   }
@@ -126,18 +133,18 @@ export class FolderShard implements InquiredShard {
   #derivedSummary(record: ActorRecord, onMissingTime: (() => void) | undefined): Summary {
     const { nowMs } = this.#options;
     const summary = summaryOfStored(record, nowMs);
-    if (summary[2] === Math.floor(nowMs)) onMissingTime?.();
+    if (summary.enteredAt === Math.floor(nowMs)) onMissingTime?.();
     return summary;
   }
 
   *#scan(from: ListCursor | undefined, onMissingTime?: () => void): IterableIterator<Scanned> {
     const { journal } = this.#options;
-    for (const [stored] of journal.range([TABLES.actor], from && [TABLES.actor, from[1], from[2]])) {
+    for (const [stored] of journal.range(
+      [TABLES.actor],
+      from?.kind === 'id' ? [TABLES.actor, ...keyOf(from)] : undefined,
+    )) {
       const key = actorKeyIn(stored);
-      yield {
-        actor: [...key, ...this.#derivedSummary(this.#records.actor(key)!.record, onMissingTime)],
-        cursor: ['id', ...key],
-      };
+      yield scannedById(key, this.#derivedSummary(this.#records.actor(key)!.record, onMissingTime));
     }
   }
 
@@ -150,8 +157,8 @@ export class FolderShard implements InquiredShard {
         next = Number(number);
         break;
       }
-      notices.push(readValue<Notice>(bytes)!);
+      notices.push(readValue(bytes, NOTICE)!);
     }
-    return { deadLetters: notices.filter((notice) => notice[0] === 'deadLetter'), next };
+    return { deadLetters: notices.filter((notice) => notice.kind === 'deadLetter'), next };
   }
 }

@@ -5,8 +5,8 @@ import type { JournalView } from '../../../actors/storage/journal.ts';
 import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
 import type { ActorRecord } from '../../../machines/actor-system/data/actor-record.ts';
 import { UserData } from '../../../machines/actor-system/data/user-data.ts';
+import type { MachineHistory } from '../../../machines/actor-system/messages/executor-messages.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
-import type { VersionHistory } from '../../../machines/actor-system/messages/versions.ts';
 import { ActorRecords } from '../../../machines/actor-system/shard/storage/actor-records.ts';
 import { readMachineRecords } from '../../../machines/actor-system/shard/storage/machine-records.ts';
 import { PROTOCOL_NAMES } from '../../cluster/protocols.ts';
@@ -45,8 +45,8 @@ export class StoredShard {
   }
 
   /** Returns the versions that have run, by machine. */
-  histories(): (readonly [machine: string, history: VersionHistory])[] {
-    return Array.from(readMachineRecords(this.#journal), ([machine, { history }]) => [machine, history]);
+  histories(): MachineHistory[] {
+    return Array.from(readMachineRecords(this.#journal), ([machine, { history }]) => ({ machine, history }));
   }
 
   /** Yields the keys of all actors in sorted order. */

@@ -3,6 +3,7 @@ import type { JournalKey } from '../../../actors/storage/journal.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { isConsistent } from '../../../machines/actor-system/backup/cut.ts';
 import {
+  BACKUP_STEP,
   type BackupRequest,
   type BackupResponse,
   type BackupResults,
@@ -85,12 +86,12 @@ class Attempt implements Disposable {
     this.#assertWanted();
     if (!gateway.nodes.every((node) => gateway.isUp(node))) return undefined;
     const askAll = <Kind extends 'pause' | 'snapshot'>(kind: Kind, waitMs: number) =>
-      Promise.all(gateway.nodes.map((node) => this.#ask<Kind>(node, [kind] as never, waitMs)));
+      Promise.all(gateway.nodes.map((node) => this.#ask<Kind>(node, { kind } as never, waitMs)));
     const leftMs = (): number => Math.max(0, deadlineMs - gateway.clock.now());
     try {
       if ((await askAll('pause', Math.min(PAUSE_MS_MAX, leftMs()))).includes(false)) throw inMemoryError();
       const snapshots = await askAll('snapshot', leftMs());
-      for (const node of gateway.nodes) void this.#send(node, ['resume'], PAUSE_MS_MAX);
+      for (const node of gateway.nodes) void this.#send(node, { kind: 'resume' }, PAUSE_MS_MAX);
       // A restart or a timeout may have ended the pause of a thread too early.
       if (!isConsistent(snapshots.map(({ exchanges }) => exchanges))) return undefined;
       return snapshots.map(({ snapshot }) => snapshot);
@@ -108,9 +109,9 @@ class Attempt implements Disposable {
     while (cursors.size > 0)
       for (const [thread, from] of cursors) {
         const node = this.#link.gateway.nodes[thread]!;
-        const page = await this.#ask<'read'>(
+        const page = await this.#ask(
           node,
-          ['read', snapshots[thread]!, from],
+          { kind: 'read', snapshot: snapshots[thread]!, from },
           this.#limits.timeoutMs,
         );
         if (page === undefined) throw new InterruptedError();
@@ -126,13 +127,13 @@ class Attempt implements Disposable {
     this.#requests.close();
     const releases = calls.isClosed
       ? []
-      : gateway.nodes.map((node) => this.#send(node, ['release'], PAUSE_MS_MAX));
+      : gateway.nodes.map((node) => this.#send(node, { kind: 'release' }, PAUSE_MS_MAX));
     void Promise.all(releases).then(() => gateway.leave(this.#ticket));
   }
 
-  async #ask<Kind extends BackupStep[0]>(
+  async #ask<Kind extends BackupStep['kind']>(
     node: string,
-    step: Extract<BackupStep, readonly [Kind, ...unknown[]]>,
+    step: BackupStep & { readonly kind: Kind },
     waitMs: number,
   ): Promise<BackupResults[Kind]> {
     this.#assertWanted();
@@ -147,7 +148,7 @@ class Attempt implements Disposable {
       type: 'backupRequest',
       id,
       ticket: this.#ticket,
-      step,
+      step: BACKUP_STEP.encode(step),
     });
     return this.#requests.ask(node, request, 'backupResponse', waitMs);
   }

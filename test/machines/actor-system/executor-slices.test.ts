@@ -1,13 +1,9 @@
 import { expect } from 'chai';
 import type { WorkerContext } from '../../../actors/core/worker.ts';
-import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { Executor } from '../../../machines/actor-system/executor/executor.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import type {
-  ReportFrame,
-  Task,
-  TaskFrame,
-} from '../../../machines/actor-system/messages/executor-messages.ts';
+import { packTasks, unpackReports } from '../../../machines/actor-system/messages/executor-frames.ts';
+import type { Task } from '../../../machines/actor-system/messages/executor-messages.ts';
 import * as machines from './shard-machines.ts';
 
 describe('Executor', () => {
@@ -18,13 +14,13 @@ describe('Executor', () => {
       clock: { now: () => 0, soon: (run) => void scheduled.push(run), after: () => () => {} },
       timeMs: () => 0,
       alarm: () => () => {},
-      post: (frame) => void reportsPerFrame.push((unpack(frame) as ReportFrame)[1].length),
+      post: (frame) => void reportsPerFrame.push(unpackReports(frame).reports.length),
       runAs: (_owner, _step, run) => run(),
       whenIdle: (done) => done(),
     };
     const executor = new Executor(context, userCodeOf(machines), { isDurable: true, strictData: false });
-    const tasks = Array.from({ length: 150 }, (): Task => ['describe', 0, 0, []]);
-    executor.receive(pack([0, 0, tasks] satisfies TaskFrame));
+    const tasks = Array.from({ length: 150 }, (): Task => ({ kind: 'describe', histories: [] }));
+    executor.receive(packTasks({ kind: 'tasks', epoch: 0, durable: 0, tasks }));
     for (const run of scheduled) run();
     expect(reportsPerFrame).to.deep.equal([64, 64, 22]);
   });

@@ -1,5 +1,9 @@
 import { expect } from 'chai';
-import { bytesOfReply, type Replies } from '../../../machines/actor-system/messages/client-messages.ts';
+import {
+  bytesOfReply,
+  NUMBERED_REPLY,
+  type Replies,
+} from '../../../machines/actor-system/messages/client-messages.ts';
 import { ShardWorld } from './shard-world.ts';
 
 const MIB = 2 ** 20;
@@ -13,7 +17,8 @@ async function largeActor(world: ShardWorld, isDropped: () => boolean) {
   const replies = { mib: 0 };
   world.drops = ({ message }) => {
     if (message.type !== 'replies') return false;
-    for (const [, reply] of (message as Replies).replies) replies.mib += bytesOfReply(reply) / MIB;
+    for (const { reply } of (message as Replies).replies.map(NUMBERED_REPLY.decode))
+      replies.mib += bytesOfReply(reply) / MIB;
     return isDropped();
   };
   return { actor, replies };

@@ -19,7 +19,9 @@ describe('Retention', () => {
         },
       },
       reads: new Reads(new MemoryJournal(), () => {}),
-      directory: { find: () => ({ mailbox: [], summary: ['done', '', 0], stops: 0 }) },
+      directory: {
+        find: () => ({ mailbox: [], summary: { status: 'done', state: '', enteredAt: 0 }, stops: 0 }),
+      },
       intake: { accept: () => stored-- },
     };
     const retention = new Retention(options as unknown as RetentionOptions, 'done', 0);

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { Updates } from '../../../machines/actor-system/messages/client-messages.ts';
+import { UPDATE } from '../../../machines/actor-system/messages/client-messages.ts';
 import { ShardWorld } from '../../machines/actor-system/shard-world.ts';
 
 describe('the updates for output()', () => {
@@ -7,7 +8,8 @@ describe('the updates for output()', () => {
     await using world = await ShardWorld.start();
     const kinds: string[] = [];
     world.drops = ({ message }) => {
-      if (message.type === 'updates') for (const [, [kind]] of (message as Updates).updates) kinds.push(kind);
+      if (message.type === 'updates')
+        for (const update of (message as Updates).updates) kinds.push(UPDATE.decode(update).change.kind);
       return false;
     };
     await world.until(world.system.start('workflow', { id: 'w' }).then((actor) => actor.output()));

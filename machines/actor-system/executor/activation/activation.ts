@@ -17,9 +17,11 @@ import {
   type ActorKey,
   type InputOperation,
   type MachineOperation,
+  machineOf,
   uniqueName,
+  withTrace,
 } from '../../messages/operations.ts';
-import { type TraceContext, withTrace } from '../../messages/trace-context.ts';
+import type { TraceContext } from '../../messages/trace-context.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { PureEvents } from '../definitions/pure-events.ts';
 import type { Delivery, Input, StepMode } from '../instance/family.ts';
@@ -79,7 +81,7 @@ export class Activation implements InstanceOptions {
     this.key = key;
     this.incarnation = incarnation;
     this.#host = host;
-    this.#entry = host.machineNamed(key[0]);
+    this.#entry = host.machineNamed(machineOf(key));
     this.#snapshots = new Snapshots(key, host);
     this.#packer = new StatePacker(key, this.#snapshots, host.data);
     this.#monitor = new ActivationMonitor(this, host);
@@ -170,7 +172,7 @@ export class Activation implements InstanceOptions {
       return true;
     }
     this.#instance?.endStep();
-    this.#host.report(['skipped', this.number]);
+    this.#host.report({ kind: 'skipped', activation: this.number });
     return false;
   }
 
@@ -220,7 +222,15 @@ export class Activation implements InstanceOptions {
     const failedStart = this.#eventType === INIT ? this.#packer.packFailedStart(this.#instance) : undefined;
     this.#monitor.fail(error);
     this.stop();
-    this.#host.report([kind, this.number, bytes, lastChild, reservations, timer, failedStart]);
+    this.#host.report({
+      kind,
+      activation: this.number,
+      error: bytes,
+      lastChild,
+      reservations,
+      timer,
+      failedStart,
+    });
   }
 
   /** Aborts the actor's promises and runs its cleanups. Any resulting state changes are not saved. */
@@ -309,7 +319,7 @@ export class Activation implements InstanceOptions {
     this.#monitor.noteArrived(input);
     this.#arrived ??= [];
     if (!this.#isOver) this.#arrived.push(input);
-    this.#host.report(['arrived', this.number, this.incarnation, operation]);
+    this.#host.report({ kind: 'arrived', activation: this.number, incarnation: this.incarnation, operation });
   }
 
   failed(error: unknown): void {
@@ -319,7 +329,7 @@ export class Activation implements InstanceOptions {
 
   listenerAdded(): void {
     if (this.#instance !== undefined) {
-      if (this.#checkUnsaved(this.#instance)) this.#host.report(['pinned', this.number]);
+      if (this.#checkUnsaved(this.#instance)) this.#host.report({ kind: 'pinned', activation: this.number });
     } else if (this.#wasEvicted) {
       this.#warnOnce('listener', () => new ListenerLostError(this.key.join('/')));
     }
@@ -405,7 +415,11 @@ export class Activation implements InstanceOptions {
   #refuseLoad(error: SynodError): void {
     this.#monitor.fail(error);
     this.stop();
-    this.#host.report(['unreadable', this.number, this.#host.data.packThrown(error)]);
+    this.#host.report({
+      kind: 'unreadable',
+      activation: this.number,
+      error: this.#host.data.packThrown(error),
+    });
   }
 
   /**
@@ -435,7 +449,7 @@ export class Activation implements InstanceOptions {
     this.#monitor.end(value);
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
-    this.#host.report([kind, this.number, state]);
+    this.#host.report({ kind, activation: this.number, state });
     this.#instance?.postQueued();
   }
 

@@ -1,4 +1,5 @@
 // Converts between the events of machines and the operations that a shard stores.
+
 import type { EventObject } from 'xstate';
 import { BadOptionError, isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
 import { type Command, isCommand } from '../../api/commands.ts';
@@ -9,6 +10,7 @@ import { describeThrown } from '../../api/thrown.ts';
 import { fitsJournal } from '../../data/records.ts';
 import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
 import { isOutcome, isSnapshotOfChild } from '../../messages/child-events.ts';
+import type { SentReport } from '../../messages/executor-messages.ts';
 import type { ActorKey, ChildPath, Operation, Watcher } from '../../messages/operations.ts';
 import {
   type InputOperation,
@@ -16,7 +18,6 @@ import {
   isInvocationPath,
   type MachineOperation,
   partiesOf,
-  sourceOf,
 } from '../../messages/operations.ts';
 import type { Delivery, Input } from '../instance/family.ts';
 
@@ -32,11 +33,11 @@ const TYPE_LENGTH_MAX = 1000;
  * @throws Error if a codec is missing or throws.
  */
 export function deliveryOf(operation: MachineOperation, data: UserData): Delivery {
-  if (operation[0] === 'start') return { input: data.unpack(operation[3]) };
-  const [kind, , , bytes, path, source] = operation;
+  if (operation.kind === 'start') return { input: data.unpack(operation.data) };
+  const { path } = operation;
+  if (operation.kind === 'timer') return { path, timer: operation.timer };
   // An in-memory actor's input that could not be packed is skipped.
-  if (kind === 'timer' || (bytes === undefined && typeof source === 'number'))
-    return { path, timer: kind === 'timer' ? source : NO_TIMER };
+  if (operation.data === undefined && isInput(operation)) return { path, timer: NO_TIMER };
   const parties = isInput(operation) ? partiesOf(operation) : undefined;
   return { path, event: data.eventOf(operation), child: parties?.sender, receiver: parties?.receiver };
 }
@@ -50,7 +51,16 @@ export function operationOfInput(
   input: Input,
   { data, isDurable }: { readonly data: UserData; readonly isDurable: boolean },
 ): InputOperation {
-  if ('timer' in input) return ['timer', ...key, data.tryPack(input.delayed), input.path, input.timer];
+  const [machine, id] = key;
+  if ('timer' in input)
+    return {
+      kind: 'timer',
+      machine,
+      id,
+      data: data.tryPack(input.delayed),
+      path: input.path,
+      timer: input.timer,
+    };
   const { event, path, child: sender, receiver } = input;
   // Do not check child snapshots for data loss: an observable's snapshot contains its subscription, which
   // XState does not persist either.
@@ -58,7 +68,7 @@ export function operationOfInput(
   const bytes = isChecked ? data.pack(key, event, EVENT) : data.tryPack(event);
   const kind =
     isOutcome(event) || isSnapshotOfChild(event) || event.type === ATTEMPT_ENDED ? 'outcome' : 'input';
-  return [kind, ...key, bytes, path, sourceOf({ sender, receiver })];
+  return { kind, machine, id, data: bytes, path, parties: { sender, receiver } };
 }
 
 interface Sender {
@@ -70,38 +80,41 @@ interface Sender {
  * Converts an event that a machine has sent to a report for the shard.
  * @throws Error if the input of a start or the event of a request cannot be stored.
  */
-export function reportOfSent(
-  sender: Sender,
-  to: ActorKey,
-  event: EventObject,
-  path: ChildPath,
-): readonly [kind: 'sent' | 'unsent', operation: Operation] {
+export function reportOfSent(sender: Sender, to: ActorKey, event: EventObject, path: ChildPath): SentReport {
   const { data } = sender;
-  if (isCommand(event)) return ['sent', operationOfCommand(data, to, event)];
+  const [machine, id] = to;
+  const report = (kind: SentReport['kind'], packed: Uint8Array): SentReport => ({
+    kind,
+    operation: { kind: 'post', machine, id, data: packed, path },
+  });
+  if (isCommand(event)) return { kind: 'sent', operation: operationOfCommand(data, to, event) };
   try {
-    return ['sent', ['post', ...to, data.pack(to, event, EVENT), path]];
+    return report('sent', data.pack(to, event, EVENT));
   } catch (cause) {
     const problem = `cannot be sent (${describeThrown(cause)})`;
     const error = isSynodError(cause) ? cause : new DataLossError(to.join('/'), 'an event', problem);
     sender.warn(error);
     if (!isInvocationPath(path))
-      return ['unsent', ['post', ...to, data.tryPack({ type: event.type.slice(0, TYPE_LENGTH_MAX) })!, path]];
+      return report('unsent', data.tryPack({ type: event.type.slice(0, TYPE_LENGTH_MAX) })!);
     // The invocation would otherwise wait forever for this reply.
     const rejection: Response = { type: RESPONSE, kind: 'replyWithError', value: error };
-    return ['sent', ['post', ...to, data.tryPack(rejection)!, path]];
+    return report('sent', data.tryPack(rejection)!);
   }
 }
 
 function operationOfCommand(data: UserData, to: ActorKey, command: Command): Operation {
   const { by } = command;
-  const watcher: Watcher = [by.machine, by.id, by.path];
+  const [machine, id] = to;
+  const watcher: Watcher = { machine: by.machine, id: by.id, path: by.path };
   switch (command.type) {
     case 'synod.start':
-      return ['start', ...to, data.pack(to, command.input, INPUT)];
-    case 'synod.request':
-      return ['post', ...to, data.pack(to, { ...command.event, [REPLY_TO]: by }, EVENT), [], watcher];
+      return { kind: 'start', machine, id, data: data.pack(to, command.input, INPUT) };
+    case 'synod.request': {
+      const request = data.pack(to, { ...command.event, [REPLY_TO]: by }, EVENT);
+      return { kind: 'post', machine, id, data: request, path: [], requester: watcher };
+    }
     default:
-      return [command.type === 'synod.watch' ? 'watch' : 'unwatch', ...to, watcher];
+      return { kind: command.type === 'synod.watch' ? 'watch' : 'unwatch', machine, id, watcher };
   }
 }
 

@@ -4,6 +4,7 @@ import { isMachine } from '../../../../actors/xstate/machines.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/operations.ts';
+import { machineOf } from '../../messages/operations.ts';
 import { DeployedVersions } from '../definitions/deployed-versions.ts';
 import { LogicLocator } from '../definitions/logic-locator.ts';
 import { Instance } from '../instance/instance.ts';
@@ -51,7 +52,7 @@ export class DryRun {
     const snapshots = new Snapshots(key, this.#services);
     const { saved, changes } = snapshots.reconcile(stored);
     if (changes.length === 0) return changes;
-    const machine = code.machines.get(key[0])!;
+    const machine = code.machines.get(machineOf(key))!;
     const instance = new Instance(
       { ...WITHOUT_EFFECTS, key, incarnation, machine, logic, timeMs },
       { saved },

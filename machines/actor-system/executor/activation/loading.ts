@@ -11,12 +11,14 @@ import { addressNameOf, type SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import type { UserData } from '../../data/user-data.ts';
 import { isOutcome } from '../../messages/child-events.ts';
-import type { Load } from '../../messages/executor-messages.ts';
+import type { Load, Retry } from '../../messages/executor-messages.ts';
 import {
   type ActorKey,
   type InputOperation,
+  idOf,
   invocationNumberOf,
   isInput,
+  machineOf,
 } from '../../messages/operations.ts';
 import { activeStatesOf } from '../definitions/state-tree.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
@@ -53,7 +55,7 @@ export function prepareLoad(
       refuse,
     );
     if (resumable !== stored && hasInvocations(machine!, reconciled.saved))
-      return { error: new CannotRetryError(`${key[0]} '${key[1]}'`, 'noInput') };
+      return { error: new CannotRetryError(`${machineOf(key)} '${idOf(key)}'`, 'noInput') };
     if (retry === undefined) return { stored, reconciled };
     const saved = forRetry(reconciled.saved, retry, (input) => data.eventOf(input, true));
     return { stored, reconciled: { ...reconciled, saved } };
@@ -84,17 +86,21 @@ function hasInvocations({ root }: AnyStateMachine, { snapshot }: SavedInstance):
  */
 function forRetry<Saved extends SavedInstance>(
   saved: Saved,
-  [isSkipping, input]: NonNullable<Load['retry']>,
+  { isSkipping, input }: Retry,
   eventOf: (input: InputOperation) => EventObject,
 ): Saved {
   const base = isSkipping ? { ...saved, lastChild: (saved.lastChild ?? 0) + SKIPPED_CHILD_NUMBERS } : saved;
-  if (input === undefined || input[0] === 'start') return base;
-  if (input[0] === 'timer')
-    return isSkipping ? { ...base, timers: base.timers.filter(({ number }) => number !== input[5]) } : base;
-  const event = input[0] === 'outcome' && input[3] !== undefined ? eventOf(input) : undefined;
+  if (input === undefined || input.kind === 'start') return base;
+  if (input.kind === 'timer')
+    return isSkipping
+      ? { ...base, timers: base.timers.filter(({ number }) => number !== input.timer) }
+      : base;
+  const event = input.kind === 'outcome' && input.data !== undefined ? eventOf(input) : undefined;
   const isAttempt = event !== undefined && isLastResult(event);
-  const source = !isInput(input) ? invocationNumberOf(input[4]) : event && isOutcome(event) && input[5];
-  const child = isAttempt ? input[4] : base.children?.find(([, number]) => number === source)?.[0];
+  const source = !isInput(input)
+    ? invocationNumberOf(input.path)
+    : event && isOutcome(event) && input.parties.sender;
+  const child = isAttempt ? input.path : base.children?.find(([, number]) => number === source)?.[0];
   if (child === undefined) return base;
   // `withRetry` receives its own result, so it has to stay active.
   const changes = isSkipping

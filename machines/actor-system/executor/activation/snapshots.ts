@@ -3,6 +3,7 @@ import type { SavedInstance } from '../../data/saved-machine.ts';
 import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../../data/stored-snapshot.ts';
 import { DATA_BYTES_MAX, type UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/operations.ts';
+import { machineOf } from '../../messages/operations.ts';
 import { type Reconciled, type ReconcileOptions, reconcile } from '../reconcile/reconcile.ts';
 
 /**
@@ -32,7 +33,7 @@ export class Snapshots {
   constructor(key: ActorKey, services: SnapshotServices) {
     this.#key = key;
     this.#services = services;
-    this.#version = services.code.machines.get(key[0])?.version;
+    this.#version = services.code.machines.get(machineOf(key))?.version;
   }
 
   /** Whether the last packed snapshot lacks values that the actor has in memory. */

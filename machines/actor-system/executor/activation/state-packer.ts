@@ -1,7 +1,7 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
-import type { State } from '../../messages/executor-messages.ts';
+import type { State, StateNotification } from '../../messages/executor-messages.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { Instance } from '../instance/instance.ts';
@@ -9,7 +9,7 @@ import type { Instance } from '../instance/instance.ts';
 import type { Snapshots } from './snapshots.ts';
 
 const EMITTED: PackOptions = { ...EVENT, isTolerant: true };
-const NO_NOTIFICATIONS: State[3] = [];
+const NO_NOTIFICATIONS: readonly StateNotification[] = [];
 /** The due time of an actor that must stay in memory. */
 const ALWAYS_DUE = 0;
 
@@ -59,9 +59,8 @@ export class StatePacker {
     const text = stateTextOf(value);
     const { claims } = instance;
     const { hasLosses } = this.#snapshots;
-    return isActive && (claims !== undefined || hasLosses)
-      ? [snapshot, dueMs, result, notifications, eventType, text, claims, hasLosses]
-      : [snapshot, dueMs, result, notifications, eventType, text];
+    const state: State = { snapshot, dueMs, output: result, notifications, type: eventType, value: text };
+    return isActive && (claims !== undefined || hasLosses) ? { ...state, claims, hasLosses } : state;
   }
 
   /** Packs the initial state of a machine whose entry action has thrown. A context factory that throws leaves none. */
@@ -76,18 +75,18 @@ export class StatePacker {
     }
   }
 
-  #packObservations(instance: Instance): State[3] {
+  #packObservations(instance: Instance): readonly StateNotification[] {
     const observations = this.#observations;
     this.#observations = undefined;
     if (observations === undefined) return NO_NOTIFICATIONS;
     return observations.map((observation) => {
       if ('emitted' in observation)
-        return ['emitted', this.#data.pack(this.#key, observation.emitted, EMITTED)];
+        return { kind: 'emitted', data: this.#data.pack(this.#key, observation.emitted, EMITTED) };
       const isLast = observation.snapshot === instance.snapshot;
-      return [
-        'snapshot',
-        isLast ? undefined : this.#snapshots.pack(instance.save(observation.snapshot), false),
-      ];
+      return {
+        kind: 'snapshot',
+        data: isLast ? undefined : this.#snapshots.pack(instance.save(observation.snapshot), false),
+      };
     });
   }
 }

@@ -1,5 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
-import type { MachineSummary } from '../../messages/executor-messages.ts';
+import type { MachineHistory, MachineSummary } from '../../messages/executor-messages.ts';
 import {
   ageOf,
   type SnapshotAge,
@@ -25,15 +25,19 @@ export class DeployedVersions {
   }
 
   /** Continues the stored histories with the module's machines, and describes these machines. */
-  resume(histories: Iterable<readonly [machine: string, history: VersionHistory]>): MachineSummary[] {
-    const stored = new Map(histories);
+  resume(histories: readonly MachineHistory[]): MachineSummary[] {
+    const stored = new Map(histories.map(({ machine, history }) => [machine, history]));
     // A child's machine may be exported only by other versions of the module.
     for (const [name, history] of stored) this.#histories.set(name, history);
     const { machines, migrations } = this.#code;
     return Array.from(machines, ([name, machine]) => {
-      const deployed = [machine.version, migrations.has(name)] as const;
+      const deployed = { version: machine.version, hasMigration: migrations.has(name) };
       this.#histories.set(name, withDeployed(stored.get(name) ?? [], deployed));
-      return [name, deployed, `${fingerprintOf(machine)} ${migrations.has(name)}`];
+      return {
+        machine: name,
+        version: deployed,
+        fingerprint: `${fingerprintOf(machine)} ${migrations.has(name)}`,
+      };
     });
   }
 
@@ -51,7 +55,7 @@ export class DeployedVersions {
 
   /** Returns whether a version has run under an export name. */
   hasRun(machine: string, version: string | undefined): boolean {
-    return this.#histories.get(machine)?.some(([other]) => other === version) === true;
+    return this.#histories.get(machine)?.some((other) => other.version === version) === true;
   }
 
   /**

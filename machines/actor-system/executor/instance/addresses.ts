@@ -5,7 +5,7 @@ import { type Outgoing, RemoteActor, referenceTo } from '../../api/remote-actor.
 import { waitingAddressOf } from '../../api/responses.ts';
 import type { ChildAlias } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/operations.ts';
-import { isInvocationPath } from '../../messages/operations.ts';
+import { idOf, isInvocationPath, machineOf } from '../../messages/operations.ts';
 import { childrenOf, descendantsOf, hasEnded, listedIn } from './children.ts';
 
 /** Maps an actor and its descendants to addresses that are stable across restarts. */
@@ -102,7 +102,7 @@ export class Addresses {
 
   /** Returns whether an address belongs to the root actor or one of its descendants. */
   isOwn({ machine, id }: RemoteActor): boolean {
-    return machine === this.#key[0] && id === this.#key[1];
+    return machine === machineOf(this.#key) && id === idOf(this.#key);
   }
 
   /** Resolves the references in an event that point to the root actor or its descendants. */

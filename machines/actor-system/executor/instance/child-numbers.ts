@@ -32,7 +32,9 @@ export class ChildNumbers {
   get reservations(): readonly Reservation[] {
     const assigned = this.#assigned ?? [];
     return [
-      ...assigned.map(({ child, number }): Reservation => [this.#cause!, pathOf(child), number]),
+      ...assigned.map(
+        ({ child, number }): Reservation => ({ cause: this.#cause!, path: pathOf(child), number }),
+      ),
       ...this.#reserved,
     ];
   }
@@ -47,7 +49,8 @@ export class ChildNumbers {
   endStep(): void {
     this.#cause = undefined;
     this.#assigned = undefined;
-    if (this.#reserved.length > 0) this.#reserved = this.#reserved.filter(([cause]) => cause !== EVENT_CAUSE);
+    if (this.#reserved.length > 0)
+      this.#reserved = this.#reserved.filter(({ cause }) => cause !== EVENT_CAUSE);
   }
 
   assign(child: AnyActorRef): number {
@@ -66,9 +69,9 @@ export class ChildNumbers {
   #takeReserved(child: AnyActorRef): number | undefined {
     if (this.#reserved.length === 0) return undefined;
     const ownPath = pathOf(child);
-    const found = this.#reserved.find(([cause, path]) => cause === this.#cause && path === ownPath);
+    const found = this.#reserved.find(({ cause, path }) => cause === this.#cause && path === ownPath);
     if (found !== undefined) this.#reserved = this.#reserved.filter((other) => other !== found);
-    return found?.[2];
+    return found?.number;
   }
 }
 
@@ -86,5 +89,5 @@ function stillPossible(
     ...timers.map(({ number }) => timerCause(number)),
     ...children.map(([, number]) => outcomeCause(number)),
   ]);
-  return reservations.filter(([cause]) => causes.has(cause));
+  return reservations.filter(({ cause }) => causes.has(cause));
 }

@@ -4,6 +4,7 @@ import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts'
 import type { AttemptHost, AttemptTrace } from '../../api/retry/attempt-host.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
 import type { ActorKey } from '../../messages/operations.ts';
+import { machineOf } from '../../messages/operations.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { staticPathOf } from './children.ts';
 import type { Family, Input } from './family.ts';
@@ -66,7 +67,7 @@ export class InstanceAttempts implements AttemptHost {
   acquire(child: AnyActorRef, attempt: number, limit: number, start: () => void): Cancel {
     const ticket = `${this.#family.numberOf(child)}.${attempt}`;
     this.#requests.set(ticket, {
-      claim: [ticket, this.#poolOf(child), limit],
+      claim: { ticket, pool: this.#poolOf(child), limit },
       start,
     });
     return () => void this.#requests.delete(ticket);
@@ -91,6 +92,6 @@ export class InstanceAttempts implements AttemptHost {
    */
   #poolOf(child: AnyActorRef): string {
     const { key, logic } = this.#options;
-    return logic.locationOf(logicOf(child)!).place || ['', key[0], ...staticPathOf(child)].join('/');
+    return logic.locationOf(logicOf(child)!).place || ['', machineOf(key), ...staticPathOf(child)].join('/');
   }
 }

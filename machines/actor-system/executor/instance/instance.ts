@@ -14,6 +14,7 @@ import type { SavedInstance, SavedMachine } from '../../data/saved-machine.ts';
 import type { Claim, Reservation } from '../../messages/executor-messages.ts';
 import { timerCause } from '../../messages/executor-messages.ts';
 import type { ChildPath } from '../../messages/operations.ts';
+import { idOf } from '../../messages/operations.ts';
 import { isPendingPromise } from '../definitions/logic-kinds.ts';
 import type { CatchUp } from '../reconcile/plan.ts';
 import { catchUp } from './catch-up.ts';
@@ -72,7 +73,7 @@ export class Instance {
     this.#saver = new InstanceSaver(options, family);
     this.#gate = new InstanceGate(options, family, this.#saver);
     this.#root = createGated(this.#gate, machine, {
-      id: key[1],
+      id: idOf(key),
       ...start,
       inspect: options.inspect,
       logger: (...values: unknown[]) => options.logged(values),

@@ -4,8 +4,9 @@ import { ATTEMPT_ENDED, type AttemptTrace } from '../../api/retry/attempt-host.t
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import { isOutcome } from '../../messages/child-events.ts';
 import type { ActorKey } from '../../messages/operations.ts';
-import { isInvocationPath } from '../../messages/operations.ts';
+import { idOf, isInvocationPath, machineOf } from '../../messages/operations.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
+import { TRACE_CONTEXT } from '../../messages/trace-context.ts';
 import type { Input } from '../instance/family.ts';
 import type { Instance } from '../instance/instance.ts';
 import type { ExecutorTracing } from './tracing/executor-tracing.ts';
@@ -43,15 +44,15 @@ export class ActivationTracer {
 
   restore({ traces, lastTimer = 0 }: SavedInstance): void {
     this.#lastTimer = lastTimer;
-    this.#timers = traces && new Map(traces.timers);
-    this.#children = traces && new Map(traces.children);
+    this.#timers = traces && tracesByNumber(traces.timers);
+    this.#children = traces && tracesByNumber(traces.children);
   }
 
   beginStep(eventType: string, cause: TraceContext | undefined): void {
     this.#step =
       cause &&
       this.#tracing.startSpan(
-        `${this.#key[0]} ${eventType}`,
+        `${machineOf(this.#key)} ${eventType}`,
         'consumer',
         cause,
         this.#with({ 'synod.event.type': eventType }),
@@ -152,7 +153,7 @@ export class ActivationTracer {
 
   #startChildSpan(verb: 'invoke' | 'attempt', child: AnyActorRef, cause: TraceContext): ActorSpan {
     // XState names inline logic after the state that invokes it.
-    const name = `${this.#key[0]} ${verb} ${typeof child.src === 'string' ? child.src : 'child'}`;
+    const name = `${machineOf(this.#key)} ${verb} ${typeof child.src === 'string' ? child.src : 'child'}`;
     return this.#tracing.startSpan(
       name,
       'internal',
@@ -183,16 +184,22 @@ export class ActivationTracer {
   }
 
   #with(attributes: Record<string, string>): Record<string, string> {
-    return { 'synod.machine': this.#key[0], 'synod.actor.id': this.#key[1], ...attributes };
+    return { 'synod.machine': machineOf(this.#key), 'synod.actor.id': idOf(this.#key), ...attributes };
   }
+}
+
+type StoredTraces = NonNullable<SavedInstance['traces']>['timers'];
+
+function tracesByNumber(stored: StoredTraces): Map<number, TraceContext> {
+  return new Map(stored.map(([number, trace]) => [number, TRACE_CONTEXT.decode(trace)]));
 }
 
 function tracesOf(
   numbers: readonly number[],
   traceOf: (number: number) => TraceContext | undefined,
-): (readonly [number, TraceContext])[] {
+): StoredTraces {
   return numbers.flatMap((number) => {
     const trace = traceOf(number);
-    return trace === undefined ? [] : [[number, trace] as const];
+    return trace === undefined ? [] : [[number, TRACE_CONTEXT.encode(trace)] as const];
   });
 }

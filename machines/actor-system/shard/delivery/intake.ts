@@ -1,5 +1,6 @@
 import type { Caller } from '../../data/stored-entry.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
+import type { SubscribeOperation } from '../../messages/operations.ts';
 import {
   type EndOperation,
   type EventOperation,
@@ -59,22 +60,22 @@ export class Intake {
   probe(operations: readonly Operation[]): void {
     const { directory, fitsKey } = this.#options;
     for (const operation of operations)
-      if (operation[0] !== 'unsubscribe' && fitsKey(keyOf(operation))) directory.probe(keyOf(operation));
+      if (operation.kind !== 'unsubscribe' && fitsKey(keyOf(operation))) directory.probe(keyOf(operation));
   }
 
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */
   accept(operation: Operation, caller?: Caller, openStream?: () => Stream | undefined): Result {
     const { directory, runner, activations, streams } = this.#options;
-    if (operation[0] === 'unsubscribe') {
-      streams.unsubscribe(caller!.session, operation[3]);
+    if (operation.kind === 'unsubscribe') {
+      streams.unsubscribe(caller!.session, operation.subscription);
       return null;
     }
     const key = keyOf(operation);
     const fits = this.#options.fitsKey(key);
-    if (operation[0] === 'start' && !fits) return 'tooLong';
+    if (operation.kind === 'start' && !fits) return 'tooLong';
     const actor = fits ? directory.find(key) : undefined;
     if (actor !== undefined) runner.classify(actor);
-    if (operation[0] === 'start' && actor?.exists !== true) {
+    if (operation.kind === 'start' && actor?.exists !== true) {
       const incarnation = `${this.#options.nonce}.${(++this.#incarnations).toString(36)}`;
       return this.#enqueue(
         actor ?? directory.create(key),
@@ -111,13 +112,13 @@ export class Intake {
     openStream: (() => Stream | undefined) | undefined,
   ): Result {
     if (isEvent(operation)) return this.#acceptEvent(operation, actor, caller);
-    switch (operation[0]) {
+    switch (operation.kind) {
       case 'stop':
         return actor?.exists ? this.#enqueue(actor, operation, this.#callerIfInMemory(caller)) : 'noActor';
       case 'retry':
         if (actor?.exists !== true) return 'noActor';
         if (actor.state === 'unreadable' && actor.stops === 0)
-          return this.#reply(caller!, ['failed', actor.result]);
+          return this.#reply(caller!, { kind: 'failed', error: actor.result });
         if (actor.state === 'backingOff' && actor.stops === 0 && this.#isRestartFar(actor))
           return 'restarting';
         return this.#enqueue(actor, operation, caller);
@@ -134,8 +135,8 @@ export class Intake {
         return null;
       case 'watch':
       case 'unwatch':
-        if (actor === undefined && operation[0] === 'watch')
-          this.#options.watchers.notifyOfAbsence(keyOf(operation), operation[3]);
+        if (actor === undefined && operation.kind === 'watch')
+          this.#options.watchers.notifyOfAbsence(keyOf(operation), operation.watcher);
         return actor === undefined ? null : this.#enqueue(actor, operation, undefined);
       default:
         // The operation is a `start` for an actor that already exists.
@@ -153,7 +154,7 @@ export class Intake {
     caller: Caller | undefined,
   ): Result {
     const { executors, mailboxMax, isDurable } = this.#options;
-    const [kind] = operation;
+    const { kind } = operation;
     const waiting = kind === 'send' || kind === 'ask' ? caller : undefined;
     if (actor?.exists !== true) return this.#reject(actor, operation, 'noActor');
     const { record, mailbox } = actor;
@@ -162,7 +163,7 @@ export class Intake {
     const state = actor.stops === 0 ? actor.state : undefined;
     if (state === 'done') return this.#reject(actor, operation, 'ended');
     if (waiting !== undefined && (state === 'failed' || state === 'unreadable'))
-      return this.#reply(waiting, ['failed', record?.error ?? actor.result]);
+      return this.#reply(waiting, { kind: 'failed', error: record?.error ?? actor.result });
     if (state === 'failed') return this.#reject(actor, operation, 'failed');
 
     const head = mailbox.at(0);
@@ -179,17 +180,17 @@ export class Intake {
   }
 
   #subscribe(
-    operation: Extract<Operation, { readonly 0: 'subscribe' }>,
+    operation: SubscribeOperation,
     actor: ManagedActor | undefined,
     stream: Stream | undefined,
   ): void {
     const { streams, mailboxes } = this.#options;
-    const [, , , id, skipsActive = false] = operation;
+    const { subscription: id, skipsActive = false } = operation;
     const subscription = stream && streams.subscribe(stream, id, uniqueName(keyOf(operation)), skipsActive);
     if (subscription === undefined) return;
-    if (actor === undefined) streams.activate(subscription, ['absent']);
+    if (actor === undefined) streams.activate(subscription, { kind: 'absent' });
     else if (actor.state === 'unreadable' && actor.stops === 0)
-      streams.activate(subscription, ['failed', actor.result!]);
+      streams.activate(subscription, { kind: 'failed', error: actor.result! });
     else mailboxes.append(actor, operation).subscription = subscription;
   }
 

@@ -4,7 +4,7 @@ import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { put, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { type Forward, type Forwarded, SHARD } from '../../messages/client-messages.ts';
-import { bytesOf, type Operation } from '../../messages/operations.ts';
+import { bytesOf, OPERATION, type Operation } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
@@ -52,7 +52,7 @@ export class Outbox {
     for (const node of nodes) {
       const acknowledged = readValue<number>(journal.get([TABLES.forwarded, node])) ?? 0;
       const operations = new Queue<Operation>();
-      for (const [, operation] of readTable<Operation>(journal, TABLES.forward, node))
+      for (const [, operation] of readTable(journal, [TABLES.forward, node], OPERATION))
         operations.push(operation);
       const stored = { after: acknowledged, last: acknowledged + operations.length };
       const progress = { acknowledged, sent: 0, sentBytes: 0, acknowledgedAtRetry: -1 };
@@ -91,7 +91,13 @@ export class Outbox {
       if (destination.sent === start) continue;
       for (const { from, items, bytes } of partsBySize(operations.slice(start, destination.sent), bytesOf)) {
         const first = acknowledged + 1 + start + from;
-        const message: Forward = { type: 'forward', run, first, acknowledged, operations: items };
+        const message: Forward = {
+          type: 'forward',
+          run,
+          first,
+          acknowledged,
+          operations: items.map(OPERATION.encode),
+        };
         transaction.send(addressOf(node, SHARD), { ...message, ...sizeMark(bytes) });
       }
       this.#scheduleRetry();
@@ -106,7 +112,9 @@ export class Outbox {
       for (let number = stored.after + 1; number <= Math.min(acknowledged, stored.last); number++)
         writes?.push(remove([TABLES.forward, node, number]));
       for (let number = Math.max(acknowledged, stored.last) + 1; number <= last; number++)
-        writes?.push(put([TABLES.forward, node, number], operations.at(number - acknowledged - 1)));
+        writes?.push(
+          put([TABLES.forward, node, number], operations.at(number - acknowledged - 1)!, OPERATION),
+        );
       if (stored.after !== acknowledged) writes?.push(put([TABLES.forwarded, node], acknowledged));
       destination.stored = { after: acknowledged, last };
     }

@@ -1,6 +1,7 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { readTable, remove, TABLES, type Writes } from '../../data/records.ts';
 import type { Operation } from '../../messages/operations.ts';
+import { OPERATION } from '../../messages/operations.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
 /**
@@ -18,7 +19,7 @@ export class RestoredOperations {
 
   constructor(journal: JournalView, transaction: Transaction, accept: (operation: Operation) => void) {
     // Accepting an operation reads the journal, so finish the scan first.
-    for (const [number, operation] of [...readTable<Operation>(journal, TABLES.forward, RESTORED)]) {
+    for (const [number, operation] of [...readTable(journal, [TABLES.forward, RESTORED], OPERATION)]) {
       accept(operation);
       this.#numbers.push(number);
       transaction.require();

@@ -10,7 +10,7 @@ import type {
   Poll,
   Submit,
 } from '../../messages/client-messages.ts';
-import { isReadOnly } from '../../messages/operations.ts';
+import { isReadOnly, OPERATION } from '../../messages/operations.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Streams } from '../responses/streams.ts';
@@ -72,9 +72,10 @@ export class Senders {
 
   submit(message: Received<Submit>): void {
     const { transaction, replies, streams } = this.#options;
-    const { session, first, operations, stream, received, awaiting, from } = message;
+    const { session, first, acknowledged, stream, received, awaiting, from } = message;
+    const operations = message.operations.map(OPERATION.decode);
     const openStream = () => streams.open(session, stream, from);
-    const applied = this.#clients.apply(session, message, (operation, number) =>
+    const applied = this.#clients.apply(session, { first, acknowledged, operations }, (operation, number) =>
       this.#options.intake.accept(operation, { session, operation: number }, openStream),
     );
     if (applied.kind === 'expired') {
@@ -113,7 +114,7 @@ export class Senders {
     for (const message of held)
       reads.when(
         message.from,
-        () => intake.probe(message.operations),
+        () => intake.probe(message.operations.map(OPERATION.decode)),
         () => this.forward(message),
       );
   }
@@ -123,7 +124,8 @@ export class Senders {
       this.#heldForwards.push(message);
       return;
     }
-    const { run, first, operations, from } = message;
+    const { run, first, acknowledged, from } = message;
+    const operations = message.operations.map(OPERATION.decode);
     let peer = this.#peers.get(nodeOf(from));
     if (peer === undefined || run < peer.run) return;
     if (run > peer.run) {
@@ -132,7 +134,7 @@ export class Senders {
       peer = { session: this.#shards.open(), run };
       this.#peers.set(nodeOf(from), peer);
     }
-    const applied = this.#shards.apply(peer.session, message, (operation) => {
+    const applied = this.#shards.apply(peer.session, { first, acknowledged, operations }, (operation) => {
       this.#options.intake.accept(operation);
       return null;
     });

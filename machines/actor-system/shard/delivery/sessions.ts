@@ -60,7 +60,7 @@ export class Sessions {
   /** Calls `accept` for each new operation. Returns the results of all operations, including duplicates. */
   apply(
     number: number,
-    { first, operations, acknowledged }: Numbered,
+    { first, operations, acknowledged }: Numbered<Operation>,
     accept: (operation: Operation, number: number) => Result,
   ): Applied {
     const session = this.#table.use(number);

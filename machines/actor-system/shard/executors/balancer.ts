@@ -1,10 +1,12 @@
 import type { LeasedWorker, WorkerPool } from '../../../../actors/core/worker.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
-import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { MachinesDifferError } from '../../api/errors.ts';
 import { put, readValue, TABLES, type Writes } from '../../data/records.ts';
 import type { ExecutorStatus } from '../../messages/client-messages.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
+import type { Encoded, Format } from '../../messages/format.ts';
+import { formatOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import { Drain } from './drain.ts';
@@ -20,7 +22,7 @@ const GATHER_MS = 250;
 const RESTART_MS_MAX = 5000;
 
 /** The executor that a partition was last assigned to. */
-type Owner = Pick<LeasedWorker, 'node' | 'index' | 'epoch'> | undefined;
+export type Owner = Pick<LeasedWorker, 'node' | 'index' | 'epoch'> | undefined;
 
 /** The version and fingerprint of each machine, by name. */
 type Code = ReadonlyMap<string, string>;
@@ -85,7 +87,7 @@ export class Balancer {
   constructor(options: BalancerOptions) {
     const { pool, journal, executors, clock, defer } = options;
     this.#options = options;
-    const stored = readOwners(journal);
+    const stored = readValue(journal.get([TABLES.partitions]), OWNERS) ?? [];
     this.#stored = executors.partitions.map(({ number }) => stored[number]);
     this.#assignments = executors.partitions.map(() => undefined);
     this.#isGathering = stored.length > 0;
@@ -113,7 +115,7 @@ export class Balancer {
   noteMachines(link: ExecutorLink, machines: readonly MachineSummary[]): boolean {
     const member = this.#members.get(link)!;
     member.cancelRestartLimit?.();
-    member.code = new Map(machines.map(([name, ...rest]) => [name, JSON.stringify(rest)]));
+    member.code = new Map(machines.map(({ machine, ...code }) => [machine, JSON.stringify(code)]));
     if (member.worker.isLocal) this.#leaderCode = member.code;
     if (this.#differences(member)?.length !== 0) this.#takeBack(member);
     link.isPaused = false;
@@ -189,7 +191,7 @@ export class Balancer {
   }
 
   collect(writes: Writes): void {
-    if (this.#isStoreDue) writes?.push(ownersWrite(this.#stored));
+    if (this.#isStoreDue) writes?.push(put([TABLES.partitions], this.#stored, OWNERS));
     this.#isStoreDue = false;
   }
 
@@ -252,7 +254,7 @@ export class Balancer {
       this.#assignments[number]!.isReleasing = true;
       executors.route(number, undefined);
     }
-    link.tasks.push(['release', 0, 0, executors.partitions.length, numbers]);
+    link.tasks.push({ kind: 'release', count: executors.partitions.length, partitions: numbers });
   }
 
   /** Frees the partitions of an executor that is known to run none of their actors. */
@@ -314,16 +316,13 @@ export class Balancer {
   }
 }
 
-type PackedOwner = readonly [node: string, index: number, epoch: number] | undefined;
+const OWNER = tupleOf<NonNullable<Owner>>({ node: PLAIN, index: PLAIN, epoch: PLAIN });
 
-function ownersWrite(owners: readonly Owner[]): JournalWrite {
-  return put(
-    [TABLES.partitions],
-    owners.map((owner): PackedOwner => owner && [owner.node, owner.index, owner.epoch]),
-  );
-}
-
-function readOwners(journal: JournalView): Owner[] {
-  const owners = readValue<PackedOwner[]>(journal.get([TABLES.partitions])) ?? [];
-  return owners.map((owner) => owner && { node: owner[0], index: owner[1], epoch: owner[2] });
-}
+/** The record of the `partitions` table. */
+export const OWNERS: Format<readonly Owner[]> = formatOf<
+  readonly Owner[],
+  readonly (Encoded<NonNullable<Owner>> | undefined)[]
+>(
+  (owners) => owners.map((owner) => owner && OWNER.encode(owner)),
+  (data) => data.map((owner) => owner && OWNER.decode(owner)),
+);

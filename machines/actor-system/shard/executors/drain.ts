@@ -71,7 +71,7 @@ export class Drain {
     this.#roundStartMs = this.#options.clock.now();
     // An executor whose link is paused has just started, and runs no actors.
     for (const link of this.#running) if (!link.isPaused) this.#unsettled.add(link);
-    for (const link of this.#unsettled) link.tasks.push(['settle', 0, 0]);
+    for (const link of this.#unsettled) link.tasks.push({ kind: 'settle' });
     if (this.#unsettled.size > 0) this.#limit(this.#abortAtMs - this.#marginMs, () => this.#noteReady());
     else this.#noteReady();
   }

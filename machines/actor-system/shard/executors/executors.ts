@@ -1,13 +1,10 @@
 import type { NodeWorker, WorkerEnd } from '../../../../actors/core/worker.ts';
-import { pack, unpack } from '../../../../actors/encoding/codec.ts';
+import { ownerFloorOf } from '../../../../actors/core/worker.ts';
 import { partsBySize } from '../../../shared/limits.ts';
-import type { Report, ReportFrame, Task, TaskFrame } from '../../messages/executor-messages.ts';
+import { packTasks, unpackReports } from '../../messages/executor-frames.ts';
+import type { Report, Task, TaskFrame } from '../../messages/executor-messages.ts';
 import { type ActorKey, bytesOf } from '../../messages/operations.ts';
 import { placeActor } from '../../messages/placement.ts';
-
-/** Each run has its own range of activation numbers. The ranges repeat before the numbers become unsafe integers. */
-const ACTIVATIONS_PER_RUN = 2 ** 36;
-const RUNS_MAX = 2 ** 16;
 
 /** The shard's end of the link to one executor. */
 export interface ExecutorLink {
@@ -39,6 +36,8 @@ export type Defer = (run: () => void, reports?: readonly Report[]) => void;
 
 export interface ExecutorsOptions {
   readonly run: number;
+  /** Set if other shards use the same executors. Activation numbers must differ from theirs and from those of earlier runs. */
+  readonly channel: number | undefined;
   readonly durable: number;
   readonly partitions: number;
 }
@@ -57,12 +56,16 @@ export class Executors {
   #durable: number;
   #lastActivation: number;
 
-  constructor({ run, durable, partitions }: ExecutorsOptions, listener: ExecutorsListener, defer: Defer) {
+  constructor(
+    { run, channel, durable, partitions }: ExecutorsOptions,
+    listener: ExecutorsListener,
+    defer: Defer,
+  ) {
     this.run = run;
     this.#durable = durable;
     this.#listener = listener;
     this.#defer = defer;
-    this.#lastActivation = (run % RUNS_MAX) * ACTIVATIONS_PER_RUN;
+    this.#lastActivation = ownerFloorOf(channel ?? run);
     this.partitions = Array.from({ length: partitions }, (_, number) => ({
       number,
       link: undefined,
@@ -78,7 +81,7 @@ export class Executors {
     const link: ExecutorLink = { worker, epoch, tasks: [], awaited: 0, isPaused: false };
     worker.listen({
       receive: (frame) => {
-        const [frameEpoch, reports] = unpack(frame) as ReportFrame;
+        const { epoch: frameEpoch, reports } = unpackReports(frame);
         // A replacement executor reports epoch 0 until it receives its first task.
         if (frameEpoch === epoch || frameEpoch === 0)
           this.#defer(() => this.#listener.reported(reports, link), reports);
@@ -146,14 +149,15 @@ export class Executors {
     if (tasks.length === 0 && !isAwaited) return false;
     if (isAwaited) link.awaited = 0;
     link.tasks = [];
-    for (const { items } of partsBySize(tasks, sizeOf)) post(link, [link.epoch, this.#durable, items]);
-    return tasks.some(([kind]) => kind === 'deliver' || kind === 'load' || kind === 'stop');
+    for (const { items } of partsBySize(tasks, sizeOf))
+      link.worker.post(packTasks({ kind: 'tasks', epoch: link.epoch, durable: this.#durable, tasks: items }));
+    return tasks.some(({ kind }) => kind === 'deliver' || kind === 'load' || kind === 'stop');
   }
 
   /** Asks an executor to finish its tasks and stop its actors. The executor responds with `drained`. */
   drain(link: ExecutorLink, withinMs: number): void {
     if (link.isPaused) link.tasks = [];
-    link.tasks.push(['drain', 0, 0, withinMs]);
+    link.tasks.push({ kind: 'drain', withinMs });
     this.sendTo(link);
   }
 
@@ -161,21 +165,12 @@ export class Executors {
   close(): void {
     for (const link of this.links) {
       this.disconnect(link);
-      link.worker.post(stopFrame(link.epoch));
+      link.worker.post(packTasks({ kind: 'stop', epoch: link.epoch }));
     }
   }
 }
 
-/** Returns the frame that stops the actors of an epoch. Its own epoch is above that one and below any later one. */
-export function stopFrame(epoch: number): Uint8Array<ArrayBuffer> {
-  return pack([epoch + 0.5, 0, []] satisfies TaskFrame);
-}
-
-function post({ worker }: ExecutorLink, frame: TaskFrame): void {
-  worker.post(pack(frame));
-}
-
 function sizeOf(task: Task): number {
-  if (task[0] === 'deliver') return bytesOf(task[3]);
-  return 64 + (task[0] === 'load' ? (task[3].snapshot?.byteLength ?? 0) : 0);
+  if (task.kind === 'deliver') return bytesOf(task.operation);
+  return 64 + (task.kind === 'load' ? (task.load.snapshot?.byteLength ?? 0) : 0);
 }

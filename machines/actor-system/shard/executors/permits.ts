@@ -1,5 +1,6 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
+import { NO_ENTRY } from '../../messages/executor-messages.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Executors } from './executors.ts';
@@ -62,13 +63,13 @@ export class Permits {
       this.#retain(actor, () => false);
       return dueMs;
     }
-    const added = new Map(claims.map((claim) => [claim[0], claim]));
+    const added = new Map(claims.map((claim) => [claim.ticket, claim]));
     this.#retain(actor, ({ ticket }) => added.delete(ticket));
     const { key, name, record } = actor;
     const claimant = this.#claimants.get(name) ?? { key, requests: [], timerMs: 0, cancelAlarm: undefined };
     this.#claimants.set(name, claimant);
     claimant.timerMs = dueMs;
-    const requests = Array.from(added.values(), ([ticket, pool, limit]) => {
+    const requests = Array.from(added.values(), ({ ticket, pool, limit }) => {
       const request: Request = { claimant, ticket, pool, state: 'waiting' };
       this.pools.request(pool, limit, request);
       return request;
@@ -114,7 +115,12 @@ export class Permits {
 
   #send({ key, activation }: ManagedActor, request: Request): void {
     request.state = 'sent';
-    this.#options.executors.assign(key, ['permit', activation!, 0, request.ticket]);
+    this.#options.executors.assign(key, {
+      kind: 'permit',
+      activation: activation!,
+      sequence: NO_ENTRY,
+      ticket: request.ticket,
+    });
   }
 
   #retain({ name }: ManagedActor, keeps: (request: Request) => boolean): void {

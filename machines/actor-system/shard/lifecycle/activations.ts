@@ -1,4 +1,7 @@
 import { FORMAT_4_INCARNATION } from '../../data/actor-record.ts';
+import type { Task } from '../../messages/executor-messages.ts';
+import { NO_ENTRY } from '../../messages/executor-messages.ts';
+import type { EventOperation } from '../../messages/operations.ts';
 import { isForMachine, isInput, type Operation, partiesOf } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
@@ -71,19 +74,23 @@ export class Activations {
       ...(refusal && { refusal }),
     };
     // Loading resumes the actor's children, so the entries that started them must be durable first.
-    executors.assign(key, ['load', activation, processed, load]);
+    executors.assign(key, { kind: 'load', activation, sequence: processed, load });
   }
 
   deactivate(actor: ManagedActor): void {
     const { key, activation } = actor;
     if (activation === undefined) return;
-    this.#options.executors.assign(key, ['unload', activation, 0]);
+    this.#options.executors.assign(key, { kind: 'unload', activation, sequence: NO_ENTRY });
     this.#byActivation.delete(activation);
     actor.activation = undefined;
   }
 
   stop({ key, activation, mailbox }: ManagedActor): void {
-    this.#options.executors.assign(key, ['stop', activation!, mailbox.at(0)!.sequence]);
+    this.#options.executors.assign(key, {
+      kind: 'stop',
+      activation: activation!,
+      sequence: mailbox.at(0)!.sequence,
+    });
   }
 
   /**
@@ -98,17 +105,24 @@ export class Activations {
     for (; actor.dispatched < mailbox.length; actor.dispatched++) {
       const entry = mailbox.at(actor.dispatched)!;
       const { sequence, operation, producer, poison, incarnation, afterTimersMs, childFloor } = entry;
-      if (operation[0] === 'stop' || operation[0] === 'retry' || poison !== undefined) return;
+      if (operation.kind === 'stop' || operation.kind === 'retry' || poison !== undefined) return;
       if (isRepeatedRequest(operation)) return;
       if (this.mustWait(actor, entry)) return;
       if (!isForMachine(operation)) continue;
       const origin =
         producer === activation ? 'live' : incarnation === FORMAT_4_INCARNATION ? 'format4' : 'stored';
       const sent = origin === 'live' ? withoutData(operation) : operation;
-      const task = ['deliver', activation, sequence, sent, origin, streams.isObserved(name)] as const;
+      const task: Task = {
+        kind: 'deliver',
+        activation,
+        sequence,
+        operation: sent,
+        origin,
+        isObserved: streams.isObserved(name),
+      };
       executors.assign(
         key,
-        (afterTimersMs ?? childFloor) === undefined ? task : [...task, afterTimersMs, childFloor],
+        (afterTimersMs ?? childFloor) === undefined ? task : { ...task, afterTimersMs, childFloor },
       );
     }
   }
@@ -117,7 +131,7 @@ export class Activations {
    * Pauses the actor and returns true if the entry replies with a snapshot and its caller has too many
    * earlier replies outstanding.
    */
-  mustWait(actor: ManagedActor, { operation: [kind], caller, retry }: Entry): boolean {
+  mustWait(actor: ManagedActor, { operation: { kind }, caller, retry }: Entry): boolean {
     if ((kind !== 'ask' && kind !== 'read') || caller === undefined || retry !== undefined) return false;
     if (this.#options.replies.reserve(caller, actor.record!.snapshot?.byteLength ?? 0)) return false;
     this.#paused.add(actor);
@@ -145,10 +159,12 @@ function sendersIn({ mailbox }: ManagedActor): number[] | undefined {
   return senders.length === 0 ? undefined : senders;
 }
 
-export function isRepeatedRequest(operation: Operation): boolean {
-  return operation[0] === 'post' && operation[6] === true;
+export function isRepeatedRequest(
+  operation: Operation,
+): operation is EventOperation & { readonly isRepeated: true } {
+  return operation.kind === 'post' && operation.isRepeated === true;
 }
 
 function withoutData<Op extends Operation>(operation: Op): Op {
-  return (operation as readonly unknown[]).with(3, undefined) as unknown as Op;
+  return { ...operation, data: undefined };
 }

@@ -56,14 +56,14 @@ export class Deploys {
    * than the first snapshot of that version.
    */
   introduce(link: ExecutorLink): void {
-    link.tasks.push(['describe', 0, 0, this.#options.machines.histories]);
+    link.tasks.push({ kind: 'describe', histories: this.#options.machines.histories });
   }
 
   noteMachines(summaries: readonly MachineSummary[]): void {
     const changed = summaries.filter((summary) => this.#options.machines.noteDeployed(summary));
     if (this.#hasBegun && changed.length === 0) return;
     this.#hasBegun = true;
-    this.#work = this.#applyDeploy(new Set(summaries.map(([machine]) => machine)));
+    this.#work = this.#applyDeploy(new Set(summaries.map(({ machine }) => machine)));
   }
 
   /** Continues the background work. Called on every turn. */
@@ -108,7 +108,7 @@ export class Deploys {
     for (let reload = machines.reloadOf(machine); reload !== undefined; ) {
       const ids = yield* this.#ids(TABLES.actor, machine, reload.afterId, RELOADS_PER_PAGE);
       if (ids.length > 0) yield* this.#load(machine, ids);
-      reload = ids.length < RELOADS_PER_PAGE ? undefined : { afterId: ids.at(-1) };
+      reload = ids.length < RELOADS_PER_PAGE ? undefined : { afterId: ids.at(-1)! };
       machines.noteReloaded(machine, reload);
       if (reload !== undefined) yield* this.#untilDurable();
     }

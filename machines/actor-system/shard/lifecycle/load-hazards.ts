@@ -1,5 +1,6 @@
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
 import type { Refusal } from '../../messages/executor-messages.ts';
+import { idOf, machineOf } from '../../messages/operations.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 
 /**
@@ -24,7 +25,7 @@ export class LoadHazards {
 
   /** Returns what the executor must leave out when it loads an actor, if anything. */
   refusalFor(actor: ManagedActor): Refusal | undefined {
-    const culprits = this.#culprits.get(actor.key[0]);
+    const culprits = this.#culprits.get(machineOf(actor.key));
     if (culprits === undefined) return undefined;
     const reason = culprits.get(identityOf(actor));
     if (reason !== undefined) return { of: 'decoding', reason, isCulprit: true };
@@ -35,5 +36,5 @@ export class LoadHazards {
 }
 
 function identityOf({ key, record }: ManagedActor): string {
-  return `${key[1]}@${record!.incarnation}`;
+  return `${idOf(key)}@${record!.incarnation}`;
 }

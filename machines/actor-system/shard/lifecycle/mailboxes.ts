@@ -61,7 +61,7 @@ export class Mailboxes {
   acknowledgeSends({ mailbox }: ManagedActor): void {
     if (mailbox.length === 0) return;
     for (const entry of mailbox)
-      if ((entry.operation[0] === 'send' || entry.operation[0] === 'start') && entry.retry === undefined)
+      if ((entry.operation.kind === 'send' || entry.operation.kind === 'start') && entry.retry === undefined)
         this.acknowledge(entry);
   }
 

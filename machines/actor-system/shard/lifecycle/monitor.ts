@@ -56,7 +56,7 @@ export class Monitor {
 
   noteStopped(actor: ManagedActor): void {
     // As in XState, stopping an actor that is done does not change its status.
-    if (actor.summary?.[0] !== 'done') this.#reportEnd(actor, 'xstate.stop', { status: 'stopped' });
+    if (actor.summary?.status !== 'done') this.#reportEnd(actor, 'xstate.stop', { status: 'stopped' });
   }
 
   noteCrashed(actor: ManagedActor, error: Error): void {

@@ -13,9 +13,10 @@ import {
   isInput,
   isInvocationPath,
   type MachineOperation,
+  namesOf,
   type Operation,
+  withTrace,
 } from '../../messages/operations.ts';
-import { traceOf, withTrace } from '../../messages/trace-context.ts';
 import type { Directory } from '../state/directory.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -37,7 +38,7 @@ type Response = EventOperation | EndOperation;
  * watched actor. It is not sent again, so the actor would wait forever after a retry.
  */
 export function holdResponse(directory: Directory, actor: ManagedActor, response: Response): void {
-  if (isResponse(response) ? linkOf(actor, response[4]) === undefined : !isEnd(response)) return;
+  if (isResponse(response) ? linkOf(actor, response.path) === undefined : !isEnd(response)) return;
   const held = actor.record!.heldResponses ?? [];
   const earlier = held.find((other) => isForSameInvocation(other, response));
   if (earlier !== undefined && !isProvisional(actor, earlier)) return;
@@ -46,7 +47,7 @@ export function holdResponse(directory: Directory, actor: ManagedActor, response
 }
 
 function isForSameInvocation(one: Operation, other: Operation): boolean {
-  return isResponse(one) && isResponse(other) && (one as Response)[4][0] === (other as Response)[4][0];
+  return isResponse(one) && isResponse(other) && (one as Response).path[0] === (other as Response).path[0];
 }
 
 /**
@@ -55,9 +56,9 @@ function isForSameInvocation(one: Operation, other: Operation): boolean {
  */
 function isProvisional(actor: ManagedActor, operation: Operation): operation is EndOperation {
   if (!isEnd(operation)) return false;
-  const [kind, , , data, path, , reason = 'failed', , request] = operation;
+  const { kind, data, path, reason = 'failed', request } = operation;
   // An actor that is started again under the same id has an output, but does not know an earlier request.
-  const isForOutput = isInvocationPath(path) && linkOf(actor, path)?.[4] === true;
+  const isForOutput = isInvocationPath(path) && linkOf(actor, path)?.isForOutput === true;
   if (kind === 'done') return isForOutput && data === undefined;
   return isForOutput || reason === 'failed' || request !== undefined;
 }
@@ -72,17 +73,17 @@ export function beginRetry(
   actor: ManagedActor,
   isSkipping: boolean,
 ): Reply | undefined {
-  if (actor.state === 'absent') return ['noActor'];
-  if (actor.state === 'unreadable') return ['failed', actor.result];
-  if (actor.state !== 'failed') return ['notFailed'];
+  if (actor.state === 'absent') return { kind: 'noActor' };
+  if (actor.state === 'unreadable') return { kind: 'failed', error: actor.result };
+  if (actor.state !== 'failed') return { kind: 'notFailed' };
   const record = actor.record!;
   const { failedOperation, heldResponses = [] } = record;
   const isReplaceable = failedOperation !== undefined && isProvisional(actor, failedOperation);
   const later = heldResponses.find((held) => isReplaceable && isForSameInvocation(held, failedOperation));
   const failed = later ?? failedOperation;
   if (record.snapshot === undefined && (isSkipping || failed === undefined))
-    return [failed === undefined ? 'noInput' : 'noSnapshot'];
-  if (!recoverFormat4Failure(record)) return ['noInput'];
+    return { kind: failed === undefined ? 'noInput' : 'noSnapshot' };
+  if (!recoverFormat4Failure(record)) return { kind: 'noInput' };
 
   const entry = actor.mailbox.at(0)!;
   // A stored rejection would fail the actor again even if the promise was fixed. The load runs the promise again.
@@ -90,11 +91,11 @@ export function beginRetry(
     failed !== undefined &&
     !isSkipping &&
     !isProvisional(actor, failed) &&
-    !(failed[0] === 'outcome' && isRejection(eventOfOperation(failed)));
+    !(failed.kind === 'outcome' && isRejection(eventOfOperation(failed)));
   entry.retry = { isSkipping, error: record.error!, unrepeated: isRepeated ? undefined : failed };
   // The repetition belongs to the trace of the operator's call, or else to the trace in which the event failed.
-  const trace = traceOf(entry.operation) ?? (failed && traceOf(failed));
-  const repeated: Operation = isRepeated ? withoutCaller(failed) : ['read', ...actor.key];
+  const trace = entry.operation.trace ?? failed?.trace;
+  const repeated: Operation = isRepeated ? withoutCaller(failed) : { kind: 'read', ...namesOf(actor.key) };
   actor.replaceHead(withTrace(repeated, trace));
   // The failed step has moved its floor into the record, so that the repetition produces the same keys.
   entry.childFloor = undefined;
@@ -155,21 +156,14 @@ function queueResponse(mailboxes: Mailboxes, actor: ManagedActor, response: Resp
 
 /** The original caller has already received the failure. So has a requester, but a retry can make it wait again. */
 function withoutCaller(operation: MachineOperation): MachineOperation {
-  const [kind] = operation;
-  if (kind !== 'send' && kind !== 'ask' && kind !== 'post') return operation;
-  return [
-    'post',
-    operation[1],
-    operation[2],
-    operation[3] as Uint8Array,
-    operation[4]!,
-    requesterOf(operation),
-  ];
+  if (operation.kind !== 'send' && operation.kind !== 'ask' && operation.kind !== 'post') return operation;
+  const { machine, id, data, path } = operation;
+  return { kind: 'post', machine, id, data, path, requester: requesterOf(operation) };
 }
 
 /** Returns the operation that a retry repeats or drops. */
 export function failedOperationOf({ operation, retry }: Entry): MachineOperation | undefined {
-  return operation[0] === 'read' ? retry?.unrepeated : (operation as MachineOperation);
+  return operation.kind === 'read' ? retry?.unrepeated : (operation as MachineOperation);
 }
 
 /** Returns the parts of a load that depend on whether it begins a retry. */
@@ -178,17 +172,18 @@ export function retryPartsOf({
   record,
 }: ManagedActor): Pick<Load, 'reservations' | 'retry' | 'trace'> {
   const head = mailbox.at(0);
-  const isRepeating = head?.retry !== undefined && head.operation[0] !== 'read';
+  const isRepeating = head?.retry !== undefined && head.operation.kind !== 'read';
   // Any other event would reuse the idempotency keys of the event that has failed.
-  const reservations = record!.reservations?.filter(([cause]) => isRepeating || cause !== EVENT_CAUSE);
+  const reservations = record!.reservations?.filter(({ cause }) => isRepeating || cause !== EVENT_CAUSE);
   if (head?.retry === undefined) return { reservations };
   const failed = isRepeating || head.retry.isSkipping ? failedOperationOf(head) : undefined;
   return {
     reservations,
-    retry: [
-      head.retry.isSkipping,
-      failed && (isInput(failed) || (head.retry.isSkipping && isResponse(failed))) ? failed : undefined,
-    ],
-    trace: traceOf(head.operation),
+    retry: {
+      isSkipping: head.retry.isSkipping,
+      input:
+        failed && (isInput(failed) || (head.retry.isSkipping && isResponse(failed))) ? failed : undefined,
+    },
+    trace: head.operation.trace,
   };
 }

@@ -5,7 +5,7 @@ import { runningChildrenOf, type SavedInstance, type SavedMachine } from '../../
 import { storedSnapshotOf } from '../../data/stored-snapshot.ts';
 import { isSnapshotOfChild } from '../../messages/child-events.ts';
 import { EVENT_CAUSE, outcomeCause, timerCause } from '../../messages/executor-messages.ts';
-import { invocationNumberOf, isEvent, type MachineOperation, partiesOf } from '../../messages/operations.ts';
+import { invocationNumberOf, isEvent, type MachineOperation } from '../../messages/operations.ts';
 
 /*
  * Decides whether the failures of an actor are consecutive. A restart repeats the initialization, the delays and the
@@ -34,11 +34,13 @@ export function noteFailure(record: ActorRecord, failed: MachineOperation | unde
 
 function causeOf(record: ActorRecord, failed: MachineOperation | undefined): string {
   if (failed === undefined) return progressCause(record);
-  if (failed[0] === 'start') return INITIALIZATION_CAUSE;
-  if (isEvent(failed)) return isResponse(failed) ? outcomeCause(invocationNumberOf(failed[4])) : EVENT_CAUSE;
-  if (failed[0] === 'timer') return timerCause(failed[5]);
-  if (failed[0] === 'input' || isSnapshotOfChild({ type: eventTypeOf(failed) })) return progressCause(record);
-  const { sender, receiver = 0 } = partiesOf(failed);
+  if (failed.kind === 'start') return INITIALIZATION_CAUSE;
+  if (isEvent(failed))
+    return isResponse(failed) ? outcomeCause(invocationNumberOf(failed.path)) : EVENT_CAUSE;
+  if (failed.kind === 'timer') return timerCause(failed.timer);
+  if (failed.kind === 'input' || isSnapshotOfChild({ type: eventTypeOf(failed) }))
+    return progressCause(record);
+  const { sender, receiver = 0 } = failed.parties;
   return outcomeCause(sender ?? receiver);
 }
 

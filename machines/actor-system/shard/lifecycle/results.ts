@@ -1,11 +1,10 @@
 import { UncaughtError } from '../../api/errors.ts';
-import { ALWAYS_DUE } from '../../data/actor-record.ts';
+import { ALWAYS_DUE, revisionOf } from '../../data/actor-record.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import type { Notification } from '../../messages/client-messages.ts';
-import type { Report } from '../../messages/executor-messages.ts';
-import { detached, type MachineOperation } from '../../messages/operations.ts';
-import { traceOf } from '../../messages/trace-context.ts';
+import type { Report, StateReport } from '../../messages/executor-messages.ts';
+import { detached, type MachineOperation, machineOf } from '../../messages/operations.ts';
 import type { Permits } from '../executors/permits.ts';
 import type { Streams } from '../responses/streams.ts';
 import type { Directory } from '../state/directory.ts';
@@ -17,7 +16,7 @@ import type { Runner } from './runner.ts';
 import type { Supervisor } from './supervisor.ts';
 import { endWatch, type Watchers } from './watchers.ts';
 
-type StateReport = Extract<Report, { readonly 0: 'loaded' | 'stepped' | 'fired' }>;
+type ActorReport = Extract<Report, { readonly activation: number }>;
 
 export interface ResultsOptions {
   readonly directory: Directory;
@@ -40,51 +39,52 @@ export class Results {
     this.#options = options;
   }
 
-  handle(report: Report): void {
+  handle(report: ActorReport): void {
     const { activations, runner, watchers, transaction } = this.#options;
-    const actor = activations.actorOf(report[1] as number);
-    if (report[0] === 'stopped' && actor?.state === 'stopping') {
+    const actor = activations.actorOf(report.activation);
+    if (report.kind === 'stopped' && actor?.state === 'stopping') {
       transaction.hurry();
       runner.change(actor, 'stopped');
       runner.advance(actor);
     } else if (actor?.state === 'loading' || actor?.state === 'running') {
-      const cause = report[0] === 'stepped' || report[0] === 'threw' ? actor.mailbox.at(0) : undefined;
-      if (report[0] !== 'loaded') transaction.hurry();
+      const cause = report.kind === 'stepped' || report.kind === 'threw' ? actor.mailbox.at(0) : undefined;
+      if (report.kind !== 'loaded') transaction.hurry();
       // The notifications that the actor has finished or failed continue the trace of its last event.
-      watchers.inTrace(cause && traceOf(cause.operation), () => this.#apply(actor, report));
+      watchers.inTrace(cause?.operation.trace, () => this.#apply(actor, report));
       this.#options.supervisor.advance(actor);
-    } else if (report[0] === 'failed') {
-      transaction.warn(new UncaughtError(new DataCodec(undefined, { isLenient: true }).unpack(report[2])));
+    } else if (report.kind === 'failed') {
+      transaction.warn(new UncaughtError(new DataCodec(undefined, { isLenient: true }).unpack(report.error)));
     }
   }
 
-  #apply(actor: ManagedActor, report: Report): void {
+  #apply(actor: ManagedActor, report: ActorReport): void {
     const { directory, runner, supervisor, watchers } = this.#options;
-    if (report[0] === 'loaded' || report[0] === 'stepped' || report[0] === 'fired') {
+    if (report.kind === 'loaded' || report.kind === 'stepped' || report.kind === 'fired') {
       this.#applyState(actor, report);
-    } else if (report[0] === 'pinned') {
+    } else if (report.kind === 'pinned') {
       actor.record!.dueMs = ALWAYS_DUE;
       directory.noteChanged(actor);
-    } else if (report[0] === 'skipped') {
+    } else if (report.kind === 'skipped') {
       watchers.releaseLink(actor, actor.mailbox.at(0)!.operation);
       runner.discard(actor, 'noActor');
-    } else if (report[0] === 'threw' || report[0] === 'failed') {
+    } else if (report.kind === 'threw' || report.kind === 'failed') {
       const record = actor.record!;
       // Only a repetition of the failed step may reuse the idempotency keys of the children that it started.
-      if (record.snapshot !== undefined) record.lastChild = Math.max(record.lastChild, report[3]);
-      else record.failedStart = report[6] && new Uint8Array(report[6]);
-      if (report[4] !== undefined) record.reservations = report[4].length > 0 ? report[4] : undefined;
-      supervisor.fail(actor, new Uint8Array(report[2]), {
-        kind: report[0],
-        timer: report[5] && detached(report[5]),
+      if (record.snapshot !== undefined) record.lastChild = Math.max(record.lastChild, report.lastChild);
+      else record.failedStart = report.failedStart && new Uint8Array(report.failedStart);
+      if (report.reservations !== undefined)
+        record.reservations = report.reservations.length > 0 ? report.reservations : undefined;
+      supervisor.fail(actor, new Uint8Array(report.error), {
+        kind: report.kind,
+        timer: report.timer && detached(report.timer),
       });
-    } else if (report[0] === 'unreadable') {
-      supervisor.strand(actor, new Uint8Array(report[2]));
+    } else if (report.kind === 'unreadable') {
+      supervisor.strand(actor, new Uint8Array(report.error));
     }
   }
 
-  #applyState(actor: ManagedActor, [kind, , state]: StateReport): void {
-    const [snapshot, nextMs, output, notifications, type, value, claims, hasLosses = false] = state;
+  #applyState(actor: ManagedActor, { kind, state }: StateReport): void {
+    const { snapshot, dueMs: nextMs, output, notifications, type, value, claims, hasLosses = false } = state;
     const { directory, runner, watchers, permits, streams, monitor, timeMs } = this.#options;
     const record = actor.record!;
     const before = record.snapshot;
@@ -97,33 +97,37 @@ export class Results {
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
     if (kind === 'loaded') {
       // A migration that renames a state keeps its entry time, so the actor still shows up as stuck.
-      const isAdapted = value !== actor.summary?.[1] && status === actor.summary?.[0];
-      directory.setStatus(actor, status, value, isAdapted ? summaryOfStored(record, timeMs())[2] : undefined);
+      const isAdapted = value !== actor.summary?.state && status === actor.summary?.status;
+      directory.setStatus(
+        actor,
+        status,
+        value,
+        isAdapted ? summaryOfStored(record, timeMs()).enteredAt : undefined,
+      );
       monitor.noteState(actor, type, undefined);
     } else {
       directory.setStatus(actor, status, value);
       directory.addStep(actor, type, operation);
-      monitor.noteEvent(actor.key[0]);
+      monitor.noteEvent(machineOf(actor.key));
       monitor.noteState(actor, type, before);
     }
     if (kind !== 'loaded' || notifications.length > 0) {
       record.steps += 1;
       if (streams.isObserved(actor.name)) {
         const copies = notifications.map(
-          ([what, data]): Notification => [what, data ? new Uint8Array(data) : record.snapshot!],
+          ({ kind, data }): Notification => ({ kind, data: data ? new Uint8Array(data) : record.snapshot! }),
         );
-        streams.publish(actor.name, ['step', [record.incarnation, record.steps], copies]);
+        streams.publish(actor.name, { kind: 'step', revision: revisionOf(record), notifications: copies });
       }
     }
-    if (output !== undefined)
-      streams.publishFinal(actor.name, [record.incarnation, record.steps], record.snapshot!);
+    if (output !== undefined) streams.publishFinal(actor.name, revisionOf(record), record.snapshot!);
     if (operation !== undefined) {
-      const isAsk = operation[0] === 'ask';
+      const isAsk = operation.kind === 'ask';
       watchers.watchForRequester(actor, operation);
       endWatch(actor, operation);
       actor.processed = runner.complete(
         actor,
-        isAsk ? ['snapshot', record.snapshot, undefined] : null,
+        isAsk ? { kind: 'snapshot', snapshot: record.snapshot, error: undefined } : null,
       ).sequence;
     }
     if (output !== undefined) {

@@ -1,5 +1,5 @@
 import { requesterOf } from '../../api/responses.ts';
-import { readableSnapshotOf } from '../../data/actor-record.ts';
+import { readableSnapshotOf, revisionOf } from '../../data/actor-record.ts';
 import type { Change, Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import { detached, isEvent, isForMachine, isReadOnly, type Operation } from '../../messages/operations.ts';
@@ -91,9 +91,10 @@ export class Runner {
   discard(actor: ManagedActor, reason: DiscardReason): void {
     const { operation, retry } = actor.mailbox.at(0)!;
     this.reject(actor, operation, reason);
-    const rejection: Reply = reason === 'failed' ? [reason, actor.record?.error] : [reason];
+    const rejection: Reply =
+      reason === 'failed' ? { kind: reason, error: actor.record?.error } : { kind: reason };
     // A retry has succeeded if the corrected machine no longer has the receiver of the event.
-    this.complete(actor, operation[0] === 'start' || retry !== undefined ? null : rejection);
+    this.complete(actor, operation.kind === 'start' || retry !== undefined ? null : rejection);
   }
 
   /** Records a dead letter for an operation that will not be processed, and notifies its requester. */
@@ -111,7 +112,7 @@ export class Runner {
    */
   rejectWaiting(actor: ManagedActor): void {
     const head = actor.mailbox.at(0);
-    if (head?.operation[0] === 'start') this.#options.mailboxes.acknowledge(head);
+    if (head?.operation.kind === 'start') this.#options.mailboxes.acknowledge(head);
     const entries = Array.from({ length: actor.mailbox.length }, () => actor.shift());
     const { exists } = actor;
     let isBeforeStop = true;
@@ -120,17 +121,19 @@ export class Runner {
       isBeforeStop &&= !isStop(entry);
       if (!isBeforeStop || (caller === undefined && subscription === undefined)) actor.push(entry);
       else if (isReadOnly(operation)) this.#observe(actor, entry);
-      else this.#options.mailboxes.finish(entry, ['failed', actor.result]);
+      else this.#options.mailboxes.finish(entry, { kind: 'failed', error: actor.result });
     }
     actor.exists = exists;
   }
 
   /** Returns the reply to a read, or undefined if the actor must be loaded first. */
   read({ state, record, result }: ManagedActor): Reply | undefined {
-    if (state === 'absent') return ['noActor'];
-    if (state === 'unreadable') return ['failed', result];
+    if (state === 'absent') return { kind: 'noActor' };
+    if (state === 'unreadable') return { kind: 'failed', error: result };
     const isKnown = state === 'running' || state === 'done' || state === 'failed';
-    return isKnown ? ['snapshot', readableSnapshotOf(record!), record!.error] : undefined;
+    return isKnown
+      ? { kind: 'snapshot', snapshot: readableSnapshotOf(record!), error: record!.error }
+      : undefined;
   }
 
   #process(actor: ManagedActor): void {
@@ -150,11 +153,11 @@ export class Runner {
     const { state } = actor;
     const { operation } = head;
     if (state === 'loading' || state === 'stopping') return false;
-    if (operation[0] === 'stop') {
+    if (operation.kind === 'stop') {
       if (state === 'absent') this.complete(actor, null);
       else this.change(actor, 'stop');
-    } else if (operation[0] === 'retry') {
-      const rejection = beginRetry(this.#options, actor, operation[3]);
+    } else if (operation.kind === 'retry') {
+      const rejection = beginRetry(this.#options, actor, operation.isSkipping);
       if (rejection === undefined) this.change(actor, 'retry');
       else this.complete(actor, rejection);
     } else if (state === 'backingOff' || state === 'unreadable') {
@@ -172,9 +175,9 @@ export class Runner {
         this.#options.watchers.watch(actor, requesterOf(operation)!);
         this.complete(actor, null);
       } else {
-        actor.replaceHead((operation as readonly unknown[]).with(6, undefined) as never);
+        actor.replaceHead({ ...operation, isRepeated: undefined });
       }
-    } else if (state === 'absent' && operation[0] === 'start') {
+    } else if (state === 'absent' && operation.kind === 'start') {
       this.#options.directory.begin(actor, head.incarnation!);
       this.change(actor, 'load');
     } else {
@@ -188,18 +191,22 @@ export class Runner {
     const { operation, subscription } = entry;
     const { directory, mailboxes, watchers, streams } = this.#options;
     if (subscription !== undefined) streams.activate(subscription, this.#firstChange(actor));
-    if (operation[0] === 'unwatch' && actor.removeWatcher(operation[3])) directory.noteChanged(actor);
-    if (operation[0] === 'watch') watchers.watch(actor, operation[3]);
+    if (operation.kind === 'unwatch' && actor.removeWatcher(operation.watcher)) directory.noteChanged(actor);
+    if (operation.kind === 'watch') watchers.watch(actor, operation.watcher);
     if (entry.retry !== undefined) endRetry(this.#options, actor, entry.retry);
     if (entry.retry !== undefined) mailboxes.finish(entry, null);
-    else mailboxes.finish(entry, this.read(actor) ?? ['snapshot', actor.record?.snapshot, undefined]);
+    else
+      mailboxes.finish(
+        entry,
+        this.read(actor) ?? { kind: 'snapshot', snapshot: actor.record?.snapshot, error: undefined },
+      );
   }
 
   #firstChange({ state, record, result }: ManagedActor): Change {
     const error = state === 'unreadable' ? result : record?.error;
-    if (error !== undefined) return ['failed', error];
-    if (record?.snapshot === undefined) return ['absent'];
-    return ['current', [record.incarnation, record.steps], record.snapshot];
+    if (error !== undefined) return { kind: 'failed', error };
+    if (record?.snapshot === undefined) return { kind: 'absent' };
+    return { kind: 'current', revision: revisionOf(record), snapshot: record.snapshot };
   }
 
   #execute(action: LifecycleAction, actor: ManagedActor): void {
@@ -235,7 +242,7 @@ export class Runner {
         return;
       case 'remove':
         watchers.announceRemoval(actor);
-        streams.publish(actor.name, ['stopped']);
+        streams.publish(actor.name, { kind: 'stopped' });
         monitor.noteStopped(actor);
         directory.erase(actor);
         return;
@@ -246,5 +253,5 @@ export class Runner {
 }
 
 function isStop(entry: Entry | undefined): boolean {
-  return entry?.operation[0] === 'stop';
+  return entry?.operation.kind === 'stop';
 }

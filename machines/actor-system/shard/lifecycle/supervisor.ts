@@ -4,7 +4,7 @@ import { isResponse } from '../../api/responses.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
 import { EVENT_CAUSE } from '../../messages/executor-messages.ts';
-import { type InputOperation, isEnd, type MachineOperation } from '../../messages/operations.ts';
+import { type InputOperation, isEnd, type MachineOperation, machineOf } from '../../messages/operations.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Streams } from '../responses/streams.ts';
 import type { Supervision } from '../settings.ts';
@@ -55,7 +55,7 @@ export class Supervisor {
     const record = actor.record!;
     const nowMs = timeMs();
     const head = actor.mailbox.at(0);
-    const kind = head?.operation[0];
+    const kind = head?.operation.kind;
     const isRetry = head?.retry !== undefined;
     const isCausedByEntry = cause.kind === 'threw' || cause.kind === 'poisonedEntry';
     const mayRestart = cause.kind === 'threw' || cause.kind === 'failed';
@@ -75,14 +75,17 @@ export class Supervisor {
       endsEntry &&
       !(restarts && (kind === 'start' || isResponse(head!.operation) || isEnd(head!.operation)))
     ) {
-      const { operation } = runner.complete(actor, kind === 'ask' || isRetry ? ['failed', error] : null);
+      const { operation } = runner.complete(
+        actor,
+        kind === 'ask' || isRetry ? { kind: 'failed', error } : null,
+      );
       // A restart reruns timers and invocations, so their events are not dead letters.
       if (!(restarts && (kind === 'timer' || kind === 'outcome'))) notices.deadLetter(operation, 'threw');
       // A retried request was rejected when it first failed.
       if (!isRetry) watchers.rejectRequest(operation, 'failed', error);
     }
-    monitor.noteFailure(actor.key[0], restarts);
-    notices.add(['failed', actor.key, error, restarts]);
+    monitor.noteFailure(machineOf(actor.key), restarts);
+    notices.add({ kind: 'failed', actor: actor.key, error, restarts });
     directory.noteChanged(actor);
     if (restarts) {
       const waitMs = backOffMs === 0 ? 0 : backOffMs * 2 ** record.restarts;
@@ -94,7 +97,7 @@ export class Supervisor {
       record.failedOperation = failed;
       directory.setStatus(actor, 'error');
       record.dueMs = undefined;
-      streams.publish(actor.name, ['failed', error]);
+      streams.publish(actor.name, { kind: 'failed', error });
     }
     runner.change(actor, restarts ? 'backOff' : 'fail');
   }
@@ -116,7 +119,7 @@ export class Supervisor {
     const record = actor.record!;
     // Such reservations belong to an earlier failure, unless this one has interrupted its retry.
     if (actor.mailbox.at(0)?.retry === undefined)
-      record.reservations = record.reservations?.filter(([cause]) => cause !== EVENT_CAUSE);
+      record.reservations = record.reservations?.filter(({ cause }) => cause !== EVENT_CAUSE);
     const error = new PoisonousEventError(
       actor.key.join('/'),
       operation && this.#describe(operation),
@@ -133,19 +136,19 @@ export class Supervisor {
     const { directory, runner, streams, stranded } = this.#options;
     if (actor.mailbox.at(0)?.retry !== undefined) {
       undoRetry(directory, actor);
-      runner.complete(actor, ['failed', error]);
+      runner.complete(actor, { kind: 'failed', error });
       runner.change(actor, 'fail');
       return;
     }
     actor.result = error;
     runner.change(actor, 'unreadable');
-    streams.publish(actor.name, ['failed', error]);
+    streams.publish(actor.name, { kind: 'failed', error });
     runner.rejectWaiting(actor);
     stranded.add(actor);
   }
 
   #describe(operation: MachineOperation): string {
-    const [kind] = operation;
+    const { kind } = operation;
     if (kind === 'start') return 'its initial transition';
     if (kind === 'timer') return 'a timer';
     if (kind === 'done' || kind === 'error') return 'a notification from a watched actor';

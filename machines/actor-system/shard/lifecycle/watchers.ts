@@ -9,12 +9,13 @@ import {
   isEnd,
   isEvent,
   isInvocationPath,
-  keyOf,
   type NoResponse,
+  namesOf,
   type Operation,
   type Watcher,
+  withTrace,
 } from '../../messages/operations.ts';
-import { type TraceContext, withTrace } from '../../messages/trace-context.ts';
+import type { TraceContext } from '../../messages/trace-context.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 
@@ -67,8 +68,8 @@ export class Watchers {
    * but it can vanish without being stopped, for example when its parent is a child machine that throws.
    */
   releaseLink(caller: ManagedActor, operation: Operation): void {
-    if (!isEvent(operation) || !isInvocationPath(operation[4])) return;
-    const link = linkOf(caller, operation[4]);
+    if (!isEvent(operation) || !isInvocationPath(operation.path)) return;
+    const link = linkOf(caller, operation.path);
     if (link === undefined) return;
     caller.removeWatcher(link);
     this.#directory.noteChanged(caller);
@@ -76,17 +77,29 @@ export class Watchers {
   }
 
   /** Repeats the watch or the request that has led to a notification. */
-  waitAgain([, machine, id, , path, target, , , request]: EndOperation): void {
-    const watcher: Watcher = [machine, id, path];
+  waitAgain({ machine, id, path, watched, request }: EndOperation): void {
+    const watcher: Watcher = { machine, id, path };
+    const target = namesOf(watched);
     this.#outgoing.push(
-      request === undefined ? ['watch', ...target, watcher] : ['post', ...target, request, [], watcher, true],
+      request === undefined
+        ? { kind: 'watch', ...target, watcher }
+        : { kind: 'post', ...target, data: request, path: [], requester: watcher, isRepeated: true },
     );
   }
 
   /** Notifies a watcher that the watched actor does not exist. */
   notifyOfAbsence(key: ActorKey, watcher: Watcher): void {
-    const [machine, id, path] = watcher;
-    if (isInvocationPath(path)) this.#outgoing.push(['error', machine, id, undefined, path, key, 'noActor']);
+    const { machine, id, path } = watcher;
+    if (isInvocationPath(path))
+      this.#outgoing.push({
+        kind: 'error',
+        machine,
+        id,
+        data: undefined,
+        path,
+        watched: key,
+        reason: 'noActor',
+      });
     else this.#notify(key, watcher, 'error', new DataCodec().pack(new Error(`there is no ${key.join('/')}`)));
   }
 
@@ -98,7 +111,7 @@ export class Watchers {
     }
     const kept = state === 'done' || state === 'failed' ? this.#notifyOfEnd(actor, watcher) : watcher;
     if (kept === undefined) return;
-    if (isInvocationPath(watcher[2])) actor.removeWatcher(watcher);
+    if (isInvocationPath(watcher.path)) actor.removeWatcher(watcher);
     record.watchers.push(kept);
     this.#directory.noteChanged(actor);
   }
@@ -121,15 +134,23 @@ export class Watchers {
   #updateLinks(operation: Operation): void {
     // The step that has ignored a request made its sender a watcher. A repetition of the request must not be dropped.
     if (isEnd(operation))
-      this.#directory.inMemory(operation[5])?.removeWatcher([...keyOf(operation), operation[4]]);
+      this.#directory
+        .inMemory(operation.watched)
+        ?.removeWatcher({ machine: operation.machine, id: operation.id, path: operation.path });
     const watcher =
-      operation[0] === 'watch' || operation[0] === 'unwatch' ? operation[3] : requesterOf(operation);
+      operation.kind === 'watch' || operation.kind === 'unwatch' ? operation.watcher : requesterOf(operation);
     if (watcher === undefined) return;
-    const [machine, id, path] = watcher;
+    const { machine, id, path } = watcher;
     const caller = this.#directory.inMemory([machine, id]);
     if (caller?.record === undefined) return;
-    const link: Watcher = [...keyOf(operation), path, true, operation[0] === 'watch'];
-    if (operation[0] === 'unwatch') caller.removeWatcher(link);
+    const link: Watcher = {
+      machine: operation.machine,
+      id: operation.id,
+      path,
+      isLink: true,
+      isForOutput: operation.kind === 'watch',
+    };
+    if (operation.kind === 'unwatch') caller.removeWatcher(link);
     else caller.record.watchers.push(link);
     this.#directory.noteChanged(caller);
   }
@@ -140,7 +161,7 @@ export class Watchers {
    */
   #notifyOfEnd({ key, record, result }: ManagedActor, watcher: Watcher): Watcher | undefined {
     const { error } = record!;
-    const [, , path, isLink, , isNotified] = watcher;
+    const { path, isLink, isNotified } = watcher;
     if (error === undefined) this.#notify(key, watcher, 'done', result);
     else if (!isLink && !isNotified) this.#notify(key, watcher, 'error', error);
     if (error === undefined || !(isLink || isInvocationPath(path))) return undefined;
@@ -148,28 +169,28 @@ export class Watchers {
   }
 
   #notify(key: ActorKey, watcher: Watcher, kind: 'done' | 'error', data: Uint8Array | undefined): void {
-    const [machine, id, path, isLink] = watcher;
-    this.#outgoing.push(isLink ? unwatchOf(watcher, key) : [kind, machine, id, data, path, key]);
+    const { machine, id, path, isLink } = watcher;
+    this.#outgoing.push(isLink ? unwatchOf(watcher, key) : { kind, machine, id, data, path, watched: key });
   }
 }
 
 /** Removes the link of a `watch` once its actor has processed the end of the watched actor. */
 export function endWatch(actor: ManagedActor, operation: Operation): void {
-  if (isEnd(operation) && !isInvocationPath(operation[4]))
-    actor.removeWatcher([...operation[5], operation[4], true]);
+  if (isEnd(operation) && !isInvocationPath(operation.path))
+    actor.removeWatcher({ ...namesOf(operation.watched), path: operation.path, isLink: true });
 }
 
 /** Returns the link of the invocation with this path, if that invocation is waiting. */
 export function linkOf({ record }: ManagedActor, [address]: ChildPath): Watcher | undefined {
-  return record!.watchers.find(([, , path, isLink]) => isLink && path[0] === address);
+  return record!.watchers.find(({ path, isLink }) => isLink && path[0] === address);
 }
 
 /** Returns a watcher that has been notified of a failure. */
-function asNotified([machine, id, path]: Watcher): Watcher {
-  return [machine, id, path, undefined, undefined, true];
+function asNotified({ machine, id, path }: Watcher): Watcher {
+  return { machine, id, path, isNotified: true };
 }
 
 /** Returns the operation that removes the watch to which a link of the actor `caller` refers. */
-function unwatchOf([machine, id, path]: Watcher, caller: ActorKey): Operation {
-  return ['unwatch', machine, id, [...caller, path]];
+function unwatchOf({ machine, id, path }: Watcher, caller: ActorKey): Operation {
+  return { kind: 'unwatch', machine, id, watcher: { ...namesOf(caller), path } };
 }

@@ -52,7 +52,7 @@ export class Answers implements Inquiries {
     return this.#options.index
       .groups(filter)
       .filter(({ count }) => count > 0)
-      .map(({ machine, status, state, count }) => [machine, status, state, count]);
+      .map(({ machine, status, state, count }) => ({ machine, status, state, count }));
   }
 
   describe(key: ActorKey): InquiryResult<'describe'> {
@@ -103,7 +103,12 @@ export function describeRecord(
     summary,
     snapshot,
     error,
-    failedStep: failed && [summary[2], eventTypeOf(failed), summary[1], detailsOf(failed, true) ?? {}],
+    failedStep: failed && {
+      atMs: summary.enteredAt,
+      type: eventTypeOf(failed),
+      state: summary.state,
+      details: detailsOf(failed, true) ?? {},
+    },
     isStranded,
     restartAt: error === undefined && restartMs > nowMs ? restartMs : undefined,
     mailboxDepth,

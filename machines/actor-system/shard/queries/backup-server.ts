@@ -4,6 +4,7 @@ import type { Journal, JournalView } from '../../../../actors/storage/journal.ts
 import { sizeMark } from '../../../shared/limits.ts';
 import { readPage } from '../../data/backup-pages.ts';
 import {
+  BACKUP_STEP,
   type BackupRequest,
   type BackupResponse,
   type BackupResults,
@@ -49,24 +50,26 @@ export class BackupServer {
     this.#options = options;
   }
 
-  handle({ id, ticket, step, from }: Received<BackupRequest>): void {
+  handle({ id, ticket, step: encoded, from }: Received<BackupRequest>): void {
+    const step = BACKUP_STEP.decode(encoded);
     const respond = (result?: BackupResponse['result'], bytes = 0): void =>
       this.#options.transaction.send(from, {
         ...({ type: 'backupResponse', id, result } satisfies BackupResponse),
         ...sizeMark(bytes),
       });
-    if (step[0] === 'pause') {
+    if (step.kind === 'pause') {
       respond(this.#pause(ticket));
-    } else if (step[0] === 'snapshot') {
+    } else if (step.kind === 'snapshot') {
       respond((this.#snapshots.get(ticket) ?? this.#takeSnapshot(ticket)).description);
-    } else if (step[0] === 'read') {
+    } else if (step.kind === 'read') {
       const snapshot = this.#snapshots.get(ticket);
-      const page = snapshot?.description.snapshot === step[1] ? readPage(snapshot.view, step[2]) : undefined;
+      const page =
+        snapshot?.description.snapshot === step.snapshot ? readPage(snapshot.view, step.from) : undefined;
       if (page !== undefined) this.#renew(ticket, snapshot!);
       respond(page, page?.records.byteLength);
     } else {
       this.#resume(ticket);
-      if (step[0] === 'release') this.#free(ticket);
+      if (step.kind === 'release') this.#free(ticket);
       respond();
     }
   }

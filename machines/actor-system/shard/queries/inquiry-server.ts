@@ -7,10 +7,12 @@ import type {
   Inquired,
   Inquiry,
   InquiryResult,
-  Measure,
+  ListCursor,
   Measured,
 } from '../../messages/inquiries.ts';
-import type { ActorKey } from '../../messages/operations.ts';
+import { INQUIRY, resultFormat, resultOfInquiry } from '../../messages/inquiries.ts';
+import { MEASUREMENT } from '../../messages/measurements.ts';
+import { keyOf, namesOf, uniqueName } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Directory } from '../state/directory.ts';
@@ -58,19 +60,21 @@ export class InquiryServer {
     this.#options = options;
   }
 
-  inquire({ id, inquiry, from }: Received<Inquire | Measure>): void {
-    if (inquiry[0] === 'measure') this.#measure(from, id);
+  inquire({ id, inquiry: encoded, from }: Received<Inquire>): void {
+    const inquiry = INQUIRY.decode(encoded);
+    if (inquiry.kind === 'measure') this.#measure(from, id);
     else this.#wait(inquiry, (result) => this.#send(from, id, inquiry, result));
   }
 
   /** Serves the clients of earlier releases. */
   listKeys({ id, after, from }: Received<List>): void {
-    this.#wait(['list', {}, after && ['id', ...after], LEGACY_PAGE_ACTORS], (result) => {
+    const cursor: ListCursor | undefined = after && { kind: 'id', ...namesOf(after) };
+    this.#wait({ kind: 'list', filter: {}, from: cursor, countMax: LEGACY_PAGE_ACTORS }, (result) => {
       const page = result as InquiryResult<'list'> | undefined;
       if (page === undefined) return;
       const actors = page.actors
-        .map(([machine, actor]): ActorKey => [machine, actor])
-        .filter(([machine, actor]) => machine !== after?.[0] || actor !== after[1]);
+        .map(keyOf)
+        .filter((key) => after === undefined || uniqueName(key) !== uniqueName(after));
       this.#options.transaction.send<Listed>(from, {
         type: 'listed',
         id,
@@ -88,7 +92,7 @@ export class InquiryServer {
   #measure(to: Address, id: number): void {
     const { answers, meter, repair, transaction } = this.#options;
     const measurement = meter.measure(repair.isBuilt ? answers.groups({}) : undefined);
-    transaction.send<Measured>(to, { type: 'measured', id, measurement });
+    transaction.send<Measured>(to, { type: 'measured', id, measurement: MEASUREMENT.encode(measurement) });
   }
 
   #wait(inquiry: Inquiry, respond: Waiting['respond']): void {
@@ -111,15 +115,15 @@ export class InquiryServer {
     if (directory.recovered.size > 0) return false;
     const isBehind = (actor: ManagedActor | undefined): boolean =>
       actor !== undefined && runner.busy.has(actor) && actor.mailbox.at(0)!.sequence <= after;
-    if (inquiry[0] === 'describe' || inquiry[0] === 'history')
-      return !isBehind(directory.inMemory(inquiry[1]));
+    if (inquiry.kind === 'describe' || inquiry.kind === 'history')
+      return !isBehind(directory.inMemory(inquiry.actor));
     waiting.busy ??= [...runner.busy];
     const { busy } = waiting;
     while (busy.length > 0 && !isBehind(busy.at(-1))) busy.pop();
     return busy.length === 0;
   }
 
-  #lacksIndex([kind]: Inquiry): boolean {
+  #lacksIndex({ kind }: Inquiry): boolean {
     return (kind === 'list' || kind === 'groups') && !this.#options.repair.isBuilt;
   }
 
@@ -128,24 +132,28 @@ export class InquiryServer {
     const { inquiry, respond, cancelTimeout } = waiting;
     this.#waiting.delete(waiting);
     cancelTimeout();
-    const [kind, ...parameters] = inquiry;
-    const handler = answers[kind] as (...values: unknown[]) => InquiryResult;
-    const answer = () => (this.#lacksIndex(inquiry) ? undefined : handler.apply(answers, parameters));
+    const { kind } = inquiry;
+    const answer = () => (this.#lacksIndex(inquiry) ? undefined : resultOfInquiry(inquiry, answers));
     const run = (): void => reads.when(waiting, answer, () => respond(answer()));
     // These two read the journal, which must first have all changes so far.
     if (isDurable && (kind === 'list' || kind === 'history')) transaction.afterDurable(run);
     else run();
   }
 
-  #send(to: Address, id: number, [kind]: Inquiry, result: InquiryResult | undefined): void {
+  #send(to: Address, id: number, { kind }: Inquiry, result: InquiryResult | undefined): void {
     const bytes =
       kind === 'describe' ? (result as InquiryResult<'describe'>)?.snapshot?.byteLength : undefined;
-    this.#options.transaction.send<Inquired>(to, { type: 'inquired', id, result, ...sizeMark(bytes ?? 0) });
+    const encoded = result === undefined ? undefined : resultFormat(kind).encode(result);
+    this.#options.transaction.send<Inquired>(to, {
+      type: 'inquired',
+      id,
+      result: encoded,
+      ...sizeMark(bytes ?? 0),
+    });
   }
 }
 
 /** Returns whether an inquiry asks for a page other than the first. */
 function isContinued(inquiry: Inquiry): boolean {
-  if (inquiry[0] === 'list' || inquiry[0] === 'history') return inquiry[2] !== undefined;
-  return inquiry[0] === 'deadLetters' && inquiry[1] !== undefined;
+  return 'from' in inquiry && inquiry.from !== undefined;
 }

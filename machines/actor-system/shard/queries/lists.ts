@@ -1,11 +1,12 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorPage, ListCursor } from '../../messages/inquiries.ts';
 import type { ActorKey } from '../../messages/operations.ts';
+import { keyOf } from '../../messages/operations.ts';
 import type { SummaryFilter } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
-import { pageOf, readPage, type Scanned } from '../state/index-scans.ts';
+import { pageOf, readPage, type Scanned, scannedById } from '../state/index-scans.ts';
 
 export interface ListsOptions {
   readonly directory: Directory;
@@ -30,8 +31,8 @@ export class Lists {
     const { directory, index, journal, isDurable, fitsKey } = this.#options;
     const { actors, next } = isDurable
       ? readPage({ journal, fitsKey, groups: index.groups(filter) }, filter, from, countMax)
-      : pageOf(this.#inMemory(from && [String(from[1]), from[2]]), filter, countMax);
-    return { actors: actors.filter(([machine, id]) => !directory.isBeingStopped([machine, id])), next };
+      : pageOf(this.#inMemory(from?.kind === 'id' ? keyOf(from) : undefined), filter, countMax);
+    return { actors: actors.filter((actor) => !directory.isBeingStopped(keyOf(actor))), next };
   }
 
   *#inMemory(from: ActorKey | undefined): IterableIterator<Scanned> {
@@ -47,7 +48,7 @@ export class Lists {
     for (let position = low; position < sorted.length; position++) {
       const key = sorted[position]!;
       const summary = directory.inMemory(key)?.summary;
-      if (summary !== undefined) yield { actor: [...key, ...summary], cursor: ['id', ...key] };
+      if (summary !== undefined) yield scannedById(key, summary);
     }
   }
 }

@@ -39,7 +39,7 @@ export class Meter {
       mailboxDepth: entries.size,
       mailboxDepthMax,
       groups,
-      partitions: balancer?.status.map(({ node, partitions }) => [node, partitions] as const),
+      partitions: balancer?.status.map(({ node, partitions }) => ({ node, count: partitions })),
     };
   }
 }

@@ -3,8 +3,9 @@ import { Queue } from '../../../shared/queue.ts';
 import { NoticesDroppedError } from '../../api/errors.ts';
 import { isResponse } from '../../api/responses.ts';
 import { put, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
-import { type NewNotices, type Notice, type NoticePage, SYSTEM } from '../../messages/client-messages.ts';
+import { type NewNotices, type NoticePage, SYSTEM } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
+import { NOTICE, type Notice } from '../../messages/dead-letters.ts';
 import type { DeadLetterPage } from '../../messages/inquiries.ts';
 import { Totals } from '../../messages/measurements.ts';
 import { bytesOf, detached, isEvent, isInput, type Operation } from '../../messages/operations.ts';
@@ -41,7 +42,7 @@ export class Notices {
     this.#timeMs = timeMs;
     this.#transaction = transaction;
     const reported = readValue<number>(journal.get([TABLES.reported]));
-    const stored = [...readTable<Notice>(journal, TABLES.notice)];
+    const stored = [...readTable(journal, [TABLES.notice], NOTICE)];
     this.#first = Number(stored[0]?.[0] ?? (reported ?? origin) + 1);
     this.#reported = reported ?? this.#first - 1;
     for (const [, notice] of stored) this.#push(notice);
@@ -54,13 +55,18 @@ export class Notices {
    * actor, so they count as dead letters only if they made the machine throw.
    */
   deadLetter(operation: Operation, reason: DeadLetterReason): void {
-    if (!isEvent(operation) && !(reason === 'threw' && isInput(operation) && operation[3] !== undefined))
+    if (!isEvent(operation) && !(reason === 'threw' && isInput(operation) && operation.data !== undefined))
       return;
     // A response is no longer needed once its invocation has ended.
     if (reason !== 'threw' && isResponse(operation)) return;
     this.deadLetters += 1;
     this.totals.increment('deadLetters', reason);
-    this.add(['deadLetter', detached(operation), reason, Math.floor(this.#timeMs())]);
+    this.add({
+      kind: 'deadLetter',
+      operation: detached(operation),
+      reason,
+      atMs: Math.floor(this.#timeMs()),
+    });
   }
 
   add(notice: Notice): void {
@@ -84,7 +90,8 @@ export class Notices {
    */
   page(after: number | undefined): NoticePage {
     const position = after === undefined || after > this.#last ? this.#reported : after;
-    return this.#pageFrom(position + 1);
+    const page = this.#pageFrom(position + 1);
+    return { ...page, notices: page.notices.map(NOTICE.encode) };
   }
 
   /** Returns the dead letters in a page of the log, whether or not they were reported. */
@@ -92,12 +99,12 @@ export class Notices {
     const { first, notices, last } = this.#pageFrom(from);
     const next = first + notices.length;
     return {
-      deadLetters: notices.filter((notice) => notice[0] === 'deadLetter'),
+      deadLetters: notices.filter((notice) => notice.kind === 'deadLetter'),
       next: next > last ? undefined : next,
     };
   }
 
-  #pageFrom(from: number): NoticePage {
+  #pageFrom(from: number): NoticePage<Notice> {
     const first = Math.max(from, this.#first);
     const notices: Notice[] = [];
     for (let bytes = 0; first + notices.length <= this.#last && bytes < PAGE.bytesMax; ) {
@@ -122,7 +129,7 @@ export class Notices {
     for (let number = first; number < this.#first && number <= last; number++)
       writes?.push(remove([TABLES.notice, number]));
     for (let number = Math.max(last + 1, this.#first); number <= this.#last; number++)
-      writes?.push(put([TABLES.notice, number], this.#notices.at(number - this.#first)));
+      writes?.push(put([TABLES.notice, number], this.#notices.at(number - this.#first)!, NOTICE));
     writes?.push(put([TABLES.reported], this.#reported));
     this.#stored = { first: this.#first, last: this.#last, reported: this.#reported };
   }
@@ -153,5 +160,5 @@ export class Notices {
 }
 
 function sizeOf(notice: Notice): number {
-  return notice[0] === 'deadLetter' ? bytesOf(notice[1]) : 64 + notice[2].byteLength;
+  return notice.kind === 'deadLetter' ? bytesOf(notice.operation) : 64 + notice.error.byteLength;
 }

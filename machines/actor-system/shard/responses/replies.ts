@@ -4,7 +4,14 @@ import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import type { Caller } from '../../data/stored-entry.ts';
-import { bytesOfReply, type Replies as RepliesMessage, type Reply } from '../../messages/client-messages.ts';
+import {
+  bytesOfReply,
+  NUMBERED_REPLY,
+  REPLY,
+  type Replies as RepliesMessage,
+  type Reply,
+} from '../../messages/client-messages.ts';
+import { PLAIN, tupleOf } from '../../messages/format.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import { ReplyChannel } from './reply-channel.ts';
@@ -112,7 +119,7 @@ export class Replies {
   resend(caller: Caller): void {
     if (this.#pending.get(caller)) return;
     const retained = this.#byCaller.get(caller);
-    this.#enqueue(caller, retained === undefined ? ['forgotten'] : retained.reply);
+    this.#enqueue(caller, retained === undefined ? { kind: 'forgotten' } : retained.reply);
   }
 
   acknowledge(caller: Caller): void {
@@ -141,11 +148,11 @@ export class Replies {
       const { address } = channel;
       const sendable = address === undefined ? [] : channel.take(this.#clock.now());
       if (sendable.length === 0) continue;
-      for (const { items: replies, bytes } of partsBySize(sendable, ([, reply]) => bytesOfReply(reply)))
+      for (const { items, bytes } of partsBySize(sendable, ({ reply }) => bytesOfReply(reply)))
         this.#transaction.send<RepliesMessage>(address!, {
           type: 'replies',
           session,
-          replies,
+          replies: items.map(NUMBERED_REPLY.encode),
           ...sizeMark(bytes),
         });
     }
@@ -177,7 +184,7 @@ export class Replies {
 
   /** Updates the total size. Reads of an unchanged actor share one snapshot, which is counted only once. */
   #count(reply: Reply, change: 1 | -1): void {
-    const data = reply?.[1];
+    const data = reply?.kind === 'snapshot' ? reply.snapshot : reply?.error;
     this.#bytes += change * bytesOfReply(reply);
     if (data === undefined) return;
     const before = this.#referenceCounts.get(data) ?? 0;
@@ -204,17 +211,17 @@ export class Replies {
   }
 }
 
-type PackedReply = readonly [reply: Reply, atMs: number];
+const STORED_REPLY = tupleOf<Pick<RetainedReply, 'reply' | 'atMs'>>({ reply: REPLY, atMs: PLAIN });
 
 function replyKey({ session, operation }: Caller): JournalKey {
   return [TABLES.reply, session, operation];
 }
 
-function replyWrite({ caller, reply, atMs }: RetainedReply): JournalWrite {
-  return put(replyKey(caller), [reply, atMs] satisfies PackedReply);
+function replyWrite(retained: RetainedReply): JournalWrite {
+  return put(replyKey(retained.caller), retained, STORED_REPLY);
 }
 
 function readReply([, session, operation]: JournalKey, bytes: Uint8Array): RetainedReply {
-  const [reply, atMs] = readValue<PackedReply>(bytes)!;
+  const { reply, atMs } = readValue(bytes, STORED_REPLY)!;
   return { caller: { session: Number(session), operation: Number(operation) }, reply, atMs, isStored: true };
 }

@@ -1,4 +1,5 @@
 import type { Address } from '../../../../actors/core/address.ts';
+import type { NumberedReply } from '../../messages/client-messages.ts';
 import { bytesOfReply, type Reply, transitMs } from '../../messages/client-messages.ts';
 
 /** The limit on replies that are in flight. A link drops frames if its backlog grows far beyond this size. */
@@ -7,8 +8,6 @@ const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 const BACKLOG_BYTES_MAX = 32 * 1024 * 1024;
 /** A client that has been silent for this long no longer applies backpressure to actors. */
 const SILENCE_MS_MAX = 5000;
-
-export type NumberedReply = readonly [operation: number, reply: Reply];
 
 /**
  * Flow control for the replies to one client. Replies are produced and sent no faster than the client
@@ -86,15 +85,14 @@ export class ReplyChannel {
       this.remove(operation);
     }
     const sendable: NumberedReply[] = [];
-    for (const numbered of this.#unsent) {
+    for (const [operation, reply] of this.#unsent) {
       if (this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX) break;
-      const [operation, reply] = numbered;
       const bytes = bytesOfReply(reply);
       this.#unsent.delete(operation);
       this.#backlogBytes -= bytes;
       this.#inFlightBytes += bytes;
       this.#inFlight.set(operation, { bytes, untilMs: nowMs + transitMs(this.#inFlightBytes) });
-      sendable.push(numbered);
+      sendable.push({ number: operation, reply });
     }
     return sendable;
   }

@@ -4,6 +4,7 @@ import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { Change, Poll, StreamLost, Update, Updates } from '../../messages/client-messages.ts';
+import { UPDATE } from '../../messages/client-messages.ts';
 import type { Revision } from '../../messages/operations.ts';
 import type { Transaction } from '../storage/transaction.ts';
 
@@ -115,17 +116,21 @@ export class Streams {
     const { id, stream } = subscription;
     if (stream.subscriptions.get(id) !== subscription) return;
     subscription.isActive = true;
-    this.#append(stream, [[id], change]);
+    this.#append(stream, { subscriptions: [id], change });
   }
 
   publish(actor: string, change: Change): void {
     this.#publishTo(this.#toSteps.get(actor), change);
-    if (change[0] !== 'step') this.#publishTo(this.#toEnd.get(actor), change);
+    if (change.kind !== 'step') this.#publishTo(this.#toEnd.get(actor), change);
   }
 
   /** Sends the final snapshot of an actor to the subscribers that have skipped its steps. */
   publishFinal(actor: string, revision: Revision, snapshot: Uint8Array): void {
-    this.#publishTo(this.#toEnd.get(actor), ['step', revision, [['snapshot', snapshot]]]);
+    this.#publishTo(this.#toEnd.get(actor), {
+      kind: 'step',
+      revision,
+      notifications: [{ kind: 'snapshot', data: snapshot }],
+    });
   }
 
   /** Handles an acknowledgement. Returns the number of the last update that was sent on the stream. */
@@ -149,7 +154,8 @@ export class Streams {
       const unsent = stream.updates.slice(sent - acknowledged);
       if (unsent.length === 0) continue;
       stream.sent += unsent.length;
-      for (const { from, items: updates, bytes } of partsBySize(unsent, bytesOf)) {
+      for (const { from, items, bytes } of partsBySize(unsent, bytesOf)) {
+        const updates = items.map(UPDATE.encode);
         const message: Updates = { type: 'updates', stream: id, first: sent + 1 + from, updates };
         this.#transaction.send(address, { ...message, ...sizeMark(bytes) });
       }
@@ -165,7 +171,7 @@ export class Streams {
       if (!byStream.has(stream)) byStream.set(stream, []);
       byStream.get(stream)!.push(id);
     }
-    for (const [stream, ids] of byStream) this.#append(stream, [ids, change]);
+    for (const [stream, ids] of byStream) this.#append(stream, { subscriptions: ids, change });
   }
 
   #append(stream: Stream, update: Update): void {
@@ -214,11 +220,13 @@ export class Streams {
  * because a client with many subscriptions could otherwise never resynchronize.
  */
 function backlogBytesOf(update: Update): number {
-  return update[1][0] === 'step' ? bytesOf(update) : 0;
+  return update.change.kind === 'step' ? bytesOf(update) : 0;
 }
 
-function bytesOf([subscriptions, change]: Update): number {
+function bytesOf({ subscriptions, change }: Update): number {
   const header = 64 + 4 * subscriptions.length;
-  if (change[0] === 'step') return change[2].reduce((sum, [, data]) => sum + data.byteLength, header);
-  return header + (change[0] === 'current' ? change[2].byteLength : (change[1]?.byteLength ?? 0));
+  if (change.kind === 'step')
+    return change.notifications.reduce((sum, { data }) => sum + data.byteLength, header);
+  if (change.kind === 'current') return header + change.snapshot.byteLength;
+  return header + (change.kind === 'failed' ? change.error.byteLength : 0);
 }

@@ -1,9 +1,9 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { readTable, remove, TABLES, type Writes } from '../../data/records.ts';
-import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import { type ActorKey, idOf, machineOf, uniqueName } from '../../messages/operations.ts';
 import {
   type ActorStatus,
-  type GroupCount,
+  GROUP_COUNT,
   groupMatcher,
   type StateText,
   type Summary,
@@ -41,8 +41,8 @@ export class ActorIndex {
   constructor(journal: JournalView, transaction: Transaction, timeMs: () => number) {
     this.#transaction = transaction;
     this.#timeMs = timeMs;
-    for (const [, [machine, status, state, count]] of readTable<GroupCount>(journal, TABLES.group))
-      this.#groupOf(machine, [status, state, 0]).count = count;
+    for (const [, stored] of readTable(journal, [TABLES.group], GROUP_COUNT))
+      this.#groupOf(stored.machine, stored).count = stored.count;
   }
 
   /** Returns the groups that match a filter, including some empty ones. */
@@ -53,9 +53,13 @@ export class ActorIndex {
 
   update(actor: ManagedActor, status: ActorStatus, state: StateText, enteredAt?: number): void {
     const before = actor.summary;
-    if (before?.[0] === status && before[1] === state) return;
+    if (before?.status === status && before.state === state) return;
     // An actor never moves backwards in time, so a listing in time order cannot pass it unnoticed.
-    actor.summary = [status, state, Math.max(enteredAt ?? Math.floor(this.#timeMs()), before?.[2] ?? 0)];
+    actor.summary = {
+      status,
+      state,
+      enteredAt: Math.max(enteredAt ?? Math.floor(this.#timeMs()), before?.enteredAt ?? 0),
+    };
     this.replace(actor.key, before, actor.summary, actor.name);
   }
 
@@ -71,8 +75,8 @@ export class ActorIndex {
     after: Summary | undefined,
     name: string = uniqueName(key),
   ): void {
-    const storedGroup = before && this.#count(key[0], before, -1);
-    const group = after && this.#count(key[0], after, 1);
+    const storedGroup = before && this.#count(machineOf(key), before, -1);
+    const group = after && this.#count(machineOf(key), after, 1);
     const change = this.#changes.get(name);
     if (change === undefined) {
       this.#changes.set(name, { key, stored: before, storedGroup, current: after, group });
@@ -81,15 +85,15 @@ export class ActorIndex {
       change.group = group;
     }
     this.#transaction.require();
-    if (after !== undefined && after[0] !== 'active') this.onEnded?.(key, after);
+    if (after !== undefined && after.status !== 'active') this.onEnded?.(key, after);
   }
 
   collect(writes: Writes): void {
     if (this.#changes.size === 0) return;
     if (writes !== undefined) {
       for (const { key, stored, storedGroup, current, group } of this.#changes.values()) {
-        if (stored !== undefined) writes.push(remove(memberKey(storedGroup!, stored[2], key[1])));
-        if (current !== undefined) writes.push(memberWrite(group!, current[2], key[1]));
+        if (stored !== undefined) writes.push(remove(memberKey(storedGroup!, stored.enteredAt, idOf(key))));
+        if (current !== undefined) writes.push(memberWrite(group!, current.enteredAt, idOf(key)));
         writes.push(summaryWrite(key, current));
       }
       for (const group of this.#changedGroups) writes.push(groupWrite(group));
@@ -121,7 +125,7 @@ export class ActorIndex {
     return group;
   }
 
-  #groupOf(machine: string, [status, state]: Summary): Group {
+  #groupOf(machine: string, { status, state }: Pick<Summary, 'status' | 'state'>): Group {
     const name = groupName(machine, status, state);
     let group = this.#groups.get(name);
     if (group === undefined) {

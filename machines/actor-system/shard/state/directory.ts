@@ -126,7 +126,7 @@ export class Directory {
   setStatus(
     actor: ManagedActor,
     status: ActorStatus,
-    state: StateText = actor.summary?.[1] ?? NO_STATE,
+    state: StateText = actor.summary?.state ?? NO_STATE,
     enteredAt?: number,
   ): void {
     this.#options.index.update(actor, status, state, enteredAt);

@@ -1,7 +1,7 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
-import { bytesOfStep, chunksOf, detailsOf, type History, type Step } from '../../messages/history.ts';
+import { bytesOfStep, chunksOf, detailsOf, type History, STEPS, type Step } from '../../messages/history.ts';
 import type { HistoryPage } from '../../messages/inquiries.ts';
 import type { ActorKey, MachineOperation, Revision } from '../../messages/operations.ts';
 import { NO_STATE } from '../../messages/summary.ts';
@@ -34,11 +34,11 @@ export class Histories {
     }
     const record = actor.record!;
     const details = operation && detailsOf(operation, settings.payloads);
-    const [atMs, state] = [Math.floor(this.#timeMs()), actor.summary?.[1] ?? NO_STATE];
+    const step: Step = { atMs: Math.floor(this.#timeMs()), type, state: actor.summary?.state ?? NO_STATE };
     record.history ??= { end: 0, chunks: [], tail: [] };
     const { history } = record;
-    if (error !== undefined) history.tail.push([atMs, type, state, { ...details, error }]);
-    else history.tail.push(details === undefined ? [atMs, type, state] : [atMs, type, state, details]);
+    if (error !== undefined) history.tail.push({ ...step, details: { ...details, error } });
+    else history.tail.push(details === undefined ? step : { ...step, details });
     history.end += 1;
     if (history.tail.length > settings.eventsMax) {
       this.#dropChunks(actor.key, history, settings);
@@ -62,7 +62,7 @@ export class Histories {
 
   #seal(key: ActorKey, history: History, settings: HistorySettings): void {
     const { end, tail, chunks } = history;
-    this.#writes.push(put([TABLES.history, ...key, end - tail.length], tail));
+    this.#writes.push(put([TABLES.history, ...key, end - tail.length], tail, STEPS));
     chunks.push(tail.length);
     history.tail = [];
     this.#dropChunks(key, history, settings);
@@ -98,17 +98,17 @@ export function readHistory(
   settings: HistorySettings | false,
 ): HistoryPage {
   const steps: Step[] = [];
-  if (history === undefined || settings === false || (from !== undefined && from[0] !== incarnation))
+  if (history === undefined || settings === false || (from !== undefined && from.incarnation !== incarnation))
     return { steps, next: undefined };
   const { end, tail } = history;
-  const start = Math.max(from?.[1] ?? 0, end - settings.eventsMax);
+  const start = Math.max(from?.steps ?? 0, end - settings.eventsMax);
   let bytes = 0;
   for (const [first, size] of [...chunksOf(history), [end - tail.length, tail.length] as const]) {
     if (first + size <= start) continue;
     const isTail = first === end - tail.length;
-    const chunk = isTail ? tail : (readValue<Step[]>(journal.get([TABLES.history, ...key, first])) ?? []);
+    const chunk = isTail ? tail : (readValue(journal.get([TABLES.history, ...key, first]), STEPS) ?? []);
     for (let number = Math.max(first, start); number < first + chunk.length; number++) {
-      if (bytes >= PAGE_BYTES_MAX) return { steps, next: [incarnation, number] };
+      if (bytes >= PAGE_BYTES_MAX) return { steps, next: { incarnation, steps: number } };
       const step = chunk[number - first]!;
       bytes += bytesOfStep(step);
       steps.push(settings.payloads ? step : withoutPayload(step));
@@ -118,7 +118,7 @@ export function readHistory(
 }
 
 function withoutPayload(step: Step): Step {
-  if (step[3]?.operation === undefined) return step;
-  const [atMs, type, state, { operation: _, ...details }] = step;
-  return [atMs, type, state, details];
+  if (step.details?.operation === undefined) return step;
+  const { operation: _, ...details } = step.details;
+  return { ...step, details };
 }

@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { put, putOrRemove, readValue, remove, TABLES } from '../../data/records.ts';
+import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { ActorKey } from '../../messages/operations.ts';
-import type { ActorStatus, GroupCount, StateText, Summary } from '../../messages/summary.ts';
+import type { ActorStatus, StateText, Summary } from '../../messages/summary.ts';
+import { GROUP_COUNT, SUMMARY } from '../../messages/summary.ts';
 
 /** A longer id is replaced by its hash, so that the key of an entry fits into every journal. */
 const INDEXED_ID_LENGTH_MAX = 128;
@@ -24,13 +26,13 @@ export function newGroup(machine: string, status: ActorStatus, state: StateText)
   return { id: hash.digest().toString('base64url', 0, 12), machine, status, state, count: 0 };
 }
 
-export function groupWrite({ id, machine, status, state, count }: Group): JournalWrite {
-  const key = [TABLES.group, id];
-  return count === 0 ? remove(key) : put(key, [machine, status, state, count] satisfies GroupCount);
+export function groupWrite(group: Group): JournalWrite {
+  const key = [TABLES.group, group.id];
+  return group.count === 0 ? remove(key) : put(key, group, GROUP_COUNT);
 }
 
 export function summaryWrite(key: ActorKey, summary: Summary | undefined): JournalWrite {
-  return putOrRemove([TABLES.summary, ...key], summary);
+  return putOrRemove([TABLES.summary, ...key], summary, SUMMARY);
 }
 
 export function memberKey(group: Group, enteredAt: number, id: string): JournalKey {
@@ -78,18 +80,12 @@ export interface IndexProgress {
   readonly position: RepairPosition | undefined;
 }
 
-interface PackedProgress extends Omit<IndexProgress, 'position'> {
-  readonly position: readonly [table: string, after?: ActorKey] | undefined;
-}
+const PROGRESS = mapOf<IndexProgress>({ position: tupleOf<RepairPosition>({ table: PLAIN, after: PLAIN }) });
 
 export function progressWrite({ run, isBuilt, position }: IndexProgress): JournalWrite {
-  const packed: PackedProgress['position'] =
-    position && (position.after ? [position.table, position.after] : [position.table]);
-  return put([TABLES.indexed], { run, isBuilt, position: packed } satisfies PackedProgress);
+  return put([TABLES.indexed], { run, isBuilt, position }, PROGRESS);
 }
 
 export function readProgress(journal: JournalView): IndexProgress | undefined {
-  const packed = readValue<PackedProgress>(journal.get([TABLES.indexed]));
-  const position = packed?.position && { table: packed.position[0], after: packed.position[1] };
-  return packed && { ...packed, position };
+  return readValue(journal.get([TABLES.indexed]), PROGRESS);
 }

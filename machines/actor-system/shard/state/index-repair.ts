@@ -72,7 +72,7 @@ export class IndexRepair {
     if (this.#unsettled.has(name)) return this.#unsettled.get(name);
     const stored = records.summary(key);
     const actual = record && summaryOfStored(record, timeMs());
-    if (actual?.[0] === stored?.[0] && actual?.[1] === stored?.[1]) return stored;
+    if (actual?.status === stored?.status && actual?.state === stored?.state) return stored;
     index.replace(key, stored, actual, name);
     return actual;
   }

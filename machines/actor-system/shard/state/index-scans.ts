@@ -1,8 +1,15 @@
 import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
 import { actorKeyIn } from '../../data/actor-record.ts';
 import { readValue, TABLES } from '../../data/records.ts';
-import type { ActorPage, ListCursor, ListedActor } from '../../messages/inquiries.ts';
-import { groupMatcher, matchesActor, type Summary, type SummaryFilter } from '../../messages/summary.ts';
+import type { ActorPage, IdCursor, ListCursor, ListedActor, TimeCursor } from '../../messages/inquiries.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import {
+  groupMatcher,
+  matchesActor,
+  SUMMARY,
+  type Summary,
+  type SummaryFilter,
+} from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import { type Group, readMember } from './index-records.ts';
 
@@ -10,9 +17,13 @@ import { type Group, readMember } from './index-records.ts';
 const SCANNED_MAX = 10_000;
 
 /** An actor, and the cursor from which a scan would yield that actor again. */
-export interface Scanned {
+export interface Scanned<Cursor = ListCursor> {
   readonly actor: ListedActor;
-  readonly cursor: ListCursor;
+  readonly cursor: Cursor;
+}
+
+export function scannedById([machine, id]: ActorKey, summary: Summary): Scanned {
+  return { actor: { machine, id, ...summary }, cursor: { kind: 'id', machine, id } };
 }
 
 export interface IndexSource {
@@ -31,9 +42,9 @@ export function readPage(
 ): ActorPage {
   const { journal, groups } = source;
   const scan =
-    (from?.[0] ?? cheapestOrder(groups, filter)) === 'time'
-      ? byTime(journal, groups, filter.enteredBefore, from as Extract<ListCursor, { 0: 'time' }> | undefined)
-      : byId(source, filter.idPrefix, from as Extract<ListCursor, { 0: 'id' }> | undefined);
+    (from?.kind ?? cheapestOrder(groups, filter)) === 'time'
+      ? byTime(journal, groups, filter.enteredBefore, from as TimeCursor | undefined)
+      : byId(source, filter.idPrefix, from as IdCursor | undefined);
   return pageOf(scan, filter, countMax);
 }
 
@@ -44,18 +55,25 @@ export function pageOf(scan: Iterable<Scanned>, filter: SummaryFilter, countMax:
   let last: ListCursor | undefined;
   for (const { actor, cursor } of scan) {
     // Actors of different machines can have the same cursor. The next page could not start between them.
-    const isTie = cursor[1] === last?.[1] && cursor[2] === last[2];
+    const isTie =
+      cursor.kind === 'time' &&
+      last?.kind === 'time' &&
+      cursor.enteredAt === last.enteredAt &&
+      cursor.indexedId === last.indexedId;
     if ((actors.length >= countMax || ++scanned > SCANNED_MAX) && !isTie) return { actors, next: cursor };
     last = cursor;
-    const [machine, id, status, state, enteredAt] = actor;
+    const { machine, id, status, state, enteredAt } = actor;
     // A scan in time order reads only groups that match.
-    if (matchesActor(filter, id, enteredAt) && (cursor[0] === 'time' || matchesGroup(machine, status, state)))
+    if (
+      matchesActor(filter, id, enteredAt) &&
+      (cursor.kind === 'time' || matchesGroup(machine, status, state))
+    )
       actors.push(actor);
   }
   return { actors, next: undefined };
 }
 
-function cheapestOrder(groups: readonly Group[], filter: SummaryFilter): ListCursor[0] {
+function cheapestOrder(groups: readonly Group[], filter: SummaryFilter): ListCursor['kind'] {
   const { matches, status, enteredBefore, idPrefix } = filter;
   if ((matches ?? status ?? enteredBefore) === undefined) return 'id';
   const isFew = groups.reduce((sum, { count }) => sum + count, 0) <= SCANNED_MAX;
@@ -65,7 +83,7 @@ function cheapestOrder(groups: readonly Group[], filter: SummaryFilter): ListCur
 function* byId(
   { journal, groups, fitsKey }: IndexSource,
   idPrefix = '',
-  [, fromMachine, fromId]: Extract<ListCursor, { 0: 'id' }> = ['id', '', ''],
+  { machine: fromMachine, id: fromId }: IdCursor = { kind: 'id', machine: '', id: '' },
 ): IterableIterator<Scanned> {
   for (const machine of [...new Set(groups.map((group) => group.machine))].sort()) {
     const first = machine === fromMachine && fromId !== '' ? fromId : idPrefix;
@@ -74,13 +92,13 @@ function* byId(
     for (const [key, bytes] of journal.range(prefix, first === '' ? undefined : [...prefix, first])) {
       const [, id] = actorKeyIn(key);
       if (!id.startsWith(idPrefix)) break;
-      yield { actor: [machine, id, ...readValue<Summary>(bytes)!], cursor: ['id', machine, id] };
+      yield scannedById([machine, id], readValue(bytes, SUMMARY)!);
     }
   }
 }
 
 interface Head {
-  readonly scanned: Scanned;
+  readonly scanned: Scanned<TimeCursor>;
   readonly group: Group;
   readonly rest: Iterator<readonly [JournalKey, Uint8Array]>;
 }
@@ -93,7 +111,7 @@ export function* byTime(
   journal: JournalView,
   groups: readonly Group[],
   enteredBefore: number | undefined,
-  from: Extract<ListCursor, { 0: 'time' }> | undefined,
+  from: TimeCursor | undefined,
 ): IterableIterator<Scanned> {
   /** The next member of each group, latest first. */
   const heads: Head[] = [];
@@ -103,9 +121,9 @@ export function* byTime(
     if (done) return;
     const { id, indexedId, enteredAt } = readMember(...value);
     if (enteredBefore !== undefined && enteredAt >= enteredBefore) return;
-    const scanned: Scanned = {
-      actor: [group.machine, id, group.status, group.state, enteredAt],
-      cursor: ['time', enteredAt, indexedId],
+    const scanned: Scanned<TimeCursor> = {
+      actor: { machine: group.machine, id, status: group.status, state: group.state, enteredAt },
+      cursor: { kind: 'time', enteredAt, indexedId },
     };
     // A machine with parallel states can have thousands of groups.
     let [low, high] = [0, heads.length];
@@ -119,7 +137,7 @@ export function* byTime(
   try {
     for (const group of groups) {
       const prefix = [TABLES.member, group.id];
-      const rest = journal.range(prefix, from && [...prefix, from[1], from[2]]);
+      const rest = journal.range(prefix, from && [...prefix, from.enteredAt, from.indexedId]);
       opened.push(rest);
       readNext(group, rest);
     }
@@ -133,6 +151,9 @@ export function* byTime(
 }
 
 /** Compares two positions as the journal does. */
-function compare([, time, id]: ListCursor, [, otherTime, otherId]: ListCursor): number {
-  return Number(time) - Number(otherTime) || Buffer.compare(Buffer.from(id), Buffer.from(otherId));
+function compare(one: TimeCursor, other: TimeCursor): number {
+  return (
+    one.enteredAt - other.enteredAt ||
+    Buffer.compare(Buffer.from(one.indexedId), Buffer.from(other.indexedId))
+  );
 }

@@ -61,7 +61,7 @@ export class MailboxEntries {
     this.#run = run;
     for (const [[, sequence], bytes] of journal.range([TABLES.mailbox])) {
       const { operation, caller } = readEntry(bytes);
-      const [kind] = operation;
+      const { kind } = operation;
       const key = keyOf(operation);
       const mailbox = this.recovered.get(uniqueName(key)) ?? { key, sequences: [], isStopped: false };
       this.recovered.set(uniqueName(key), mailbox);
@@ -113,13 +113,13 @@ export class MailboxEntries {
     const run = this.#run;
     // No other run has seen an incarnation that began in this one.
     const needsFloor =
-      run !== undefined && operation[0] !== 'start' && !record?.incarnation.startsWith(run.nonce);
+      run !== undefined && operation.kind !== 'start' && !record?.incarnation.startsWith(run.nonce);
     const childFloor = needsFloor ? Math.floor(run.startMs) * CHILDREN_PER_MS : undefined;
     const sequence = ++this.#last;
     const entry = { sequence, operation, caller, incarnation, afterTimersMs, childFloor, isStored: false };
     this.#size += 1;
     // Subscriptions do not survive a restart of the shard, so they are not stored.
-    if (operation[0] !== 'subscribe') this.#unwritten.add(entry);
+    if (operation.kind !== 'subscribe') this.#unwritten.add(entry);
     return entry;
   }
 

@@ -7,8 +7,10 @@ import {
   type ActorKey,
   isEvent,
   isInvocationPath,
+  OPERATION,
   type Operation,
   uniqueName,
+  WATCHER,
   type Watcher,
 } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
@@ -77,7 +79,7 @@ export class ManagedActor {
   }
 
   push(entry: Entry): void {
-    const [kind] = entry.operation;
+    const { kind } = entry.operation;
     this.mailbox.push(entry);
     this.isUsed = true;
     if (kind === 'start' || kind === 'stop') this.exists = kind === 'start';
@@ -107,7 +109,7 @@ export class ManagedActor {
 
   /** Returns whether the actor has the watcher of an invocation. */
   hasWatcher(watcher: Watcher): boolean {
-    return isInvocationPath(watcher[2]) && this.#indexOf(watcher) >= 0;
+    return isInvocationPath(watcher.path) && this.#indexOf(watcher) >= 0;
   }
 
   /** Removes a watcher or a link. Returns false if there is none. */
@@ -136,28 +138,30 @@ export class ManagedActor {
     }
     if (this.#replacedWatchers !== undefined) {
       for (const index of this.#replacedWatchers)
-        if (index < this.#currentWatchers) writes.push(put([TABLES.watcher, ...key, index], watchers[index]));
+        if (index < this.#currentWatchers)
+          writes.push(put([TABLES.watcher, ...key, index], watchers[index]!, WATCHER));
       this.#replacedWatchers = undefined;
     }
     for (let index = this.#currentWatchers; index < Math.max(watchers.length, stored.watchers); index++)
-      writes.push(putOrRemove([TABLES.watcher, ...key, index], watchers[index]));
+      writes.push(putOrRemove([TABLES.watcher, ...key, index], watchers[index], WATCHER));
     if (failedOperation !== stored.failedOperation)
-      writes.push(putOrRemove([TABLES.failedOperation, ...key], failedOperation));
+      writes.push(putOrRemove([TABLES.failedOperation, ...key], failedOperation, OPERATION));
     for (let index = Math.max(heldResponses?.length ?? 0, stored.heldResponses?.length ?? 0); index-- > 0; )
       if (heldResponses?.[index] !== stored.heldResponses?.[index])
-        writes.push(putOrRemove([TABLES.heldResponse, ...key, index], heldResponses?.[index]));
+        writes.push(putOrRemove([TABLES.heldResponse, ...key, index], heldResponses?.[index], OPERATION));
     this.#currentWatchers = watchers.length;
     this.#stored = { dueMs, watchers: watchers.length, failedOperation, heldResponses };
   }
 
-  #indexOf([machine, id, [address], isLink]: Watcher): number {
+  #indexOf({ machine, id, path: [address], isLink }: Watcher): number {
     return (this.record?.watchers ?? []).findIndex(
-      (other) => other[2][0] === address && other[1] === id && other[0] === machine && other[3] === isLink,
+      (other) =>
+        other.path[0] === address && other.id === id && other.machine === machine && other.isLink === isLink,
     );
   }
 
   #count({ operation }: Entry, change: number): void {
-    if (operation[0] === 'stop') this.stops += change;
+    if (operation.kind === 'stop') this.stops += change;
     else if (isEvent(operation)) this.events += change;
   }
 }

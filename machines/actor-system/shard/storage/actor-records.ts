@@ -9,7 +9,9 @@ import {
 import { readValue, TABLES } from '../../data/records.ts';
 import { fromFormat4 } from '../../legacy/format-4-actors.ts';
 import type { ActorKey } from '../../messages/operations.ts';
+import { idOf, machineOf } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
+import { SUMMARY } from '../../messages/summary.ts';
 import type { ShardJournal } from './reads.ts';
 
 /** Reads actors from the journal of a shard. */
@@ -52,7 +54,7 @@ export class ActorRecords {
 
   /** Reads the summary of an actor as of the last {@link settle}, or later. */
   summary(key: ActorKey): Summary | undefined {
-    return readValue<Summary>(this.#settled.get([TABLES.summary, ...key]));
+    return readValue(this.#settled.get([TABLES.summary, ...key]), SUMMARY);
   }
 
   /**
@@ -91,6 +93,7 @@ export class ActorRecords {
   /** Yields the actor keys of a table in sorted order, starting after `after`. */
   *keys(table: string = TABLES.actor, after?: ActorKey): IterableIterator<ActorKey> {
     for (const [[, machine, id]] of this.#journal.range([table], after && [table, ...after]))
-      if (machine !== after?.[0] || id !== after?.[1]) yield [String(machine), String(id)];
+      if (after === undefined || machine !== machineOf(after) || id !== idOf(after))
+        yield [String(machine), String(id)];
   }
 }

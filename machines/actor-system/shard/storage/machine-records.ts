@@ -1,7 +1,8 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { fitsJournal, put, readTable, TABLES, type Writes } from '../../data/records.ts';
-import type { MachineSummary } from '../../messages/executor-messages.ts';
-import { type VersionHistory, withDeployed, withEarlier } from '../../messages/versions.ts';
+import type { MachineHistory, MachineSummary } from '../../messages/executor-messages.ts';
+import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
+import { VERSION_HISTORY, type VersionHistory, withDeployed, withEarlier } from '../../messages/versions.ts';
 import type { Transaction } from './transaction.ts';
 
 /** What a shard remembers about a machine. */
@@ -9,31 +10,30 @@ export interface MachineRecord {
   readonly history: VersionHistory;
   /** The fingerprint of the code that ran last. */
   readonly fingerprint: string;
-  /** Set while that code has not loaded all actors of the machine. `afterId` is the last id that it has loaded. */
-  readonly reload: { readonly afterId?: string | undefined } | undefined;
+  /** Set while that code has not loaded all actors of the machine. */
+  readonly reload: Reload | undefined;
 }
 
-interface PackedMachine extends Omit<MachineRecord, 'reload'> {
-  readonly reloadAfter: readonly [id?: string] | undefined;
+interface Reload {
+  /** The last id that was loaded. */
+  readonly afterId?: string;
 }
+
+type StoredMachine = Omit<MachineRecord, 'reload'> & { readonly reloadAfter: MachineRecord['reload'] };
+
+const STORED_MACHINE = mapOf<StoredMachine>({
+  history: VERSION_HISTORY,
+  reloadAfter: tupleOf<Reload>({ afterId: PLAIN }),
+});
 
 export function machineWrite(machine: string, { history, fingerprint, reload }: MachineRecord): JournalWrite {
-  const reloadAfter: PackedMachine['reloadAfter'] =
-    reload && (reload.afterId === undefined ? [] : [reload.afterId]);
-  return put([TABLES.machine, machine], { history, fingerprint, reloadAfter } satisfies PackedMachine);
+  return put([TABLES.machine, machine], { history, fingerprint, reloadAfter: reload }, STORED_MACHINE);
 }
 
 export function readMachineRecords(journal: JournalView): Map<string, MachineRecord> {
   const records = new Map<string, MachineRecord>();
-  for (const [machine, { history, fingerprint, reloadAfter }] of readTable<PackedMachine>(
-    journal,
-    TABLES.machine,
-  ))
-    records.set(String(machine), {
-      history,
-      fingerprint,
-      reload: reloadAfter && { afterId: reloadAfter[0] },
-    });
+  for (const [machine, { reloadAfter, ...rest }] of readTable(journal, [TABLES.machine], STORED_MACHINE))
+    records.set(String(machine), { ...rest, reload: reloadAfter });
   return records;
 }
 
@@ -48,8 +48,8 @@ export class MachineRecords {
     this.#records = readMachineRecords(journal);
   }
 
-  get histories(): (readonly [machine: string, history: VersionHistory])[] {
-    return Array.from(this.#records, ([machine, { history }]) => [machine, history]);
+  get histories(): MachineHistory[] {
+    return Array.from(this.#records, ([machine, { history }]) => ({ machine, history }));
   }
 
   reloadOf(machine: string): MachineRecord['reload'] {
@@ -57,7 +57,7 @@ export class MachineRecords {
   }
 
   /** Records the code that an executor runs. Returns whether it differs from the code that ran before. */
-  noteDeployed([machine, deployed, fingerprint]: MachineSummary): boolean {
+  noteDeployed({ machine, version: deployed, fingerprint }: MachineSummary): boolean {
     const known = this.#records.get(machine);
     if (known?.fingerprint === fingerprint || !fitsJournal([machine, ''], true)) return false;
     this.#set(machine, {

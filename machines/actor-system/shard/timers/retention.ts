@@ -1,6 +1,7 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { ActorKey } from '../../messages/operations.ts';
+import { keyOf, namesOf } from '../../messages/operations.ts';
 import type { ActorStatus } from '../../messages/summary.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Intake } from '../delivery/intake.ts';
@@ -118,9 +119,12 @@ export class Retention {
     for (; this.#ended.length > 0; this.#ended.shift()) yield this.#ended.at(0)!;
     if (!isDurable) return;
     const groups = index.groups({ status: this.#status });
-    for (const { actor } of byTime(reads.journal, groups, undefined, ['time', this.#fromMs, ''])) {
-      const [machine, id, , , enteredAt] = actor;
-      yield { key: [machine, id], enteredAt };
+    for (const { actor } of byTime(reads.journal, groups, undefined, {
+      kind: 'time',
+      enteredAt: this.#fromMs,
+      indexedId: '',
+    })) {
+      yield { key: keyOf(actor), enteredAt: actor.enteredAt };
     }
   }
 
@@ -130,9 +134,9 @@ export class Retention {
     if (actor === undefined) return;
     // A recovered mailbox may hold a `retry` or a `stop`.
     if (actor.mailbox.length > 0) runner.advance(actor);
-    const [status, , enteredAt = nowMs] = actor.summary ?? [];
+    const { status, enteredAt = nowMs } = actor.summary ?? {};
     if (status === this.#status && enteredAt + this.#keptMs <= nowMs && actor.stops === 0)
-      intake.accept(['stop', ...key]);
+      intake.accept({ kind: 'stop', ...namesOf(key) });
   }
 
   #setAlarm(enteredAt: number): void {
@@ -152,6 +156,6 @@ export function startRetention(options: RetentionOptions, { doneMs, failedMs }: 
   const retentionOf = (status: ActorStatus, keptMs: number): Retention | undefined =>
     keptMs === Number.POSITIVE_INFINITY ? undefined : new Retention(options, status, keptMs);
   const [done, failed] = [retentionOf('done', doneMs), retentionOf('error', failedMs)];
-  options.index.onEnded = (key, [status, , enteredAt]) =>
+  options.index.onEnded = (key, { status, enteredAt }) =>
     (status === 'done' ? done : failed)?.note(key, enteredAt);
 }

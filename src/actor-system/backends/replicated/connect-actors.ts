@@ -1,7 +1,7 @@
 import type { Message } from '../../../../actors/core/address.ts';
 import type { ActorsApplication } from '../../../../machines/actor-system/backends/replicated.ts';
-import { SHARD, type ToShard } from '../../../../machines/actor-system/messages/client-messages.ts';
-import { isReadOnly } from '../../../../machines/actor-system/messages/operations.ts';
+import { REPLY, SHARD, type ToShard } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { isReadOnly, OPERATION } from '../../../../machines/actor-system/messages/operations.ts';
 import { Client } from '../../../client/client.ts';
 import { CallScope } from '../../../cluster/call-scope.ts';
 import { Actors } from '../../references/actors.ts';
@@ -31,7 +31,8 @@ export function connectActors<Module>(client: Client, options: ConnectOptions): 
     name,
     nodes: gateway.nodes,
     calls,
-    readStale: (actor, wait) => client.query(queried, ['look', actor], { ...wait, consistency: 'stale' }),
+    readStale: async (actor, wait) =>
+      REPLY.decode(await client.query(queried, ['look', actor], { ...wait, consistency: 'stale' })),
   });
   return actors;
 }
@@ -42,6 +43,7 @@ export function connectActors<Module>(client: Client, options: ConnectOptions): 
  */
 function isRead(sent: Message): boolean {
   const message = sent as ToShard;
-  if (message.type === 'submit') return message.operations.every(isReadOnly);
+  if (message.type === 'submit')
+    return message.operations.every((operation) => isReadOnly(OPERATION.decode(operation)));
   return message.type === 'poll' || message.type === 'inquire' || message.type === 'count';
 }

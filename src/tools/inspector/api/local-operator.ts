@@ -76,14 +76,17 @@ export class LocalOperator implements Operator {
 
   async count(filter: ActorFilter, signal?: AbortSignal): Promise<GroupedCounts> {
     const merged = new Map<string, GroupCount>();
-    for (const [machine, status, state, count] of await this.#actors.reader.groups(filter, waitOf(signal))) {
+    for (const { machine, status, state, count } of await this.#actors.reader.groups(
+      filter,
+      waitOf(signal),
+    )) {
       const name = JSON.stringify([machine, status, state]);
-      merged.set(name, [machine, status, state, (merged.get(name)?.[3] ?? 0) + count]);
+      merged.set(name, { machine, status, state, count: (merged.get(name)?.count ?? 0) + count });
     }
     const groups = [...merged.keys()].sort().map((name) => merged.get(name)!);
     return {
       ...countsOf(groups),
-      groups: groups.map(([machine, status, state, count]) => ({
+      groups: groups.map(({ machine, status, state, count }) => ({
         machine,
         status,
         value: stateValueOf(state),
@@ -142,20 +145,31 @@ export class LocalOperator implements Operator {
     const client = this.#client;
     const key = keyOf(SEND, request);
     const event = client.pack(key, 'event', eventFromJson(request.event));
-    await call(client, ['ask', ...key, event, []]).catch(this.#explain(key));
+    await call(client, {
+      kind: 'ask',
+      machine: request.machine,
+      id: request.id,
+      data: event,
+      path: [],
+    }).catch(this.#explain(key));
   }
 
   async retry(request: ActorName & { readonly skip?: boolean }): Promise<void> {
     const client = this.#client;
     const key = keyOf(RETRY, request);
-    await call(client, ['retry', ...key, request.skip ?? false]).catch(this.#explain(key));
+    await call(client, {
+      kind: 'retry',
+      machine: request.machine,
+      id: request.id,
+      isSkipping: request.skip ?? false,
+    }).catch(this.#explain(key));
   }
 
   async stop(request: ActorName): Promise<void> {
     const client = this.#client;
     const key = keyOf(STOP, request);
     await this.#actors.reader.describe(key).catch(this.#explain(key));
-    await call(client, ['stop', ...key]);
+    await call(client, { kind: 'stop', machine: request.machine, id: request.id });
   }
 
   /** Returns a handler that rethrows an error, but reports an unknown machine in place of a missing actor. */
@@ -195,8 +209,8 @@ async function call(client: ActorClient, operation: Operation): Promise<void> {
   const reply = await client.submit(operation, limitsOf(undefined));
   const error = client.errorOf(operation, reply);
   if (error === undefined) return;
-  const isThrown = reply?.[0] === 'failed' && isSynodError(error) && !ACTOR_CODES.includes(error.code);
-  throw isThrown ? new ActorFailedError(describeActor([operation[1], operation[2]]), error) : error;
+  const isThrown = reply?.kind === 'failed' && isSynodError(error) && !ACTOR_CODES.includes(error.code);
+  throw isThrown ? new ActorFailedError(describeActor([operation.machine, operation.id]), error) : error;
 }
 
 function keyOf(rule: Rule, request: ActorName): ActorKey {

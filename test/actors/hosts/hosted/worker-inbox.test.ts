@@ -4,6 +4,7 @@ import { type Effect, persist } from '../../../../actors/core/effects.ts';
 import type { WorkerListener } from '../../../../actors/core/worker.ts';
 import { HostedNode } from '../../../../actors/hosts/hosted/hosted-node.ts';
 import { TURN_BYTES_MAX } from '../../../../actors/hosts/hosted/worker-inbox.ts';
+import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
 
 const IGNORED = 255;
@@ -41,11 +42,18 @@ function hostRecorder() {
       alarm: () => () => {},
     },
     workers: [{ charts: {}, post: () => {}, listen }],
-    records: new MemoryJournal(),
-    clients: [],
-    commit(writes, durable) {
-      transactions.push(writes.map((write) => String('key' in write && write.key[0])));
-      pending.push(durable);
+    name: 'hosted',
+    nodes: ['hosted'],
+    journal: Object.assign(new MemoryJournal(), {
+      commit(writes: readonly JournalWrite[], durable: () => void) {
+        transactions.push(writes.map((write) => String('key' in write && write.key[0])));
+        pending.push(durable);
+      },
+    }),
+    send: () => {},
+    warn: () => {},
+    failed(error) {
+      throw error;
     },
     wake: () => {},
   });

@@ -7,10 +7,10 @@ import { migrating, releaseOf } from './releases.ts';
 
 describe('the order of versions', () => {
   it('follows the numbers of numbered versions, and otherwise the history', () => {
-    const history: VersionHistory = [undefined, 'v1.10', 'v1.9', '9000000', '1000000'].map((version) => [
+    const history: VersionHistory = [undefined, 'v1.10', 'v1.9', '9000000', '1000000'].map((version) => ({
       version,
-      false,
-    ]);
+      hasMigration: false,
+    }));
     expect(ageOf(history, 'v1.10', 'v1.9')).to.equal('newer');
     expect(ageOf(history, 'v1.9', 'v1.10')).to.equal('older');
     expect(ageOf(history, '9000000', '1000000')).to.equal('older');

@@ -6,7 +6,6 @@ import { actorSystemProgram } from '../../../../machines/actor-system/backends/l
 import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import { mergeMachines } from '../../../../machines/actor-system/backup/merge-machines.ts';
 import { PAUSE_MS_MAX } from '../../../../machines/actor-system/messages/backup-messages.ts';
-import type { VersionHistory } from '../../../../machines/actor-system/messages/versions.ts';
 import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
 import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
@@ -271,13 +270,24 @@ describe('a backup of several threads', () => {
   });
 
   it('merges the version histories of the threads, and reloads a machine on which they disagree', () => {
-    const shard = (fingerprint: string, ...history: VersionHistory) =>
-      new Map([['order', { history, fingerprint, reload: undefined }]]);
+    const shard = (fingerprint: string, ...versions: (readonly [string, boolean])[]) =>
+      new Map([
+        [
+          'order',
+          {
+            history: versions.map(([version, hasMigration]) => ({ version, hasMigration })),
+            fingerprint,
+            reload: undefined,
+          },
+        ],
+      ]);
     const merged = mergeMachines([
       shard('x', ['b', false], ['d', false]),
       shard('y', ['a', true], ['b', true], ['c', false], ['d', false], ['e', false]),
     ]).get('order')!;
-    expect(merged.history.join(' ')).to.equal('a,true b,true c,false d,false e,false');
+    expect(
+      merged.history.map(({ version, hasMigration }) => `${version},${hasMigration}`).join(' '),
+    ).to.equal('a,true b,true c,false d,false e,false');
     expect(merged.reload).to.deep.equal({});
   });
 });

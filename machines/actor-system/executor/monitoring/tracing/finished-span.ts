@@ -18,7 +18,7 @@ export interface FinishedSpan {
 }
 
 /** The parent of the span that probes a provider. It is sampled, because unrecorded spans may be of another class. */
-const PROBE: TraceContext = ['5'.repeat(32), '5'.repeat(16), 1];
+const PROBE: TraceContext = { traceId: '5'.repeat(32), spanId: '5'.repeat(16), flags: 1 };
 
 const probed = new WeakMap<TracerProvider, boolean>();
 

@@ -47,10 +47,10 @@ export class ForwardedSpan implements Span, ActorSpan {
     this.#clock = clock;
     this.#offsetMs = timeMs() - clock.now();
     this.context = parent;
-    if ((parent[2] & SAMPLED) === 0) return;
+    if ((parent.flags & SAMPLED) === 0) return;
     const spanId = freshId().replaceAll('-', '').slice(-16);
     const { kind = 0, attributes, links = [], startTime = this.#nowMs } = options;
-    if (keepsSpanIds()) this.context = parent.with(1, spanId) as unknown as TraceContext;
+    if (keepsSpanIds()) this.context = { ...parent, spanId };
     this.#data = {
       scope,
       parent,

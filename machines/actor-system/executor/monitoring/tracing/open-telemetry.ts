@@ -41,11 +41,18 @@ export function toTraceContext({
   isRemote,
 }: SpanContext): TraceContext {
   const state = traceState?.serialize() ?? '';
-  if (isRemote) return [traceId, spanId, traceFlags, state, true];
-  return state ? [traceId, spanId, traceFlags, state] : [traceId, spanId, traceFlags];
+  const context = { traceId, spanId, flags: traceFlags };
+  if (isRemote) return { ...context, state, isRemote };
+  return state ? { ...context, state } : context;
 }
 
-export function toSpanContext([traceId, spanId, traceFlags, state, isRemote]: TraceContext): SpanContext {
+export function toSpanContext({
+  traceId,
+  spanId,
+  flags: traceFlags,
+  state,
+  isRemote,
+}: TraceContext): SpanContext {
   const traceState = state ? loadApi()?.createTraceState(state) : undefined;
   return { traceId, spanId, traceFlags, isRemote: isRemote === true, ...(traceState && { traceState }) };
 }

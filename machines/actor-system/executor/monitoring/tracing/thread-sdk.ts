@@ -74,7 +74,7 @@ function propagatorOf({ trace, isSpanContextValid }: OpenTelemetry): TextMapProp
     inject(context, carrier, setter) {
       const span = trace.getSpanContext(context);
       if (span === undefined || !isSpanContextValid(span)) return;
-      const [traceId, spanId, flags, state] = toTraceContext(span);
+      const { traceId, spanId, flags, state } = toTraceContext(span);
       setter.set(carrier, 'traceparent', `00-${traceId}-${spanId}-${flags.toString(16).padStart(2, '0')}`);
       if (state !== undefined) setter.set(carrier, 'tracestate', state);
     },
@@ -82,7 +82,7 @@ function propagatorOf({ trace, isSpanContextValid }: OpenTelemetry): TextMapProp
       const [, traceId, spanId, flags] = TRACE_PARENT.exec(String(getter.get(carrier, 'traceparent'))) ?? [];
       if (traceId === undefined) return context;
       const state = getter.get(carrier, 'tracestate')?.toString() ?? '';
-      const span = toSpanContext([traceId, spanId!, Number.parseInt(flags!, 16), state]);
+      const span = toSpanContext({ traceId, spanId: spanId!, flags: Number.parseInt(flags!, 16), state });
       return isSpanContextValid(span) ? trace.setSpanContext(context, { ...span, isRemote: true }) : context;
     },
   };

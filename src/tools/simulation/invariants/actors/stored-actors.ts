@@ -1,7 +1,8 @@
 import { readTable, TABLES } from '../../../../../machines/actor-system/data/records.ts';
 import { INIT } from '../../../../../machines/actor-system/messages/child-events.ts';
 import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages/history.ts';
-import type { GroupCount } from '../../../../../machines/actor-system/messages/summary.ts';
+import { idOf, machineOf } from '../../../../../machines/actor-system/messages/operations.ts';
+import { GROUP_COUNT } from '../../../../../machines/actor-system/messages/summary.ts';
 import { idOfMember, newGroup } from '../../../../../machines/actor-system/shard/state/index-records.ts';
 import { END, START, type TicketContext, WORK } from '../../protocols/actors/operator/ticket-machine.ts';
 import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
@@ -24,18 +25,18 @@ export function* mismatches(
   }
 }
 
-const groupOf = ({ key, status, state }: StoredActor): string => newGroup(key[0], status, state).id;
+const groupOf = ({ key, status, state }: StoredActor): string => newGroup(machineOf(key), status, state).id;
 
 export const theIndexMatchesTheActors: ActorInvariant<StoredShard> = {
   name: 'The index matches the actors',
   *violations({ journal, actors }) {
     for (const { name, status, state, summary } of actors)
-      if (summary?.[0] !== status || summary[1] !== state)
+      if (summary?.status !== status || summary.state !== state)
         yield `${name} is ${status} in the state ${state}, but its summary is ${JSON.stringify(summary)}`;
     yield* mismatches(
       'the members of the groups',
       Array.from(journal.range([TABLES.member]), ([key, id]) => `${idOfMember(key, id)} ${key[1]} ${key[2]}`),
-      actors.map((actor) => `${actor.key[1]} ${groupOf(actor)} ${actor.summary?.[2]}`),
+      actors.map((actor) => `${idOf(actor.key)} ${groupOf(actor)} ${actor.summary?.enteredAt}`),
     );
   },
 };
@@ -45,10 +46,12 @@ export const countsMatchTheActors: ActorInvariant<StoredShard> = {
   violations: ({ journal, actors }) =>
     mismatches(
       'the stored counts',
-      Array.from(readTable<GroupCount>(journal, TABLES.group), ([, group]) => group.join(' ')),
+      Array.from(readTable(journal, [TABLES.group], GROUP_COUNT), ([, { machine, status, state, count }]) =>
+        [machine, status, state, count].join(' '),
+      ),
       Array.from(groupBy(actors, groupOf).values(), (members) => {
         const { key, status, state } = members[0]!;
-        return [key[0], status, state, members.length].join(' ');
+        return [machineOf(key), status, state, members.length].join(' ');
       }),
     ),
 };
@@ -68,11 +71,11 @@ const historiesMatchTheEvents: ActorInvariant<StoredShard> = {
       if (tail.length > eventsMax || length - tail.length - (chunks[0] ?? 0) >= eventsMax)
         yield `the history of ${name} has ${length} steps, although the limit is ${eventsMax}`;
       const last = steps.at(-1);
-      if (key[0] !== MIGRATED && (last?.[2] ?? '') !== state)
-        yield `${name} is in the state ${state}, but its history ends in ${last?.[2]}`;
-      if (status === 'error' && last?.[3]?.error === undefined)
+      if (machineOf(key) !== MIGRATED && (last?.state ?? '') !== state)
+        yield `${name} is in the state ${state}, but its history ends in ${last?.state}`;
+      if (status === 'error' && last?.details?.error === undefined)
         yield `${name} has failed, but its history does not end with an error`;
-      if (key[0] === 'ticket') yield* differencesFromLog(actor, length === end);
+      if (machineOf(key) === 'ticket') yield* differencesFromLog(actor, length === end);
     }
   },
 };
@@ -81,10 +84,10 @@ const historiesMatchTheEvents: ActorInvariant<StoredShard> = {
 function* differencesFromLog({ name, context, steps }: StoredActor, isWhole: boolean): Iterable<string> {
   const recorded = steps
     .filter(
-      ([, type, state, details]) =>
+      ({ type, state, details }) =>
         !details?.error && type !== SKIPPED && (!type.startsWith('synod.retry') || state === '"idle"'),
     )
-    .map(([, type]) => (type === INIT ? START : type.startsWith(WORK) ? type.slice(WORK.length) : END));
+    .map(({ type }) => (type === INIT ? START : type.startsWith(WORK) ? type.slice(WORK.length) : END));
   const log = ((context as TicketContext | undefined)?.log ?? []).map((entry) =>
     entry.endsWith(END) ? END : entry.endsWith(START) ? START : entry,
   );

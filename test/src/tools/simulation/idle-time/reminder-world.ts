@@ -48,7 +48,7 @@ function durable(options: WorldOptions & { readonly seed: number }) {
   return {
     world,
     group,
-    started: opened,
+    started: opened.then(() => {}),
     leader: async () => 0,
     start: async (id: string): Promise<Reminder> => (await opened).start('reminder', { id }),
   };

@@ -1,8 +1,8 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
 import type { Executor } from '../../../../../machines/actor-system/executor/executor.ts';
 import type { InstanceGate } from '../../../../../machines/actor-system/executor/instance/instance-gate.ts';
-import type { Update } from '../../../../../machines/actor-system/messages/client-messages.ts';
-import { invocationPath } from '../../../../../machines/actor-system/messages/operations.ts';
+import { UPDATE } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import { invocationPath, namesOf } from '../../../../../machines/actor-system/messages/operations.ts';
 import type { Sessions } from '../../../../../machines/actor-system/shard/delivery/sessions.ts';
 import { Subscriptions } from '../../../../../src/actor-system/client/subscriptions.ts';
 import { ActorReference } from '../../../../../src/actor-system/references/actor-reference.ts';
@@ -67,7 +67,7 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
           if (applied.kind !== 'results') return applied;
           const results = applied.results.map((result, index) => {
             const isRetriedSend =
-              !fresh.has(message.first + index) && message.operations[index]?.[0] === 'send';
+              !fresh.has(message.first + index) && message.operations[index]?.kind === 'send';
             return isRetriedSend && result !== 'pending' ? null : result;
           });
           return { ...applied, results };
@@ -91,7 +91,7 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
     invariants: ['Subscribers see every snapshot'],
     async plant() {
       const { receive } = Subscriptions.prototype;
-      const forNoSubscription: Update = [[], ['absent']];
+      const forNoSubscription = UPDATE.encode({ subscriptions: [], change: { kind: 'absent' } });
       return patch(Subscriptions.prototype, {
         receive(this: Subscriptions, message) {
           const padding = Array.from({ length: message.first - 1 }, () => forNoSubscription);
@@ -137,7 +137,15 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
       return patch(prototype, {
         sent(this: Executor, to, event, path) {
           if (event.type !== 'synod.start') sent.call(this, to, event, path);
-          else this.report(['sent', ['start', ...to, this.data.tryPack(Reflect.get(event, 'input'))!]]);
+          else
+            this.report({
+              kind: 'sent',
+              operation: {
+                kind: 'start',
+                ...namesOf(to),
+                data: this.data.tryPack(Reflect.get(event, 'input'))!,
+              },
+            });
         },
       });
     },

@@ -65,7 +65,7 @@ export const DEPLOY_BUGS: readonly ActorBug[] = [
         resume(this: DeployedVersions, histories) {
           return resume
             .call(this, histories)
-            .map(([name, version, print]) => [name, version, print + CONFIG.token]);
+            .map((summary) => ({ ...summary, fingerprint: summary.fingerprint + CONFIG.token }));
         },
       });
     },
@@ -79,17 +79,16 @@ export const DEPLOY_BUGS: readonly ActorBug[] = [
       const { report } = prototype;
       return patch(prototype, {
         report(this: Executor, original) {
-          const isUnreadable = original[0] === 'unreadable';
+          const isUnreadable = original.kind === 'unreadable';
           report.call(
             this,
             isUnreadable
-              ? [
-                  'unreadable',
-                  original[1],
-                  this.data.packThrown(
+              ? {
+                  ...original,
+                  error: this.data.packThrown(
                     Object.assign(new Error(CONFIG.token), { code: 'SYNOD_ACTOR_UNREADABLE' }),
                   ),
-                ]
+                }
               : original,
           );
         },

@@ -1,6 +1,7 @@
 import { TABLES } from '../../../../../machines/actor-system/data/records.ts';
 import type { Activation } from '../../../../../machines/actor-system/executor/activation/activation.ts';
 import type { Load } from '../../../../../machines/actor-system/messages/executor-messages.ts';
+import { namesOf } from '../../../../../machines/actor-system/messages/operations.ts';
 import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
 import type { Lists } from '../../../../../machines/actor-system/shard/queries/lists.ts';
 import type { ActorIndex } from '../../../../../machines/actor-system/shard/state/actor-index.ts';
@@ -75,7 +76,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
   ),
   bugIn<Histories>(HISTORIES, 'a history records a step twice', 'Histories match the events', (original) => ({
     add(actor, type, operation, error) {
-      if (operation?.[0] === 'timer') original.add.call(this, actor, type, operation, error);
+      if (operation?.kind === 'timer') original.add.call(this, actor, type, operation, error);
       original.add.call(this, actor, type, operation, error);
     },
   })),
@@ -106,10 +107,10 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
       change(actor, event) {
         if (
           event === 'retry' &&
-          actor.mailbox.at(0)!.operation[0] === 'post' &&
-          actor.summary?.[1] === '"idle"'
+          actor.mailbox.at(0)!.operation.kind === 'post' &&
+          actor.summary?.state === '"idle"'
         )
-          actor.replaceHead(['read', ...actor.key]);
+          actor.replaceHead({ kind: 'read', ...namesOf(actor.key) });
         original.change.call(this, actor, event);
       },
     }),
@@ -127,7 +128,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
   ),
   {
     ...loadBug('a skipped delay or promise runs again', '', ({ retry }) =>
-      retry![0] ? { retry: [true, undefined] } : {},
+      retry!.isSkipping ? { retry: { isSkipping: true, input: undefined } } : {},
     ),
     // A promise may be caught running again before its result has any effect.
     invariants: ['A skipped event has no effect', 'A stored result is not computed again'],
@@ -135,7 +136,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
   loadBug(
     'a retry runs a promise whose result is stored',
     'A stored result is not computed again',
-    ({ retry }) => (retry![0] ? {} : { retry: [false, undefined] }),
+    ({ retry }) => (retry!.isSkipping ? {} : { retry: { isSkipping: false, input: undefined } }),
   ),
   loadBug('a retried step gets new idempotency keys', 'A retry keeps idempotency keys', () => ({
     reservations: [],
@@ -156,7 +157,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
         const before = actor.summary;
         if (status !== 'error' || before === undefined)
           return original.update.call(this, actor, status, state);
-        actor.summary = [status, state, before[2]];
+        actor.summary = { status, state, enteredAt: before.enteredAt };
         this.replace(actor.key, before, actor.summary);
       },
     }),

@@ -27,7 +27,7 @@ function retryBug(
     (original) => ({
       change(actor, event) {
         const head = actor.mailbox.at(0);
-        if (event === 'retry' && head!.retry!.unrepeated?.[0] === 'error') change(actor, head!);
+        if (event === 'retry' && head!.retry!.unrepeated?.kind === 'error') change(actor, head!);
         original.change.call(this, actor, event);
       },
     }),
@@ -50,7 +50,7 @@ export const RECOVERY_BUGS: readonly ActorBug[] = [
     (original) => ({
       create(operation, ...others) {
         const entry = original.create.call(this, operation, ...others);
-        if (operation[0] === 'timer') entry.childFloor = undefined;
+        if (operation.kind === 'timer') entry.childFloor = undefined;
         return entry;
       },
     }),

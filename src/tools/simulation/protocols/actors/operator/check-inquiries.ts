@@ -42,7 +42,9 @@ async function agreementWith(
         mismatches(
           'list',
           listed,
-          actors.map(({ name, status, state, summary }) => `${name} ${status} ${state} ${summary?.[2]}`),
+          actors.map(
+            ({ name, status, state, summary }) => `${name} ${status} ${state} ${summary?.enteredAt}`,
+          ),
         ),
     },
     {
@@ -60,7 +62,7 @@ async function agreementWith(
         for (const { name, steps } of actors) {
           const stored = steps
             .slice(-eventsMax)
-            .map(([, type]) => type)
+            .map(({ type }) => type)
             .join();
           if ((histories.get(name) ?? stored) !== stored)
             yield `the history of ${name} yields ${histories.get(name)} instead of ${stored}`;

@@ -1,13 +1,14 @@
 import { loadWorker } from '../../../../../../actors/core/load-worker.ts';
 import type { LeasedWorker, WorkerPool } from '../../../../../../actors/core/worker.ts';
-import { unpack } from '../../../../../../actors/encoding/codec.ts';
 import type { SimulatedHostOptions } from '../../../../../../actors/hosts/simulated/index.ts';
 import type { Journal, JournalWrite } from '../../../../../../actors/storage/journal.ts';
 import { ACTORS } from '../../../../../../machines/actor-system/backends/replicated.ts';
 import { readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
-import type { TaskFrame } from '../../../../../../machines/actor-system/messages/executor-messages.ts';
+import { unpackTasks } from '../../../../../../machines/actor-system/messages/executor-frames.ts';
 import type { ActorKey } from '../../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
+import type { Owner } from '../../../../../../machines/actor-system/shard/executors/balancer.ts';
+import { OWNERS } from '../../../../../../machines/actor-system/shard/executors/balancer.ts';
 import type { ProgramRunOptions } from '../../../../../../machines/replication/primary/program-run.ts';
 import { programRoleOf } from '../../../../../../machines/replication/primary/replicated-program.ts';
 import {
@@ -28,7 +29,6 @@ import { contextIn } from '../worlds/stored-shard.ts';
 import { PROBE, type ProbeContext, type ProbeEnvironment, type Stamp } from './probe-machine.ts';
 
 type ObservedWorld = WatchedWorld & { readonly history: History };
-type StoredAssignments = readonly (readonly [node: string, thread: number, epoch: number] | undefined)[];
 
 /** Follows the leases, the assignments in the log and the work of the executors, and checks them as they happen. */
 export class LeaseWatch implements ProbeEnvironment {
@@ -94,9 +94,10 @@ export class LeaseWatch implements ProbeEnvironment {
     return {
       ...executor,
       receive: (frame) => {
-        const [frameEpoch, , tasks] = unpack(frame) as TaskFrame;
-        epoch = Math.max(epoch, frameEpoch);
-        for (const task of tasks) if (task[0] === 'load') this.#checkAssigned(task[3].key, frameEpoch);
+        const sent = unpackTasks(frame);
+        epoch = Math.max(epoch, sent.epoch);
+        for (const task of sent.kind === 'tasks' ? sent.tasks : [])
+          if (task.kind === 'load') this.#checkAssigned(task.load.key, sent.epoch);
         executor.receive(frame);
       },
     };
@@ -204,7 +205,7 @@ export class LeaseWatch implements ProbeEnvironment {
   #watchCommits(journal: Journal, shardRun: ShardRun): void {
     const commit = journal.commit.bind(journal);
     /** The assignments and the visits of the transactions so far, whether or not they are committed. */
-    let assignments = readValue<StoredAssignments>(journal.get([TABLES.partitions])) ?? [];
+    let assignments = readValue(journal.get([TABLES.partitions]), OWNERS) ?? [];
     const visits = new Map<string, number>();
     const checkResult = (id: string, record: Uint8Array): void => {
       const key: ActorKey = [PROBE, id];
@@ -214,7 +215,7 @@ export class LeaseWatch implements ProbeEnvironment {
       visits.set(id, after);
       if (after === before) return;
       this.counts.checkedResults += 1;
-      checkStoredResult(id, stamp!, assignments[placeAmong(key, this.partitions)]?.[2]);
+      checkStoredResult(id, stamp!, assignments[placeAmong(key, this.partitions)]?.epoch);
     };
     journal.commit = (writes: readonly JournalWrite[], durable) => {
       const before = assignments;
@@ -222,7 +223,7 @@ export class LeaseWatch implements ProbeEnvironment {
       for (const write of writes) {
         if (!('key' in write) || write.value === undefined) continue;
         const { key, value } = write;
-        if (key[0] === TABLES.partitions) after = readValue<StoredAssignments>(value)!;
+        if (key[0] === TABLES.partitions) after = readValue(value, OWNERS)!;
         else if (key[0] === TABLES.actor && key[1] === PROBE)
           this.#world.violations.runCheck(() => checkResult(String(key[2]), value));
       }
@@ -234,17 +235,17 @@ export class LeaseWatch implements ProbeEnvironment {
     };
   }
 
-  #noteCommitted({ committed }: ShardRun, before: StoredAssignments, after: StoredAssignments): void {
+  #noteCommitted({ committed }: ShardRun, before: readonly Owner[], after: readonly Owner[]): void {
     const { history } = this.#world;
     for (const [partition, assignment] of after.entries()) {
       if (!assignment) continue;
-      const [node, thread, epoch] = assignment;
+      const { node, index: thread, epoch } = assignment;
       const earlier = before[partition];
-      if (epoch === earlier?.[2]) continue;
+      if (epoch === earlier?.epoch) continue;
       committed.set(partition, [...(committed.get(partition) ?? []), epoch]);
       // The executors also trade partitions while they start, before there are any actors.
       if (history.calls.length + this.invocations.size === 0 || !earlier) continue;
-      if (node !== earlier[0] || thread !== earlier[1]) this.counts.moves += 1;
+      if (node !== earlier.node || thread !== earlier.index) this.counts.moves += 1;
       history.noteMove();
     }
   }

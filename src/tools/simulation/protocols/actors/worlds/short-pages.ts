@@ -2,6 +2,7 @@ import type { Envelope } from '../../../../../../actors/core/address.ts';
 import { packFrame, unpackFrame } from '../../../../../../actors/encoding/codec.ts';
 import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/index.ts';
 import type { Inquire } from '../../../../../../machines/actor-system/messages/inquiries.ts';
+import { INQUIRY } from '../../../../../../machines/actor-system/messages/inquiries.ts';
 import type { ToProgram } from '../../../../../../machines/replication/primary/messages.ts';
 
 const PAGE_ACTORS_MAX = 2;
@@ -18,8 +19,9 @@ function shortened(envelope: Envelope): Envelope {
     const message: ToProgram = { ...given, frame: packFrame(unpackFrame(given.frame).map(shortened)) };
     return { ...envelope, message };
   }
-  if (given.type !== 'inquire' || given.inquiry[0] !== 'list') return envelope;
-  const [kind, filter, from] = given.inquiry;
-  const message: Inquire = { ...given, inquiry: [kind, filter, from, PAGE_ACTORS_MAX] };
+  if (given.type !== 'inquire') return envelope;
+  const inquiry = INQUIRY.decode(given.inquiry);
+  if (inquiry.kind !== 'list') return envelope;
+  const message: Inquire = { ...given, inquiry: INQUIRY.encode({ ...inquiry, countMax: PAGE_ACTORS_MAX }) };
   return { ...envelope, message };
 }

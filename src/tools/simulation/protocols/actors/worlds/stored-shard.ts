@@ -5,15 +5,12 @@ import type { MemoryDisk } from '../../../../../../actors/storage/memory-journal
 import { ACTORS } from '../../../../../../machines/actor-system/backends/replicated.ts';
 import type { ActorRecord } from '../../../../../../machines/actor-system/data/actor-record.ts';
 import { DataCodec } from '../../../../../../machines/actor-system/data/codec/data-codec.ts';
-import { readTable, readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
+import { readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
 import type { SavedMachine } from '../../../../../../machines/actor-system/data/saved-machine.ts';
+import { readEntry } from '../../../../../../machines/actor-system/data/stored-entry.ts';
 import { fromStored } from '../../../../../../machines/actor-system/data/stored-snapshot.ts';
-import { chunksOf, type Step } from '../../../../../../machines/actor-system/messages/history.ts';
-import {
-  type ActorKey,
-  keyOf,
-  type Operation,
-} from '../../../../../../machines/actor-system/messages/operations.ts';
+import { chunksOf, STEPS, type Step } from '../../../../../../machines/actor-system/messages/history.ts';
+import { type ActorKey, keyOf } from '../../../../../../machines/actor-system/messages/operations.ts';
 import {
   type ActorStatus,
   type StateText,
@@ -60,8 +57,8 @@ export function storedShardOn(
   if (disk.isDamaged) return undefined;
   const journal = isReplica ? replicatedIn(viewOf(disk)) : viewOf(disk);
   const records = new ActorRecords(journal);
-  const receivers = Array.from(readTable<readonly [Operation]>(journal, TABLES.mailbox), ([, [operation]]) =>
-    keyOf(operation).join('/'),
+  const receivers = Array.from(journal.range([TABLES.mailbox]), ([, bytes]) =>
+    keyOf(readEntry(bytes).operation).join('/'),
   );
   const actors = Array.from(records.keys(), (key): StoredActor => {
     const { record } = records.actor(key)!;
@@ -69,7 +66,7 @@ export function storedShardOn(
     const saved = savedIn(snapshot);
     const chunks = Array.from(
       history === undefined ? [] : chunksOf(history),
-      ([first]) => readValue<Step[]>(journal.get([TABLES.history, ...key, first])) ?? [],
+      ([first]) => readValue(journal.get([TABLES.history, ...key, first]), STEPS) ?? [],
     );
     return {
       key,

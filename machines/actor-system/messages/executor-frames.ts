@@ -1,0 +1,137 @@
+import { pack, unpack } from '../../../actors/encoding/codec.ts';
+import {
+  type Claim,
+  type Load,
+  type MachineHistory,
+  type MachineSummary,
+  RESERVATIONS,
+  type Report,
+  type ReportFrame,
+  type Retry,
+  type State,
+  type StateNotification,
+  type Task,
+  type TaskFrame,
+} from './executor-messages.ts';
+import { type Encoded, listOf, mapOf, PLAIN, tupleOf, variantsOf } from './format.ts';
+import { TOTALS } from './measurements.ts';
+import { type InputOperation, OPERATION, operationFormat } from './operations.ts';
+import { TRACE_CONTEXT } from './trace-context.ts';
+import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
+
+// Packs the messages between a shard and its executors.
+
+/**
+ * The version of these frames. With partitions, they pass between hosts, so raise it with every change. A leader
+ * then leaves out the executors of other releases.
+ */
+export const FRAME_VERSION = 2;
+
+const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
+const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
+const LOAD = mapOf<Load>({
+  reservations: RESERVATIONS,
+  retry: tupleOf<Retry>({ isSkipping: PLAIN, input: operationFormat() }),
+  trace: TRACE_CONTEXT,
+});
+const TASKS = listOf(
+  variantsOf<Task>({
+    load: { ...FOR_ACTOR, load: LOAD },
+    deliver: {
+      ...FOR_ACTOR,
+      operation: operationFormat(),
+      origin: PLAIN,
+      isObserved: PLAIN,
+      afterTimersMs: PLAIN,
+      childFloor: PLAIN,
+    },
+    stop: FOR_ACTOR,
+    unload: FOR_ACTOR,
+    permit: { ...FOR_ACTOR, ticket: PLAIN },
+    release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
+    settle: FOR_NO_ACTOR,
+    drain: { ...FOR_NO_ACTOR, withinMs: PLAIN },
+    describe: {
+      ...FOR_NO_ACTOR,
+      histories: listOf(tupleOf<MachineHistory>({ machine: PLAIN, history: VERSION_HISTORY })),
+    },
+  }),
+);
+
+const STATE = tupleOf<State>({
+  snapshot: PLAIN,
+  dueMs: PLAIN,
+  output: PLAIN,
+  notifications: listOf(tupleOf<StateNotification>({ kind: PLAIN, data: PLAIN })),
+  type: PLAIN,
+  value: PLAIN,
+  claims: listOf(tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN })),
+  hasLosses: PLAIN,
+});
+const OF_ACTOR = { activation: PLAIN } as const;
+const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
+const FAILURE = {
+  ...OF_ACTOR,
+  error: PLAIN,
+  lastChild: PLAIN,
+  reservations: RESERVATIONS,
+  timer: operationFormat<InputOperation>(),
+  failedStart: PLAIN,
+} as const;
+const MACHINE_SUMMARY = tupleOf<MachineSummary>({
+  machine: PLAIN,
+  version: DEPLOYED_VERSION,
+  fingerprint: PLAIN,
+});
+const REPORT_FRAME = tupleOf<ReportFrame>({
+  epoch: PLAIN,
+  reports: listOf(
+    variantsOf<Report>({
+      loaded: WITH_STATE,
+      stepped: WITH_STATE,
+      fired: WITH_STATE,
+      skipped: OF_ACTOR,
+      stopped: OF_ACTOR,
+      pinned: OF_ACTOR,
+      threw: FAILURE,
+      failed: FAILURE,
+      unreadable: { ...OF_ACTOR, error: PLAIN },
+      arrived: { ...OF_ACTOR, incarnation: PLAIN, operation: operationFormat() },
+      sent: { operation: OPERATION },
+      unsent: { operation: OPERATION },
+      waiting: { sequence: PLAIN },
+      warning: { code: PLAIN, message: PLAIN },
+      machines: { machines: listOf(MACHINE_SUMMARY) },
+      earlierVersion: { machine: PLAIN, version: PLAIN },
+      totals: { totals: TOTALS },
+      released: { partitions: PLAIN },
+      settled: {},
+      drained: {},
+    }),
+  ),
+});
+
+/** A `stop` is sent as an empty batch, whose epoch lies between the stopped one and any later one. */
+const STOP_OFFSET = 0.5;
+
+export function packTasks(frame: TaskFrame): Uint8Array<ArrayBuffer> {
+  return pack(
+    frame.kind === 'stop'
+      ? [frame.epoch + STOP_OFFSET, 0, []]
+      : [frame.epoch, frame.durable, TASKS.encode(frame.tasks)],
+  );
+}
+
+export function unpackTasks(bytes: Uint8Array): TaskFrame {
+  const [epoch, durable, tasks] = unpack(bytes) as readonly [number, number, Encoded<readonly Task[]>];
+  if (!Number.isInteger(epoch)) return { kind: 'stop', epoch: epoch - STOP_OFFSET };
+  return { kind: 'tasks', epoch, durable, tasks: TASKS.decode(tasks) };
+}
+
+export function packReports(frame: ReportFrame): Uint8Array<ArrayBuffer> {
+  return pack(REPORT_FRAME.encode(frame));
+}
+
+export function unpackReports(bytes: Uint8Array): ReportFrame {
+  return REPORT_FRAME.decode(unpack(bytes) as Encoded<ReportFrame>);
+}
