@@ -6,6 +6,9 @@ import { ROOT } from './files.ts';
 
 const root = fileURLToPath(ROOT);
 const SOURCE_FOLDERS = ['actors', 'machines', 'src'];
+const FILES_PER_FOLDER_MAX = 25;
+
+const within = (folder: string, layers: string): string[] => layers.split(' ').map((layer) => folder + layer);
 
 /** A file may import only from its own layer and from the layers before it. See docs/architecture.md. */
 const LAYERS = [
@@ -25,7 +28,17 @@ const LAYERS = [
   'machines/two-phase-commit/',
   'machines/paxos-commit/',
   'machines/eventual/',
-  'machines/actor-system/',
+  ...within('machines/actor-system/', 'messages/ api/ data/ legacy/'),
+  ...within(
+    'machines/actor-system/shard/',
+    'settings.ts backend.ts clock.ts storage/ responses/ state/ executors/',
+  ),
+  ...within('machines/actor-system/shard/', 'lifecycle/ delivery/ timers/ queries/ recovery.ts shard'),
+  ...within(
+    'machines/actor-system/executor/',
+    'module/ definitions/ reconcile/ instance/ monitoring/ activation/',
+  ),
+  ...within('machines/actor-system/', 'executor/executor.ts executor/worker.ts backup/ backends/ index.ts'),
   'machines/legacy-names.ts',
   'machines/index.ts',
   'src/errors.ts',
@@ -34,7 +47,11 @@ const LAYERS = [
   'src/client/',
   'src/cluster/',
   'src/applications/',
-  'src/actor-system/',
+  ...within(
+    'src/actor-system/',
+    'client/ operating/ references/ monitoring/ inspection/ system/ stored/ backends/',
+  ),
+  ...within('src/actor-system/', 'create-actor-system.ts connect-actor-system.ts open-actors.ts'),
   'src/on-demand.ts',
   'src/index.ts',
   'src/tools/testing/',
@@ -103,6 +120,20 @@ describe('architecture', () => {
         .map((imported) => `${file} imports ${imported}`);
     });
     expect(upward).to.deep.equal([]);
+  });
+
+  it('has no import between the shard and the executor, which run on different threads', () => {
+    const crossing = sourcesOf('machines/actor-system/executor').flatMap((file) =>
+      importsOf(file).filter((imported) => imported.startsWith('machines/actor-system/shard/')),
+    );
+    expect(crossing).to.deep.equal([]);
+  });
+
+  it(`has no source folder with more than ${FILES_PER_FOLDER_MAX} files`, () => {
+    const counts = new Map<string, number>();
+    for (const folder of SOURCE_FOLDERS.flatMap(sourcesOf).map(dirname))
+      counts.set(folder, (counts.get(folder) ?? 0) + 1);
+    expect([...counts].filter(([, count]) => count > FILES_PER_FOLDER_MAX)).to.deep.equal([]);
   });
 
   it('has no import cycles, including type imports', () => {

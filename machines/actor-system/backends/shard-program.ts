@@ -10,13 +10,19 @@ import { type ShardHandle, type ShardInput, shardMachine } from '../shard/shard-
 /** Returns a reference to the executor worker that runs the machines from `source`. */
 export function executorOf(
   source: MachinesSource,
-  { isDurable, strictData, hungMs, inspection }: ShardSettings & Pick<ShardBackend, 'isDurable'>,
+  {
+    isDurable,
+    isShared,
+    strictData,
+    hungMs,
+    inspection,
+  }: ShardSettings & Pick<ExecutorOptions, 'isDurable' | 'isShared'>,
   config?: Uint8Array,
 ): WorkerReference {
   const module = new URL(`../executor/worker${extname(import.meta.url)}`, import.meta.url).href;
   return {
     module,
-    options: { source, config, isDurable, strictData, inspection } satisfies ExecutorOptions,
+    options: { source, config, isDurable, isShared, strictData, inspection } satisfies ExecutorOptions,
     hungMs,
   };
 }

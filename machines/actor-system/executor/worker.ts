@@ -19,7 +19,7 @@ export interface ExecutorOptions extends ExecutorSettings {
   /** The argument for the module's `provide` function, from `packConfig`. */
   readonly config?: Uint8Array | undefined;
   /** Whether several shards reach the thread through `WorkerChannels`. They share the machines and `provide`. */
-  readonly isShared?: boolean;
+  readonly isShared?: boolean | undefined;
 }
 
 /** The entry point of an executor thread. */
