@@ -7,18 +7,17 @@ import {
 } from '../../../actors/hosts/simulated/index.ts';
 import { WORLD_RULES } from '../../../actors/hosts/simulated/simulated-host-options.ts';
 import type { JournalKind } from '../../../actors/storage/memory.ts';
-import { eventualProgram } from '../../../machines/eventual/program.ts';
 import type { EventualSettings } from '../../../machines/eventual/settings.ts';
 import type { Application } from '../../../machines/replication/application/application.ts';
 import type { TwoPhaseCommitSettings } from '../../../machines/two-phase-commit/settings.ts';
-import { Cluster } from '../../cluster/cluster.ts';
+import { clusterOf } from '../../cluster/any-cluster.ts';
+import type { Cluster } from '../../cluster/cluster.ts';
 import { checkClusterOptions } from '../../cluster/cluster-options.ts';
-import { nodeNames } from '../../cluster/cluster-plan.ts';
-import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
+import { nodeNames, planOf } from '../../cluster/cluster-plan.ts';
+import type { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { NodeGroupOptions } from '../../cluster/node-group.ts';
-import { PROTOCOLS, type ProtocolName, type ProtocolSettings } from '../../cluster/protocols.ts';
-import { type CoordinatorKind, TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
-import { transactionProgram } from '../../cluster/transactions/transaction-options.ts';
+import type { ProtocolName, ProtocolSettings } from '../../cluster/protocols.ts';
+import type { CoordinatorKind, TransactionCluster } from '../../cluster/transactions/transaction-cluster.ts';
 
 /** Options for the simulated world in which a cluster runs. */
 export interface SimulatedWorldOptions extends NodeGroupOptions {
@@ -100,49 +99,9 @@ export function createSimulatedCluster(
   options: SimulatedTransactionClusterOptions | SimulatedEventualClusterOptions | SimulatedClusterOptions,
 ): SimulatedCluster<TransactionCluster | EventualCluster | Cluster> {
   checkClusterOptions(options, WORLD_RULES);
-  if (options.protocol === '2pc') return simulateTransactions(options);
-  if (options.protocol === 'eventual') return simulateEventual(options);
-  return simulateReplicatedLog(options);
-}
-
-function simulateTransactions({
-  nodes,
-  coordinator = 'single',
-  settings,
-  ...options
-}: SimulatedTransactionClusterOptions): SimulatedCluster<TransactionCluster> {
-  const names = nodeNames(nodes);
-  const program = transactionProgram(coordinator, names, settings);
-  const world = worldOf(options, { nodes: names, program, damaged: 'refuse' });
-  return { cluster: new TransactionCluster(world, options, undefined, coordinator), world };
-}
-
-function simulateEventual({
-  nodes,
-  settings,
-  ...options
-}: SimulatedEventualClusterOptions): SimulatedCluster<EventualCluster> {
-  const names = nodeNames(nodes);
-  const program = eventualProgram(settings);
-  const world = worldOf(options, { nodes: names, program, damaged: 'refuse' });
-  return { cluster: new EventualCluster(world, options), world };
-}
-
-function simulateReplicatedLog({
-  protocol,
-  nodes,
-  application,
-  settings,
-  ...options
-}: SimulatedClusterOptions): SimulatedCluster {
-  const names = nodeNames(nodes);
-  const program = PROTOCOLS[protocol].program({
-    nodes: names,
-    applications: [application].flat().map(({ name, module }) => ({ name, module })),
-    ...(settings === undefined ? {} : { settings }),
-  });
-  const world = worldOf(options, { nodes: names, program });
-  return { cluster: new Cluster(protocol, world, options), world };
+  const { protocol, nodes, program, damaged } = planOf(options, nodeNames(options.nodes));
+  const world = worldOf(options, { nodes, program, damaged });
+  return { cluster: clusterOf(protocol, world, options), world };
 }
 
 function worldOf(
