@@ -1,8 +1,8 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { RoleUnsupportedError } from '../support/errors.ts';
 import { isObject } from '../support/realms.ts';
+import { checkMachinesOf } from '../xstate/compatibility.ts';
 import { asBuiltInAction, statesOf } from '../xstate/machines.ts';
-import { checkMachinesOf } from '../xstate/support.ts';
 
 const NO_CHILDREN = 'but a role cannot have XState child actors';
 const USE_SPAWN = 'Make the child a role, and return spawn(role, key, input) from an action';

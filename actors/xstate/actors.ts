@@ -9,7 +9,7 @@ import type {
   InspectionEvent,
 } from 'xstate';
 
-/** An actor with its private members. `support.ts` says why each is needed. */
+/** An actor with its private members. `compatibility.ts` says why each is needed. */
 export interface PrivateActor extends AnyActorRef {
   readonly logic: AnyActorLogic;
   readonly options?: ChildOptions;

@@ -3,7 +3,7 @@
  * version that lacks the name is a SyntaxError, which Node.js raises before any code can explain it.
  */
 import * as xstate from 'xstate';
-import { checkActorsOf, unsupportedXState } from './support.ts';
+import { checkActorsOf, unsupportedXState } from './compatibility.ts';
 
 const INSTALLED = 'the installed XState';
 

@@ -20,10 +20,10 @@ import {
 } from '../../machines/actor-system/shard/settings.ts';
 import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
 import { THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
+import type { BackendOptions } from './backends/backend-options.ts';
 import { startLocal } from './backends/local/start-local.ts';
 import type { ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
 import type { ReplicateMemberOptions, ReplicateOptions } from './backends/replicated/start-replicated.ts';
-import type { StartOptions } from './backends/start-options.ts';
 import { loadMachines, type MachinesModule, URL_RULE } from './client/machines-module.ts';
 import { INSPECT_RULE, type Inspect, ObserverAdapter } from './inspection/observer.ts';
 import { InspectionReceiver } from './inspection/receiver.ts';
@@ -154,7 +154,7 @@ async function startSystem<Module>(
   // Only the executors receive `config`.
   const { config, listenMetrics, ...options } = given;
   const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, strictData, replicate } = options;
-  const start: StartOptions = {
+  const start: BackendOptions = {
     shards: {
       machines: url,
       config: packConfig(config, provide),

@@ -23,11 +23,11 @@ import { Drain } from './executors/drain.ts';
 import { type Defer, type ExecutorLink, Executors } from './executors/executors.ts';
 import { Permits } from './executors/permits.ts';
 import { Activations } from './lifecycle/activations.ts';
-import { Crashes } from './lifecycle/crashes.ts';
 import { Deploys } from './lifecycle/deploys.ts';
+import { ExecutorCrashes } from './lifecycle/executor-crashes.ts';
 import { Mailboxes } from './lifecycle/mailboxes.ts';
 import { Monitor } from './lifecycle/monitor.ts';
-import { Results } from './lifecycle/results.ts';
+import { Reports } from './lifecycle/reports.ts';
 import { Runner } from './lifecycle/runner.ts';
 import { StrandedActors } from './lifecycle/stranded-actors.ts';
 import { Supervisor } from './lifecycle/supervisor.ts';
@@ -102,8 +102,8 @@ export class Shard {
   readonly #watchers: Watchers;
   readonly #activations: Activations;
   readonly #runner: Runner;
-  readonly #results: Results;
-  readonly #crashes: Crashes;
+  readonly #results: Reports;
+  readonly #crashes: ExecutorCrashes;
   readonly #stranded: StrandedActors;
   readonly #deploys: Deploys;
   readonly #intake: Intake;
@@ -246,7 +246,7 @@ export class Shard {
     this.#watchers = watchers;
     this.#activations = activations;
     this.#runner = runner;
-    this.#results = new Results({
+    this.#results = new Reports({
       directory,
       activations,
       runner,
@@ -258,7 +258,7 @@ export class Shard {
       transaction,
       timeMs,
     });
-    this.#crashes = new Crashes({
+    this.#crashes = new ExecutorCrashes({
       directory,
       executors,
       activations,

@@ -2,11 +2,7 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import { isBinary } from '../../../actors/encoding/plain-data.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
-import {
-  type Layout,
-  Repartition,
-  type ShardWrites,
-} from '../../../machines/actor-system/backup/repartition.ts';
+import { type Layout, Reshard, type ShardWrites } from '../../../machines/actor-system/backup/reshard.ts';
 import { openPage, type StoredRecord } from '../../../machines/actor-system/data/backup-pages.ts';
 import { RUN, type RunRecord } from '../../../machines/replication/primary/journal-operations.ts';
 import { isRecordKey, journalKeyOf, recordKeyOf } from '../../../machines/replication/primary/record-keys.ts';
@@ -35,7 +31,7 @@ export function threadsToThreads(
   sources: number,
   threads: number,
 ): AsyncGenerator<ShardWrites> {
-  return repartitioned(pages, sources, { shards: threads, run: 0 });
+  return resharded(pages, sources, { shards: threads, run: 0 });
 }
 
 /** Yields the writes that restore the backup of a durable system to the store of a replica. */
@@ -48,7 +44,7 @@ export async function* threadsToReplica(
     key: [...dataPrefix(GENERATION, ACTORS), key],
     value: pack(value),
   });
-  for await (const [writes] of repartitioned(pages, sources, REPLICATED))
+  for await (const [writes] of resharded(pages, sources, REPLICATED))
     yield writes!.flatMap((write) =>
       'key' in write && write.value ? put(recordKeyOf(write.key), write.value) : [],
     );
@@ -64,7 +60,7 @@ export async function* replicaToThreads(
   chunks: Pieces<SnapshotChunk>,
   threads: number,
 ): AsyncGenerator<ShardWrites> {
-  const repartition = new Repartition(1, { shards: threads, run: 0 });
+  const reshard = new Reshard(1, { shards: threads, run: 0 });
   let run = 0;
   let isEmpty = true;
   const otherApplication = (name: unknown): BadOptionError =>
@@ -84,19 +80,19 @@ export async function* replicaToThreads(
       if (key === RUN && Array.isArray(value)) [run] = value as unknown as RunRecord;
       else if (isRecordKey(String(key)) && isBinary(value)) records.push([journalKeyOf(String(key)), value]);
     }
-    yield repartition.add(0, records);
+    yield reshard.add(0, records);
   }
   // An ordinary application can have the same name as the one that hosts an actor system.
   if (!isEmpty && run === 0) throw otherApplication(ACTORS);
-  yield repartition.finish(run);
+  yield reshard.finish(run);
 }
 
-async function* repartitioned(
+async function* resharded(
   pages: Pieces<ThreadPage>,
   sources: number,
   layout: Layout,
 ): AsyncGenerator<ShardWrites> {
-  const repartition = new Repartition(sources, layout);
-  for await (const { thread, records } of pages) yield repartition.add(thread, openPage(records));
-  yield repartition.finish(0);
+  const reshard = new Reshard(sources, layout);
+  for await (const { thread, records } of pages) yield reshard.add(thread, openPage(records));
+  yield reshard.finish(0);
 }

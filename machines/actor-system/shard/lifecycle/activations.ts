@@ -12,7 +12,7 @@ import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { LoadHazards } from './load-hazards.ts';
 import { Loads } from './loads.ts';
-import { retryPartsOf } from './repairs.ts';
+import { retryPartsOf } from './retries.ts';
 
 const RESUME_INTERVAL_MS = 100;
 

@@ -13,7 +13,7 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 import { type Activations, isRepeatedRequest } from './activations.ts';
 import type { Mailboxes } from './mailboxes.ts';
 import type { Monitor } from './monitor.ts';
-import { beginRetry, endRetry, holdResponse } from './repairs.ts';
+import { beginRetry, endRetry, holdResponse } from './retries.ts';
 import type { Watchers } from './watchers.ts';
 
 type DiscardReason = Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected'>;

@@ -5,7 +5,7 @@ import { executorOf } from '../../../../machines/actor-system/backends/shard-pro
 import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import { startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { ActorSystem } from '../../system/actor-system.ts';
-import type { StartOptions } from '../start-options.ts';
+import type { BackendOptions } from '../backend-options.ts';
 import { LocalBackend } from './local-backend.ts';
 
 /** Starts a system whose shards run on threads of this process, in memory or on a data folder. */
@@ -13,7 +13,7 @@ export async function startLocal<Module>({
   shards,
   host,
   system,
-}: StartOptions): Promise<ActorSystem<Module>> {
+}: BackendOptions): Promise<ActorSystem<Module>> {
   const { threads = defaultThreads(host.dataDir), ...given } = shards;
   const settings = { ...given, ...actorSettings(given), isDurable: host.dataDir !== undefined };
   let opened: ActorSystem<Module> | undefined;

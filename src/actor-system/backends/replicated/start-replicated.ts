@@ -30,7 +30,7 @@ import {
 import { startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { BadOptionError } from '../../../errors.ts';
 import type { ListenMetricsOptions } from '../../monitoring/types.ts';
-import type { StartOptions } from '../start-options.ts';
+import type { BackendOptions } from '../backend-options.ts';
 import { openReplicated, type ReplicatedActorSystem } from './replicated-backend.ts';
 
 interface ReplicationOptions<Name extends ProtocolName> {
@@ -109,7 +109,7 @@ export function settingsInProcess({
  * Starts a replicated actor system: either all of its nodes, or the single node that runs in this process.
  */
 export async function startReplicated<Module>(
-  { shards, host, system }: StartOptions,
+  { shards, host, system }: BackendOptions,
   replicate: ReplicateOptions | ReplicateMemberOptions,
 ): Promise<ReplicatedActorSystem<Module>> {
   const { protocol, partitions } = replicate;
@@ -145,7 +145,7 @@ function withListenMetrics(
 function startNodes(
   { protocol, nodes }: ReplicateOptions,
   programOf: (nodes: readonly string[]) => ProgramReference,
-  threads: StartOptions['host'],
+  threads: BackendOptions['host'],
 ): Promise<Cluster> {
   const names = Array.from({ length: nodes }, (_, node) => String(node));
   return startOnThreads(
@@ -158,7 +158,7 @@ function startNodes(
 function startNode(
   member: ReplicateMemberOptions,
   programOf: (nodes: readonly string[]) => ProgramReference,
-  { dataDir, ref, ...threads }: StartOptions['host'],
+  { dataDir, ref, ...threads }: BackendOptions['host'],
 ): Promise<Cluster> {
   if (ref !== undefined)
     throw new BadOptionError('ref', ref, 'no value, because a cluster member runs until it is closed,');

@@ -1,4 +1,4 @@
-import type { Repartition } from '../../../../../machines/actor-system/backup/repartition.ts';
+import type { Reshard } from '../../../../../machines/actor-system/backup/reshard.ts';
 import type { Activation } from '../../../../../machines/actor-system/executor/activation/activation.ts';
 import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
 import type {
@@ -68,8 +68,8 @@ export const RECOVERY_BUGS: readonly ActorBug[] = [
     }),
     RESTORES,
   ),
-  bugIn<Repartition>(
-    ['backup/repartition', 'Repartition'],
+  bugIn<Reshard>(
+    ['backup/reshard', 'Reshard'],
     'a restore loses the actors of one thread',
     'A restore resumes the backup',
     (original) => ({

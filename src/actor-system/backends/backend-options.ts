@@ -3,7 +3,7 @@ import type { GroupOptions, ThreadOptions } from '../../cluster/start-on-threads
 import type { SystemOptions } from '../system/actor-system.ts';
 
 /** The validated options of `createActorSystem`, divided by who needs them. Every backend starts from these. */
-export interface StartOptions {
+export interface BackendOptions {
   /** For the shards and their executors. */
   readonly shards: Omit<ReplicatedSystemOptions, 'partitions'>;
   /** For the threads that host the shards. */

@@ -18,7 +18,7 @@ import { endWatch, type Watchers } from './watchers.ts';
 
 type ActorReport = Extract<Report, { readonly activation: number }>;
 
-export interface ResultsOptions {
+export interface ReportsOptions {
   readonly directory: Directory;
   readonly activations: Activations;
   readonly runner: Runner;
@@ -32,10 +32,10 @@ export interface ResultsOptions {
 }
 
 /** Applies what executors report about the activations of actors. */
-export class Results {
-  readonly #options: ResultsOptions;
+export class Reports {
+  readonly #options: ReportsOptions;
 
-  constructor(options: ResultsOptions) {
+  constructor(options: ReportsOptions) {
     this.#options = options;
   }
 

@@ -41,7 +41,7 @@ interface Target {
  * Converts the journals of a consistent cut into the journals of any number of new shards. It holds only the
  * records that a running shard also keeps in memory.
  */
-export class Repartition {
+export class Reshard {
   readonly #run: number;
   readonly #sources: readonly MemoryJournal[];
   readonly #targets: readonly Target[];

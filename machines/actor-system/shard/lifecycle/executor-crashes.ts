@@ -21,7 +21,7 @@ const CRASHES_MAX = 3;
  */
 const CRASHES_EXPIRE_MS = 600_000;
 
-export interface CrashesOptions {
+export interface ExecutorCrashesOptions {
   readonly directory: Directory;
   readonly executors: Executors;
   readonly activations: Activations;
@@ -32,10 +32,10 @@ export interface CrashesOptions {
 }
 
 /** Reloads the actors of an executor that has hung, crashed or lost its partitions, and finds the actor to blame. */
-export class Crashes {
-  readonly #options: CrashesOptions;
+export class ExecutorCrashes {
+  readonly #options: ExecutorCrashesOptions;
 
-  constructor(options: CrashesOptions) {
+  constructor(options: ExecutorCrashesOptions) {
     this.#options = options;
   }
 
