@@ -33,7 +33,10 @@ const LAYERS = [
     'machines/actor-system/shard/',
     'settings.ts backend.ts clock.ts storage/ responses/ state/ executors/',
   ),
-  ...within('machines/actor-system/shard/', 'lifecycle/ delivery/ timers/ queries/ recovery.ts shard'),
+  ...within(
+    'machines/actor-system/shard/',
+    'lifecycle/ delivery/ timers/ queries/ recovery.ts assemble.ts shard',
+  ),
   ...within(
     'machines/actor-system/executor/',
     'module/ definitions/ reconcile/ instance/ monitoring/ activation/',

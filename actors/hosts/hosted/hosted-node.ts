@@ -162,11 +162,17 @@ export class HostedNode implements World {
     return `${on}${address.slice(name.length)}` as Address;
   }
 
-  /** Lets the program finish its work before the host closes. */
+  /** Lets the program finish its work before the host closes. Calls `done` once, at the latest when the node stops. */
   drain(done: () => void, ready: ReadyToStop): void {
     this.#drained = done;
-    if (this.#program.drain === undefined) done();
-    else this.#program.drain.begin(done, ready);
+    if (this.#program.drain === undefined) this.#endDrain();
+    else this.#program.drain.begin(() => this.#endDrain(), ready);
+  }
+
+  #endDrain(): void {
+    const done = this.#drained;
+    this.#drained = undefined;
+    done?.();
   }
 
   /** Stops the program and cancels its timers. No further callbacks run. */
@@ -179,7 +185,7 @@ export class HostedNode implements World {
     this.#node.halt();
     this.#program.stop?.();
     for (const cancel of this.#timers) cancel();
-    this.#drained?.();
+    this.#endDrain();
   }
 
   requestTurn(turn: () => void): void {

@@ -4,8 +4,9 @@ import type { ReadyToStop } from '../../../actors/core/program.ts';
 import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { SHARD, type ToShard } from '../messages/client-messages.ts';
+import type { ShardOptions } from './assemble.ts';
 import { canRecover, upgradeJournal } from './recovery.ts';
-import { Shard, type ShardOptions } from './shard.ts';
+import { Shard } from './shard.ts';
 import { Reads } from './storage/reads.ts';
 
 /** State shared between the shard statechart and the program that runs it. */
@@ -146,7 +147,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
           on: onEach(WORK, 'handleRequest'),
           always: { guard: 'isHostClosing', target: 'settling' },
         },
-        /** A replicated shard keeps serving the other hosts while it waits for running promises. */
+        /** A shard that has a successor keeps serving the other hosts while it waits for running promises. */
         settling: {
           entry: 'drainExecutors',
           on: onEach(WORK, 'handleRequest'),

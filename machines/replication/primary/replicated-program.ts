@@ -1,4 +1,5 @@
 import type { Program, ProgramContext } from '../../../actors/core/program.ts';
+import { afterAll, drainTogether } from '../../../actors/hosts/hosted/drain-together.ts';
 import type { HostedNode } from '../../../actors/hosts/hosted/hosted-node.ts';
 import type { JournalView } from '../../../actors/storage/journal.ts';
 import type { Application } from '../application/application.ts';
@@ -121,33 +122,4 @@ export async function programsOf(
     ]),
     start: [...inputs, ...lessors].map((input) => ({ role: input.role, input })),
   };
-}
-
-/** The callers of a program that has stopped wait for the next leader, so none stops before all are ready. */
-function drainTogether(nodes: readonly HostedNode[], done: () => void): void {
-  const unready = new Set(nodes);
-  const stops: (() => void)[] = [];
-  const drains = nodes.map((hosted) => (end: () => void): void => {
-    const ready = (stop?: () => void): void => {
-      if (stop !== undefined) stops.push(stop);
-      unready.delete(hosted);
-      if (unready.size === 0) for (const run of stops.splice(0)) run();
-    };
-    hosted.drain(() => {
-      // The run may have ended before it was ready.
-      ready();
-      end();
-    }, ready);
-  });
-  afterAll(drains, done);
-}
-
-/**
- * Starts the steps, and calls `done` when all have called `end`, which they may do repeatedly. Promises
- * would not do, because the simulator does not run their jobs between the turns of a node.
- */
-function afterAll(steps: readonly ((end: () => void) => void)[], done: () => void): void {
-  const pending = new Set(steps);
-  if (pending.size === 0) done();
-  for (const step of steps) step(() => pending.delete(step) && pending.size === 0 && done());
 }

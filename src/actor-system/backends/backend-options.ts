@@ -1,11 +1,11 @@
-import type { ReplicatedSystemOptions } from '../../../machines/actor-system/backends/replicated.ts';
+import type { ActorSystemProgramOptions } from '../../../machines/actor-system/backends/local.ts';
 import type { GroupOptions, ThreadOptions } from '../../cluster/start-on-threads.ts';
 import type { SystemOptions } from '../system/actor-system.ts';
 
 /** The validated options of `createActorSystem`, divided by who needs them. Every backend starts from these. */
 export interface BackendOptions {
   /** For the shards and their executors. */
-  readonly shards: Omit<ReplicatedSystemOptions, 'partitions'>;
+  readonly shards: Omit<ActorSystemProgramOptions, 'isDurable'> & { readonly threads: number | undefined };
   /** For the threads that host the shards. */
   readonly host: ThreadOptions & GroupOptions['events'];
   /** For the `ActorSystem`. */

@@ -56,7 +56,8 @@ export interface SystemOptions extends ClientOptions, ListenMetricsOptions {}
 
 /**
  * Runs XState machines as actors on worker threads. Each actor is identified by the name of its machine and
- * an id. Create a system with `createActorSystem`, and close it with `await using` or {@link close}.
+ * an id. Create a system with `createActorSystem`, and close it with `await using` or {@link close}. The methods for
+ * inspection and faults address nodes: the system's threads, or with `replicate`, the members of its cluster.
  */
 export class ActorSystem<Module = Record<string, AnyStateMachine>, Status = ActorSystemStatus>
   extends NodeControls

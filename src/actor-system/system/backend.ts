@@ -18,6 +18,9 @@ export interface Backend<Status> {
   open<Module>(options: ClientOptions): Promise<Actors<Module>>;
   /** @param count Resolves with the counters of each shard, which are undefined if it does not respond in time. */
   status(count: () => Promise<readonly (Counted | undefined)[]>): Promise<Status>;
-  /** Writes a consistent copy of all journals. Shards that have a journal each can use `backUpShards`. */
+  /**
+   * Writes a consistent copy of all journals. `backUpShards` does so if each shard can read a snapshot of its journal
+   * synchronously. Any other backend takes its own snapshot, and passes the pages to `writeBackup`.
+   */
   backUp(file: string, options: BackUpOptions | undefined): Promise<ActorBackup>;
 }

@@ -2,7 +2,7 @@ import type { NodeGroup } from '../../cluster/node-group.ts';
 
 type Control = Exclude<keyof NodeGroup, 'nodes' | 'id' | 'close' | typeof Symbol.asyncDispose>;
 
-/** Inspects the nodes that host an actor system, and injects faults into them. Without `replicate`, each thread is a node. */
+/** Inspects the nodes that host an actor system, and injects faults into them. */
 export class NodeControls implements Pick<NodeGroup, Control | 'nodes' | 'id'> {
   readonly #group: NodeGroup;
 

@@ -80,7 +80,7 @@ export async function chaos(
     throw new Error(
       `seed ${seed}, ${durationMs} ms: ${what}\nfaults injected so far:\n${nemesis.report}\n` +
         `operations: ${JSON.stringify(system.counts)}\n` +
-        `to repeat this plan, set SYNOD_SEED=${seed} (see docs/architecture.md)`,
+        `to repeat this plan, set SYNOD_SEED=${seed} (see CONTRIBUTING.md)`,
       { cause: error },
     );
   } finally {

@@ -29,8 +29,8 @@ interface Destination {
 export interface OutboxOptions {
   /** All shards. This shard forwards an operation to itself if the records of the receiver must be loaded first. */
   readonly nodes: readonly string[];
-  /** See {@link Forward}. */
-  readonly run: number;
+  /** The `run` of a {@link Forward}. */
+  readonly origin: number;
   readonly journal: JournalView;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
@@ -71,7 +71,7 @@ export class Outbox {
 
   acknowledge(node: string, { run, upTo }: Forwarded): void {
     const destination = this.#destinations.get(node);
-    if (destination === undefined || run !== this.#options.run) return;
+    if (destination === undefined || run !== this.#options.origin) return;
     for (; destination.acknowledged < upTo && destination.operations.length > 0; destination.acknowledged++) {
       const operation = destination.operations.shift()!;
       if (destination.sent === 0) continue;
@@ -82,7 +82,7 @@ export class Outbox {
 
   /** Adds the operations that fit into the window to the transaction's messages. */
   send(): void {
-    const { transaction, run } = this.#options;
+    const { transaction, origin: run } = this.#options;
     for (const destination of this.#destinations.values()) {
       const { node, operations, acknowledged, sent: start } = destination;
       const end = Math.min(operations.length, WINDOW.countMax);

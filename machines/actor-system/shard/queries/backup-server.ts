@@ -20,7 +20,7 @@ const IDLE_MS_MAX = 60_000;
 
 export interface BackupServerOptions {
   readonly nodes: readonly string[];
-  /** Undefined unless the shard has a journal of its own on disk. */
+  /** Undefined if the backend makes no backups, or makes them without the shard. */
   readonly snapshot: Journal['snapshot'] | undefined;
   readonly senders: Pick<Senders, 'pauseForwards' | 'resumeForwards'>;
   readonly transaction: Transaction;

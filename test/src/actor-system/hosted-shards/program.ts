@@ -3,6 +3,7 @@ import { addressOf } from '../../../../actors/core/address.ts';
 import { type Effect, send, warn } from '../../../../actors/core/effects.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import type { LoadProgram, ProgramContext } from '../../../../actors/core/program.ts';
+import { drainTogether } from '../../../../actors/hosts/hosted/drain-together.ts';
 import { HostedNode } from '../../../../actors/hosts/hosted/hosted-node.ts';
 import { WorkerChannels } from '../../../../actors/hosts/hosted/worker-channels.ts';
 import type { Journal, JournalKey } from '../../../../actors/storage/journal.ts';
@@ -12,8 +13,9 @@ import { type ActorSettings, actorSettings } from '../../../../machines/actor-sy
 import { OnDemandJournal } from '../../../on-demand-journal.ts';
 
 // The node side of a backend that hosts many shards on one thread, with one executor and journals that load on demand.
+// It has a single process, so it needs no fence, and all callers have the node name `CLIENTS`.
 
-export const SHARDS = ['a', 'b', 'c', 'd'];
+export const SHARDS = ['0', '1', '2', '3'];
 export const HOST = 'host';
 export const LINK = 'link';
 
@@ -86,7 +88,12 @@ export const program: LoadProgram = async (context, options) => {
   }).createMachine({
     on: { frame: { actions: 'handle' }, move: { actions: 'handle' }, wake: { actions: 'handle' } },
   });
-  return { roles: { [HOST]: machine }, start: [{ role: HOST, input: undefined }] };
+  const nodes = () => Array.from(running.values(), ({ hosted }) => hosted);
+  return {
+    roles: { [HOST]: machine },
+    start: [{ role: HOST, input: undefined }],
+    drain: { graceMs: settings.closeGraceMs, begin: (done) => drainTogether(nodes(), done) },
+  };
 };
 
 /** Returns the part of the node's journal that belongs to a shard. */
@@ -101,11 +108,17 @@ function journalOf(shard: string, { journal, clock, random }: ProgramContext): J
   const writing: Omit<Journal, 'get' | 'range'> = {
     commit: (writes, durable) =>
       journal.commit(
-        writes.map((write) => ('key' in write ? { ...write, key: own(write.key) } : write)),
+        writes.map((write) =>
+          'key' in write ? { ...write, key: own(write.key) } : unsupported('bulk writes'),
+        ),
         durable,
       ),
-    snapshot: () => journal.snapshot(),
+    snapshot: () => unsupported('snapshots'),
     flushes: 0,
   };
   return Object.assign(new OnDemandJournal(view, clock, random, { delayMsMax: 2 }), writing);
+}
+
+function unsupported(what: string): never {
+  throw new Error(`a shard of this backend needs no ${what}`);
 }

@@ -1,0 +1,353 @@
+import type { ProgramContext } from '../../../actors/core/program.ts';
+import type { NodeWorker } from '../../../actors/core/worker.ts';
+import { Queue } from '../../shared/queue.ts';
+import type { Writes } from '../data/records.ts';
+import { keyOf, type Operation } from '../messages/operations.ts';
+import type { ShardBackend } from './backend.ts';
+import { ShardClock } from './clock.ts';
+import { Intake } from './delivery/intake.ts';
+import { Outbox } from './delivery/outbox.ts';
+import { RestoredOperations } from './delivery/restored-operations.ts';
+import { Senders } from './delivery/senders.ts';
+import { Balancer } from './executors/balancer.ts';
+import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from './executors/executors.ts';
+import { Permits } from './executors/permits.ts';
+import { Activations } from './lifecycle/activations.ts';
+import { Deploys } from './lifecycle/deploys.ts';
+import { ExecutorCrashes } from './lifecycle/executor-crashes.ts';
+import { Mailboxes } from './lifecycle/mailboxes.ts';
+import { Monitor } from './lifecycle/monitor.ts';
+import { Reports } from './lifecycle/reports.ts';
+import { Runner } from './lifecycle/runner.ts';
+import { StrandedActors } from './lifecycle/stranded-actors.ts';
+import { Supervisor } from './lifecycle/supervisor.ts';
+import { Watchers } from './lifecycle/watchers.ts';
+import { Answers } from './queries/answers.ts';
+import { BackupServer } from './queries/backup-server.ts';
+import { InquiryServer } from './queries/inquiry-server.ts';
+import { Lists } from './queries/lists.ts';
+import { Meter } from './queries/meter.ts';
+import { Notices } from './responses/notices.ts';
+import { Replies } from './responses/replies.ts';
+import { Streams } from './responses/streams.ts';
+import type { ShardSettings } from './settings.ts';
+import { ActorIndex } from './state/actor-index.ts';
+import { Directory } from './state/directory.ts';
+import { Histories } from './state/histories.ts';
+import { IndexRepair } from './state/index-repair.ts';
+import { MailboxEntries } from './state/mailbox-entries.ts';
+import { ActorRecords } from './storage/actor-records.ts';
+import { MachineRecords } from './storage/machine-records.ts';
+import type { Reads, ShardJournal } from './storage/reads.ts';
+import { Transaction } from './storage/transaction.ts';
+import { Eviction } from './timers/eviction.ts';
+import { startRetention } from './timers/retention.ts';
+import { WakeUps } from './timers/wake-ups.ts';
+
+export interface ShardOptions
+  extends Pick<ProgramContext, 'node' | 'nodes' | 'clock' | 'random' | 'tracer' | 'workerPool'>,
+    Required<Pick<ProgramContext, 'timeMs' | 'alarm'>> {
+  readonly journal: ShardJournal;
+  readonly backend: ShardBackend;
+  readonly settings: ShardSettings;
+  readonly workers: readonly NodeWorker[];
+  /** Increases whenever the shard starts on executors that may have served an earlier run of it. Otherwise 0. */
+  readonly run: number;
+  /** Requests a turn that calls `Shard.runDeferred`. */
+  readonly wake: () => void;
+}
+
+/** How the parts call back into their shard. */
+interface ShardListener extends ExecutorsListener {
+  /** Called when the lease of an executor has ended. */
+  readonly left: (link: ExecutorLink) => void;
+  readonly isServing: () => boolean;
+}
+
+/**
+ * Creates the parts of a shard in the order of their folders, and gives each its collaborators. The parts recover their
+ * state from the journal, so `canRecover` must list every record that they read here.
+ */
+export function assemble(options: ShardOptions, reads: Reads, listener: ShardListener) {
+  const { journal } = reads;
+  const { node, nodes, backend, settings, workers, workerPool: pool, run, random, timeMs, tracer } = options;
+  const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
+  const { isDurable, mayHaveUnindexedRuns, fitsKey, snapshot } = backend;
+  const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
+    .map((part) => Math.floor(part).toString(36))
+    .join('');
+  // An in-memory shard derives its starting number from the clock, so that its numbers increase across
+  // restarts.
+  const origin = isDurable ? 0 : Math.floor(timeMs() * 1000) + 1;
+  const thread = nodes.length > 1 ? node : undefined;
+  const clock = new ShardClock(options);
+
+  // storage/
+  const transaction = new Transaction();
+  const records = new ActorRecords(journal);
+  const machines = new MachineRecords(journal, transaction);
+
+  // responses/
+  const replies = new Replies(journal, transaction, clock);
+  const streams = new Streams(transaction, clock);
+  const notices = new Notices(journal, transaction, origin, timeMs);
+
+  // state/
+  const entries = new MailboxEntries(journal, (caller) => replies.expect(caller), {
+    nonce,
+    startMs: timeMs(),
+  });
+  const index = new ActorIndex(journal, transaction, timeMs);
+  const repair = new IndexRepair({
+    reads,
+    records,
+    index,
+    transaction,
+    run,
+    mayHaveUnindexedRuns,
+    timeMs,
+  });
+  const histories = new Histories({ history, isDurable }, timeMs);
+  const directory = new Directory({
+    records: isDurable ? records : undefined,
+    entries,
+    index,
+    repair,
+    histories,
+    transaction,
+    reads,
+  });
+
+  // executors/
+  /** All events of executors share one queue, so that none overtakes a report that waits for records. */
+  const defer: Defer = (run, pending = []) => {
+    const probe = (): void => {
+      for (const report of pending) {
+        if (report.kind === 'arrived') directory.probe(keyOf(report.operation));
+        const actor = report.kind === 'unreadable' ? activations.actorOf(report.activation) : undefined;
+        if (actor !== undefined) stranded.probe(actor);
+      }
+    };
+    clock.defer(() => reads.when(executors, probe, run));
+  };
+  const executors: Executors = new Executors(
+    {
+      run,
+      channel: workers[0]?.channel,
+      durable: isDurable ? entries.last : Number.POSITIVE_INFINITY,
+      partitions,
+    },
+    listener,
+    defer,
+  );
+  const permits = new Permits({ node, nodes, origin, journal, transaction, executors, clock });
+
+  // lifecycle/
+  /** Operations that actors have sent. The shard routes them before it commits. */
+  const outgoing = new Queue<Operation>();
+  const monitor = new Monitor({ node, tracer, inspection });
+  const watchers = new Watchers(directory, outgoing);
+  const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable, reads });
+  const activations = new Activations({ executors, permits, replies, streams, clock });
+  const { loads } = activations;
+  const runner = new Runner({
+    directory,
+    mailboxes,
+    activations,
+    watchers,
+    streams,
+    notices,
+    monitor,
+    clock,
+    isDurable,
+  });
+  const stranded = new StrandedActors({ records, transaction, clock, nonce, thread });
+  const supervisor = new Supervisor({
+    supervision,
+    directory,
+    runner,
+    watchers,
+    stranded,
+    streams,
+    notices,
+    monitor,
+    timeMs,
+  });
+  const reports = new Reports({
+    directory,
+    activations,
+    runner,
+    supervisor,
+    watchers,
+    permits,
+    streams,
+    monitor,
+    transaction,
+    timeMs,
+  });
+  const crashes = new ExecutorCrashes({
+    directory,
+    executors,
+    activations,
+    runner,
+    supervisor,
+    transaction,
+    clock,
+  });
+  const deploys = new Deploys({
+    directory,
+    loads,
+    runner,
+    records,
+    machines,
+    stranded,
+    transaction,
+    clock,
+    thread,
+    reads,
+  });
+  /** An in-memory shard has no earlier code to compare with. */
+  const introduce = (link: ExecutorLink): void => {
+    if (isDurable) deploys.introduce(link);
+  };
+  // With a pool, a balancer shares the actors among the executors of all members. Otherwise each has one partition.
+  const balancer =
+    pool &&
+    new Balancer({
+      executors,
+      transaction,
+      clock,
+      pool,
+      journal,
+      defer,
+      introduce,
+      interrupt(lost) {
+        for (const { key } of crashes.interrupt(lost)) wakeUps.noteInterrupted(key);
+      },
+      left: listener.left,
+      isServing: listener.isServing,
+    });
+  for (const [number, worker] of pool === undefined ? workers.entries() : []) {
+    const link = executors.connect(worker, run);
+    executors.route(number, link);
+    introduce(link);
+  }
+
+  // delivery/
+  const intake = new Intake({
+    directory,
+    mailboxes,
+    activations,
+    runner,
+    watchers,
+    executors,
+    replies,
+    streams,
+    timeMs,
+    mailboxMax,
+    isDurable,
+    fitsKey,
+    nonce,
+  });
+  const senders = new Senders({ intake, replies, streams, notices, transaction, nodes, reads, random });
+  const outbox = new Outbox({ nodes, origin, journal, transaction, clock });
+
+  // timers/
+  const wakeUps = new WakeUps({
+    directory,
+    runner,
+    loads,
+    executors,
+    permits,
+    records,
+    clock,
+    isDurable,
+    reads,
+  });
+  const eviction = isDurable
+    ? new Eviction({ directory, runner, permits, wakeUps, records, transaction, clock, settings })
+    : undefined;
+  startRetention(
+    { directory, index, runner, intake, reads, transaction, clock, isDurable },
+    settings.retention,
+  );
+
+  // queries/
+  const lists = new Lists({ directory, index, journal, isDurable, fitsKey });
+  const answers = new Answers({
+    directory,
+    index,
+    lists,
+    notices,
+    records,
+    journal,
+    history,
+    timeMs,
+    isDurable,
+    fitsKey,
+  });
+  const meter = new Meter({ directory, entries, monitor, notices, balancer, run, timeMs });
+  const inquiries = new InquiryServer({
+    answers,
+    meter,
+    directory,
+    entries,
+    runner,
+    repair,
+    transaction,
+    clock,
+    isDurable,
+    reads,
+  });
+  const backups = new BackupServer({ nodes, snapshot, senders, transaction, clock, nonce });
+
+  const restored = new RestoredOperations(journal, transaction, (operation) => intake.accept(operation));
+  /** The parts that have records in the journal. */
+  const stores: readonly ({ collect(writes: Writes): void } | undefined)[] = [
+    senders,
+    entries,
+    directory,
+    index,
+    histories,
+    repair,
+    replies,
+    notices,
+    outbox,
+    permits.pools,
+    machines,
+    stranded,
+    restored,
+    balancer,
+  ];
+  return {
+    clock,
+    transaction,
+    entries,
+    directory,
+    replies,
+    streams,
+    notices,
+    executors,
+    permits,
+    monitor,
+    watchers,
+    activations,
+    runner,
+    reports,
+    crashes,
+    deploys,
+    intake,
+    senders,
+    outbox,
+    wakeUps,
+    repair,
+    inquiries,
+    machines,
+    backups,
+    eviction,
+    balancer,
+    stores,
+    outgoing,
+    introduce,
+  };
+}
