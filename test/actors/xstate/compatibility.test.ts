@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { expect } from 'chai';
 import * as xstate from 'xstate';
-import { checkRole } from '../../../actors/core/role-compatibility.ts';
+import { checkRole } from '../../../actors/core/role-support.ts';
 import { SUPPORTED_RANGE } from '../../../actors/xstate/compatibility.ts';
 import { checkXStateOf } from '../../../actors/xstate/library.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';

@@ -15,6 +15,7 @@ const PROGRAM = {
   options: { machines: moduleBeside('./machines', import.meta.url).href, idleMs: 50 },
 };
 const HOPS = 600;
+const PATIENT = { timeoutMs: Number.POSITIVE_INFINITY };
 const numbered = (count: number): number[] => Array.from({ length: count }, (_, number) => number);
 
 async function open(backend: HostedBackend, onActorFailed: (actor: { id: string }) => void) {
@@ -69,12 +70,12 @@ describe('a backend that hosts many shards on one thread', () => {
     });
     await using backend = new HostedBackend(host, {});
     const { players } = await open(backend, () => {});
-    const read = () => Promise.all(players.map((actor) => actor.getSnapshot().catch(() => undefined)));
+    const read = () => Promise.all(players.map((actor) => actor.getSnapshot(PATIENT).catch(() => undefined)));
     expect(new Set((await read()).map((snapshot) => snapshot!.context.thread)).size).to.equal(1);
 
     await players[1]!.send({ type: 'throwLater' });
-    await players[1]!.output().catch(() => {});
-    await players[2]!.ask({ type: 'exit' }).catch(() => {});
+    await players[1]!.output(PATIENT).catch(() => {});
+    await players[2]!.ask({ type: 'exit' }, PATIENT).catch(() => {});
     const stopped = (await read()).flatMap((snapshot, number) =>
       snapshot?.status === 'active' ? [] : [number],
     );
