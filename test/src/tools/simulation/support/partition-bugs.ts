@@ -80,7 +80,10 @@ export const PARTITION_BUGS: readonly PartitionBug[] = [
     invariants: [ASSIGNED],
     async plant() {
       const balancer = await prototypeOf<Balancer>('actor-system/shard/executors/balancer', 'Balancer');
-      const transaction = await prototypeOf<Transaction>('actor-system/shard/storage/transaction', 'Transaction');
+      const transaction = await prototypeOf<Transaction>(
+        'actor-system/shard/storage/transaction',
+        'Transaction',
+      );
       const { advance } = balancer;
       return patch(balancer, {
         advance(this: Balancer) {
