@@ -76,6 +76,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly clock: WorkerContext['clock'];
   readonly #context: WorkerContext;
   readonly #config: unknown;
+  readonly #stopAnnouncing: Cancel | undefined;
   readonly #machines = new Map<string, MachineEntry>();
   readonly #activations = new Map<number, Activation>();
   readonly #tasks = new Queue<QueuedTask>();
@@ -119,7 +120,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.clock = context.clock;
     this.tracing = new ExecutorTracing(context);
     this.inspection = inspection && new InspectionSender(inspection);
-    this.inspection?.onAttached(() => {
+    this.#stopAnnouncing = this.inspection?.onAttached(() => {
       for (const activation of this.#activations.values()) activation.announce();
     });
     this.code = code;
@@ -159,6 +160,8 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Stops the actors that still run, and ignores all later frames, even if the node becomes the leader. */
   stop(): void {
     if (this.#phase !== 'drained') this.#endDrain();
+    // An open port would keep this executor in memory, on a thread that goes on to serve other shards.
+    if (!this.#isStopped) this.#stopAnnouncing?.();
     this.#isStopped = true;
   }
 

@@ -56,8 +56,10 @@ export class InspectionSender {
     return Atomics.load(this.#channel.cells, CELLS.isOn) === 1;
   }
 
-  onAttached(listener: () => void): void {
-    new BroadcastReceiver(attachmentsOf(this.#channel), listener);
+  /** Calls the listener whenever an observer attaches, until the returned function is called. */
+  onAttached(listener: () => void): () => void {
+    const receiver = new BroadcastReceiver(attachmentsOf(this.#channel), listener);
+    return () => receiver.close();
   }
 
   /** Calls `build` and sends its result, unless the `count` events have to be dropped. Never throws. */

@@ -1,4 +1,5 @@
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
+import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
 import type { State, StateNotification } from '../../messages/executor-messages.ts';
@@ -10,8 +11,6 @@ import type { Snapshots } from './snapshots.ts';
 
 const EMITTED: PackOptions = { ...EVENT, isTolerant: true };
 const NO_NOTIFICATIONS: readonly StateNotification[] = [];
-/** The due time of an actor that must stay in memory. */
-const ALWAYS_DUE = 0;
 
 type Observation = { readonly snapshot: AnyMachineSnapshot } | { readonly emitted: EventObject };
 
