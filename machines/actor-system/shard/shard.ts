@@ -57,7 +57,8 @@ export class Shard {
       left: (link) => this.#drain?.noteDrained(link),
       isServing: () => this.isServing,
     });
-    this.#committed = this.#parts.entries.last;
+    // Not the last entry, because the operations that a restore has left in transit have already added some.
+    this.#committed = this.#parts.executors.durable;
   }
 
   /** Whether the shard accepts and starts new work. */
