@@ -12,7 +12,7 @@ import { openReplicated, type ReplicatedActorSystem } from './backends/replicate
 import { loadMachines, URL_RULE } from './client/machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
-import type { ActorSystemEvents } from './system/actor-system.ts';
+import type { ActorSystemEvents } from './system/base-actor-system.ts';
 
 /** Options for {@link connectActorSystem}. */
 export interface ConnectActorSystemOptions

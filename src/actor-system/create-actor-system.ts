@@ -29,7 +29,8 @@ import { INSPECT_RULE, type Inspect, ObserverAdapter } from './inspection/observ
 import { InspectionReceiver } from './inspection/receiver.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
-import { ActorSystem, type ActorSystemEvents } from './system/actor-system.ts';
+import { ActorSystem } from './system/actor-system.ts';
+import type { ActorSystemEvents } from './system/base-actor-system.ts';
 
 /** Options for {@link createActorSystem}. */
 export interface CreateActorSystemOptions<Config = never>

@@ -1,6 +1,6 @@
 import type { ActorSystemProgramOptions } from '../../../machines/actor-system/backends/local.ts';
 import type { GroupOptions, ThreadOptions } from '../../cluster/start-on-threads.ts';
-import type { SystemOptions } from '../system/actor-system.ts';
+import type { SystemOptions } from '../system/base-actor-system.ts';
 
 /** The validated options of `createActorSystem`, divided by who needs them. Every backend starts from these. */
 export interface BackendOptions {

@@ -1,190 +1,99 @@
 import type { AnyStateMachine } from 'xstate';
-import { NodeGroup, type NodeGroupOptions } from '../../cluster/node-group.ts';
-import type { ActorFailedHandler, DeadLetterHandler } from '../client/actor-client.ts';
-import type { MachineName, MachineOf, StartOptions, WaitOptions } from '../client/types.ts';
-import { SystemMetrics } from '../monitoring/system-metrics.ts';
-import type {
-  ActorMetrics,
-  ListenMetricsOptions,
-  MetricsRegistry,
-  RegisterMetricsOptions,
-} from '../monitoring/types.ts';
-import type {
-  ActorCounts,
-  ActorFilter,
-  ActorOperations,
-  ActorSummary,
-  DeadLetter,
-  DeadLetterFilter,
-  RetryAllOptions,
-  RetryCounts,
-} from '../operating/types.ts';
-import type { Actors, Reference } from '../references/actors.ts';
-import type { ActorBackup, BackUpOptions, Backups } from './back-up.ts';
-import type { Backend, ClientOptions } from './backend.ts';
-import { NodeControls } from './node-controls.ts';
-
-const STATUS_MS = 1000;
-
-/** Callbacks through which an actor system notifies the application. */
-export interface ActorSystemEvents extends NodeGroupOptions {
-  /** Called when an actor's machine throws. By default, the failure is emitted as a process warning. */
-  readonly onActorFailed?: ActorFailedHandler;
-  /**
-   * Called with each event that was not processed, and the reason. The same event may be reported again after
-   * this process crashes. `status()` counts dead letters whether or not this callback is set.
-   */
-  readonly onDeadLetter?: DeadLetterHandler;
-}
-
-/** The result of `system.status()`. */
-export interface ActorSystemStatus {
-  readonly threads: readonly {
-    readonly thread: number;
-    readonly up: boolean;
-    /** The number of actors in memory. Undefined while the thread is down or does not respond. */
-    readonly inMemory: number | undefined;
-    /**
-     * The number of dead letters since the thread started. Undefined while the thread is down or does not
-     * respond.
-     */
-    readonly deadLetters: number | undefined;
-  }[];
-}
-
-export interface SystemOptions extends ClientOptions, ListenMetricsOptions {}
+import type { NodeGroup } from '../../cluster/node-group.ts';
+import type { Actors } from '../references/actors.ts';
+import type { Backend } from './backend.ts';
+import { type ActorSystemStatus, BaseActorSystem, type SystemOptions } from './base-actor-system.ts';
 
 /**
  * Runs XState machines as actors on worker threads. Each actor is identified by the name of its machine and
  * an id. Create a system with `createActorSystem`, and close it with `await using` or {@link close}. The methods for
- * inspection and faults address nodes: the system's threads, or with `replicate`, the members of its cluster.
+ * inspection and faults treat each thread as a node.
  */
 export class ActorSystem<Module = Record<string, AnyStateMachine>, Status = ActorSystemStatus>
-  extends NodeControls
-  implements ActorOperations<MachineName<Module>>, ActorMetrics, Backups, AsyncDisposable
+  extends BaseActorSystem<Module, Status>
+  implements Pick<NodeGroup, keyof NodeGroup>
 {
-  readonly #backend: Backend<Status>;
-  readonly #actors: Actors<Module>;
-  readonly #metrics: SystemMetrics;
-
-  private constructor(backend: Backend<Status>, actors: Actors<Module>) {
-    super(backend.group);
-    this.#backend = backend;
-    this.#actors = actors;
-    this.#metrics = new SystemMetrics(actors, NodeGroup.monitoringOf(backend.group));
-  }
-
-  /** Not for direct use. Opens the system on a backend, and closes the backend if that fails. */
-  static async open<Module, Status>(
-    backend: Backend<Status>,
-    { listenMetrics, ...client }: SystemOptions,
-  ): Promise<ActorSystem<Module, Status>> {
-    try {
-      const system = new ActorSystem(backend, await backend.open<Module>(client));
-      await system.#metrics.listen(listenMetrics);
-      return system;
-    } catch (error) {
-      await backend.group.close();
-      throw error;
-    }
-  }
-
-  /** Not for direct use. Lets tools address actors whose machine this process does not have. */
-  static actorsOf<Module>(system: ActorSystem<Module, unknown>): Actors<Module> {
-    return system.#actors;
-  }
-
   /** Not for direct use. */
-  static groupOf<Module>(system: ActorSystem<Module, unknown>): NodeGroup {
-    return system.#backend.group;
+  static open<Module, Status>(
+    backend: Backend<Status>,
+    options: SystemOptions,
+  ): Promise<ActorSystem<Module, Status>> {
+    return BaseActorSystem.openOn(
+      backend,
+      options,
+      (actors: Actors<Module>) => new ActorSystem(backend, actors),
+    );
   }
 
-  /**
-   * Starts an actor and resolves with a reference to it once the start is stored: on disk, or with `replicate`, on a
-   * majority of the nodes. An in-memory system resolves once it has processed the start.
-   *
-   * Starting is idempotent, so it is safe to retry. If the machine already has an actor with this id, the
-   * call returns that actor and ignores `input`. If the machine throws while it initializes, the error goes
-   * to `onActorFailed` and does not reject this call.
-   *
-   * @param machine The name under which the machines module exports the machine.
-   * @throws BadOptionError if the machine is unknown, or if the id or the input is invalid.
-   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be started.
-   *
-   * @example
-   * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
-   */
-  start<Name extends MachineName<Module>>(
-    machine: Name,
-    options: StartOptions<MachineOf<Module, Name>>,
-  ): Promise<Reference<Module, Name>> {
-    return this.#actors.start(machine, options);
+  get #group(): NodeGroup {
+    return BaseActorSystem.groupOf(this);
   }
 
-  /**
-   * Returns a reference to an actor without checking that the actor exists. If it does not, calls on the
-   * reference reject with `NoSuchActorError`.
-   *
-   * @throws BadOptionError if the machine is unknown or the id is invalid.
-   */
-  get<Name extends MachineName<Module>>(machine: Name, id: string): Reference<Module, Name> {
-    return this.#actors.get(machine, id);
+  get nodes(): NodeGroup['nodes'] {
+    return this.#group.nodes;
   }
 
-  list(
-    filter?: ActorFilter<MachineName<Module>>,
-    options?: WaitOptions,
-  ): AsyncGenerator<ActorSummary<MachineName<Module>>> {
-    return this.#actors.reader.list(filter, options) as AsyncGenerator<ActorSummary<MachineName<Module>>>;
+  get id(): NodeGroup['id'] {
+    return this.#group.id;
   }
 
-  count(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): Promise<ActorCounts> {
-    return this.#actors.reader.count(filter, options);
+  crash(...args: Parameters<NodeGroup['crash']>): ReturnType<NodeGroup['crash']> {
+    return this.#group.crash(...args);
   }
 
-  deadLetters(
-    filter?: DeadLetterFilter,
-    options?: WaitOptions,
-  ): AsyncGenerator<DeadLetter<MachineName<Module>>> {
-    return this.#actors.reader.deadLetters(filter, options) as AsyncGenerator<
-      DeadLetter<MachineName<Module>>
-    >;
+  restart(...args: Parameters<NodeGroup['restart']>): ReturnType<NodeGroup['restart']> {
+    return this.#group.restart(...args);
   }
 
-  retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {
-    return this.#actors.retry(filter, options);
+  disconnect(...args: Parameters<NodeGroup['disconnect']>): ReturnType<NodeGroup['disconnect']> {
+    return this.#group.disconnect(...args);
   }
 
-  async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {
-    return this.#backend.backUp(file, options);
+  connect(...args: Parameters<NodeGroup['connect']>): ReturnType<NodeGroup['connect']> {
+    return this.#group.connect(...args);
   }
 
-  get metricsAddress(): string | undefined {
-    return this.#metrics.address;
+  degrade(...args: Parameters<NodeGroup['degrade']>): ReturnType<NodeGroup['degrade']> {
+    return this.#group.degrade(...args);
   }
 
-  registerMetrics(registry: MetricsRegistry, options?: RegisterMetricsOptions): () => void {
-    return this.#metrics.register(registry, options);
+  isUp(...args: Parameters<NodeGroup['isUp']>): ReturnType<NodeGroup['isUp']> {
+    return this.#group.isUp(...args);
   }
 
-  /**
-   * Reports which threads or nodes are up, and the numbers of actors in memory and of dead letters. A number is
-   * undefined if its thread or the leader does not respond in time.
-   */
-  status(): Promise<Status> {
-    return this.#backend.status(() => this.#actors.counters(STATUS_MS));
+  whenUp(...args: Parameters<NodeGroup['whenUp']>): ReturnType<NodeGroup['whenUp']> {
+    return this.#group.whenUp(...args);
   }
 
-  /**
-   * Closes the system, and stops the threads or nodes that run in this process. Pending calls reject with
-   * `ClosedError`. Actors get up to `closeGraceMs` to process queued events, finish promises and clean up. The data
-   * on disk is kept, and unfinished work resumes at the next start. Closing again is safe.
-   */
-  close(): Promise<void> {
-    return this.#backend.group.close();
+  whyDown(...args: Parameters<NodeGroup['whyDown']>): ReturnType<NodeGroup['whyDown']> {
+    return this.#group.whyDown(...args);
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close();
+  finalErrorOf(...args: Parameters<NodeGroup['finalErrorOf']>): ReturnType<NodeGroup['finalErrorOf']> {
+    return this.#group.finalErrorOf(...args);
+  }
+
+  onNodeAdded(...args: Parameters<NodeGroup['onNodeAdded']>): ReturnType<NodeGroup['onNodeAdded']> {
+    return this.#group.onNodeAdded(...args);
+  }
+
+  tally(...args: Parameters<NodeGroup['tally']>): ReturnType<NodeGroup['tally']> {
+    return this.#group.tally(...args);
+  }
+
+  inspect(...args: Parameters<NodeGroup['inspect']>): ReturnType<NodeGroup['inspect']> {
+    return this.#group.inspect(...args);
+  }
+
+  trace(...args: Parameters<NodeGroup['trace']>): ReturnType<NodeGroup['trace']> {
+    return this.#group.trace(...args);
+  }
+
+  charts(...args: Parameters<NodeGroup['charts']>): ReturnType<NodeGroup['charts']> {
+    return this.#group.charts(...args);
+  }
+
+  actors(...args: Parameters<NodeGroup['actors']>): ReturnType<NodeGroup['actors']> {
+    return this.#group.actors(...args);
   }
 }

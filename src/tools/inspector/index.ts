@@ -1,8 +1,8 @@
 /** The inspector: a web page that animates the statecharts of a running system and lets you inject faults. */
 
+import type { AnyStateMachine } from 'xstate';
 import type { Actors } from '../../actor-system/references/actors.ts';
-import { ActorSystem } from '../../actor-system/system/actor-system.ts';
-import type { NodeControls } from '../../actor-system/system/node-controls.ts';
+import { BaseActorSystem } from '../../actor-system/system/base-actor-system.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { EventualCluster } from '../../cluster/eventual/eventual-cluster.ts';
 import type { NodeGroup } from '../../cluster/node-group.ts';
@@ -20,7 +20,7 @@ export type { InspectorOptions, InspectorServer } from './server.ts';
 export { type InspectionObserver, toStately } from './to-stately.ts';
 
 /** A system that {@link openInspector} can show: the result of `startProgram`, `createCluster` or `createActorSystem`. */
-export type InspectedSystem = NodeGroup | NodeControls | { readonly cluster: Cluster };
+export type InspectedSystem = NodeGroup | Pick<NodeGroup, keyof NodeGroup> | { readonly cluster: Cluster };
 
 /**
  * Starts a web server that shows the statecharts of a running system and lets you inject faults. Open the
@@ -40,13 +40,17 @@ export async function openInspector(
   system: InspectedSystem,
   options: InspectorOptions = {},
 ): Promise<InspectorServer> {
-  if (!(system instanceof ActorSystem)) return InspectorServer.open(await clusterSession(system), options);
-  const actors = ActorSystem.actorsOf(system);
+  if (!(system instanceof BaseActorSystem))
+    return InspectorServer.open(await clusterSession(system), options);
+  const actors = BaseActorSystem.actorsOf(system);
   return InspectorServer.open(await actorSession(system, actors), options, new ApiRoutes(actors));
 }
 
-async function actorSession(system: ActorSystem, actors: Actors): Promise<LiveSession> {
-  const cluster = ActorSystem.groupOf(system);
+async function actorSession(
+  system: BaseActorSystem<Record<string, AnyStateMachine>, unknown>,
+  actors: Actors,
+): Promise<LiveSession> {
+  const cluster = BaseActorSystem.groupOf(system);
   const prompt = actorPrompt(system);
   if (cluster instanceof Cluster) return liveClusterSession(cluster, prompt, actors);
   const introduction = { title: 'Actors', subtitle: 'live', view: viewOf('Actors', []) };

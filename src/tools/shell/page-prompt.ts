@@ -1,4 +1,3 @@
-import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
 import type { AnyCluster } from '../../cluster/any-cluster.ts';
 import type { Commands } from '../scenario/command.ts';
@@ -28,7 +27,7 @@ export function pagePrompt(cluster: AnyCluster): Prompt {
 }
 
 /** Creates the inspector's prompt for user-defined machines. */
-export function actorPrompt(system: ActorSystem | ReplicatedActorSystem): Prompt {
+export function actorPrompt(system: Pick<ActorSystem, 'start' | 'get'>): Prompt {
   return promptOf(actorCommands, { nodes: [] }, async () => ({ system }));
 }
 

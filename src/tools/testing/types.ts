@@ -3,7 +3,8 @@ import type { ConfigOf, Provided } from '../../../machines/actor-system/api/prov
 import type { ActorSettings } from '../../../machines/actor-system/shard/settings.ts';
 import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import type { ReplicateOptions } from '../../actor-system/backends/replicated/start-replicated.ts';
-import type { ActorSystem, ActorSystemEvents } from '../../actor-system/system/actor-system.ts';
+import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
+import type { ActorSystemEvents } from '../../actor-system/system/base-actor-system.ts';
 
 /** The code that a test system runs. */
 export interface TestCode<Module> {

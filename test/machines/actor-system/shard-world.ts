@@ -4,7 +4,8 @@ import { actorSystemProgram } from '../../../machines/actor-system/backends/loca
 import { machinesOf, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import type { ActorSettings } from '../../../machines/actor-system/shard/settings.ts';
 import { LocalBackend } from '../../../src/actor-system/backends/local/local-backend.ts';
-import { ActorSystem, type ActorSystemEvents } from '../../../src/actor-system/system/actor-system.ts';
+import { ActorSystem } from '../../../src/actor-system/system/actor-system.ts';
+import type { ActorSystemEvents } from '../../../src/actor-system/system/base-actor-system.ts';
 import {
   type Instrument,
   instrumentedProgram,

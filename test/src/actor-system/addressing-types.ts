@@ -1,4 +1,4 @@
-import type { ActorReference } from 'synod';
+import type { ActorReference, ActorSystem, ReplicatedActorSystem } from 'synod';
 import {
   actorOf,
   fromOutput,
@@ -127,4 +127,9 @@ export function typesOf(self: AnyActorRef, caller: ActorReference<Account>): Rem
   // @ts-expect-error: the actor accepts other events.
   const wrong: RemoteActor<typeof ping> = typed;
   return [caller, byMachine, byEvents, fromUntyped, wrong];
+}
+
+/** Only a system without `replicate` has the methods for faults, so they tell the two kinds apart. */
+export function crashFirst(system: ActorSystem | ReplicatedActorSystem): Promise<void> {
+  return 'crash' in system ? system.crash(0) : system.cluster.crash(0);
 }

@@ -6,9 +6,9 @@ import {
 } from '../../../../machines/actor-system/messages/client-messages.ts';
 import { NodeGroup, type NodeGroupOptions } from '../../../cluster/node-group.ts';
 import { Actors } from '../../references/actors.ts';
-import type { ActorSystemStatus } from '../../system/actor-system.ts';
 import { type ActorBackup, type BackUpOptions, backUpShards } from '../../system/back-up.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
+import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
 
 /** Runs one shard on each node of a host. The host keeps the journals in memory or in a data folder. */
 export class LocalBackend extends NodeGroup implements Backend<ActorSystemStatus> {

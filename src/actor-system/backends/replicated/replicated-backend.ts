@@ -6,9 +6,13 @@ import type { Cluster } from '../../../cluster/cluster.ts';
 import type { ClusterStatus } from '../../../cluster/cluster-status.ts';
 import { limitsOf } from '../../client/call-limits.ts';
 import type { Actors } from '../../references/actors.ts';
-import { ActorSystem, type ActorSystemStatus, type SystemOptions } from '../../system/actor-system.ts';
 import type { ActorBackup, BackUpOptions } from '../../system/back-up.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
+import {
+  type ActorSystemStatus,
+  BaseActorSystem,
+  type SystemOptions,
+} from '../../system/base-actor-system.ts';
 import { connectActors } from './connect-actors.ts';
 
 /** The cluster status, plus the actor counters of the current leader. */
@@ -27,10 +31,29 @@ export interface ReplicatedActorSystemStatus
  * Create a system with the `replicate` option of `createActorSystem`, or connect to one with
  * `connectActorSystem`.
  */
-export interface ReplicatedActorSystem<Module = Record<string, AnyStateMachine>>
-  extends ActorSystem<Module, ReplicatedActorSystemStatus> {
+export class ReplicatedActorSystem<Module = Record<string, AnyStateMachine>> extends BaseActorSystem<
+  Module,
+  ReplicatedActorSystemStatus
+> {
   /** The underlying cluster. Use it to inspect, crash, disconnect, add and remove nodes. */
   readonly cluster: Cluster;
+
+  private constructor(backend: ReplicatedBackend, actors: Actors<Module>) {
+    super(backend, actors);
+    this.cluster = backend.group;
+  }
+
+  /** Not for direct use. */
+  static open<Module>(
+    backend: ReplicatedBackend,
+    options: SystemOptions,
+  ): Promise<ReplicatedActorSystem<Module>> {
+    return BaseActorSystem.openOn(
+      backend,
+      options,
+      (actors: Actors<Module>) => new ReplicatedActorSystem(backend, actors),
+    );
+  }
 }
 
 /**
@@ -41,10 +64,7 @@ export async function openReplicated<Module>(
   cluster: Cluster,
   options: SystemOptions,
 ): Promise<ReplicatedActorSystem<Module>> {
-  const backend = new ReplicatedBackend(cluster, clientOf(cluster));
-  return Object.assign(await ActorSystem.open<Module, ReplicatedActorSystemStatus>(backend, options), {
-    cluster,
-  });
+  return ReplicatedActorSystem.open(new ReplicatedBackend(cluster, clientOf(cluster)), options);
 }
 
 async function clientOf(cluster: Cluster): Promise<Client> {

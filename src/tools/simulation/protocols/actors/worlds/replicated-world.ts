@@ -3,10 +3,9 @@ import { ACTORS, replicatedSystem } from '../../../../../../machines/actor-syste
 import type { ExecutorStatus } from '../../../../../../machines/actor-system/messages/client-messages.ts';
 import { connectActors } from '../../../../../actor-system/backends/replicated/connect-actors.ts';
 import {
-  type ReplicatedActorSystemStatus,
+  ReplicatedActorSystem,
   ReplicatedBackend,
 } from '../../../../../actor-system/backends/replicated/replicated-backend.ts';
-import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
 import { Client } from '../../../../../client/client.ts';
 import { NodeSilentError, readSnapshot } from '../../../../../cluster/backup/read-snapshot.ts';
 import { restoredWrites } from '../../../../../cluster/backup/restore-backup.ts';
@@ -49,7 +48,7 @@ export class ReplicatedWorld extends ActorWorld {
   readonly group: Cluster;
   readonly executors: number;
   readonly #leaderships: readonly Leadership[];
-  #owner: ActorSystem<RecorderModule, ReplicatedActorSystemStatus> | undefined;
+  #owner: ReplicatedActorSystem<RecorderModule> | undefined;
   #ownerClient: Client | undefined;
   #leadershipsSeen: number | undefined;
 
@@ -161,7 +160,7 @@ export class ReplicatedWorld extends ActorWorld {
   protected async openOwner(): Promise<void> {
     const client = await this.group.client({ timeoutMs: LONG_TIMEOUT_MS });
     this.#ownerClient = client;
-    this.#owner = await ActorSystem.open(new ReplicatedBackend(this.group, client), {
+    this.#owner = await ReplicatedActorSystem.open(new ReplicatedBackend(this.group, client), {
       machines: MACHINES,
       clientId: OWNER,
       ...this.history.listener(OWNER),

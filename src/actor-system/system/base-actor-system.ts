@@ -1,0 +1,183 @@
+import { NodeGroup, type NodeGroupOptions } from '../../cluster/node-group.ts';
+import type { ActorFailedHandler, DeadLetterHandler } from '../client/actor-client.ts';
+import type { MachineName, MachineOf, StartOptions, WaitOptions } from '../client/types.ts';
+import { SystemMetrics } from '../monitoring/system-metrics.ts';
+import type {
+  ActorMetrics,
+  ListenMetricsOptions,
+  MetricsRegistry,
+  RegisterMetricsOptions,
+} from '../monitoring/types.ts';
+import type {
+  ActorCounts,
+  ActorFilter,
+  ActorOperations,
+  ActorSummary,
+  DeadLetter,
+  DeadLetterFilter,
+  RetryAllOptions,
+  RetryCounts,
+} from '../operating/types.ts';
+import type { Actors, Reference } from '../references/actors.ts';
+import type { ActorBackup, BackUpOptions, Backups } from './back-up.ts';
+import type { Backend, ClientOptions } from './backend.ts';
+
+const STATUS_MS = 1000;
+
+/** Callbacks through which an actor system notifies the application. */
+export interface ActorSystemEvents extends NodeGroupOptions {
+  /** Called when an actor's machine throws. By default, the failure is emitted as a process warning. */
+  readonly onActorFailed?: ActorFailedHandler;
+  /**
+   * Called with each event that was not processed, and the reason. The same event may be reported again after
+   * this process crashes. `status()` counts dead letters whether or not this callback is set.
+   */
+  readonly onDeadLetter?: DeadLetterHandler;
+}
+
+/** The result of `system.status()`. */
+export interface ActorSystemStatus {
+  readonly threads: readonly {
+    readonly thread: number;
+    readonly up: boolean;
+    /** The number of actors in memory. Undefined while the thread is down or does not respond. */
+    readonly inMemory: number | undefined;
+    /**
+     * The number of dead letters since the thread started. Undefined while the thread is down or does not
+     * respond.
+     */
+    readonly deadLetters: number | undefined;
+  }[];
+}
+
+export interface SystemOptions extends ClientOptions, ListenMetricsOptions {}
+
+/** The implementation of every actor system. Its subclasses only add the ways to reach their nodes. */
+export abstract class BaseActorSystem<Module, Status>
+  implements ActorOperations<MachineName<Module>>, ActorMetrics, Backups, AsyncDisposable
+{
+  readonly #backend: Backend<Status>;
+  readonly #actors: Actors<Module>;
+  readonly #metrics: SystemMetrics;
+
+  protected constructor(backend: Backend<Status>, actors: Actors<Module>) {
+    this.#backend = backend;
+    this.#actors = actors;
+    this.#metrics = new SystemMetrics(actors, NodeGroup.monitoringOf(backend.group));
+  }
+
+  /** Opens the system on a backend, and closes the backend if that fails. */
+  protected static async openOn<Module, System extends BaseActorSystem<Module, unknown>>(
+    backend: Backend<unknown>,
+    { listenMetrics, ...client }: SystemOptions,
+    create: (actors: Actors<Module>) => System,
+  ): Promise<System> {
+    try {
+      const system = create(await backend.open<Module>(client));
+      await system.#metrics.listen(listenMetrics);
+      return system;
+    } catch (error) {
+      await backend.group.close();
+      throw error;
+    }
+  }
+
+  /** Not for direct use. Lets tools address actors whose machine this process does not have. */
+  static actorsOf<Module>(system: BaseActorSystem<Module, unknown>): Actors<Module> {
+    return system.#actors;
+  }
+
+  /** Not for direct use. */
+  static groupOf<Module>(system: BaseActorSystem<Module, unknown>): NodeGroup {
+    return system.#backend.group;
+  }
+
+  /**
+   * Starts an actor and resolves with a reference to it once the start is stored: on disk, or with `replicate`, on a
+   * majority of the nodes. An in-memory system resolves once it has processed the start.
+   *
+   * Starting is idempotent, so it is safe to retry. If the machine already has an actor with this id, the
+   * call returns that actor and ignores `input`. If the machine throws while it initializes, the error goes
+   * to `onActorFailed` and does not reject this call.
+   *
+   * @param machine The name under which the machines module exports the machine.
+   * @throws BadOptionError if the machine is unknown, or if the id or the input is invalid.
+   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be started.
+   *
+   * @example
+   * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+   */
+  start<Name extends MachineName<Module>>(
+    machine: Name,
+    options: StartOptions<MachineOf<Module, Name>>,
+  ): Promise<Reference<Module, Name>> {
+    return this.#actors.start(machine, options);
+  }
+
+  /**
+   * Returns a reference to an actor without checking that the actor exists. If it does not, calls on the
+   * reference reject with `NoSuchActorError`.
+   *
+   * @throws BadOptionError if the machine is unknown or the id is invalid.
+   */
+  get<Name extends MachineName<Module>>(machine: Name, id: string): Reference<Module, Name> {
+    return this.#actors.get(machine, id);
+  }
+
+  list(
+    filter?: ActorFilter<MachineName<Module>>,
+    options?: WaitOptions,
+  ): AsyncGenerator<ActorSummary<MachineName<Module>>> {
+    return this.#actors.reader.list(filter, options) as AsyncGenerator<ActorSummary<MachineName<Module>>>;
+  }
+
+  count(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): Promise<ActorCounts> {
+    return this.#actors.reader.count(filter, options);
+  }
+
+  deadLetters(
+    filter?: DeadLetterFilter,
+    options?: WaitOptions,
+  ): AsyncGenerator<DeadLetter<MachineName<Module>>> {
+    return this.#actors.reader.deadLetters(filter, options) as AsyncGenerator<
+      DeadLetter<MachineName<Module>>
+    >;
+  }
+
+  retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {
+    return this.#actors.retry(filter, options);
+  }
+
+  async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {
+    return this.#backend.backUp(file, options);
+  }
+
+  get metricsAddress(): string | undefined {
+    return this.#metrics.address;
+  }
+
+  registerMetrics(registry: MetricsRegistry, options?: RegisterMetricsOptions): () => void {
+    return this.#metrics.register(registry, options);
+  }
+
+  /**
+   * Reports which threads or nodes are up, and the numbers of actors in memory and of dead letters. A number is
+   * undefined if its thread or the leader does not respond in time.
+   */
+  status(): Promise<Status> {
+    return this.#backend.status(() => this.#actors.counters(STATUS_MS));
+  }
+
+  /**
+   * Closes the system, and stops the threads or nodes that run in this process. Pending calls reject with
+   * `ClosedError`. Actors get up to `closeGraceMs` to process queued events, finish promises and clean up. The data
+   * on disk is kept, and unfinished work resumes at the next start. Closing again is safe.
+   */
+  close(): Promise<void> {
+    return this.#backend.group.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
