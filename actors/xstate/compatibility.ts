@@ -33,7 +33,7 @@ const MEMBERS = {
     '_stop',
     // Is replaced to restore how a child ended, and to take a step before the actor starts.
     '_snapshot',
-    // Tells whether the actor has started, which its snapshot does not.
+    // Shows whether the actor has started, which its snapshot does not.
     '_processingStatus',
     // Distinguishes the subscription behind `onSnapshot` from those of the user, which cannot be saved.
     '_syncSnapshot',

@@ -160,7 +160,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Stops the actors that still run, and ignores all later frames, even if the node becomes the leader. */
   stop(): void {
     if (this.#phase !== 'drained') this.#endDrain();
-    // An open port would keep this executor in memory, on a thread that goes on to serve other shards.
+    // An open port would keep this executor in memory, on a thread that continues to serve other shards.
     if (!this.#isStopped) this.#stopAnnouncing?.();
     this.#isStopped = true;
   }

@@ -32,7 +32,7 @@ export abstract class OptionalWorkload<Client> {
     return this.world.owner as unknown as Client;
   }
 
-  /** Tells the workload that the faults are over, and that it must begin no new work. */
+  /** Notifies the workload that the faults are over, and that it must begin no new work. */
   stop(): void {
     this.stoppedMs = this.clock.now();
   }
