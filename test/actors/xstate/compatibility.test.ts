@@ -36,7 +36,9 @@ describe('the XState adapter', () => {
     const stub = asUrl('export const createMachine = () => ({});');
     const hooks = `export const resolve = (name, context, next) => next(name === 'xstate' ? ${JSON.stringify(stub)} : name);`;
     const register = `import { register } from 'node:module'; register(${JSON.stringify(asUrl(hooks))});`;
-    const { status, stdout, stderr } = spawnSync(process.execPath, ['--import', asUrl(register), ...args]);
+    // Node.js 26 deprecates `register`, whose replacement does not exist in Node.js 20.
+    const flags = ['--no-deprecation', '--import', asUrl(register)];
+    const { status, stdout, stderr } = spawnSync(process.execPath, [...flags, ...args]);
     return { status, output: `${stdout}${stderr}` };
   }
 
