@@ -37,6 +37,11 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>, Status = Acto
     return this.#group.id;
   }
 
+  /** Restarts every thread that is down. `createActorSystem` has started them already. */
+  async startThreads(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => this.restart(node)));
+  }
+
   crash(...args: Parameters<NodeGroup['crash']>): ReturnType<NodeGroup['crash']> {
     return this.#group.crash(...args);
   }

@@ -1,5 +1,6 @@
 /** The inspector: a web page that animates the statecharts of a running system and lets you inject faults. */
 
+import { types } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
 import type { Actors } from '../../actor-system/references/actors.ts';
 import { BaseActorSystem } from '../../actor-system/system/base-actor-system.ts';
@@ -18,6 +19,8 @@ import { type InspectorOptions, InspectorServer } from './server.ts';
 
 export type { InspectorOptions, InspectorServer } from './server.ts';
 export { type InspectionObserver, toStately } from './to-stately.ts';
+
+const EXPECTED = 'the result of `startProgram`, `createCluster` or `createActorSystem`';
 
 /** A system that {@link openInspector} can show: the result of `startProgram`, `createCluster` or `createActorSystem`. */
 export type InspectedSystem = NodeGroup | Pick<NodeGroup, keyof NodeGroup> | { readonly cluster: Cluster };
@@ -40,6 +43,9 @@ export async function openInspector(
   system: InspectedSystem,
   options: InspectorOptions = {},
 ): Promise<InspectorServer> {
+  // Test systems are proxies. Their virtual time stands still between calls, so a page would wait forever.
+  if (types.isProxy(system))
+    throw new BadOptionError('system', undefined, '', `system: expected ${EXPECTED}; received a test system`);
   if (!(system instanceof BaseActorSystem))
     return InspectorServer.open(await clusterSession(system), options);
   const actors = BaseActorSystem.actorsOf(system);
@@ -64,9 +70,5 @@ async function clusterSession(system: InspectedSystem): Promise<LiveSession> {
     const view = viewOf(system.protocol, Object.keys(await system.charts()));
     return new LiveSession({ introduction: { title: view.title, subtitle: 'live', view }, cluster: system });
   }
-  throw new BadOptionError(
-    'system',
-    system,
-    'the result of `startProgram`, `createCluster` or `createActorSystem`',
-  );
+  throw new BadOptionError('system', system, EXPECTED);
 }

@@ -36,6 +36,13 @@ describe('recovery of a durable actor system', () => {
     expect((await system.get('counter', 'c').getSnapshot()).context.count).to.equal(3);
   });
 
+  it('restarts the threads that are down with startThreads', async () => {
+    await using system = await open();
+    await system.crash(1);
+    await system.startThreads();
+    expect(system.nodes.map((node) => system.isUp(node))).to.deep.equal([true, true]);
+  });
+
   it('neither loses nor repeats acknowledged events when a thread crashes repeatedly', async () => {
     await using system = await open({ threads: 1, onNodeEnded: () => {} });
     const counter = await system.start('counter', { id: 'a' });

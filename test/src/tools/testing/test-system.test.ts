@@ -1,11 +1,17 @@
 import { expect } from 'chai';
 import type { ActorSystem } from 'synod';
 import { actorOf, type Codec, type Provide, withRetry } from 'synod/actor';
+import { openInspector } from 'synod/inspector';
 import { createTestSystem } from 'synod/testing';
 import { assign, createMachine, fromCallback, sendTo, setup } from 'xstate';
 import { charging, DAY_MS, errorOf, isPaid, order, paidBy } from './machines.ts';
 
 describe('createTestSystem', () => {
+  it('returns a system that the inspector rejects with a clear error', async () => {
+    await using system = await createTestSystem({ machines: { order } });
+    expect(await errorOf(openInspector(system))).to.include({ code: 'SYNOD_BAD_OPTION' });
+  });
+
   describe('time', () => {
     it('ends a delay of 30 days exactly when it is due, also after a crash and with a subscriber', async () => {
       await using system = await createTestSystem({ machines: { order } });
