@@ -82,7 +82,7 @@ export class MemberLink implements GatewayUser {
 
   nodeEnded(): void {
     if (this.#outer.isUp(this.#options.node)) return;
-    if (this.#state !== undefined) this.#settleJoined(this.problem);
+    this.#settleJoined(this.problem);
     this.#state = undefined;
     for (const shard of this.gateway.nodes) this.gateway.nodeEnded(shard);
   }

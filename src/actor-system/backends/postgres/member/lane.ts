@@ -27,6 +27,11 @@ export class Lane {
     return this.#failures > 1 ? this.#error : undefined;
   }
 
+  /** Forgets the errors so far, because their request is no longer needed. */
+  noteIdle(): void {
+    this.#failures = 0;
+  }
+
   /** Occupies the lane, and returns the callback for the request. */
   begin<Result>(succeeded: (result: Result) => void): Respond<Result> {
     this.#isBusy = true;

@@ -18,14 +18,16 @@ export function planOf(view: View): (string | undefined)[] {
   // An uneven remainder stays with the members that have the most.
   const ranked = [...owned.keys()].sort((a, b) => countOf(b) - countOf(a) || compareTexts(a, b));
   const receivers = new Set(receiversOf(view).map(({ id }) => id));
-  const quotas = sharesOf(view.shards.length, ranked);
+  const outdated = ranked.filter((id) => !receivers.has(id));
+  const latest = ranked.filter((id) => receivers.has(id));
+  // An outdated member keeps at most an even share, and the receivers divide the rest.
+  const quotas = sharesOf(view.shards.length, [...outdated, ...latest]);
   let left = view.shards.length;
-  for (const id of ranked.filter((id) => !receivers.has(id))) {
+  for (const id of outdated) {
     quotas.set(id, Math.min(quotas.get(id)!, countOf(id)));
     left -= quotas.get(id)!;
   }
-  const rankedReceivers = ranked.filter((id) => receivers.has(id));
-  for (const [id, share] of sharesOf(left, rankedReceivers)) quotas.set(id, share);
+  for (const [id, share] of sharesOf(left, latest)) quotas.set(id, share);
 
   const plan: (string | undefined)[] = view.shards.map(() => undefined);
   const vacancies: string[] = [];

@@ -59,7 +59,7 @@ export class SharedCommits {
       this.#takeBatches();
     }
     if (this.#unsettled.size > 0) this.#commit();
-    else this.#load();
+    else if (!this.#load()) this.lane.noteIdle();
   }
 
   #takeBatches(): void {

@@ -285,7 +285,9 @@ CREATE PROCEDURE ${s}.exchange(
 BEGIN
   ${begin(false)}
   IF cardinality(receivers) > 0 THEN
-    INSERT INTO ${s}.parcels (receiver, payload) SELECT * FROM unnest(receivers, payloads);
+    INSERT INTO ${s}.parcels (receiver, payload)
+    SELECT * FROM unnest(receivers, payloads) p (receiver, payload)
+    WHERE EXISTS (SELECT FROM ${s}.members WHERE id = p.receiver);
     PERFORM pg_notify(receiver, '') FROM unnest(receivers) receiver;
   END IF;
 
