@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { startDemoProvider } from './demo-provider.ts';
 
 const { DATABASE_URL, PAYMENTS_URL, WORKERS = '2' } = process.env;
-/** A worker exits if it cannot reach the database at its start, so its replacement must not follow at once. */
+/** A worker exits if it cannot reach the database at its start, so its replacement must not follow immediately. */
 const REPLACE_MS = 1000;
 
 if (!DATABASE_URL) throw new Error('Set DATABASE_URL, because processes cannot share a data folder');
