@@ -210,7 +210,7 @@ const IMPORTANT: ReadonlySet<string> = new Set([
 ]);
 
 function emitIfImportant(warning: Error): void {
-  if (isSynodError(warning) && (IMPORTANT.has(warning.code) || warning.code.startsWith('SYNOD_POSTGRES_')))
+  if (isSynodError(warning) && (IMPORTANT.has(warning.code) || /^SYNOD_POSTGRES_/.test(warning.code)))
     process.emitWarning(warning);
 }
 
