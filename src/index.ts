@@ -60,6 +60,10 @@ export type {
 } from './actor-system/backends/postgres/postgres-backend.ts';
 export type { PostgresActorSystem } from './actor-system/backends/postgres/start-postgres.ts';
 export type {
+  RestoredPostgresBackup,
+  RestorePostgresOptions,
+} from './actor-system/backends/postgres/stored/restore.ts';
+export type {
   ReplicatedActorSystem,
   ReplicatedActorSystemStatus,
 } from './actor-system/backends/replicated/replicated-backend.ts';

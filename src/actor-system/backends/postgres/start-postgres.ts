@@ -3,8 +3,10 @@ import { BadOptionError } from '../../../../actors/support/errors.ts';
 import { executorOf } from '../../../../machines/actor-system/backends/shard-program.ts';
 import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import { startOnThreads } from '../../../cluster/start-on-threads.ts';
+import { limitsOf } from '../../client/call-limits.ts';
 import type { MachinesModule } from '../../client/machines-module.ts';
 import { ActorSystem } from '../../system/actor-system.ts';
+import type { ActorBackup, BackUpOptions } from '../../system/back-up.ts';
 import type { BackendOptions } from '../backend-options.ts';
 import type { MemberActors } from './member/member-program.ts';
 import { type PostgresSettings, postgresSettings } from './options.ts';
@@ -13,6 +15,7 @@ import { releaseOf } from './release.ts';
 import { openSchema } from './sql/open-schema.ts';
 import { servePassword } from './sql/password-bridge.ts';
 import { inboxWriter } from './sql/transactions.ts';
+import { backUpSchema } from './stored/back-up.ts';
 import { threadProgram } from './thread-program.ts';
 
 const NODE = '0';
@@ -57,7 +60,11 @@ async function openMember<Module>(
   const bridge =
     typeof client.password === 'function' ? servePassword(client.password as () => string) : undefined;
   const connection = { schema, client: bridge ? { ...client, password: undefined } : client };
-  const backUp = (): Promise<never> => Promise.reject(new Error('TODO'));
+  const closing = new AbortController();
+  const backUp = (file: string, options: BackUpOptions | undefined): Promise<ActorBackup> => {
+    const { timeoutMs, signal = closing.signal } = limitsOf(options);
+    return backUpSchema(settings, file, { timeoutMs, signal: AbortSignal.any([signal, closing.signal]) });
+  };
   const backend = {
     id,
     node: NODE,
@@ -89,7 +96,10 @@ async function openMember<Module>(
         threads: { ...host, journal: 'memory' },
       },
       (threads, group, afterClose) =>
-        new PostgresBackend(backend, threads, group, () => afterClose().finally(bridge?.close)),
+        new PostgresBackend(backend, threads, group, () => {
+          closing.abort();
+          return afterClose().finally(bridge?.close);
+        }),
       async (started) => {
         opened = await ActorSystem.open(started, system);
       },

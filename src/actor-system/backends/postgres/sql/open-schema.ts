@@ -7,9 +7,9 @@ import { quoted, SCHEMA_VERSION, schemaSql } from './schema.ts';
 
 const STATEMENT_MS = 30_000;
 /** The SQLSTATEs with which creating the schema fails if another process has been faster. */
-const DUPLICATES = ['23505', '42P06', '42P07', '42710', '42723'];
+export const DUPLICATES = ['23505', '42P06', '42P07', '42710', '42723'];
 
-/** Opens a connection for work outside a member, such as a backup. */
+/** Opens a connection for work outside a member. */
 export function connectionFor({ client }: PostgresSettings): Connection {
   return new Connection(client, { timeoutMs: STATEMENT_MS });
 }
@@ -40,7 +40,7 @@ export async function openSchema(settings: PostgresSettings, mayCreate: boolean)
 
 /** Like {@link openSchema}, but returns undefined if Synod has no tables in the schema. It also works on a standby. */
 export async function findSchema(
-  connection: Connection,
+  connection: Pick<Connection, 'query'>,
   { schema, shards }: PostgresSettings,
 ): Promise<number | undefined> {
   const table = `${quoted(schema)}.settings`;
