@@ -17,8 +17,10 @@ const INBOX = { countMax: 256, bytesMax: 1024 * 1024 };
 /**
  * A request that waits for a lock gives up, because its sender would repeat it on a new connection, and the waiting
  * ones would use up all connections. Plans are cached, and must still be good when a small table has grown.
+ * Only a warning reveals that a commit has stopped waiting for the synchronous standbys.
  */
 const SETTINGS = Object.entries({
+  client_min_messages: 'warning',
   lock_timeout: '2s',
   plan_cache_mode: 'force_generic_plan',
   enable_seqscan: 'off',
