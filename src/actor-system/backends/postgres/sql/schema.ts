@@ -78,10 +78,11 @@ CREATE TABLE ${s}.records (
   PRIMARY KEY (shard, key)
 ) WITH (fillfactor = 80, vacuum_truncate = false);
 
--- Frames between processes. Their senders repeat them if they are lost.
+-- Frames between processes. Their senders repeat them if they are lost. A transaction adds one row for each receiver.
+-- An identity column would have an unlogged sequence, which can be unreadable on a promoted standby.
 CREATE UNLOGGED TABLE ${s}.parcels (
   receiver text,
-  id bigint GENERATED ALWAYS AS IDENTITY,
+  id bigint DEFAULT txid_current(),
   payload bytea NOT NULL,
   PRIMARY KEY (receiver, id)
 ) WITH (vacuum_truncate = false);
