@@ -330,21 +330,28 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   #workOn(world: PostgresWorld): void {
     const random = this.#random;
     this.#runInBackground(this.#add('inbox').run());
-    world.onTakeover = (shard, client) => this.#runInBackground(this.#readFromFormerOwner(shard, client));
+    world.onTakeover = (shard, client) => this.#runInBackground(this.#callFormerOwner(shard, client));
     // Only before the first crash can a repeated action be blamed on a handover.
     if (random.next() < POSTGRES.replacementProbability)
       world.later(random.integer(0, PROLOGUE_MS / 2), () => world.replaceMember(random));
   }
 
-  /** Changes an actor through another process, and then reads it in the process that has just lost its shard. */
-  async #readFromFormerOwner(shard: number, client: string): Promise<void> {
+  /**
+   * Changes an actor through another process, and then reads it in the process that has just lost its shard.
+   * Sometimes both processes change it at once, which only the fence's token can put in order.
+   */
+  async #callFormerOwner(shard: number, client: string): Promise<void> {
     const actor = this.#actors.find(
       (id) => placeAmong(['recorder', id], this.world.settings.shards) === shard,
     );
     const reader = this.#senders.find(({ name }) => name === client);
     if (actor === undefined || reader === undefined) return;
     const writer = this.#senders.find((sender) => sender !== reader)!;
-    await writer.deliver(actor, 'ask', (id) => ({ type: 'count', id }));
+    const write = async (sender: Sender): Promise<void> => {
+      for (let left = this.#random.integer(1, 3); left > 0; left--)
+        await sender.deliver(actor, 'ask', (id) => ({ type: 'count', id }));
+    };
+    await Promise.all([write(writer), this.#random.next() < 0.5 && write(reader)]);
     await reader.getSnapshot(actor);
   }
 

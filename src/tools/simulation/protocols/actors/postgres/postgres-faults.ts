@@ -54,7 +54,7 @@ export function postgresStrikes(world: PostgresWorld, faults: Strengths): NonNul
     // Leases end before their members expect it, so that only the fence stops a former owner.
     drift: strike(2, (injector) => {
       server.clockAheadMs += aroundLeaseMs(injector.random);
-      if (injector.random.next() < 0.7) cut(injector);
+      if (injector.random.next() < 0.5) cut(injector);
     }),
     members: strike(4, ({ random }) => world.replaceMember(random)),
   };

@@ -93,6 +93,7 @@ export class RestoreWorkload extends OptionalWorkload<RestoreClient> implements 
         lost: this.#lost,
         logged: wallets.flatMap(({ context }) => context.log),
         busy,
+        isLive: this.world.settings.liveRestores,
       });
     }
   }
