@@ -85,19 +85,21 @@ describe('a system whose PostgreSQL fails', () => {
     expect(await addToAll(caller)).to.deep.equal(each(2));
   });
 
-  it('explains a full disk, and applies the waiting calls once there is space', async () => {
-    await using deployment = new Deployment(server());
-    const { schema } = deployment;
-    const system = await deployment.open({ listenMetrics: 0 });
-    await server().query(`
+  for (const table of ['records', 'parcels'])
+    it(`explains a full disk, and applies the waiting calls once there is space for ${table}`, async () => {
+      await using deployment = new Deployment(server());
+      const { schema } = deployment;
+      const owner = await deployment.open({ listenMetrics: 0 });
+      const system = table === 'records' ? owner : await deployment.connect({ listenMetrics: 0 });
+      await server().query(`
       CREATE FUNCTION ${schema}.fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE disk_full; END $$;
-      CREATE TRIGGER fail BEFORE INSERT ON ${schema}.records EXECUTE FUNCTION ${schema}.fail()`);
-    const pending = addToAll(system);
-    await until(() => deployment.warningCodes.includes('SYNOD_POSTGRES_DISK_FULL'));
-    await until(async () => (await (await healthOf(system)).text()).includes('Free or add disk space'));
-    await server().query(`DROP TRIGGER fail ON ${schema}.records`);
-    expect(await pending).to.deep.equal(each(1));
-  });
+      CREATE TRIGGER fail BEFORE INSERT ON ${schema}.${table} EXECUTE FUNCTION ${schema}.fail()`);
+      const pending = addToAll(system);
+      await until(() => deployment.warningCodes.includes('SYNOD_POSTGRES_DISK_FULL'));
+      await until(async () => (await (await healthOf(system)).text()).includes('Free or add disk space'));
+      await server().query(`DROP TRIGGER fail ON ${schema}.${table}`);
+      expect(await pending).to.deep.equal(each(1));
+    });
 
   it('acknowledges no commit whose wait for the synchronous standby is cancelled', async () => {
     // The server reports the cancellation only in a warning, which this default would hide.

@@ -1,5 +1,6 @@
 import type { Clock } from '../../../../../actors/core/world.ts';
 import { LINK_BYTES_MAX, pack, unpack } from '../../../../../actors/encoding/codec.ts';
+import { isSynodError } from '../../../../../actors/support/errors.ts';
 import {
   type Encoded,
   type Format,
@@ -100,10 +101,13 @@ export class Exchange {
     if (parcels.size > 0) this.#activeMs = clock.now();
     this.dropOutgoing();
     const request = { member, parcels, inboxes: readers.map(({ shard }) => shard) };
-    database.exchange(
-      request,
-      this.lane.begin((result: Exchanged) => this.#handle(result, readers)),
-    );
+    const respond = this.lane.begin((result: Exchanged) => this.#handle(result, readers));
+    database.exchange(request, (result) => {
+      // The lost parcels may have had this item. Without any parcel, the next request would also hide a lasting error.
+      if (isSynodError(result))
+        for (const receiver of parcels.keys()) this.send(receiver, { kind: 'changed' });
+      respond(result);
+    });
   }
 
   #handle({ parcels, hasMore, inbox }: Exchanged, readers: readonly InboxReader[]): void {
