@@ -15,8 +15,9 @@ import type { Finish, Listener, SimulatedServer } from './simulated-server.ts';
 
 /** The time until a member notices a failed request. A few failures are silent, and take a timeout. */
 const FAILURE = { msMax: 20, timeoutProbability: 0.2, timeoutMsMax: 200 };
-/** An error's stack is costly, and would differ between machines. */
 const UNAVAILABLE = new PostgresError('SYNOD_POSTGRES_UNAVAILABLE', 'the simulated connection has failed');
+// A member sends its errors to its clients, and a stack would make those frames differ between runs.
+delete UNAVAILABLE.stack;
 
 /** The network between all members and the server. Faults change its fields. */
 export class DatabaseNetwork {
