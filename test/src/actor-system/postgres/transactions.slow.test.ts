@@ -3,6 +3,9 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { createActorSystem, type SqlTransaction } from 'synod';
 import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
+import type { Exchanged } from '../../../../src/actor-system/backends/postgres/database.ts';
+import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
+import { SqlDatabase } from '../../../../src/actor-system/backends/postgres/sql/sql-database.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { codeOf, PATIENT, rejectionOf, until, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, MACHINES, type Machines, SHARDS, type System } from './deployment.ts';
@@ -287,5 +290,28 @@ describe("operations in the application's transactions", () => {
     await until(async () => (await count()) === 0);
     for (const id of ids)
       expect((await owner.get('counter', id).getSnapshot(PATIENT)).context.count).to.equal(900);
+  });
+
+  it('are withheld from a process whose lease has been removed, because its machines would look unknown', async () => {
+    const own = server().newSchema();
+    await server().query(schemaSql(own, 1));
+    await server().query(`SELECT ${own}.start('ledger', 'early')`);
+    const database = new SqlDatabase({
+      schema: own,
+      leaseMs: 60_000,
+      client: { connectionString: server().url },
+    });
+    using _closing = { [Symbol.dispose]: () => database.close() };
+    const kinds = async (): Promise<string[]> => {
+      const request = { member: 'late', parcels: new Map(), inboxes: [0] };
+      const result = await new Promise((resolve) => database.exchange(request, resolve));
+      return (result as Exchanged).inbox.map(({ kind }) => kind);
+    };
+    expect(await kinds()).to.deep.equal([]);
+
+    const lease = { isJoining: true, isLeaving: false, leaseMs: 60_000, surrendered: [], claims: [] };
+    const release = { id: 'first', machines: ['ledger'] };
+    await new Promise((resolve) => database.renew({ member: 'late', release, ...lease }, resolve));
+    expect(await kinds()).to.deep.equal(['start']);
   });
 });

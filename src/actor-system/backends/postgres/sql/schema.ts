@@ -324,7 +324,8 @@ BEGIN
           FROM ${s}.inbox WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
         ) i
       ) i
-      WHERE size_before < ${INBOX.bytesMax}
+      -- Once the member's lease has been removed, even its own machines would look unknown.
+      WHERE size_before < ${INBOX.bytesMax} AND EXISTS (SELECT FROM ${s}.members WHERE id = member_id)
     ) i;
   END IF;
   COMMIT;

@@ -111,7 +111,7 @@ export class SimulatedServer {
       this.listeners.get(receiver)?.notified();
     }
     const taken = this.#parcels.get(member)?.splice(0, this.#rowsMax) ?? [];
-    const inbox = this.tables.readInboxes(inboxes, this.#rowsMax);
+    const inbox = this.tables.members.has(member) ? this.tables.readInboxes(inboxes, this.#rowsMax) : [];
     return { parcels: taken, hasMore: taken.length === this.#rowsMax, inbox };
   }
 
