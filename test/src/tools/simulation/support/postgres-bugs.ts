@@ -20,10 +20,16 @@ export interface PostgresBug extends Omit<ActorBug, 'plant'> {
 }
 
 const ACTIONS = 'Actions run at least once';
-const ONCE = 'Events are processed exactly once';
 const ORDER = 'Calls keep their order';
-const REWOUND = 'Only a restore rewinds the database';
 const TRANSACTION = 'A transaction takes effect once if it commits';
+/** A commit that is lost or overwritten can show in any of these. */
+const LOST_COMMIT = [
+  'Only a restore rewinds the database',
+  'Events are processed exactly once',
+  ORDER,
+  ACTIONS,
+  TRANSACTION,
+];
 
 export const POSTGRES_BUGS: readonly PostgresBug[] = [
   {
@@ -31,7 +37,7 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
     faults: { drift: 0.1 },
     settings: { shards: 1 },
     firstSeed: 23,
-    invariants: [ONCE, ORDER, REWOUND],
+    invariants: LOST_COMMIT,
     plant() {
       const { holds } = Tables.prototype;
       return patch(Tables.prototype, {
@@ -44,7 +50,7 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
   {
     what: 'the fence does not check the sequence number',
     faults: { late: 500 },
-    invariants: [ONCE, ORDER, REWOUND],
+    invariants: LOST_COMMIT,
     plant: () =>
       patch(Tables.prototype, {
         holds(this: Tables, { shard, token }) {
@@ -70,7 +76,7 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
   {
     what: 'a member assumes that a commit without a response has landed',
     faults: { loss: 0.2 },
-    invariants: [ONCE, ORDER, REWOUND],
+    invariants: LOST_COMMIT,
     plant() {
       const { commit } = SimulatedDatabase.prototype;
       return patch(SimulatedDatabase.prototype, {
@@ -84,7 +90,7 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
     what: 'a lost response is settled by reading the sequence number',
     faults: { 'half-flush': 1 },
     firstSeed: 7,
-    invariants: [ONCE, ORDER, REWOUND],
+    invariants: LOST_COMMIT,
     plant() {
       const { commit } = SimulatedServer.prototype;
       return patch(SimulatedServer.prototype, {
