@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { withRetry } from 'synod/actor';
 import { fromPromise, setup } from 'xstate';
 
-export { codecs, ledger, task, tenant, timer, vault } from '../acceptance-machines.ts';
+export { codecs, ledger, task, tenant, timer, upload, vault } from '../acceptance-machines.ts';
 export { counter } from '../machines.ts';
 export { order, stock } from '../monitoring/machines.ts';
 

@@ -2,7 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { linesOf, PATIENT, rejectionOf, temporaryPaths, until, untilBalanced } from '../harness.ts';
+import {
+  codeOf,
+  linesOf,
+  PATIENT,
+  rejectionOf,
+  release,
+  temporaryPaths,
+  until,
+  untilBalanced,
+} from '../harness.ts';
 import { Deployment, idsByShard, MACHINES, type Replica, SHARDS, type System } from './deployment.ts';
 
 const NEXT_MACHINES = moduleBeside('./next-machines', import.meta.url);
@@ -152,6 +161,23 @@ describe('moving shards between processes on PostgreSQL', () => {
       await until(() => linesOf(file).length >= 2 + moved.length);
       expect(linesOf(file).slice(2)).to.have.members(moved);
     }
+  });
+
+  it('resumes busy actors whose states exceed the size of one commit', async () => {
+    await using deployment = new Deployment(server(), { shards: 2, schema: 'with-hyphen' });
+    const input = { file: newPath(), bytes: 100_000 };
+    const first = await deployment.open({ closeGraceMs: 0 });
+    const uploads = await Promise.all(
+      Array.from({ length: 300 }, (_, id) => first.start('upload', { id: String(id), input, ...PATIENT })),
+    );
+    await Promise.all(uploads.map((upload) => upload.getSnapshot(PATIENT)));
+    const waiting = codeOf(uploads[0]!.output(PATIENT));
+    await first.close();
+    expect(await waiting).to.equal('SYNOD_CLOSED');
+    release(input.file);
+    const next = await deployment.open();
+    await until(() => linesOf(input.file).length >= uploads.length);
+    await until(async () => (await next.count({ status: 'done' }, PATIENT)).total === uploads.length);
   });
 
   it('names the missing owner when a call times out, and applies the call once a process has joined', async () => {

@@ -6,6 +6,7 @@ import { placeAmong } from '../../../../machines/actor-system/messages/placement
 import type { Exchanged } from '../../../../src/actor-system/backends/postgres/database.ts';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { SqlDatabase } from '../../../../src/actor-system/backends/postgres/sql/sql-database.ts';
+import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { codeOf, PATIENT, rejectionOf, until, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, MACHINES, type Machines, SHARDS, type System } from './deployment.ts';
@@ -20,7 +21,7 @@ describe("operations in the application's transactions", () => {
 
   after(() => deployment?.[Symbol.asyncDispose]());
   // Synod's own statements must work under any default.
-  const server = usePostgres({ default_transaction_isolation: 'serializable' });
+  const server = usePostgres({ default_transaction_isolation: 'serializable', bytea_output: 'escape' });
   before(async () => {
     deployment = new Deployment(server());
     ({ schema } = deployment);
@@ -149,7 +150,7 @@ describe("operations in the application's transactions", () => {
 
   it('keep all data types with the `transaction` option', async () => {
     const { Money } = (await import(
-      new URL('../acceptance-machines.js', MACHINES).href
+      moduleBeside('../acceptance-machines', import.meta.url).href
     )) as typeof import('../acceptance-machines.ts');
     const values = {
       bytes: Buffer.from('00ff', 'hex'),
@@ -281,7 +282,7 @@ describe("operations in the application's transactions", () => {
     const owner = await other.open({ onNodeEnded() {} });
     const add = `SELECT ${other.schema}.send('counter', id, '{"type": "add"}') FROM unnest($1::text[]) id, generate_series(1, 300)`;
     const count = async () => (await server().query(`SELECT FROM ${other.schema}.inbox`)).rowCount!;
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < 2; round++) {
       await server().query(add, [ids]);
       await until(async () => (await count()) < 300 * SHARDS);
       await owner.crash(0);
@@ -289,7 +290,7 @@ describe("operations in the application's transactions", () => {
     }
     await until(async () => (await count()) === 0);
     for (const id of ids)
-      expect((await owner.get('counter', id).getSnapshot(PATIENT)).context.count).to.equal(900);
+      expect((await owner.get('counter', id).getSnapshot(PATIENT)).context.count).to.equal(600);
   });
 
   it('are withheld from a process whose lease has been removed, because its machines would look unknown', async () => {

@@ -62,6 +62,14 @@ describe("the simulator's actor workload on three processes that share PostgreSQ
     await workload.run(workload.kill);
   });
 
+  it('keeps its guarantees when a process joins and another closes', async () => {
+    await using workload = await startWorkload(server());
+    await workload.run(async () => {
+      workload.replicas.push(await workload.deployment.spawn(SYSTEM_OPTIONS));
+      expect(await workload.replicas.shift()!.close()).to.equal(0);
+    });
+  });
+
   it('keeps its guarantees when a process is stopped until its shards are taken over', async () => {
     await using workload = await startWorkload(server());
     await workload.run(async (random) => {
