@@ -136,7 +136,7 @@ export interface Database {
   renew(renewal: Renewal, respond: Respond<View>): void;
   /**
    * Writes durably for each shard whose fence holds, and responds with the others. The fence also holds if the same
-   * commit has landed before, so that it can be repeated.
+   * commit has landed before, so that it can be repeated. Otherwise it also needs the delivered rows to exist.
    */
   commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void;
   load(loads: readonly ShardLoad[], respond: Respond<readonly Loaded[]>): void;

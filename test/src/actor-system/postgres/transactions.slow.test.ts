@@ -315,4 +315,22 @@ describe("operations in the application's transactions", () => {
     await new Promise((resolve) => database.renew({ member: 'late', release, ...lease }, resolve));
     expect(await kinds()).to.deep.equal(['start']);
   });
+
+  it('are not committed by a shard if a crash has undone their transaction', async () => {
+    const own = server().newSchema();
+    await server().query(`${schemaSql(own, 1)} UPDATE ${own}.shards SET token = 'mine'`);
+    const database = new SqlDatabase({
+      schema: own,
+      leaseMs: 60_000,
+      client: { connectionString: server().url },
+    });
+    using _closing = { [Symbol.dispose]: () => database.close() };
+    const commit = { shard: 0, token: 'mine', sequence: 0, records: new Map(), delivered: [1] };
+    const fenced = () => new Promise((resolve) => database.commit([commit], resolve));
+    expect(await fenced()).to.deep.equal([0]);
+
+    await server().query(`SELECT ${own}.start('ledger', 'a')`);
+    expect(await fenced()).to.deep.equal([]);
+    expect(await fenced(), 'the repeated commit').to.deep.equal([]);
+  });
 });

@@ -228,13 +228,22 @@ CREATE PROCEDURE ${s}.write(
   put_shards integer[], put_keys bytea[], put_values bytea[], deleted_shards integer[], deleted_keys bytea[],
   delivered_shards integer[], delivered_ids bigint[], INOUT accepted integer[]
 ) LANGUAGE plpgsql AS $$
+DECLARE
+  without_rows integer[] := '{}';
 BEGIN
   ${begin(true)}
+  -- A crash can undo an asynchronous commit of the application after a shard has read its rows.
+  IF cardinality(delivered_ids) > 0 THEN
+    without_rows := array(
+      SELECT DISTINCT d.shard FROM unnest(delivered_shards, delivered_ids) d (shard, id)
+      WHERE NOT EXISTS (SELECT FROM ${s}.inbox i WHERE i.shard = d.shard AND i.id = d.id));
+  END IF;
   WITH fences AS (
     SELECT * FROM unnest(fence_shards, fence_tokens, sequences_before, sequences_after) f (shard, token, before, after)
   ), advanced AS (
     UPDATE ${s}.shards s SET sequence = f.after FROM fences f
-    WHERE f.after > f.before AND s.shard = f.shard AND s.token = f.token AND s.sequence IN (f.before, f.after)
+    WHERE f.after > f.before AND s.shard = f.shard AND s.token = f.token
+      AND (s.sequence = f.after OR (s.sequence = f.before AND f.shard <> ALL (without_rows)))
     RETURNING s.shard
   )
   SELECT array(

@@ -84,6 +84,8 @@ export class Tables {
     const sequence = sequenceAfter(commit);
     if (!this.holds(commit, sequence)) return false;
     if (sequence === commit.sequence) return true;
+    const exists = (id: number): boolean => this.inbox.some((row) => row.shard === shard && row.id === id);
+    if (this.shards[shard]!.sequence === commit.sequence && !delivered.every(exists)) return false;
     this.shards[shard] = { ...this.shards[shard]!, sequence };
     for (const [key, value] of records)
       if (value === undefined) this.records[shard]!.delete(key);
