@@ -333,4 +333,25 @@ describe("operations in the application's transactions", () => {
     expect(await fenced()).to.deep.equal([]);
     expect(await fenced(), 'the repeated commit').to.deep.equal([]);
   });
+
+  it('are deleted without a scan of the inbox, even if it was empty when it was analyzed', async () => {
+    const own = server().newSchema();
+    await server().query(`${schemaSql(own, 1)} UPDATE ${own}.shards SET token = 'mine'`);
+    await server().query(`SELECT ${own}.start('ledger', 'a'); DELETE FROM ${own}.inbox`);
+    await server().query(`VACUUM ANALYZE ${own}.inbox`);
+    await server().query(`SELECT ${own}.start('ledger', 'a') FROM generate_series(1, 1000)`);
+    const database = new SqlDatabase({
+      schema: own,
+      leaseMs: 60_000,
+      client: { connectionString: server().url },
+    });
+    const commit = { shard: 0, token: 'mine', sequence: 0, records: new Map(), delivered: [998, 999] };
+    expect(await new Promise((resolve) => database.commit([commit], resolve))).to.deep.equal([]);
+    // The server publishes the statistics of a connection at the latest when it ends.
+    database.close();
+    await using client = await server().connect();
+    const statistics = `SELECT n_tup_del, idx_tup_fetch FROM pg_stat_user_tables WHERE relid = '${own}.inbox'::regclass`;
+    await until(async () => (await client.query(statistics)).rows[0].n_tup_del === '3');
+    expect(Number((await client.query(statistics)).rows[0].idx_tup_fetch)).to.be.below(10);
+  });
 });

@@ -158,6 +158,8 @@ function forMembers(s: string): string {
   const begin = (isDurable: boolean): string => `COMMIT;
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   PERFORM ${s}.configure(${isDurable});`;
+  // Rows are found with subqueries. A join would scan a whole table that was nearly empty when it was last analyzed.
+  const inboxRow = `(SELECT ctid FROM ${s}.inbox i WHERE i.shard = d.shard AND i.id = d.id)`;
   return `-- The remaining routines are for Synod itself.
 
 CREATE FUNCTION ${s}.configure(is_durable boolean) RETURNS void LANGUAGE plpgsql AS $$
@@ -236,7 +238,7 @@ BEGIN
   IF cardinality(delivered_ids) > 0 THEN
     without_rows := array(
       SELECT DISTINCT d.shard FROM unnest(delivered_shards, delivered_ids) d (shard, id)
-      WHERE NOT EXISTS (SELECT FROM ${s}.inbox i WHERE i.shard = d.shard AND i.id = d.id));
+      WHERE ${inboxRow} IS NULL);
   END IF;
   WITH fences AS (
     SELECT * FROM unnest(fence_shards, fence_tokens, sequences_before, sequences_after) f (shard, token, before, after)
@@ -254,8 +256,9 @@ BEGIN
   ) INTO accepted;
 
   IF cardinality(deleted_keys) > 0 THEN
-    DELETE FROM ${s}.records r USING unnest(deleted_shards, deleted_keys) d (shard, key)
-    WHERE r.shard = d.shard AND r.key = d.key AND d.shard + 0 = ANY (accepted);
+    DELETE FROM ${s}.records WHERE ctid = ANY (array(
+      SELECT (SELECT ctid FROM ${s}.records r WHERE r.shard = d.shard AND r.key = d.key)
+      FROM unnest(deleted_shards, deleted_keys) d (shard, key) WHERE d.shard = ANY (accepted)));
   END IF;
   IF cardinality(put_keys) > 0 THEN
     INSERT INTO ${s}.records
@@ -263,8 +266,9 @@ BEGIN
     ON CONFLICT (shard, key) DO UPDATE SET value = excluded.value;
   END IF;
   IF cardinality(delivered_ids) > 0 THEN
-    DELETE FROM ${s}.inbox i USING unnest(delivered_shards, delivered_ids) d (shard, id)
-    WHERE i.shard = d.shard AND i.id = d.id AND d.shard + 0 = ANY (accepted);
+    DELETE FROM ${s}.inbox WHERE ctid = ANY (array(
+      SELECT ${inboxRow}
+      FROM unnest(delivered_shards, delivered_ids) d (shard, id) WHERE d.shard = ANY (accepted)));
   END IF;
   COMMIT;
 END $$;
