@@ -3,6 +3,7 @@ import {
   OWNER_GROUPS,
   ownerGroupOf,
   type WorkerContext,
+  type WorkerEnd,
   type WorkerListener,
   type WorkerProgram,
 } from '../../core/worker.ts';
@@ -53,12 +54,9 @@ export class WorkerChannels {
           this.#listeners.get(channel)?.[index]?.receive(payload);
         },
         ended: (end) => {
-          const blamed = this.#listeners.get(ownerGroupOf(end.owner))?.[index];
-          const all = [...this.#listeners.values()].flatMap((listeners) => listeners[index] ?? []);
-          for (const listener of all) {
-            const isReported = listener !== (blamed ?? all[0]);
-            listener.ended(listener === blamed ? end : { reason: end.reason, owner: 0, step: 0, isReported });
-          }
+          const blameless: WorkerEnd = { reason: end.reason, owner: 0, step: 0 };
+          for (const [channel, listeners] of this.#listeners)
+            listeners[index]?.ended(channel === ownerGroupOf(end.owner) ? end : blameless);
         },
       });
   }

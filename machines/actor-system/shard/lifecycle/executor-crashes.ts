@@ -45,8 +45,7 @@ export class ExecutorCrashes {
    */
   executorEnded(end: WorkerEnd, link: ExecutorLink): ManagedActor[] {
     const { executors, activations, transaction } = this.#options;
-    if (!end.isReported)
-      transaction.warn(new ExecutorEndedError(activations.actorOf(end.owner)?.key.join('/'), end.reason));
+    transaction.warn(new ExecutorEndedError(activations.actorOf(end.owner)?.key.join('/'), end.reason));
     return this.interrupt(new Set(executors.partitions.filter((partition) => partition.link === link)), end);
   }
 
