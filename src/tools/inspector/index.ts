@@ -43,11 +43,11 @@ export async function openInspector(
   system: InspectedSystem,
   options: InspectorOptions = {},
 ): Promise<InspectorServer> {
+  if (!(system instanceof BaseActorSystem))
+    return InspectorServer.open(await clusterSession(system), options);
   // Test systems are proxies. Their virtual time stands still between calls, so a page would wait forever.
   if (types.isProxy(system))
     throw new BadOptionError('system', undefined, '', `system: expected ${EXPECTED}; received a test system`);
-  if (!(system instanceof BaseActorSystem))
-    return InspectorServer.open(await clusterSession(system), options);
   const actors = BaseActorSystem.actorsOf(system);
   return InspectorServer.open(await actorSession(system, actors), options, new ApiRoutes(actors));
 }

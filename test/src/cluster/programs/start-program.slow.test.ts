@@ -22,4 +22,16 @@ describe('startProgram', () => {
     await cluster[Symbol.asyncDispose]();
     expect(await pending).to.equal('SYNOD_CLOSED');
   });
+
+  it('serves the inspector through a proxy', async () => {
+    await using cluster = await startProgram({ name: 'register', program, nodes: 1, journal: 'memory' });
+    const proxy = new Proxy(cluster, {
+      get(target, key) {
+        const member = Reflect.get(target, key);
+        return typeof member === 'function' ? member.bind(target) : member;
+      },
+    });
+    await using inspector = await openInspector(proxy);
+    expect(inspector.url).to.match(/^http:/);
+  });
 });
