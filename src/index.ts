@@ -52,6 +52,17 @@ export type {
   ApplicationState,
   ReadableState,
 } from '../machines/replication/application/application.ts';
+export { PostgresError } from './actor-system/backends/postgres/errors.ts';
+export type { PostgresOptions } from './actor-system/backends/postgres/options.ts';
+export type {
+  PostgresActorSystemStatus,
+  ProcessStatus,
+} from './actor-system/backends/postgres/postgres-backend.ts';
+export type { PostgresActorSystem } from './actor-system/backends/postgres/start-postgres.ts';
+export type {
+  RestoredPostgresBackup,
+  RestorePostgresOptions,
+} from './actor-system/backends/postgres/stored/restore.ts';
 export type {
   ReplicatedActorSystem,
   ReplicatedActorSystemStatus,
@@ -62,14 +73,20 @@ export type {
 } from './actor-system/backends/replicated/start-replicated.ts';
 export * from './actor-system/client/errors.ts';
 export type {
+  SendOptions,
   SnapshotObserver,
   SnapshotOptions,
+  SqlTransaction,
   StartOptions,
   WaitOptions,
 } from './actor-system/client/types.ts';
-export type { ConnectActorSystemOptions } from './actor-system/connect-actor-system.ts';
+export type {
+  ConnectActorSystemOptions,
+  ConnectPostgresActorSystemOptions,
+} from './actor-system/connect-actor-system.ts';
 export {
   type CreateActorSystemOptions,
+  type CreatePostgresActorSystemOptions,
   type CreateReplicatedActorSystemOptions,
   createActorSystem,
 } from './actor-system/create-actor-system.ts';

@@ -3,8 +3,8 @@
  * every protocol, which a program with a single-process actor system never runs.
  */
 import { shallowCopyOf } from '../actors/support/shallow-copy.ts';
+import type * as restore from './actor-system/backends/restore-backup.ts';
 import type * as connectActors from './actor-system/connect-actor-system.ts';
-import type * as restore from './cluster/backup/restore-backup.ts';
 import type * as connect from './cluster/connect-cluster.ts';
 import type * as create from './cluster/create-cluster.ts';
 import type * as join from './cluster/join-cluster.ts';
@@ -45,8 +45,8 @@ export const connectActorSystem: typeof connectActors.connectActorSystem = onDem
   () => import('./actor-system/connect-actor-system.ts'),
 );
 
-/** Creates the data folder of a new cluster or actor system from a backup. */
+/** Restores a backup to a new data folder, or to a schema in PostgreSQL. */
 export const restoreBackup: typeof restore.restoreBackup = onDemand(
   'restoreBackup',
-  () => import('./cluster/backup/restore-backup.ts'),
+  () => import('./actor-system/backends/restore-backup.ts'),
 );

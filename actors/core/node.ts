@@ -369,16 +369,17 @@ export class Node {
     this.#early = [];
     if (writes.length > 0 || this.#behind.length > 0) this.#idleWatch?.noteWork();
     const afterwards = joined(this.#takeAwaiting(), this.#takeBehind());
-    if (writes.length === 0 && this.#releases.waiting === 0) {
+    const mustCommit = writes.length > 0 || (durable.length > 0 && this.#world.journal.isFenced === true);
+    if (!mustCommit && this.#releases.waiting === 0) {
       // No flush is pending, so early and durable messages share one frame per destination.
       this.#releases.release({ durable: [...early, ...durable], lazy });
       afterwards?.();
     } else {
       // Like messages, background writes depend on state that is not yet durable, so they also wait for the
       // flush.
-      const flushed = this.#releases.hold({ durable, lazy, afterwards }, writes.length > 0);
+      const flushed = this.#releases.hold({ durable, lazy, afterwards }, mustCommit);
       // Start the flush first, because it takes longest.
-      if (writes.length > 0) {
+      if (mustCommit) {
         this.#commit(this.#world.journal, writes, () => {
           this.#world.turnStep?.('durable');
           flushed();

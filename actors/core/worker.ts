@@ -71,6 +71,8 @@ export interface WorkerEnd {
   /** 0 if the thread was idle, or ran code without an owner. */
   readonly owner: number;
   readonly step: number;
+  /** Set if another program that shares the worker warns of this end. */
+  readonly isReported?: boolean;
 }
 
 export interface WorkerListener {

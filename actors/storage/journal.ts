@@ -88,6 +88,11 @@ export interface Journal extends JournalView {
   readonly settled?: JournalView;
   /** Undefined if all records can be read at any time. Only the shard of an actor system supports it. */
   readonly onDemand?: OnDemand;
+  /**
+   * Whether another host can take the journal over without this one noticing. The node then commits a transaction,
+   * even an empty one, before it sends any message, so a former owner does not answer a read.
+   */
+  readonly isFenced?: boolean;
   /** The number of completed flushes. Transactions that share a flush count once. */
   readonly flushes: number;
 }

@@ -12,7 +12,7 @@ COPY *.ts ./
 
 # The image's user `node`, as a number, so that Kubernetes can verify `runAsNonRoot`.
 USER 1000:1000
-# A subfolder, because the root of a volume can contain `lost+found`.
+# A subfolder, because the root of a volume can contain `lost+found`. With DATABASE_URL, it is unused.
 ENV DATA=/data/orders HOST=0.0.0.0 PORT=8080
 VOLUME /data
 EXPOSE 8080

@@ -1,3 +1,4 @@
+import cluster from 'node:cluster';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,7 +10,7 @@ import type * as machines from './machines.ts';
 import { isAlive, isReady, replicate } from './member.ts';
 
 const { DATA = './data', HOST = '127.0.0.1', PORT = '0', DRAIN_MS = '0' } = process.env;
-const { PAYMENTS_URL, PAYMENTS_TOKEN = 'demo' } = process.env;
+const { DATABASE_URL, METRICS, PAYMENTS_URL, PAYMENTS_TOKEN = 'demo' } = process.env;
 /** How long a shutdown waits for the requests in flight. */
 const FINISH_MS = 15_000;
 
@@ -101,21 +102,30 @@ async function stop(): Promise<void> {
   await inspector?.close();
   await system.close();
   if ('server' in provider) provider.server.close();
+  cluster.worker?.disconnect();
 }
 
-process.once('SIGINT', stop).once('SIGTERM', stop);
+function openSystem() {
+  const options = {
+    machines: new URL('./machines.ts', import.meta.url),
+    config: { paymentsUrl: provider.url, paymentsToken: PAYMENTS_TOKEN },
+    ...(METRICS && { listenMetrics: METRICS }),
+  };
+  if (DATABASE_URL !== undefined)
+    return createActorSystem<typeof machines>({ ...options, postgres: DATABASE_URL });
+  if (replicate) return createActorSystem<typeof machines>({ ...options, dataDir: DATA, replicate });
+  return createActorSystem<typeof machines>({ ...options, dataDir: DATA });
+}
+
+// A worker can get SIGTERM twice: with its process group, and from cluster.ts.
+process.once('SIGINT', stop).on('SIGTERM', stop);
+
+const listen = () => once(server.listen(Number(PORT), HOST), 'listening');
 // Listen first, so that the probes get a response while a member waits for a majority.
-await once(server.listen(Number(PORT), HOST), 'listening');
+if (cluster.isPrimary) await listen();
 
 const provider = PAYMENTS_URL === undefined ? await startDemoProvider() : { url: PAYMENTS_URL };
-const options = {
-  machines: new URL('./machines.ts', import.meta.url),
-  dataDir: DATA,
-  config: { paymentsUrl: provider.url, paymentsToken: PAYMENTS_TOKEN },
-};
-const system = replicate
-  ? await createActorSystem<typeof machines>({ ...options, replicate })
-  : await createActorSystem<typeof machines>(options);
+const system = await openSystem();
 
 // The inspector serves `synod actors --url`. Its URL is a secret that allows changing any order.
 const inspector = process.env.INSPECT
@@ -123,5 +133,7 @@ const inspector = process.env.INSPECT
   : undefined;
 if (inspector !== undefined) console.error(`SYNOD_INSPECTOR_URL=${inspector.url}`);
 
+// A worker listens last, because it gets its share of the requests immediately.
+if (cluster.isWorker) await listen();
 phase = 'serving';
 console.log(`http://${HOST}:${(server.address() as AddressInfo).port}`);

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { callback, checkOptions, flag, optionsOf, required } from '../../actors/support/options.ts';
+import { anything, callback, checkOptions, flag, optionsOf, required } from '../../actors/support/options.ts';
 import type { ActorSettings } from '../../machines/actor-system/shard/settings.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import {
@@ -8,11 +8,14 @@ import {
   connectAny,
   connectRules,
 } from '../cluster/connect-cluster.ts';
+import type { ThreadOptions } from '../cluster/start-on-threads.ts';
+import type { PostgresTarget } from './backends/postgres/options.ts';
+import type { PostgresActorSystem } from './backends/postgres/start-postgres.ts';
 import { openReplicated, type ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
 import { loadMachines, URL_RULE } from './client/machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
-import type { ActorSystemEvents } from './system/base-actor-system.ts';
+import type { ActorSystemEvents, SystemOptions } from './system/base-actor-system.ts';
 
 /** Options for {@link connectActorSystem}. */
 export interface ConnectActorSystemOptions
@@ -24,9 +27,36 @@ export interface ConnectActorSystemOptions
   readonly machines: URL | string;
 }
 
+/** Options for connecting to a system on PostgreSQL. */
+export interface ConnectPostgresActorSystemOptions
+  extends Pick<
+      ConnectActorSystemOptions,
+      'machines' | 'onActorFailed' | 'onDeadLetter' | 'strictData' | 'listenMetrics'
+    >,
+    Pick<ActorSystemEvents, 'onWarning'>,
+    Pick<ThreadOptions, 'ref'> {
+  /** As for `createActorSystem`, which must have created the schema. */
+  readonly postgres: PostgresTarget;
+}
+
+const CLIENT_RULES = {
+  machines: required(URL_RULE),
+  onActorFailed: callback,
+  onDeadLetter: callback,
+  strictData: flag,
+  listenMetrics: LISTEN_METRICS,
+};
+
+const POSTGRES_OPTIONS = optionsOf<ConnectPostgresActorSystemOptions>({
+  ...CLIENT_RULES,
+  onWarning: callback,
+  ref: flag,
+  postgres: anything,
+});
+
 /**
- * Connects to a replicated actor system whose nodes run in other processes. Resolves when the system is ready
- * for calls.
+ * Connects to an actor system whose actors run in other processes: a replicated one, or one on PostgreSQL. Resolves
+ * when the system is ready for calls.
  *
  * Calls follow the leader across failovers, and each is applied at most once. The connection does not follow
  * a cluster that was restored from a backup: its calls then reject, and the application must connect again.
@@ -43,35 +73,47 @@ export interface ConnectActorSystemOptions
  * });
  * await system.get('order', 'o-17').send({ type: 'pay', card: '4242' });
  */
+export function connectActorSystem<Module>(
+  options: ConnectPostgresActorSystemOptions,
+): Promise<PostgresActorSystem<Module>>;
+export function connectActorSystem<Module>(
+  options: ConnectActorSystemOptions,
+): Promise<ReplicatedActorSystem<Module>>;
 export async function connectActorSystem<Module>(
+  options: ConnectActorSystemOptions | ConnectPostgresActorSystemOptions,
+): Promise<ReplicatedActorSystem<Module> | PostgresActorSystem<Module>> {
+  if (!('postgres' in Object(options))) return connectReplicated(options as ConnectActorSystemOptions);
+  checkOptions(POSTGRES_OPTIONS, options);
+  const { postgres, ...host } = options as ConnectPostgresActorSystemOptions;
+  const system = await systemOptionsOf(host);
+  const { connectPostgres } = await import('./backends/postgres/start-postgres.ts');
+  return connectPostgres({ host, system }, postgres);
+}
+
+async function connectReplicated<Module>(
   options: ConnectActorSystemOptions,
 ): Promise<ReplicatedActorSystem<Module>> {
   const { protocol: _, ...rules } = connectRules(options);
-  checkOptions(
-    required(
-      optionsOf<ConnectActorSystemOptions>({
-        ...rules,
-        machines: required(URL_RULE),
-        onActorFailed: callback,
-        onDeadLetter: callback,
-        strictData: flag,
-        listenMetrics: LISTEN_METRICS,
-      }),
-    ),
-    options,
-  );
-  const { machines: module, onActorFailed, onDeadLetter, strictData, listenMetrics, ...connection } = options;
-  const { machines, codecs } = await loadMachines(module);
-  const settings = { codecs, strictData, onActorFailed, onDeadLetter, onWarning: connection.onWarning };
+  checkOptions(required(optionsOf<ConnectActorSystemOptions>({ ...rules, ...CLIENT_RULES })), options);
+  const { machines, onActorFailed, onDeadLetter, strictData, listenMetrics, ...connection } = options;
+  const system = await systemOptionsOf(options);
   // Do not follow a restore: it would roll back the actors behind existing references and subscriptions.
   const cluster = await connectAny(connection, {
     check: (found) => assertProtocol(undefined, found),
     followsRestore: false,
   });
-  return openReplicated(cluster as Cluster, {
-    machines,
-    clientId: randomUUID(),
-    ...settings,
-    ...(listenMetrics !== undefined && { listenMetrics }),
-  });
+  return openReplicated(cluster as Cluster, system);
+}
+
+async function systemOptionsOf({
+  machines: module,
+  onActorFailed,
+  onDeadLetter,
+  onWarning,
+  strictData,
+  listenMetrics,
+}: Omit<ConnectPostgresActorSystemOptions, 'postgres'>): Promise<SystemOptions> {
+  const { machines, codecs } = await loadMachines(module);
+  const settings = { machines, codecs, strictData, onActorFailed, onDeadLetter, onWarning };
+  return { ...settings, clientId: randomUUID(), ...(listenMetrics !== undefined && { listenMetrics }) };
 }

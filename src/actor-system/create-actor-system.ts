@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { type Chart, chartOf } from '../../actors/core/inspection/chart.ts';
 import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-host.ts';
+import { BadOptionError } from '../../actors/support/errors.ts';
 import {
   anything,
   callback,
@@ -22,6 +23,8 @@ import { GROUP_RULES, NodeGroup } from '../cluster/node-group.ts';
 import { THREAD_RULES, type ThreadOptions } from '../cluster/start-on-threads.ts';
 import type { BackendOptions } from './backends/backend-options.ts';
 import { startLocal } from './backends/local/start-local.ts';
+import type { PostgresTarget } from './backends/postgres/options.ts';
+import type { PostgresActorSystem } from './backends/postgres/start-postgres.ts';
 import type { ReplicatedActorSystem } from './backends/replicated/replicated-backend.ts';
 import type { ReplicateMemberOptions, ReplicateOptions } from './backends/replicated/start-replicated.ts';
 import { loadMachines, type MachinesModule, URL_RULE } from './client/machines-module.ts';
@@ -57,7 +60,8 @@ export interface CreateActorSystemOptions<Config = never>
    * The number of threads across which the actors are partitioned. An existing data folder keeps the number
    * that it was created with. Otherwise the default is the number of processors minus one.
    *
-   * With `replicate`, this is the number of executor threads on each node, and defaults to 1.
+   * With `replicate`, this is the number of executor threads on each node, and with `postgres`, in this process. It
+   * then defaults to 1.
    */
   readonly threads?: number;
 }
@@ -67,12 +71,23 @@ export interface CreateReplicatedActorSystemOptions<Config = never> extends Crea
   readonly replicate: ReplicateOptions | ReplicateMemberOptions;
 }
 
+/** Options for an actor system whose processes are identical, and share the actors through PostgreSQL. */
+export interface CreatePostgresActorSystemOptions<Config = never>
+  extends Omit<CreateActorSystemOptions<Config>, 'dataDir' | 'journalBytesMax'> {
+  /** A connection string, or options. An undefined or empty value is rejected. Needs the package `pg`. */
+  readonly postgres: PostgresTarget;
+}
+
+type AnyOptions<Config> = CreateActorSystemOptions<Config> &
+  Partial<CreateReplicatedActorSystemOptions<Config> & CreatePostgresActorSystemOptions<Config>>;
+
+const loadPostgres = () => import('./backends/postgres/start-postgres.ts');
 /** Only a system with `replicate` loads the replication protocols. */
 const loadReplication = () => import('./backends/replicated/start-replicated.ts');
 
 const optionsRule = (replicate: Rule): Rule =>
   required(
-    optionsOf<CreateActorSystemOptions & Partial<CreateReplicatedActorSystemOptions>>({
+    optionsOf<AnyOptions<never>>({
       ...GROUP_RULES,
       onActorFailed: callback,
       onDeadLetter: callback,
@@ -88,6 +103,7 @@ const optionsRule = (replicate: Rule): Rule =>
       threads: whole(1),
       ...ACTOR_RULES,
       replicate,
+      postgres: anything,
     }),
   );
 
@@ -97,7 +113,8 @@ const optionsRule = (replicate: Rule): Rule =>
  * With `dataDir`, actors are durable: after a crash or restart, their states, children, delays and
  * unprocessed events are restored. Actions and invoked promises may then run again, so use `idempotencyKey`
  * for external side effects. Without `dataDir`, actors exist only in memory. With `replicate`, the system
- * also survives the loss of a minority of its nodes.
+ * also survives the loss of a minority of its nodes. With `postgres`, the actors are stored in a database, and any
+ * number of processes share them.
  *
  * Rejects if the data of a thread is damaged or missing.
  *
@@ -118,10 +135,13 @@ export function createActorSystem<Module>(
   options: CreateReplicatedActorSystemOptions<ConfigOf<Module>>,
 ): Promise<ReplicatedActorSystem<Module>>;
 export function createActorSystem<Module>(
+  options: CreatePostgresActorSystemOptions<ConfigOf<Module>>,
+): Promise<PostgresActorSystem<Module>>;
+export function createActorSystem<Module>(
   options: CreateActorSystemOptions<ConfigOf<Module>>,
 ): Promise<ActorSystem<Module>>;
 export async function createActorSystem<Module>(
-  given: CreateActorSystemOptions<unknown> & Partial<CreateReplicatedActorSystemOptions<unknown>>,
+  given: AnyOptions<unknown>,
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   assertNotOnNodeThread();
   const copy = shallowCopyOf(given);
@@ -148,12 +168,13 @@ export async function createActorSystem<Module>(
 }
 
 async function startSystem<Module>(
-  given: CreateActorSystemOptions<unknown> & Partial<CreateReplicatedActorSystemOptions<unknown>>,
-  { url, machines, codecs, provide }: MachinesModule,
+  given: AnyOptions<unknown>,
+  module: MachinesModule,
   { channel: inspection }: InspectionReceiver,
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
+  const { url, machines, codecs, provide } = module;
   // Only the executors receive `config`.
-  const { config, listenMetrics, ...options } = given;
+  const { config, listenMetrics, postgres, ...options } = given;
   const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, strictData, replicate } = options;
   const start: BackendOptions = {
     shards: {
@@ -175,6 +196,12 @@ async function startSystem<Module>(
       ...(listenMetrics !== undefined && { listenMetrics }),
     },
   };
+  // The key decides, so that an environment variable that is not set never means an in-memory system.
+  if ('postgres' in given) {
+    if (replicate !== undefined)
+      throw new BadOptionError('replicate', replicate, 'no value, because `postgres` is set,');
+    return (await loadPostgres()).startPostgres(start, postgres, module);
+  }
   return replicate === undefined
     ? startLocal(start)
     : (await loadReplication()).startReplicated(start, replicate);

@@ -16,6 +16,7 @@ import { BadTraceError, NotReplayableError } from '../traces/errors.ts';
 import { exitOnClosedOutput } from './closed-output.ts';
 import { rejectEmptyPaths } from './empty-paths.ts';
 import { messageWithCode } from './output/service-log.ts';
+import { USAGE_OUTPUT } from './output/usage-errors.ts';
 
 /**
  * Command loaders, in the order of `synod --help`. Only the requested command is loaded, because loading all
@@ -33,6 +34,7 @@ const COMMANDS: Readonly<
   restore: async () => (await import('./commands/restore-command.ts')).restoreCommand,
   check: async () => (await import('./commands/check-command.ts')).checkCommand,
   actors: async () => (await import('./commands/actors-command.ts')).actorsCommand,
+  postgres: async () => (await import('./commands/postgres-command.ts')).postgresCommand,
   bench: async () => (await import('./commands/bench-command.ts')).benchCommand,
   generate: async () => (await import('./commands/generate-command.ts')).generateCommand,
   verify: async () => (await import('./commands/verify-command.ts')).verifyCommand,
@@ -93,6 +95,7 @@ const program = new Command('synod')
   .description('Run, test and benchmark replicated systems built from statecharts.')
   .version(versionOfPackage())
   .hook('preAction', (_, command) => rejectEmptyPaths(command))
+  .configureOutput(USAGE_OUTPUT)
   .exitOverride()
   .showHelpAfterError('(run synod --help or synod COMMAND --help for usage)');
 

@@ -4,6 +4,7 @@ import { nats } from '../cluster/network/nats.ts';
 import { checkDistinct, type Members, type NetworkOptions } from '../cluster/network/network-options.ts';
 import { BadOptionError } from '../errors.ts';
 import { UsageError } from '../support/exit-status.ts';
+import { withoutCredentials } from './output/usage-errors.ts';
 
 /** The arguments shared by all commands that connect to other machines. */
 export interface NetworkArguments {
@@ -67,7 +68,9 @@ export function addressList(text: string): Members | readonly string[] {
   if (isNumbers(text)) return numbersIn(text);
   const addresses = text.split(',').map((address) => address.trim());
   if (addresses.some((address) => parseAddress(address) === undefined))
-    throw new UsageError(`"${text}" must be a list of addresses such as host0:7400,host1:7400`);
+    throw new UsageError(
+      `"${withoutCredentials(text)}" must be a list of addresses such as host0:7400,host1:7400`,
+    );
   return addresses;
 }
 

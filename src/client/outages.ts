@@ -29,7 +29,11 @@ export interface Voters {
 }
 
 /** The part of a host that knows why nodes do not respond. */
-export type WatchedHost = Pick<Host, 'nodes' | 'clock' | 'replacement' | 'whyDown' | 'lacksQuorum'>;
+export interface WatchedHost
+  extends Pick<Host, 'nodes' | 'clock' | 'replacement' | 'whyDown' | 'lacksQuorum'> {
+  /** Returns why some nodes do not respond, if the host knows better than {@link Outages}. */
+  causeOf?(nodes: readonly string[]): SynodError | undefined;
+}
 
 interface Failure {
   readonly reason: SynodError;
@@ -84,6 +88,7 @@ export class Outages {
     const down = error instanceof TimeoutError ? nodes.find((node) => !this.#isUp(node)) : undefined;
     const cause =
       this.#host.replacement ??
+      this.#host.causeOf?.(nodes) ??
       this.#failureOf(nodes, ms) ??
       (down === undefined ? this.#failureOfMajority(error, ms) : new NodeDownError(down));
     return cause === undefined ? error : addCause(error, cause);

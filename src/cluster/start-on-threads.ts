@@ -198,17 +198,20 @@ const IMPORTANT: ReadonlySet<string> = new Set([
   'SYNOD_CLUSTER_RESTORED',
   'SYNOD_DATA_LOSS',
   'SYNOD_EXECUTOR_ENDED',
+  'SYNOD_LEASE_LOST',
   'SYNOD_MACHINE_MISSING',
   'SYNOD_NOTICES_DROPPED',
   'SYNOD_OLD_COPY',
   'SYNOD_REJOINING',
   'SYNOD_REPLICAS_DIFFER',
+  'SYNOD_SHARD_FAILED',
   'SYNOD_UNCAUGHT',
   'SYNOD_WAITING',
 ]);
 
 function emitIfImportant(warning: Error): void {
-  if (isSynodError(warning) && IMPORTANT.has(warning.code)) process.emitWarning(warning);
+  if (isSynodError(warning) && (IMPORTANT.has(warning.code) || /^SYNOD_POSTGRES_/.test(warning.code)))
+    process.emitWarning(warning);
 }
 
 async function dataFolderOf(journal: JournalKind, dataDir: string | undefined): Promise<DataFolder> {

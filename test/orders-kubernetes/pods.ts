@@ -58,6 +58,18 @@ export class Pod {
   }
 }
 
+/** Puts the example into a folder as `.mjs` files, with this checkout as its `synod`. */
+export function installExample(folder: string): void {
+  mkdirSync(join(folder, 'node_modules'));
+  symlinkSync(fileURLToPath(ROOT), join(folder, 'node_modules/synod'));
+  symlinkSync(fileURLToPath(new URL('node_modules/xstate', ROOT)), join(folder, 'node_modules/xstate'));
+  // The image's Node.js strips types itself. Older versions need a loader, which is slow on each thread.
+  for (const name of readdirSync(EXAMPLE).filter((file) => file.endsWith('.ts'))) {
+    const { code } = transformSync(exampleFile(name).replaceAll(".ts'", ".mjs'"), { loader: 'ts' });
+    writeFileSync(join(folder, name.replace(/ts$/, 'mjs')), code);
+  }
+}
+
 /** Runs the example as its StatefulSet does: with the manifest's variables, stable names and new addresses. */
 export class Pods implements AsyncDisposable {
   readonly #folder: string;
@@ -72,14 +84,8 @@ export class Pods implements AsyncDisposable {
   }
 
   static async create(folder: string, own: Readonly<Record<string, string>>): Promise<Pods> {
-    for (const name of ['node_modules', 'dns']) mkdirSync(join(folder, name));
-    symlinkSync(fileURLToPath(ROOT), join(folder, 'node_modules/synod'));
-    symlinkSync(fileURLToPath(new URL('node_modules/xstate', ROOT)), join(folder, 'node_modules/xstate'));
-    // The image's Node.js strips types itself. Older versions need a loader, which is slow on each thread.
-    for (const name of readdirSync(EXAMPLE).filter((file) => file.endsWith('.ts'))) {
-      const { code } = transformSync(exampleFile(name).replaceAll(".ts'", ".mjs'"), { loader: 'ts' });
-      writeFileSync(join(folder, name.replace(/ts$/, 'mjs')), code);
-    }
+    installExample(folder);
+    mkdirSync(join(folder, 'dns'));
     const certify = blocksOf('examples/orders/README.md').find(({ text }) => text.includes('openssl'))!;
     execFileSync('sh', ['-ec', certify.text], { cwd: folder, stdio: 'pipe' });
     const [memberPort, PORT] = (await Promise.all([freeAddress(), freeAddress()])).map(portOf);

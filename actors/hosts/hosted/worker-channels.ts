@@ -3,7 +3,6 @@ import {
   OWNER_GROUPS,
   ownerGroupOf,
   type WorkerContext,
-  type WorkerEnd,
   type WorkerListener,
   type WorkerProgram,
 } from '../../core/worker.ts';
@@ -54,9 +53,12 @@ export class WorkerChannels {
           this.#listeners.get(channel)?.[index]?.receive(payload);
         },
         ended: (end) => {
-          const blameless: WorkerEnd = { reason: end.reason, owner: 0, step: 0 };
-          for (const [channel, listeners] of this.#listeners)
-            listeners[index]?.ended(channel === ownerGroupOf(end.owner) ? end : blameless);
+          const blamed = this.#listeners.get(ownerGroupOf(end.owner))?.[index];
+          const all = [...this.#listeners.values()].flatMap((listeners) => listeners[index] ?? []);
+          for (const listener of all) {
+            const isReported = listener !== (blamed ?? all[0]);
+            listener.ended(listener === blamed ? end : { reason: end.reason, owner: 0, step: 0, isReported });
+          }
         },
       });
   }

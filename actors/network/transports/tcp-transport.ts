@@ -35,7 +35,8 @@ const TLS_HANDSHAKE = 0x16;
 export function listenAt(server: Server, address: string, endpoint = parseAddress(address)): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', (cause) => reject(new AddressError(address, cause)));
-    server.listen(endpoint, resolve);
+    // The workers of node:cluster would otherwise all get the same port for 0.
+    server.listen({ ...endpoint, exclusive: endpoint?.port === 0 }, resolve);
   });
 }
 

@@ -47,10 +47,10 @@ export class NotExportedError extends Error {
 
 /** Warns that more actors of a machine are unreadable than have been reported one by one. */
 export class ManyUnreadableError extends SynodError {
-  constructor(machine: string, count: number, thread: string | undefined) {
+  constructor(machine: string, count: number, place: string | undefined) {
     super(
       'SYNOD_ACTOR_UNREADABLE',
-      `${describeActors(machine, count, thread)} could not be loaded so far; their data is unchanged. ` +
+      `${describeActors(machine, count, place)} could not be loaded so far; their data is unchanged. ` +
         '`synod actors check` lists the causes (docs/versioning.md)',
     );
   }
@@ -58,10 +58,10 @@ export class ManyUnreadableError extends SynodError {
 
 /** Warns that a data folder has actors of a machine that the machines module does not export. */
 export class MachineMissingError extends SynodError {
-  constructor(machine: string, count: number, thread: string | undefined) {
+  constructor(machine: string, count: number, place: string | undefined) {
     super(
       'SYNOD_MACHINE_MISSING',
-      `${describeActors(machine, count, thread)} cannot run, because the machines module no longer exports that name. ` +
+      `${describeActors(machine, count, place)} cannot run, because the machines module no longer exports that name. ` +
         `No data is lost. Export the machine again, or after a rename add \`export { newName as ${machine} }\` (docs/versioning.md)`,
     );
   }
@@ -78,8 +78,8 @@ export class MachinesDifferError extends SynodError {
   }
 }
 
-function describeActors(machine: string, count: number, thread: string | undefined): string {
-  const where = thread === undefined ? '' : ` on thread ${thread}`;
+function describeActors(machine: string, count: number, place: string | undefined): string {
+  const where = place === undefined ? '' : ` on ${place}`;
   return `${count} ${count === 1 ? 'actor' : 'actors'} of the machine '${machine}'${where}`;
 }
 

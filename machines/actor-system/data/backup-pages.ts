@@ -4,7 +4,7 @@ import type { Page } from '../messages/backup-messages.ts';
 import { KEPT_TABLES } from './backup-tables.ts';
 
 /** Limits a page to a few milliseconds of the shard's time. A larger record gets a page of its own. */
-const PAGE = { countMax: 2048, bytesMax: 1024 * 1024 };
+export const PAGE = { countMax: 2048, bytesMax: 1024 * 1024 };
 
 export type StoredRecord = readonly [key: JournalKey, value: Uint8Array];
 

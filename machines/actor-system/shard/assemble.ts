@@ -7,8 +7,8 @@ import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
 import { Intake } from './delivery/intake.ts';
 import { Outbox } from './delivery/outbox.ts';
-import { RestoredOperations } from './delivery/restored-operations.ts';
 import { Senders } from './delivery/senders.ts';
+import { restoredOperationsIn, StoredOperations } from './delivery/stored-operations.ts';
 import { Balancer } from './executors/balancer.ts';
 import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from './executors/executors.ts';
 import { Permits } from './executors/permits.ts';
@@ -79,7 +79,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   // An in-memory shard derives its starting number from the clock, so that its numbers increase across
   // restarts.
   const origin = isDurable ? 0 : Math.floor(timeMs() * 1000) + 1;
-  const thread = nodes.length > 1 ? node : undefined;
+  const place = nodes.length > 1 ? `${backend.noun ?? 'thread'} ${node}` : undefined;
   const clock = new ShardClock(options);
 
   // storage/
@@ -95,7 +95,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   // state/
   const entries = new MailboxEntries(journal, (caller) => replies.expect(caller), {
     nonce,
-    startMs: timeMs(),
+    startMs: backend.startMs ?? timeMs(),
   });
   const index = new ActorIndex(journal, transaction, timeMs);
   const repair = new IndexRepair({
@@ -161,7 +161,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     clock,
     isDurable,
   });
-  const stranded = new StrandedActors({ records, transaction, clock, nonce, thread });
+  const stranded = new StrandedActors({ records, transaction, clock, nonce, place });
   const supervisor = new Supervisor({
     supervision,
     directory,
@@ -203,7 +203,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     stranded,
     transaction,
     clock,
-    thread,
+    place,
     reads,
   });
   /** An in-memory shard has no earlier code to compare with. */
@@ -301,7 +301,18 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   });
   const backups = new BackupServer({ nodes, snapshot, senders, transaction, clock, nonce });
 
-  const restored = new RestoredOperations(journal, transaction, (operation) => intake.accept(operation));
+  const stored = new StoredOperations(transaction, (operation) => intake.accept(operation));
+  stored.accept(restoredOperationsIn(journal));
+  backend.listenToInbox?.((operations, deleted) => {
+    const accept = (): void => {
+      if (!listener.isServing()) return;
+      stored.accept(operations);
+      transaction.afterDurable(deleted);
+    };
+    clock.defer(() =>
+      reads.when(stored, () => intake.probe(operations.map(({ operation }) => operation)), accept),
+    );
+  });
   /** The parts that have records in the journal. */
   const stores: readonly ({ collect(writes: Writes): void } | undefined)[] = [
     senders,
@@ -316,7 +327,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     permits.pools,
     machines,
     stranded,
-    restored,
+    stored,
     balancer,
   ];
   return {

@@ -1,5 +1,11 @@
-import type { Journal } from '../../../actors/storage/journal.ts';
-import type { ActorKey } from '../messages/operations.ts';
+import type { Journal, JournalKey } from '../../../actors/storage/journal.ts';
+import type { ActorKey, Operation } from '../messages/operations.ts';
+
+/** An operation that waits in the database. Deleting `key` from the shard's journal removes it. */
+export interface StoredOperation {
+  readonly key: JournalKey;
+  readonly operation: Operation;
+}
 
 /** All that a shard knows about the backend that hosts it. */
 export interface ShardBackend {
@@ -19,4 +25,18 @@ export interface ShardBackend {
   readonly fitsKey: (key: ActorKey) => boolean;
   /** Takes a snapshot of the journal for a backup. Undefined if the backend makes its backups without the shard. */
   readonly snapshot?: Journal['snapshot'] | undefined;
+  /**
+   * When this run has started, by a clock that all hosts of the shard share. Idempotency keys derive from it. Defaults
+   * to the time of this host.
+   */
+  readonly startMs?: number;
+  /** What warnings call a shard. Defaults to `thread`. */
+  readonly noun?: string;
+  /**
+   * Called once the shard can accept operations that do not come through a session. It calls `deleted` when their
+   * deletion is durable, and ignores them if it has stopped serving.
+   */
+  readonly listenToInbox?: (
+    accept: (operations: readonly StoredOperation[], deleted: () => void) => void,
+  ) => void;
 }

@@ -1,10 +1,10 @@
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
-import { readTable, TABLES } from '../data/records.ts';
+import { TABLES } from '../data/records.ts';
 import { convertFormat4 } from '../legacy/format-4.ts';
-import { keyOf, OPERATION } from '../messages/operations.ts';
+import { keyOf } from '../messages/operations.ts';
 import type { ShardBackend } from './backend.ts';
-import { RESTORED } from './delivery/restored-operations.ts';
 import { Sessions } from './delivery/sessions.ts';
+import { restoredOperationsIn } from './delivery/stored-operations.ts';
 import { ActorRecords } from './storage/actor-records.ts';
 import type { Reads } from './storage/reads.ts';
 
@@ -37,7 +37,7 @@ export function canRecover(reads: Reads, nodes: readonly string[], { fitsKey }: 
     for (const table of RECOVERED_TABLES) Array.from(journal.range([table]));
     for (const key of RECOVERED_KEYS) journal.get(key);
     for (const node of nodes) journal.get([TABLES.forwarded, node]);
-    for (const [, operation] of readTable(journal, [TABLES.forward, RESTORED], OPERATION))
+    for (const { operation } of restoredOperationsIn(journal))
       if (fitsKey(keyOf(operation))) records.probe(keyOf(operation));
   };
   return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasFirstActor;

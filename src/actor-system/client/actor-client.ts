@@ -1,6 +1,6 @@
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/core/world.ts';
-import { BadOptionError, isSynodError } from '../../../actors/support/errors.ts';
+import { BadOptionError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import { DataLossError } from '../../../machines/actor-system/api/errors.ts';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
@@ -31,6 +31,7 @@ import { ShardConnection } from './shard-connection.ts';
 import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
 import type { Machines } from './stand-ins.ts';
 import type { ActorObserver } from './subscriptions.ts';
+import type { SqlTransaction, WriteInTransaction } from './types.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
 
@@ -71,6 +72,8 @@ export interface ActorClientOptions extends ClientSettings {
   readonly clientId: string;
   /** The nodes that host the shards. Actors are partitioned across these shards. */
   readonly nodes: readonly string[];
+  /** Set only in a system on PostgreSQL. */
+  readonly writeInTransaction?: WriteInTransaction;
 }
 
 /** Routes each operation to the shard that owns its actor, and packs and unpacks user data. */
@@ -80,6 +83,7 @@ export class ActorClient implements Outgoing {
   readonly data: UserData;
   readonly #machines: Machines;
   readonly #isStrict: boolean;
+  readonly #writeInTransaction: WriteInTransaction | undefined;
   readonly #onActorFailed: ActorFailedHandler;
   readonly #onDeadLetter: DeadLetterHandler | undefined;
   /** Caches decoded snapshots, so that all subscribers of an actor receive the same object, as in XState. */
@@ -104,6 +108,7 @@ export class ActorClient implements Outgoing {
     this.gateway = gateway;
     this.#machines = options.machines;
     this.#isStrict = strictData;
+    this.#writeInTransaction = options.writeInTransaction;
     this.data = new UserData({ codecs, strictData, outgoing: this, warn });
     this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? emitFailureWarning);
     this.#onDeadLetter = onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter);
@@ -194,6 +199,17 @@ export class ActorClient implements Outgoing {
     if (signal === undefined || abort === undefined) return replied;
     signal.addEventListener('abort', abort);
     return replied.finally(() => signal.removeEventListener('abort', abort!));
+  }
+
+  /** Writes an operation in a transaction of the application, instead of submitting it. */
+  async writeIn(transaction: SqlTransaction, operation: Operation, signal?: AbortSignal): Promise<void> {
+    if (this.#writeInTransaction === undefined)
+      throw new SynodError(
+        'SYNOD_UNSUPPORTED',
+        'the `transaction` option needs a system on PostgreSQL. Create the system with `postgres`, or omit the option',
+      );
+    if (signal?.aborted) throw abortErrorOf(operation);
+    await this.#writeInTransaction(transaction, traced(operation));
   }
 
   /** Returns the reply, or throws its error if the shard has rejected the operation. */

@@ -3,6 +3,7 @@ import {
   checkOptions,
   milliseconds,
   optionsOf,
+  type Rule,
   type Rules,
 } from '../../../actors/support/options.ts';
 import type { WaitOptions } from './types.ts';
@@ -21,14 +22,18 @@ export const WAIT_RULES: Rules<WaitOptions> = {
   timeout: milliseconds(0, Number.POSITIVE_INFINITY),
   signal: abortSignal,
 };
+export const TRANSACTION_RULE: Rule = {
+  expected: 'a database client with `query(text, values)`',
+  accepts: (value) => typeof Object(value).query === 'function',
+};
 const WAIT_OPTIONS = optionsOf<WaitOptions>(WAIT_RULES);
 
 /**
  * Validates the options of a call and applies the default timeout.
  * @throws BadOptionError if an option is invalid.
  */
-export function limitsOf(options: WaitOptions | undefined): CallLimits {
+export function limitsOf(options: WaitOptions | undefined, rule: Rule = WAIT_OPTIONS): CallLimits {
   if (options === undefined) return DEFAULT_LIMITS;
-  checkOptions(WAIT_OPTIONS, options);
+  checkOptions(rule, options);
   return { timeoutMs: options.timeoutMs ?? options.timeout ?? CALL_MS, signal: options.signal };
 }

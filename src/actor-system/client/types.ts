@@ -6,6 +6,7 @@ import type {
   OutputFrom,
   SnapshotFrom,
 } from 'xstate';
+import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 
 /** The names under which a module exports machines. */
 export type MachineName<Module> = {
@@ -28,6 +29,8 @@ export type StartOptions<Machine extends AnyStateMachine> = {
   readonly timeoutMs?: number;
   /** Rejects the call with `GivenUpError` when aborted. The actor may still be started. */
   readonly signal?: AbortSignal;
+  /** On PostgreSQL, starts the actor only if this transaction commits. See {@link SendOptions.transaction}. */
+  readonly transaction?: SqlTransaction;
 } & (undefined extends InputFrom<Machine>
   ? { readonly input?: InputFrom<Machine> }
   : { readonly input: InputFrom<Machine> });
@@ -42,6 +45,24 @@ export interface WaitOptions {
   readonly timeout?: number;
   /** Rejects the call with `GivenUpError` when aborted. */
   readonly signal?: AbortSignal;
+}
+
+/** A database client in an open transaction, such as a `Client` or a `PoolClient` of `pg`. */
+export interface SqlTransaction {
+  query(text: string, values: unknown[]): PromiseLike<unknown>;
+}
+
+/** Writes an operation so that it takes effect if, and only if, the transaction commits. */
+export type WriteInTransaction = (transaction: SqlTransaction, operation: Operation) => Promise<void>;
+
+/** Options for `send`. */
+export interface SendOptions extends WaitOptions {
+  /**
+   * On PostgreSQL, writes the event in this transaction of the application. The actor processes it exactly once if the
+   * transaction commits, and never otherwise. The call resolves once the event is written, and has no timeout of its
+   * own. An event that cannot be delivered becomes a dead letter.
+   */
+  readonly transaction?: SqlTransaction;
 }
 
 /** Options for `getSnapshot`. */

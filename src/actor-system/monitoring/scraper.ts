@@ -7,10 +7,12 @@ import {
 import type { Monitoring } from '../../cluster/metrics/monitoring.ts';
 import type { Scrape } from './metric-families.ts';
 
+/** Undefined if the shard has not responded in time, and null if another process reports it. */
+export type Measured = Measurement | undefined | null;
+
 export interface ScraperOptions extends Pick<Monitoring, 'flushTimes' | 'memberState'> {
   readonly machines: readonly string[];
-  /** Resolves with the measurement of each shard, which is undefined if the shard does not respond in time. */
-  measure(): Promise<readonly (Measurement | undefined)[]>;
+  measure(): Promise<readonly Measured[]>;
 }
 
 /**
@@ -45,14 +47,15 @@ export class Scraper {
   async #scrape(): Promise<Scrape> {
     const measured = await this.#measure();
     for (const [shard, measurement] of measured?.entries() ?? [])
-      if (measurement !== undefined) this.#accumulate(shard, measurement);
-    const shards = measured?.every((measurement) => measurement !== undefined) ? measured : undefined;
+      if (measurement) this.#accumulate(shard, measurement);
+    const own = measured?.filter((measurement) => measurement !== null);
+    const shards = own?.every((measurement) => measurement !== undefined) ? own : undefined;
     const isUp = measured && shards !== undefined;
     return { isUp, shards, totals: this.#totals, flushTimes: this.#options.flushTimes() };
   }
 
   /** Among the members of a cluster, only the leader measures, so that a sum over all members is correct. */
-  async #measure(): Promise<readonly (Measurement | undefined)[] | undefined> {
+  async #measure(): Promise<readonly Measured[] | undefined> {
     const { memberState, measure } = this.#options;
     if (memberState === undefined) return measure();
     const before = await memberState();

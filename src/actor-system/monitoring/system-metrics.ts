@@ -12,7 +12,7 @@ import { loadPrometheus, processMetricsOf } from '../../cluster/metrics/promethe
 import type { Actors } from '../references/actors.ts';
 import { FAMILIES } from './metric-families.ts';
 import { register } from './registration.ts';
-import { Scraper } from './scraper.ts';
+import { type Measured, Scraper } from './scraper.ts';
 import type { ListenMetricsOptions, MetricsRegistry, RegisterMetricsOptions } from './types.ts';
 
 /** How long a scrape or a health check waits for a shard. */
@@ -54,7 +54,7 @@ export class SystemMetrics {
     this.#monitoring = monitoring;
     this.#scraper = new Scraper({
       machines: actors.machineNames,
-      measure: () => actors.measure(RESPONSE_MS),
+      measure: () => this.#measure(),
       flushTimes: monitoring.flushTimes,
       memberState: monitoring.memberState,
     });
@@ -95,7 +95,15 @@ export class SystemMetrics {
     });
   }
 
+  async #measure(): Promise<readonly Measured[]> {
+    const { sharing } = this.#monitoring;
+    return sharing?.problem() === undefined
+      ? this.#actors.measure(RESPONSE_MS, sharing?.measures)
+      : [undefined];
+  }
+
   async #problem(): Promise<string | undefined> {
+    if (this.#monitoring.sharing !== undefined) return this.#monitoring.sharing.problem();
     const [node] = await this.#actors.silentShards(RESPONSE_MS);
     if (node === undefined) return undefined;
     return /^\d+$/.test(node)

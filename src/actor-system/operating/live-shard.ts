@@ -24,6 +24,9 @@ const NAMES: Readonly<Record<InquiryKind, string>> = {
   deadLetters: 'the request for the dead letters',
 };
 
+/** One call asks all shards with the same signal. They share a listener, because Node.js warns about more than ten. */
+const ABORTS = new WeakMap<AbortSignal, Set<() => void>>();
+
 export interface LiveShardOptions {
   readonly node: string;
   readonly gateway: Gateway;
@@ -95,9 +98,18 @@ function abortable<Result>(
   return new Promise((resolve, reject) => {
     const abort = () => reject(new GivenUpError(what, 'its signal was aborted', 'Nothing was changed'));
     if (signal.aborted) return abort();
-    signal.addEventListener('abort', abort);
+    const aborts = ABORTS.get(signal) ?? new Set();
+    ABORTS.set(signal, aborts.add(abort));
+    signal.addEventListener('abort', abortAll);
     work()
       .then(resolve, reject)
-      .finally(() => signal.removeEventListener('abort', abort));
+      .finally(() => {
+        aborts.delete(abort);
+        if (aborts.size === 0) signal.removeEventListener('abort', abortAll);
+      });
   });
+}
+
+function abortAll(this: AbortSignal): void {
+  for (const abort of ABORTS.get(this)!) abort();
 }

@@ -20,7 +20,7 @@ import type { Reply, SnapshotReply } from '../../../machines/actor-system/messag
 import type { ActorKey, Operation } from '../../../machines/actor-system/messages/operations.ts';
 import { GivenUpError } from '../../errors.ts';
 import type { ActorClient } from '../client/actor-client.ts';
-import { type CallLimits, limitsOf, WAIT_RULES } from '../client/call-limits.ts';
+import { type CallLimits, limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
 import { ActorEndedError, ActorFailedError, NoSuchActorError } from '../client/errors.ts';
 import { describeActor } from '../client/outcomes.ts';
 import type {
@@ -28,6 +28,7 @@ import type {
   EventFromLogic,
   ListenOptions,
   OutputFrom,
+  SendOptions,
   SnapshotFrom,
   SnapshotObserver,
   SnapshotOptions,
@@ -43,6 +44,8 @@ const ROOT: readonly string[] = [];
 const CALLBACK: Rule = required(callback);
 
 const LISTEN_OPTIONS = optionsOf<ListenOptions>({ resync: callback });
+
+const SEND_OPTIONS = optionsOf<SendOptions>({ ...WAIT_RULES, transaction: TRANSACTION_RULE });
 
 const SNAPSHOT_OPTIONS = optionsOf<SnapshotOptions>({
   ...WAIT_RULES,
@@ -139,9 +142,12 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws MailboxFullError if the actor already has `mailboxMax` unprocessed events. It is safe to retry.
    * @throws TimeoutError if there is no response within `timeoutMs`. The event may still be processed.
    */
-  override async send(event: EventFromLogic<Machine>, options?: WaitOptions): Promise<void> {
+  override async send(event: EventFromLogic<Machine>, options?: SendOptions): Promise<void> {
     const operation = this.#operationOf('send', event);
-    this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
+    const limits = limitsOf(options, SEND_OPTIONS);
+    if (options?.transaction !== undefined)
+      await this.#client.writeIn(options.transaction, operation, limits.signal);
+    else this.#client.accepted(operation, await this.#client.submit(operation, limits));
   }
 
   /**

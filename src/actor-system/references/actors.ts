@@ -19,7 +19,7 @@ import { Requests } from '../../client/requests.ts';
 import type { CallScope } from '../../cluster/call-scope.ts';
 import { BadOptionError } from '../../errors.ts';
 import { ActorClient, type ActorClientOptions } from '../client/actor-client.ts';
-import { CALL_MS } from '../client/call-limits.ts';
+import { CALL_MS, TRANSACTION_RULE } from '../client/call-limits.ts';
 import type { MachineName, MachineOf, StartOptions } from '../client/types.ts';
 import { ActorReader } from '../operating/actor-reader.ts';
 import { LiveShard } from '../operating/live-shard.ts';
@@ -33,6 +33,7 @@ const START_OPTIONS = required(
     input: anything,
     timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY),
     signal: abortSignal,
+    transaction: TRANSACTION_RULE,
   }),
 );
 
@@ -79,11 +80,12 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   ): Promise<Reference<Module, Name>> {
     return this.#options.calls.run('the request to start an actor', async () => {
       checkOptions(START_OPTIONS, options);
-      const { id, input, timeoutMs = CALL_MS, signal } = options;
+      const { id, input, timeoutMs = CALL_MS, signal, transaction } = options;
       const reference = this.get(machine, id);
       const packed = this.client.pack([machine, id], 'input', input);
       const operation: Operation = { kind: 'start', machine, id, data: packed };
-      this.client.accepted(operation, await this.client.submit(operation, { timeoutMs, signal }));
+      if (transaction !== undefined) await this.client.writeIn(transaction, operation, signal);
+      else this.client.accepted(operation, await this.client.submit(operation, { timeoutMs, signal }));
       return reference;
     });
   }
@@ -127,8 +129,11 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     return this.#options.nodes.filter((_, index) => counters[index] === undefined);
   }
 
-  /** Resolves with the metrics of each shard, which are undefined if it does not respond in time. */
-  measure(timeoutMs: number): Promise<(Measurement | undefined)[]> {
+  /** Resolves with the metrics of each shard: undefined if it does not respond in time, and null if it is not wanted. */
+  measure(
+    timeoutMs: number,
+    isWanted = (_shard: string) => true,
+  ): Promise<(Measurement | undefined | null)[]> {
     const request = (id: number): Inquire => ({
       type: 'inquire',
       id,
@@ -136,9 +141,12 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     });
     return Promise.all(
       this.#options.nodes.map(async (node) => {
+        if (!isWanted(node)) return null;
         const response = this.#isClosed
           ? undefined
           : await this.#requests.ask(node, request, 'measured', timeoutMs);
+        // The shard may have moved meanwhile.
+        if (!isWanted(node)) return null;
         return response && MEASUREMENT.decode(response.measurement);
       }),
     );

@@ -52,25 +52,33 @@ type Verdict = { readonly changes: readonly string[] } | Cause;
 /** Determines what loading each stored actor with new code would do. It starts nothing and runs no action. */
 export async function checkActors(
   shards: readonly StoredShard[],
-  { codeOf, nowMs, signal, onProgress }: CheckActorsOptions,
+  options: CheckActorsOptions,
 ): Promise<ActorsReport> {
+  const slices = new Slices(options);
+  let total = 0;
+  for (const shard of shards)
+    for (const _ of shard.keys()) {
+      total += 1;
+      if (slices.isOver) await slices.pause(0, total);
+    }
+  return checkParts(shards, total, options);
+}
+
+/**
+ * Like {@link checkActors}, for shards that arrive in parts.
+ * @param total The expected number of actors, for the progress.
+ */
+export async function checkParts(
+  parts: AsyncIterable<StoredShard> | Iterable<StoredShard>,
+  total: number,
+  options: CheckActorsOptions,
+): Promise<ActorsReport> {
+  const { codeOf, nowMs } = options;
   const counts = { actors: 0, unchanged: 0, changed: 0, stranded: 0, failed: 0 };
   const causes = new ActorGroups<Cause>();
   const changes = new ActorGroups<Change>();
-  let checked = 0;
-  let untilMs = 0;
-  const pause = async (): Promise<void> => {
-    onProgress?.(checked, counts.actors);
-    await nextTurn();
-    signal?.throwIfAborted();
-    untilMs = realClock.now() + SLICE_MS;
-  };
-  for (const shard of shards)
-    for (const _ of shard.keys()) {
-      counts.actors += 1;
-      if (realClock.now() >= untilMs) await pause();
-    }
-  for (const shard of shards) {
+  const slices = new Slices(options);
+  for await (const shard of parts) {
     const tryLoad = loaderOf(shard, codeOf(shard.application), nowMs);
     for (const key of shard.keys()) {
       const [machine, id] = key;
@@ -86,11 +94,32 @@ export async function checkActors(
         for (const change of new Set(verdict.changes))
           changes.add(id, { machine, change }, { machine, change: 'other changes' });
       }
-      checked += 1;
-      if (realClock.now() >= untilMs) await pause();
+      counts.actors += 1;
+      if (slices.isOver) await slices.pause(counts.actors, total);
     }
   }
   return { ...counts, causes: causes.list(), changes: changes.list() };
+}
+
+/** Divides synchronous work into slices of {@link SLICE_MS}. */
+class Slices {
+  readonly #options: CheckActorsOptions;
+  #untilMs = 0;
+
+  constructor(options: CheckActorsOptions) {
+    this.#options = options;
+  }
+
+  get isOver(): boolean {
+    return realClock.now() >= this.#untilMs;
+  }
+
+  async pause(checked: number, total: number): Promise<void> {
+    this.#options.onProgress?.(checked, total);
+    await nextTurn();
+    this.#options.signal?.throwIfAborted();
+    this.#untilMs = realClock.now() + SLICE_MS;
+  }
 }
 
 function loaderOf(

@@ -7,8 +7,8 @@ import type { WaitOptions } from '../client/types.ts';
 import { readShards, type ShardsLink } from './read-shards.ts';
 
 /**
- * Options for `system.backUp`. `timeoutMs` limits each wait for a thread, a majority or a node, not the whole
- * backup. A node always has at least 15 seconds to write its state to disk.
+ * Options for `system.backUp`. `timeoutMs` limits each wait for a thread, a majority, a node or the
+ * database, not the whole backup. A node always has at least 15 seconds to write its state to disk.
  */
 export type BackUpOptions = WaitOptions;
 
@@ -24,9 +24,10 @@ export interface Backups {
    * was acknowledged before this one, and no event between actors is lost or duplicated. An existing file is
    * replaced only when the backup is complete.
    *
-   * `restoreBackup` creates a data folder from the file, with any number of threads or for a replicated system.
+   * `restoreBackup` restores the file to a data folder with any number of threads, a replicated system or PostgreSQL.
    *
-   * @throws SynodError with the code `SYNOD_UNSUPPORTED` if the system has neither `dataDir` nor `replicate`.
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` if the system is in memory.
+   * @throws PostgresError if the database cannot be read, or does not respond within `timeoutMs`.
    * @throws BadOptionError if `file` is not a usable path, or is among a data folder's own files.
    * @throws TimeoutError if a thread stays down, or NoQuorumError if a majority of the nodes does.
    * @throws GivenUpError if `signal` is aborted, or a disk error if the file cannot be written.

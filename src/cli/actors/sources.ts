@@ -1,8 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import { ACTORS, type ActorsApplication } from '../../../machines/actor-system/backends/replicated.ts';
+import { connectPostgres } from '../../actor-system/backends/postgres/start-postgres.ts';
 import { connectActors } from '../../actor-system/backends/replicated/connect-actors.ts';
 import { openStoredActors, type StoredActors } from '../../actor-system/stored/stored-actors.ts';
+import { BaseActorSystem } from '../../actor-system/system/base-actor-system.ts';
 import type { Client } from '../../client/client.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { assertProtocol, connectAny } from '../../cluster/connect-cluster.ts';
@@ -19,12 +21,13 @@ import {
 } from '../network-arguments.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
+import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
 import { note, type Terminal } from './terminal.ts';
 
 const NO_ENTRY_TIMES =
   'an earlier release wrote this folder, and did not store when some actors entered their state. They are shown with the current time, so --entered-before does not find them';
 
-export interface SourceArguments extends NetworkArguments {
+export interface SourceArguments extends NetworkArguments, PostgresArguments {
   readonly url?: string;
   readonly connect?: Members | readonly string[];
   readonly data?: string;
@@ -33,12 +36,12 @@ export interface SourceArguments extends NetworkArguments {
 
 export function withSourceOptions(command: Command): Command {
   command
-    .optionsGroup('Source (one of --url, --connect and --data):')
+    .optionsGroup('Source (one of --url, --connect, --data and --postgres):')
     .option('--url <url>', "the URL of the application's inspector (default: $SYNOD_INSPECTOR_URL)")
     .option('--connect <addresses>', 'addresses of one or more nodes: host0:7400,host1:7400', addressList)
     .option('--data <folder>', 'a data folder that is not in use; read-only')
     .option('--application <name>', 'with --connect or --data: the name of a fromMachine application');
-  return withNetworkOptions(command.optionsGroup('With --connect:'));
+  return withNetworkOptions(withPostgresOptions(command).optionsGroup('With --connect:'));
 }
 
 /** Opens the source that the arguments name, calls `work` with it, and closes it. */
@@ -52,16 +55,17 @@ export async function withOperator<Result>(
   const given = (['url', 'connect', 'data'] as const).filter((name) => source[name] !== undefined);
   if (given.length > 1) throw new UsageError(`--${given.join(' and --')} cannot be used together`);
   const network = networkOptionsOf(source);
+  const postgres = postgresOptionsOf(source, given, terminal.env);
+  const onWarning = (warning: Error) => note(terminal, `synod: ${messageWithCode(warning)}`);
+  const settings = { machines: {}, clientId: randomUUID(), onWarning, ignoresNotices: true };
   if (connect !== undefined) {
-    const onWarning = (warning: Error) => note(terminal, `synod: ${messageWithCode(warning)}`);
     await using cluster = (await connectAny(
       { ...network, members: connect, onNodeEnded: () => {}, onWarning },
       { check: (found) => assertProtocol(undefined, found), followsRestore: false },
     )) as Cluster;
-    const settings = { application, machines: {}, clientId: randomUUID(), onWarning, ignoresNotices: true };
     const client = await cluster.client();
     await assertRunsActors(client, application);
-    return await work(new LocalOperator(connectActors(client, settings)));
+    return await work(new LocalOperator(connectActors(client, { ...settings, application })));
   }
   if (Object.keys(network).length > 0)
     throw new UsageError('--cluster, --tls, --insecure and --nats can only be used with --connect');
@@ -74,12 +78,21 @@ export async function withOperator<Result>(
     });
     return await work(new LocalOperator({ reader }));
   }
-  if (url === undefined)
-    throw new UsageError('say where the actors are: use --url (or SYNOD_INSPECTOR_URL), --connect or --data');
+  if (url === undefined && postgres === undefined)
+    throw new UsageError(
+      'say where the actors are: use --url (or SYNOD_INSPECTOR_URL), --connect, --data or --postgres (or SYNOD_POSTGRES_URL)',
+    );
   if (source.application !== undefined)
     throw new UsageError('--application can only be used with --connect or --data');
+  if (postgres !== undefined) {
+    // The two variables may name different systems, and a command can delete actors.
+    if (url !== undefined && source.postgres === undefined && source.schema === undefined)
+      throw new UsageError('SYNOD_INSPECTOR_URL and SYNOD_POSTGRES_URL are both set; unset one of them');
+    await using system = await connectPostgres({ host: { onWarning }, system: settings }, postgres);
+    return await work(new LocalOperator(BaseActorSystem.actorsOf(system)));
+  }
   // The message omits the URL, because it is a secret.
-  if (!/^https?:\/\//.test(url) || !URL.canParse(url))
+  if (url === undefined || !/^https?:\/\//.test(url) || !URL.canParse(url))
     throw new UsageError('--url or SYNOD_INSPECTOR_URL must have the form http://127.0.0.1:PORT/TOKEN/');
   using operator = new HttpOperator(new URL(url));
   return await work(operator);

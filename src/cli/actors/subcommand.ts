@@ -2,8 +2,10 @@ import type { Command } from 'commander';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { EXIT_BAD_INPUT, EXIT_FAILED, interruptible, UsageError } from '../../support/exit-status.ts';
+import { HttpOperator } from '../../tools/inspector/api/http-operator.ts';
 import type { Operator } from '../../tools/inspector/api/operator.ts';
 import { untilOutputCloses } from '../closed-output.ts';
+import { withoutCredentials } from '../output/usage-errors.ts';
 import { withCommands } from './remedies.ts';
 import { type SourceArguments, withOperator, withSourceOptions } from './sources.ts';
 import { inert, note, type Terminal } from './terminal.ts';
@@ -50,18 +52,23 @@ export function addSubcommand<Options>(
     .showHelpAfterError(`(run synod actors ${command.name()} --help for usage)`)
     .configureOutput({
       writeErr: (text) => terminal.stderr.write(text),
-      outputError: (text, write) => write(text.split('\n').map(inert).join('\n')),
+      outputError: (text, write) => write(withoutCredentials(text).split('\n').map(inert).join('\n')),
     });
   const repeated = repeatedOptionsOf(withSourceOptions(command));
   const act = async (): Promise<number> => {
     if (repeated.size > 0) throw new UsageError(`${[...repeated].join(' and ')} can only be given once`);
     const options = command.opts() as Options & CommonArguments;
     const work = prepare(options, command.args);
-    const hasMachines = options.connect === undefined && options.data === undefined;
     return interruptible((interruption) =>
       untilOutputCloses([terminal.stdout, terminal.stderr], interruption, (signal) =>
         withOperator(options, terminal, signal, (operator) =>
-          work({ operator, terminal, signal, isJson: options.json, hasMachines }),
+          work({
+            operator,
+            terminal,
+            signal,
+            isJson: options.json,
+            hasMachines: operator instanceof HttpOperator,
+          }),
         ),
       ),
     );

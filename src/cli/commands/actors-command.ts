@@ -11,7 +11,13 @@ import {
   type ProvidedCode,
   provideCode,
 } from '../../../machines/actor-system/executor/module/provide-code.ts';
-import { type ActorsReport, checkActors } from '../../actor-system/stored/check-actors.ts';
+import { type PostgresOptions, postgresSettings } from '../../actor-system/backends/postgres/options.ts';
+import { checkSchema } from '../../actor-system/backends/postgres/stored/check.ts';
+import {
+  type ActorsReport,
+  type CheckActorsOptions,
+  checkActors,
+} from '../../actor-system/stored/check-actors.ts';
 import { openStoredActors } from '../../actor-system/stored/stored-actors.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { jsonLine } from '../../tools/inspector/http.ts';
@@ -22,10 +28,12 @@ import { nameOfInput, readInput } from '../input.ts';
 import { actorsReport } from '../output/actors-report.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
+import { USAGE_OUTPUT } from '../output/usage-errors.ts';
+import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
 
-interface CheckArguments {
+interface CheckArguments extends PostgresArguments {
   readonly machines: string;
-  readonly data: string;
+  readonly data?: string;
   readonly config?: string;
   readonly provide: boolean;
   readonly json: boolean;
@@ -38,26 +46,31 @@ export function actorsCommand(
 ): Command {
   const actors = new Command('actors')
     .description('Find, explain and repair actors, or check them before a deploy.')
+    .configureOutput(USAGE_OUTPUT)
     .exitOverride();
   addReadCommands({ parent: actors, terminal, setExitStatus });
   addChangeCommands({ parent: actors, terminal, setExitStatus });
-  actors
+  const checkCommand = actors
     .command('check')
     .description('List the actors that a new machines module would strand or change. Changes nothing.')
     .requiredOption(
       '--machines <module>',
       'the new machines module, or a module with fromMachine applications',
     )
-    .requiredOption('--data <folder>', 'the data folder of a durable or replicated system, not in use')
+    .option('--data <folder>', 'the data folder of a durable or replicated system, not in use');
+  withPostgresOptions(checkCommand)
     .option('--config <file>', 'JSON file with the config for the provide function; - for standard input')
     .option('--no-provide', 'check the machines as exported, without calling the provide function')
     .option('--json', 'print the result as one JSON line', false)
     .showHelpAfterError('(run synod actors check --help for usage)')
-    .action(async (options: CheckArguments) => setExitStatus(await check(options)));
+    .action(async (options: CheckArguments) => setExitStatus(await check(options, terminal)));
   return actors;
 }
 
-async function check(options: CheckArguments): Promise<number> {
+async function check(options: CheckArguments, { env }: Terminal): Promise<number> {
+  const source = postgresOptionsOf(options, ['data'], env) ?? options.data;
+  if (source === undefined)
+    throw new UsageError('say where the actors are: use --data or --postgres (or SYNOD_POSTGRES_URL)');
   // What the machines module logs must not mix with the result.
   globalThis.console = new Console(process.stderr);
   const provided = new Map<string, ProvidedCode>();
@@ -69,7 +82,7 @@ async function check(options: CheckArguments): Promise<number> {
         options.provide ? await provideCode(code, config) : { code, close: async () => {} },
       );
     return await interruptible(async (signal) => {
-      const report = await checkFolder(options.data, provided, signal);
+      const report = await checkSource(source, provided, signal);
       process.stdout.write(options.json ? jsonLine(report) : actorsReport(report));
       return report.stranded === 0 ? EXIT_OK : EXIT_FAILED;
     });
@@ -82,24 +95,26 @@ async function check(options: CheckArguments): Promise<number> {
   }
 }
 
-async function checkFolder(
-  folder: string,
+async function checkSource(
+  source: string | PostgresOptions,
   provided: ReadonlyMap<string, ProvidedCode>,
   signal: AbortSignal,
 ): Promise<ActorsReport> {
   using progress = new LoggedProgress();
-  await using stored = await openStoredActors(folder, {
-    applications: [...provided.keys()],
-    signal,
-    onProgress: (part) => progress.update(part, 'copying the folder'),
-  });
-  return await checkActors(stored.shards, {
+  const options: CheckActorsOptions = {
     codeOf: (application) => provided.get(application)?.code ?? userCodeOf({}),
     nowMs: Date.now(),
     signal,
     onProgress: (checked, total) =>
       progress.update(checked / Math.max(1, total), `${checked} of ${total} actors`),
+  };
+  if (typeof source !== 'string') return await checkSchema(postgresSettings(source), options);
+  await using stored = await openStoredActors(source, {
+    applications: [...provided.keys()],
+    signal,
+    onProgress: (part) => progress.update(part, 'copying the folder'),
   });
+  return await checkActors(stored.shards, options);
 }
 
 async function readConfig({ config, provide }: CheckArguments): Promise<unknown> {

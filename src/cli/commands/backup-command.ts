@@ -1,4 +1,6 @@
 import { Command } from 'commander';
+import { type PostgresSettings, postgresSettings } from '../../actor-system/backends/postgres/options.ts';
+import { backUpSchema } from '../../actor-system/backends/postgres/stored/back-up.ts';
 import { backUpFolder } from '../../actor-system/stored/back-up-folder.ts';
 import { Cluster } from '../../cluster/cluster.ts';
 import { connectAny } from '../../cluster/connect-cluster.ts';
@@ -12,36 +14,55 @@ import {
   withNetworkOptions,
 } from '../network-arguments.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
+import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
 
-interface BackupArguments extends NetworkArguments {
+interface BackupArguments extends NetworkArguments, PostgresArguments {
   readonly connect?: Members | readonly string[];
   readonly data?: string;
 }
 
-/** `synod backup`: writes all data of a running cluster, or of a stopped actor system, to a file. */
+/** `synod backup`: writes all data of a running cluster, a stopped actor system or a schema in PostgreSQL to a file. */
 export function backupCommand(setExitStatus: (status: number) => void): Command {
   const command = new Command('backup')
     .description(
-      'Write a consistent backup of a running cluster, or of a stopped actor system, to a file. It includes every write acknowledged before the backup started.',
+      'Write a consistent backup of a running cluster, a stopped actor system or an actor system on PostgreSQL to a file. It includes every write acknowledged before the backup started.',
     )
     .argument('<file>', 'backup file; an existing file is replaced once the backup is complete')
     .option('--connect <addresses>', 'addresses of one or more nodes: host0:7400,host1:7400', addressList)
     .option('--data <folder>', 'data folder of an actor system without replicate that is not running');
-  return withNetworkOptions(command).action(
-    async (file: string, { connect, data, ...options }: BackupArguments) => {
-      if ((connect === undefined) === (data === undefined))
+  return withNetworkOptions(withPostgresOptions(command)).action(
+    async (file: string, options: BackupArguments) => {
+      const { connect, data } = options;
+      const postgres = postgresOptionsOf(options, ['connect', 'data'], process.env);
+      if (postgres === undefined && (connect === undefined) === (data === undefined))
         throw new UsageError(
-          'specify either --connect (a running cluster) or --data (a data folder that is not in use)',
+          'specify either --connect (a running cluster), --data (a data folder that is not in use) or --postgres',
         );
-      setExitStatus(
-        await interruptible((signal) =>
-          connect === undefined
-            ? backUpData(file, data!, signal)
-            : backUpCluster(file, connect, options, signal),
-        ),
-      );
+      const backUp = (signal: AbortSignal): Promise<number> => {
+        if (postgres !== undefined) return backUpPostgres(file, postgresSettings(postgres), signal);
+        return connect === undefined
+          ? backUpData(file, data!, signal)
+          : backUpCluster(file, connect, options, signal);
+      };
+      setExitStatus(await interruptible(backUp));
     },
   );
+}
+
+async function backUpPostgres(
+  file: string,
+  settings: PostgresSettings,
+  signal: AbortSignal,
+): Promise<number> {
+  {
+    using progress = new LoggedProgress();
+    await backUpSchema(settings, file, {
+      signal,
+      onProgress: (part) => progress.update(part, 'reading the schema'),
+    });
+  }
+  process.stdout.write(`${file} contains all actors of the schema ${settings.schema}\n`);
+  return EXIT_OK;
 }
 
 async function backUpData(file: string, data: string, signal: AbortSignal): Promise<number> {

@@ -16,6 +16,12 @@ import {
 } from '../../tools/bench/actors/comparison.ts';
 import { benchManyActors } from '../../tools/bench/actors/many-actors.ts';
 import { benchPartitions } from '../../tools/bench/actors/partitions.ts';
+import {
+  benchChurn,
+  benchPostgres,
+  benchTakeover,
+  POSTGRES_OPERATIONS,
+} from '../../tools/bench/actors/postgres/postgres-bench.ts';
 import { benchSends, RATED_ACTORS } from '../../tools/bench/actors/sends.ts';
 import { BENCH_OPERATIONS, BENCH_PEERS, type BenchPeer, bench } from '../../tools/bench/bench.ts';
 import { benchEventual, EVENTUAL_OPERATIONS } from '../../tools/bench/eventual-bench.ts';
@@ -44,6 +50,9 @@ const IN_FLIGHT = [1, 16, 64, 256, 1024];
 const WORKLOADS_IN_FLIGHT = [1, 256];
 const PARTITIONS_IN_FLIGHT = [256];
 const SENDS_IN_FLIGHT = [1, 1024];
+const CHURN_IN_FLIGHT = [16];
+/** The interval at which autovacuum visits a database by default. */
+const CHURN_SECONDS = 60;
 const SECONDS = 5;
 /** With this duration, the compared workloads of actors take about a minute. */
 const WORKLOAD_SECONDS = 1;
@@ -52,7 +61,13 @@ const VALUE_BYTES_MAX = 256 * 1024;
 const BENCH_PROTOCOLS = [...PROTOCOL_NAMES, '2pc', 'eventual', 'actors'] as const;
 type BenchProtocol = (typeof BENCH_PROTOCOLS)[number];
 const LOG_OPERATIONS = [...BENCH_OPERATIONS, 'simulation'] as const;
-const ACTOR_OPERATIONS = [...COMPARED_WORKLOADS, 'partitions', ...RATED_ACTORS, 'many'] as const;
+const ACTOR_OPERATIONS = [
+  ...COMPARED_WORKLOADS,
+  'partitions',
+  ...RATED_ACTORS,
+  'many',
+  ...POSTGRES_OPERATIONS,
+] as const;
 const ALL_OPERATIONS = [...LOG_OPERATIONS, 'workload', ...ACTOR_OPERATIONS] as const;
 type AnyOperation = (typeof ALL_OPERATIONS)[number];
 
@@ -73,6 +88,7 @@ interface BenchArguments {
   readonly seconds?: number;
   readonly rounds: number;
   readonly data?: string;
+  readonly postgres?: string;
   readonly plot?: string;
   readonly json: boolean;
 }
@@ -86,6 +102,7 @@ const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   'simulation',
   'partitions',
   'many',
+  ...POSTGRES_OPERATIONS,
 ];
 const OPERATIONS: Readonly<Record<BenchProtocol, readonly AnyOperation[]>> = {
   paxos: LOG_OPERATIONS,
@@ -140,7 +157,7 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
     .option('--keys <number>', 'number of keys', integer('--keys', 1, KEYS_MAX), KEY_COUNT)
     .option(
       '--actors <number>',
-      'number of actors for the "many" operation',
+      'number of actors for the "many" and "takeover" operations',
       integer('--actors', 1, ACTORS_MAX),
       1_000_000,
     )
@@ -171,6 +188,10 @@ export function benchCommand(setExitStatus: (status: number) => void): Command {
       [WORKLOAD_DEFAULTS.valueBytes],
     )
     .option('--data <folder>', 'measure on the disk that holds this folder (default: the temporary folder)')
+    .option(
+      '--postgres <url>',
+      `the database for ${POSTGRES_OPERATIONS.join(', ')}; they create and drop schemas`,
+    )
     .option('--plot <file>', 'plot throughput and latency to this SVG file')
     .option('--json', 'print one JSON line per result row', false)
     .action(async (options: BenchArguments) => {
@@ -186,6 +207,11 @@ async function runBench(options: BenchArguments, signal: AbortSignal): Promise<n
     throw new UsageError('--protocol 2pc requires --nodes 2 or more: a leader and its followers');
   if (!options.protocol.includes('2pc') && options.coordinator !== undefined)
     throw new UsageError('--coordinator requires --protocol 2pc');
+  if (
+    POSTGRES_OPERATIONS.some((name) => options.operations?.includes(name)) !==
+    (options.postgres !== undefined)
+  )
+    throw new UsageError(`--postgres and --operations ${POSTGRES_OPERATIONS.join(', ')} require each other`);
   checkPeer(options);
   for (const protocol of options.protocol) operationsOf(protocol, options.operations);
   if (journal === 'memory' && options.operations?.includes('restart') === true)
@@ -277,6 +303,12 @@ async function* rowsOf(
       yield* benchPartitions({ ...planOf(PARTITIONS_IN_FLIGHT), threads });
     if (rated.length > 0) yield* benchSends(rated, { ...planOf(SENDS_IN_FLIGHT), threads });
     if (requested.includes('many')) yield* benchManyActors({ ...options, ...dependencies, threads });
+    const onDatabase = { threads, postgres: options.postgres! };
+    if (requested.includes('postgres'))
+      yield* benchPostgres({ ...planOf(WORKLOADS_IN_FLIGHT), ...onDatabase });
+    if (requested.includes('takeover')) yield* benchTakeover({ ...planOf([]), ...onDatabase });
+    if (requested.includes('churn'))
+      yield* benchChurn({ ...planOf(CHURN_IN_FLIGHT, CHURN_SECONDS), ...onDatabase });
   } else if (protocol === 'eventual') {
     const workloads = options.topologies.flatMap((topology) =>
       options.commands.flatMap((commands) =>

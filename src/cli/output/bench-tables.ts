@@ -2,6 +2,7 @@ import Table from 'cli-table3';
 import { COMPARED_WORKLOADS, type ComparisonRow } from '../../tools/bench/actors/comparison.ts';
 import type { ManyActorsRow } from '../../tools/bench/actors/many-actors.ts';
 import type { PartitionsRow } from '../../tools/bench/actors/partitions.ts';
+import type { PostgresRow } from '../../tools/bench/actors/postgres/postgres-bench.ts';
 import { type ActorRow, RATED_ACTORS } from '../../tools/bench/actors/sends.ts';
 import type { BenchRow } from '../../tools/bench/bench.ts';
 import type { Measurement } from '../../tools/bench/closed-loop.ts';
@@ -15,6 +16,7 @@ export type AnyRow =
   | SimulationRow
   | ComparisonRow
   | PartitionsRow
+  | PostgresRow
   | ActorRow
   | ManyActorsRow;
 
@@ -47,6 +49,27 @@ export function drawRows(rows: readonly AnyRow[]): string {
   return [
     drawComparison(rowsOf(...COMPARED_WORKLOADS)),
     drawTable(rowsOf('partitions'), PARTITIONS, { compact: true }),
+    drawTable(rowsOf('postgres'), [
+      ['workload', (row) => row.workload],
+      ['processes', (row) => row.processes],
+      ['in flight', (row) => row.inFlight],
+      ['per second', (row) => grouped(row.perSecond)],
+      ...LATENCIES,
+      ['rate / 1 process', (row) => row.oneProcessRatio?.toFixed(2)],
+    ]),
+    drawTable(rowsOf('takeover'), [
+      ['idle actors', (row) => grouped(row.actors)],
+      ['after close ms', (row) => grouped(row.closedMs)],
+      ['after kill ms', (row) => grouped(row.killedMs)],
+      ['MB', (row) => row.memoryMb],
+    ]),
+    drawTable(rowsOf('churn'), [
+      ['until s', (row) => row.untilS],
+      ['transaction', (row) => (row.hasOpenTransaction ? 'open' : undefined)],
+      ['per second', (row) => grouped(row.perSecond)],
+      ...LATENCIES,
+      ['tables MB', (row) => row.tablesMb],
+    ]),
     drawTable(rowsOf(...RATED_OPERATIONS), [
       ['protocol', nameOf],
       ['operation', (row) => row.operation],

@@ -43,7 +43,9 @@ export interface ClusterHeader extends BackupDescription {
 
 /** The header of a backup of an actor system without replication. */
 export interface ThreadsHeader extends Pick<BackupDescription, 'time'> {
+  /** The number of journals: one for each thread, or for each shard on PostgreSQL. */
   readonly threads: number;
+  readonly backend?: 'postgres';
 }
 
 export type BackupHeader = ClusterHeader | ThreadsHeader;

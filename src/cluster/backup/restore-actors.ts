@@ -15,7 +15,8 @@ import {
   HEADER_KEY,
 } from '../../../machines/replication/state-records.ts';
 import { BadOptionError } from '../../errors.ts';
-import type { ThreadPage } from './backup-file.ts';
+import { type BackupHeader, piecesOf, type ThreadPage } from './backup-file.ts';
+import type { Progress } from './progress.ts';
 
 type Pieces<Piece> = AsyncIterable<Piece> | Iterable<Piece>;
 
@@ -24,6 +25,27 @@ export const FIRST_POSITION = 1;
 const REPLICATED: Layout = { shards: 1, run: 1 };
 /** Records that no header refers to are deleted, so generation 0 cannot be filled before the header exists. */
 const GENERATION = 1;
+
+/** A backup that has been verified. */
+export interface Source {
+  readonly file: string;
+  readonly header: BackupHeader;
+  readonly progress: Progress;
+}
+
+/**
+ * Yields the writes that restore any backup to the journals of `shards` shards.
+ * @param otherApplication Returns the error for data that does not belong to an actor system.
+ */
+export function shardWritesOf(
+  { file, header, progress }: Source,
+  shards: number,
+  otherApplication?: (name: unknown) => Error,
+): AsyncGenerator<ShardWrites> {
+  return 'threads' in header
+    ? threadsToThreads(piecesOf(file, progress), header.threads, shards)
+    : replicaToThreads(piecesOf(file, progress), shards, otherApplication);
+}
 
 /** Yields the writes that restore the backup of a durable system to the journals of `threads` threads. */
 export function threadsToThreads(
@@ -59,16 +81,16 @@ export async function* threadsToReplica(
 export async function* replicaToThreads(
   chunks: Pieces<SnapshotChunk>,
   threads: number,
-): AsyncGenerator<ShardWrites> {
-  const reshard = new Reshard(1, { shards: threads, run: 0 });
-  let run = 0;
-  let isEmpty = true;
-  const otherApplication = (name: unknown): BadOptionError =>
+  otherApplication = (name: unknown): Error =>
     new BadOptionError(
       'threads',
       threads,
       `no value, because the backup has data of the application ${JSON.stringify(name)}, which only a cluster can hold`,
-    );
+    ),
+): AsyncGenerator<ShardWrites> {
+  const reshard = new Reshard(1, { shards: threads, run: 0 });
+  let run = 0;
+  let isEmpty = true;
   for await (const chunk of chunks) {
     const records: StoredRecord[] = [];
     for (const [[table, application, key], payload] of openChunk(chunk)) {

@@ -1,5 +1,6 @@
 import { readdirSync, statSync } from 'node:fs';
 import { rename, rm, rmdir } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { JOURNAL_BYTES_MAX } from '../../../actors/hosts/threads/thread-host-options.ts';
 import {
@@ -38,12 +39,13 @@ import { ANY_MEMBERS, type Members, namesOf } from '../network/network-options.t
 import { type LogBeginning, PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../protocols.ts';
 import { type BackupDescription, type BackupHeader, checkBackup, piecesOf } from './backup-file.ts';
 import { type Progress, phaseOf, throwIfAborted } from './progress.ts';
-import { FIRST_POSITION, replicaToThreads, threadsToReplica, threadsToThreads } from './restore-actors.ts';
+import { FIRST_POSITION, type Source, shardWritesOf, threadsToReplica } from './restore-actors.ts';
 
 /**
  * Options for {@link restoreBackup}. Use `nodes` to restore a cluster that runs in one process, `node` and
  * `members` to restore one node of a cluster that spans several machines, or `threads` to restore an actor
- * system without replication. Without any of these or `protocol`, a backup of such a system keeps its number of threads.
+ * system without replication. Without any of these or `protocol`, a backup of such a system keeps its number of threads,
+ * and a backup of PostgreSQL gets the default number of `createActorSystem`.
  */
 export interface RestoreOptions {
   /** The path of the backup file. */
@@ -101,25 +103,10 @@ const DRAFT = 'restoring';
  */
 const SESSIONS_SKIPPED = 1_000_000;
 
-/**
- * Creates the data folder of a new cluster or actor system from a backup, and returns the backup's metadata. If the cluster
- * spans several machines, restore every node before you start the first one.
- *
- * @throws BadBackupError if the file is not a complete, intact backup. Nothing is created in that case.
- * @throws BadOptionError if an option is invalid, if `file` cannot be read, if `dataDir` already contains data, or if the new system cannot
- * hold everything in the backup.
- * @example
- * await restoreBackup({ file: 'monday.backup', dataDir: './restored', protocol: 'raft' });
- * await using cluster = await createCluster({
- *   protocol: 'raft',
- *   nodes: 3,
- *   application: kv,
- *   dataDir: './restored',
- * });
- */
+/** Creates a data folder from a backup. The package's `restoreBackup` calls this unless it restores to PostgreSQL. */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredBackup> {
   checkOptions(OPTIONS, options);
-  const { file, nodes = 3, node, members } = options;
+  const { nodes = 3, node, members } = options;
   const clusterOption = CLUSTER_OPTIONS.find((name) => options[name] !== undefined);
   if (options.threads !== undefined && clusterOption !== undefined)
     throw new BadOptionError('threads', options.threads, `no value when ${clusterOption} is set`);
@@ -128,15 +115,15 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   const all = members === undefined ? numbered(nodes) : namesOf(members);
   if (members !== undefined && !all.includes(String(node)))
     throw new BadOptionError('node', node, `one of members (${all})`);
-  const { header, digest } = await checkBackup(file, phaseOf(options, 0, CHECK_PART));
-  const source: Source = { file, header, progress: phaseOf(options, CHECK_PART, 1) };
+  const source = await openSource(options);
+  const { header, digest } = source;
   const { time } = header;
   const description: BackupDescription =
     'threads' in header
       ? { protocol: options.protocol ?? 'raft', position: FIRST_POSITION, time }
       : { protocol: header.protocol, position: header.position, time };
   const folder = resolve(options.dataDir);
-  const threads = options.threads ?? ('threads' in header && !clusterOption ? header.threads : undefined);
+  const threads = options.threads ?? (clusterOption ? undefined : threadsOf(header));
   if (threads !== undefined) {
     const names = numbered(threads);
     await createFolder(folder, names, options.signal, (draft) =>
@@ -157,10 +144,19 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   return description;
 }
 
-interface Source {
-  readonly file: string;
-  readonly header: BackupHeader;
-  readonly progress: Progress;
+/** Verifies a backup, which is the first phase of every restore. */
+export async function openSource(
+  options: Progress & { readonly file: string },
+): Promise<Source & { readonly digest: string }> {
+  const { file } = options;
+  const checked = await checkBackup(file, phaseOf(options, 0, CHECK_PART));
+  return { ...checked, file, progress: phaseOf(options, CHECK_PART, 1) };
+}
+
+/** Returns the default number of threads. The number of shards on PostgreSQL says nothing about this host. */
+function threadsOf(header: BackupHeader): number | undefined {
+  if (!('threads' in header)) return undefined;
+  return header.backend === undefined ? header.threads : Math.max(1, availableParallelism() - 1);
 }
 
 /** The writers of each node's two databases. */
@@ -173,15 +169,8 @@ function numbered(count: number): string[] {
   return Array.from({ length: count }, (_, number) => String(number));
 }
 
-async function fillThreads(
-  { file, header, progress }: Source,
-  journals: readonly BulkWriter[],
-): Promise<void> {
-  const batches =
-    'threads' in header
-      ? threadsToThreads(piecesOf(file, progress), header.threads, journals.length)
-      : replicaToThreads(piecesOf(file, progress), journals.length);
-  for await (const batch of batches)
+async function fillThreads(source: Source, journals: readonly BulkWriter[]): Promise<void> {
+  for await (const batch of shardWritesOf(source, journals.length))
     for (const [thread, writes] of batch.entries())
       if (writes.length > 0) await journals[thread]!.write(writes);
 }

@@ -40,6 +40,8 @@ const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
   shard: ['machines/actor-system/backends/local', 'actors/hosts/threads/workers/thread-worker'],
   executor: ['machines/actor-system/executor/worker'],
   replicated: ['machines/actor-system/backends/replicated'],
+  postgres: ['src/actor-system/backends/postgres/start-postgres'],
+  member: ['src/actor-system/backends/postgres/thread-program'],
   raft: ['machines/raft/program'],
   paxos: ['machines/paxos/program'],
   kv: ['src/applications/key-value-store/application'],

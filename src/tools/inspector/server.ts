@@ -96,7 +96,8 @@ export class InspectorServer implements AsyncDisposable {
     const { port = 0, host = '127.0.0.1' } = options;
     const inspector = new InspectorServer(session, options, api);
     try {
-      inspector.#server.listen(port, host);
+      // The workers of node:cluster would otherwise all get the same port for 0, but have different tokens.
+      inspector.#server.listen({ port, host, exclusive: port === 0 });
       await once(inspector.#server, 'listening');
     } catch (cause) {
       await session[Symbol.asyncDispose]();

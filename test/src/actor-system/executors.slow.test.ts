@@ -22,7 +22,7 @@ const HUNG_MS = 1500;
 
 describeModes(
   'user code that exits or blocks its thread',
-  [...MODES, 'partitioned'],
+  [...MODES, 'partitioned', 'postgres'],
   { hungMs: HUNG_MS },
   ({ harness, newPath }) => {
     const start = (id: string) => harness().system.start('ledger', { id, ...PATIENT });

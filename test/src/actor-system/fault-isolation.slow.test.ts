@@ -23,7 +23,7 @@ function lineNamedIn(message: string): string | undefined {
   return readFileSync(file, 'utf8').split('\n')[Number(line) - 1];
 }
 
-describeModes('actors without supervision', MODES, { nodes: 1 }, ({ harness, newPath }) => {
+describeModes('actors without supervision', [...MODES, 'postgres'], { nodes: 1 }, ({ harness, newPath }) => {
   const start = (id: string) => harness().system.start('ledger', { id });
 
   async function expectDeadLetters(id: string, expected: string[]): Promise<void> {

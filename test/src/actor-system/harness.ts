@@ -1,22 +1,24 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import {
   type ActorSystem,
   type CreateActorSystemOptions,
   createActorSystem,
+  type PostgresActorSystem,
   type ReplicatedActorSystem,
 } from 'synod';
 import type { EventObject } from 'xstate';
 import { moduleBeside } from '../../files.ts';
+import { type PostgresServer, usePostgres } from '../../postgres-server.ts';
 
 export type Machines = typeof import('./acceptance-machines.ts');
 export const MACHINES = moduleBeside('./acceptance-machines', import.meta.url);
 
 export const MODES = ['in-memory', 'durable', 'replicated'] as const;
-export type Mode = (typeof MODES)[number] | 'partitioned';
+export type Mode = (typeof MODES)[number] | 'partitioned' | 'postgres';
 
 /** The timeout for something that is expected to happen. Only a failing test waits this long. */
 const TIMEOUT_MS = 40_000;
@@ -27,6 +29,9 @@ export const PATIENT = { timeoutMs: TIMEOUT_MS };
  * would break tests that count them.
  */
 const STEADY_LEADER = { heartbeatMs: 50, electionTimeoutMs: 30_000, quorumTimeoutMs: 60_000 };
+
+/** A lease that a busy host does not lose, for the same reason. */
+export const STEADY_LEASE = { leaseMs: 60_000 };
 
 export type CodedError = Error & { readonly code?: string };
 
@@ -49,6 +54,20 @@ export async function until(condition: () => boolean | Promise<boolean>): Promis
     if (performance.now() > deadlineMs) throw new Error(`timed out waiting for ${condition}`);
     await sleep(5);
   }
+}
+
+/** Waits until a number of processes share all shards of a system evenly. */
+export function untilBalanced(
+  system: Pick<PostgresActorSystem<unknown>, 'status'>,
+  count: number,
+): Promise<void> {
+  return until(async () => {
+    const { shards, unowned, processes } = await system.status();
+    const owners = processes.filter(({ state }) => state !== 'connected');
+    const hasShare = (owner: (typeof owners)[number]) =>
+      Math.abs(owner.shards - shards / count) < 1 && owner.inMemory !== undefined;
+    return unowned === 0 && owners.length === count && owners.every(hasShare);
+  });
 }
 
 /**
@@ -85,6 +104,8 @@ export interface HarnessOptions extends Partial<CreateActorSystemOptions> {
    */
   readonly hasElections?: boolean;
   readonly nodes?: number;
+  /** Required in the mode `postgres`, where the name of the data folder selects the schema. */
+  readonly server?: PostgresServer | undefined;
 }
 
 /**
@@ -97,14 +118,16 @@ export class Harness implements AsyncDisposable {
   readonly #failures: { id: string; error: CodedError; restarts: boolean }[] = [];
   readonly #deadLetters: { id: string; event: EventObject; reason: string }[] = [];
   #system: ActorSystem<Machines> | ReplicatedActorSystem<Machines> | undefined;
+  /** On PostgreSQL, a second system runs half of the shards, as another process would. */
+  #peer: PostgresActorSystem<Machines> | undefined;
 
   static async open(mode: Mode, dataDir: string, options: HarnessOptions = {}): Promise<Harness> {
-    const { hasElections = false, nodes = 3, ...overrides } = options;
+    const { hasElections = false, nodes = 3, server, ...overrides } = options;
     const harness = new Harness();
     const common: CreateActorSystemOptions = {
       machines: MACHINES,
       threads: 1,
-      ...(mode !== 'in-memory' && { dataDir }),
+      ...(mode !== 'in-memory' && mode !== 'postgres' && { dataDir }),
       onActorFailed: ({ id }, error, restarts) =>
         harness.#failures.push({ id, error: error as CodedError, restarts }),
       onDeadLetter: ({ id }, event, reason) => harness.#deadLetters.push({ id, event, reason }),
@@ -112,6 +135,17 @@ export class Harness implements AsyncDisposable {
       onNodeEnded: (node) => harness.endedNodes.push(node),
       ...overrides,
     };
+    if (mode === 'postgres') {
+      const schema = `folder_${basename(dataDir)}`;
+      const postgres = { connectionString: server!.url, schema, shards: 4, ...STEADY_LEASE };
+      const system = await createActorSystem<Machines>({ ...common, postgres });
+      harness.#system = system;
+      // Every process receives all reports.
+      const silent = { onActorFailed() {}, onDeadLetter() {} };
+      harness.#peer = await createActorSystem<Machines>({ ...common, ...silent, postgres });
+      await untilBalanced(system, 2);
+      return harness;
+    }
     const replicate = {
       protocol: 'raft',
       nodes,
@@ -169,14 +203,26 @@ export class Harness implements AsyncDisposable {
 
   async allEvicted(): Promise<void> {
     await until(async () => {
-      const status = await this.#system!.status();
-      return ('threads' in status ? status.threads : [status]).every(({ inMemory }) => inMemory === 0);
+      const statuses = await Promise.all(
+        [this.#system, this.#peer].flatMap((system) => system?.status() ?? []),
+      );
+      return statuses
+        .flatMap((status): readonly { inMemory: number | undefined }[] =>
+          'threads' in status ? status.threads : [status],
+        )
+        .every(({ inMemory }) => inMemory === 0);
     });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#system?.[Symbol.asyncDispose]();
+    await Promise.all([this.#system?.close(), this.#peer?.close()]);
   }
+}
+
+export interface ModeSuite {
+  readonly mode: Mode;
+  harness(): Harness;
+  newPath(): string;
 }
 
 /**
@@ -186,17 +232,19 @@ export function describeModes(
   title: string,
   modes: readonly Mode[],
   options: HarnessOptions,
-  define: (suite: { readonly mode: Mode; harness(): Harness; newPath(): string }) => void,
+  define: (suite: ModeSuite) => void,
 ): void {
   describe(title, () => {
     const newPath = temporaryPaths();
     for (const mode of modes)
       describe(mode, () => {
         let harness: Harness | undefined;
-        before(async () => {
-          harness = await Harness.open(mode, newPath(), options);
-        });
+        // Hooks run in the order of their definition, and the system must close before its server.
         after(() => harness?.[Symbol.asyncDispose]());
+        const server = mode === 'postgres' ? usePostgres() : undefined;
+        before(async () => {
+          harness = await Harness.open(mode, newPath(), { ...options, server: server?.() });
+        });
         define({ mode, harness: () => harness!, newPath });
       });
   });

@@ -59,8 +59,12 @@ export class Intake {
   /** Makes the reads with which operations are accepted. See `Reads`. */
   probe(operations: readonly Operation[]): void {
     const { directory, fitsKey } = this.#options;
-    for (const operation of operations)
-      if (operation.kind !== 'unsubscribe' && fitsKey(keyOf(operation))) directory.probe(keyOf(operation));
+    // Probing an actor reads its whole recovered mailbox, so a probe for each operation would take quadratic time.
+    const keys = operations.flatMap((operation) =>
+      operation.kind === 'unsubscribe' ? [] : [keyOf(operation)],
+    );
+    for (const key of new Map(keys.map((key) => [uniqueName(key), key])).values())
+      if (fitsKey(key)) directory.probe(key);
   }
 
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */

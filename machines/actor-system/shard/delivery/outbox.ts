@@ -45,6 +45,8 @@ export class Outbox {
   readonly #options: OutboxOptions;
   readonly #destinations = new Map<string, Destination>();
   #isRetryScheduled = false;
+  /** False only if no operation is queued or stored. With many shards, most commits then skip a long loop. */
+  #isInUse = true;
 
   constructor(options: OutboxOptions) {
     this.#options = options;
@@ -62,6 +64,7 @@ export class Outbox {
 
   push(node: string, operation: Operation): void {
     this.#destinations.get(node)!.operations.push(operation);
+    this.#isInUse = true;
     this.#options.transaction.require();
   }
 
@@ -82,6 +85,7 @@ export class Outbox {
 
   /** Adds the operations that fit into the window to the transaction's messages. */
   send(): void {
+    if (!this.#isInUse) return;
     const { transaction, origin: run } = this.#options;
     for (const destination of this.#destinations.values()) {
       const { node, operations, acknowledged, sent: start } = destination;
@@ -105,8 +109,11 @@ export class Outbox {
   }
 
   collect(writes: Writes): void {
+    if (!this.#isInUse) return;
+    this.#isInUse = false;
     for (const destination of this.#destinations.values()) {
       const { node, operations, acknowledged, stored } = destination;
+      this.#isInUse ||= operations.length > 0;
       const last = acknowledged + operations.length;
       if (stored.after === acknowledged && stored.last === last) continue;
       for (let number = stored.after + 1; number <= Math.min(acknowledged, stored.last); number++)

@@ -34,7 +34,7 @@ export interface DeploysOptions {
   readonly transaction: Transaction;
   readonly clock: ShardClock;
   /** Names the shard in warnings. Undefined if the system has only one. */
-  readonly thread: string | undefined;
+  readonly place: string | undefined;
 }
 
 /**
@@ -79,7 +79,7 @@ export class Deploys {
   }
 
   *#warnOfMissing(machine: string): Work {
-    const { transaction, thread } = this.#options;
+    const { transaction, place } = this.#options;
     let count = 0;
     for (let after: string | undefined; ; yield* this.#nextTurn()) {
       const ids = yield* this.#ids(TABLES.actor, machine, after, COUNTS_PER_TURN);
@@ -87,7 +87,7 @@ export class Deploys {
       after = ids.at(-1);
       if (ids.length < COUNTS_PER_TURN) break;
     }
-    if (count > 0) transaction.warn(new MachineMissingError(machine, count, thread));
+    if (count > 0) transaction.warn(new MachineMissingError(machine, count, place));
   }
 
   /** Runs at every start, because a fingerprint does not reveal a corrected migration or codec. */

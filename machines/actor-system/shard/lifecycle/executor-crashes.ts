@@ -45,7 +45,8 @@ export class ExecutorCrashes {
    */
   executorEnded(end: WorkerEnd, link: ExecutorLink): ManagedActor[] {
     const { executors, activations, transaction } = this.#options;
-    transaction.warn(new ExecutorEndedError(activations.actorOf(end.owner)?.key.join('/'), end.reason));
+    if (!end.isReported)
+      transaction.warn(new ExecutorEndedError(activations.actorOf(end.owner)?.key.join('/'), end.reason));
     return this.interrupt(new Set(executors.partitions.filter((partition) => partition.link === link)), end);
   }
 

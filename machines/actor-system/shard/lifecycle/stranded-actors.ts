@@ -29,7 +29,7 @@ export interface StrandedActorsOptions {
   /** Unique across all runs of the shard. */
   readonly nonce: string;
   /** Names the shard in warnings. Undefined if the system has only one. */
-  readonly thread: string | undefined;
+  readonly place: string | undefined;
 }
 
 /**
@@ -90,7 +90,7 @@ export class StrandedActors {
     this.#options.clock.after(tally.summaryMs, () => {
       tally.isSummaryScheduled = false;
       tally.summaryMs = Math.min(2 * tally.summaryMs, SUMMARY_MS_MAX);
-      this.#options.transaction.warn(new ManyUnreadableError(machine, tally.count, this.#options.thread));
+      this.#options.transaction.warn(new ManyUnreadableError(machine, tally.count, this.#options.place));
     });
   }
 }

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { put, putOrRemove, readValue, remove, TABLES } from '../../data/records.ts';
-import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
+import { type Format, mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { ActorStatus, StateText, Summary } from '../../messages/summary.ts';
 import { GROUP_COUNT, SUMMARY } from '../../messages/summary.ts';
@@ -80,7 +80,9 @@ export interface IndexProgress {
   readonly position: RepairPosition | undefined;
 }
 
-const PROGRESS = mapOf<IndexProgress>({ position: tupleOf<RepairPosition>({ table: PLAIN, after: PLAIN }) });
+export const PROGRESS: Format<IndexProgress> = mapOf<IndexProgress>({
+  position: tupleOf<RepairPosition>({ table: PLAIN, after: PLAIN }),
+});
 
 export function progressWrite({ run, isBuilt, position }: IndexProgress): JournalWrite {
   return put([TABLES.indexed], { run, isBuilt, position }, PROGRESS);

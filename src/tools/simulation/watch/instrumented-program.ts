@@ -34,8 +34,12 @@ interface Options {
   readonly isComplete: boolean;
 }
 
-/** A program, or a function that selects the program each time a node starts. */
-type ProgramSource = ProgramReference | ((node: string) => ProgramReference);
+/** Selects the program each time a node starts. A program whose options are not plain data is given as a function. */
+export type ProgramSelector = (
+  node: string,
+) => ProgramReference | ((context: ProgramContext) => Promise<Program>);
+
+type ProgramSource = ProgramReference | ProgramSelector;
 
 interface Registered {
   readonly program: ProgramSource;
@@ -80,8 +84,10 @@ export const program: LoadProgram = async (context, options): Promise<Program> =
   const known = registry.get(instruments);
   if (known === undefined) throw new Error('a node was started after its cluster was disposed');
   const source = known.program;
-  const reference = structuredClone(typeof source === 'function' ? source(context.node) : source);
-  const { roles, start, ...others } = await loadProgram(reference, context);
+  const selected = typeof source === 'function' ? source(context.node) : source;
+  const loading =
+    typeof selected === 'function' ? selected(context) : loadProgram(structuredClone(selected), context);
+  const { roles, start, ...others } = await loading;
   const open = applyInstruments({ roles, start }, known.instruments, context);
   return { ...(isComplete && others), roles: changedRoles(open), start: changedStart(open) };
 };

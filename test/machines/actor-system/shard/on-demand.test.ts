@@ -34,6 +34,16 @@ describe('a shard whose journal loads records on demand', () => {
     expect(loads).to.have.length(1);
   });
 
+  it('requests the records of an actor once, however many operations of a batch are for it', async () => {
+    const { world, lists } = await withColdLists(2);
+    await using _ = world;
+    for (const [index, length] of [1, 50].entries())
+      await world.until(
+        Promise.all(Array.from({ length }, () => lists[index]!.send({ type: 'add', item: 1 }))),
+      );
+    expect(loads[1]).to.have.length(loads[0]!.length);
+  });
+
   it('restarts at a cost that does not depend on the number of idle actors', async () => {
     const costs: unknown[] = [];
     for (const count of [5, 400]) {

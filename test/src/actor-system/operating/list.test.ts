@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { expect } from 'chai';
 import { createMachine } from 'xstate';
 import { all, describeEachSystem, errorOf, idsOf } from './systems.ts';
@@ -45,6 +46,18 @@ describeEachSystem('list and count', (open) => {
     await system.start('lamp', { id: 'a-1' });
     return system;
   }
+
+  it('listen to a signal only once, however many shards they ask', async () => {
+    await using system = await open({ machines });
+    const controller = new AbortController();
+    const { signal } = controller;
+    const errors = Array.from({ length: 2 }, () => errorOf(system.count({}, { signal })));
+    // The calls validate their filters in a few microtasks, before the simulation can respond.
+    for (let tick = 0; tick < 5; tick++) await undefined;
+    expect(getEventListeners(signal, 'abort')).to.have.length(1);
+    controller.abort();
+    for (const error of await Promise.all(errors)) expect(error.message).to.include('its signal was aborted');
+  });
 
   it('find actors by each condition without loading them, also after a crash', async () => {
     await using system = await withOrders();

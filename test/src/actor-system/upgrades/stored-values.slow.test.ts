@@ -38,112 +38,118 @@ function awkwardValues(): Record<string, unknown> {
   };
 }
 
-describeModes('values in actors', MODES, { idleMs: 10, hasElections: true }, ({ mode, harness }) => {
-  const start = (id: string) => harness().system.start('vault', { id });
-  const lossesAt = (path: string) => harness().warningsWith('SYNOD_DATA_LOSS', path);
+describeModes(
+  'values in actors',
+  [...MODES, 'postgres'],
+  { idleMs: 10, hasElections: true },
+  ({ mode, harness }) => {
+    const start = (id: string) => harness().system.start('vault', { id });
+    const lossesAt = (path: string) => harness().warningsWith('SYNOD_DATA_LOSS', path);
 
-  const interruptions: Record<string, () => Promise<void>> = {
-    'while the actor is in memory': async () => {},
-    ...(mode !== 'in-memory' && {
-      async 'after an eviction'() {
-        // The actors of other tests have lossy values, which keep them in memory.
-        for await (const { id } of harness().system.list())
-          if (!id.endsWith('after an eviction')) await harness().system.get('vault', id).stop(PATIENT);
-        await harness().allEvicted();
-      },
-      'after a crash': () => harness().crashAndRestart(),
-    }),
-  };
+    const interruptions: Record<string, () => Promise<void>> = {
+      'while the actor is in memory': async () => {},
+      ...(mode !== 'in-memory' && {
+        async 'after an eviction'() {
+          // The actors of other tests have lossy values, which keep them in memory.
+          for await (const { id } of harness().system.list())
+            if (!id.endsWith('after an eviction')) await harness().system.get('vault', id).stop(PATIENT);
+          await harness().allEvicted();
+        },
+        'after a crash': () => harness().crashAndRestart(),
+      }),
+    };
 
-  for (const [when, interrupt] of Object.entries(interruptions))
-    describe(when, () => {
-      const vault = (name: string) => harness().system.get('vault', `${name} ${when}`);
+    for (const [when, interrupt] of Object.entries(interruptions))
+      describe(when, () => {
+        const vault = (name: string) => harness().system.get('vault', `${name} ${when}`);
 
-      before(async () => {
-        const Money = await loadMoney();
-        await Promise.all(['plain', 'buffer', 'money', 'error'].map((name) => start(`${name} ${when}`)));
-        await Promise.all([
-          vault('plain').ask({ type: 'put', values: awkwardValues() }, PATIENT),
-          vault('buffer').ask({ type: 'make', kind: 'buffer', name: 'token' }, PATIENT),
-          vault('money').ask({ type: 'put', values: { sent: new Money(100) } }, PATIENT),
-          vault('money').ask({ type: 'make', kind: 'money', name: 'made' }, PATIENT),
-          vault('error').ask({ type: 'make', kind: 'validationError', name: 'error' }, PATIENT),
-        ]);
-        await interrupt();
+        before(async () => {
+          const Money = await loadMoney();
+          await Promise.all(['plain', 'buffer', 'money', 'error'].map((name) => start(`${name} ${when}`)));
+          await Promise.all([
+            vault('plain').ask({ type: 'put', values: awkwardValues() }, PATIENT),
+            vault('buffer').ask({ type: 'make', kind: 'buffer', name: 'token' }, PATIENT),
+            vault('money').ask({ type: 'put', values: { sent: new Money(100) } }, PATIENT),
+            vault('money').ask({ type: 'make', kind: 'money', name: 'made' }, PATIENT),
+            vault('error').ask({ type: 'make', kind: 'validationError', name: 'error' }, PATIENT),
+          ]);
+          await interrupt();
+        });
+
+        it('preserves binaries, collections, special numbers, unusual keys and shared references', async () => {
+          const { values } = (await vault('plain').ask({ type: 'put', values: {} }, PATIENT)).context;
+          deepStrictEqual(values, awkwardValues());
+          const [first, second] = values.pair as object[];
+          expect(first).to.equal(second);
+        });
+
+        it("restores a Buffer in the machine's context as a Buffer", async () => {
+          expect((await vault('buffer').ask({ type: 'use' }, PATIENT)).context.text).to.equal('c0ffee');
+        });
+
+        it('preserves a class that has a codec in events, contexts and snapshots', async () => {
+          const { text, values } = (await vault('money').ask({ type: 'use' }, PATIENT)).context;
+          expect(text).to.equal('100 cents, 250 cents');
+          expect(values.made)
+            .to.be.instanceOf(await loadMoney())
+            .with.property('cents', 250);
+        });
+
+        it('preserves an Error whose `errors` is not an array', async () => {
+          const { error } = (await vault('error').ask({ type: 'put', values: {} }, PATIENT)).context.values;
+          expect(error).to.be.instanceOf(Error).with.property('message', 'invalid user');
+          expect(error).to.have.deep.property('errors', { email: { kind: 'required' } });
+        });
+
+        it('reports no data loss for values that are preserved', () => {
+          expect(lossesAt('').filter(({ message }) => !message.includes('lossy'))).to.deep.equal([]);
+        });
       });
 
-      it('preserves binaries, collections, special numbers, unusual keys and shared references', async () => {
-        const { values } = (await vault('plain').ask({ type: 'put', values: {} }, PATIENT)).context;
-        deepStrictEqual(values, awkwardValues());
-        const [first, second] = values.pair as object[];
-        expect(first).to.equal(second);
-      });
-
-      it("restores a Buffer in the machine's context as a Buffer", async () => {
-        expect((await vault('buffer').ask({ type: 'use' }, PATIENT)).context.text).to.equal('c0ffee');
-      });
-
-      it('preserves a class that has a codec in events, contexts and snapshots', async () => {
-        const { text, values } = (await vault('money').ask({ type: 'use' }, PATIENT)).context;
-        expect(text).to.equal('100 cents, 250 cents');
-        expect(values.made)
-          .to.be.instanceOf(await loadMoney())
-          .with.property('cents', 250);
-      });
-
-      it('preserves an Error whose `errors` is not an array', async () => {
-        const { error } = (await vault('error').ask({ type: 'put', values: {} }, PATIENT)).context.values;
-        expect(error).to.be.instanceOf(Error).with.property('message', 'invalid user');
-        expect(error).to.have.deep.property('errors', { email: { kind: 'required' } });
-      });
-
-      it('reports no data loss for values that are preserved', () => {
-        expect(lossesAt('').filter(({ message }) => !message.includes('lossy'))).to.deep.equal([]);
-      });
+    it('warns once, with the path, about a function and a class instance in an event', async () => {
+      const vault = await start('events');
+      for (let round = 0; round < 3; round++)
+        await vault.ask({
+          type: 'put',
+          values: { lossyEvent: { callback: () => {}, distance: new Distance() } },
+        });
+      await until(() => lossesAt('values.lossyEvent.distance').length > 0);
+      expect(lossesAt('values.lossyEvent.callback')).to.have.length(1);
+      expect(lossesAt('values.lossyEvent.distance')).to.have.length(1);
     });
 
-  it('warns once, with the path, about a function and a class instance in an event', async () => {
-    const vault = await start('events');
-    for (let round = 0; round < 3; round++)
-      await vault.ask({
-        type: 'put',
-        values: { lossyEvent: { callback: () => {}, distance: new Distance() } },
-      });
-    await until(() => lossesAt('values.lossyEvent.distance').length > 0);
-    expect(lossesAt('values.lossyEvent.callback')).to.have.length(1);
-    expect(lossesAt('values.lossyEvent.distance')).to.have.length(1);
-  });
-
-  it('rejects an event that contains a symbol with SYNOD_BAD_OPTION', async () => {
-    const vault = await start('symbol in an event');
-    expect(await codeOf(vault.send({ type: 'put', values: { id: Symbol('id') } }))).to.equal(
-      'SYNOD_BAD_OPTION',
-    );
-    expect((await vault.getSnapshot()).context.values).to.deep.equal({});
-  });
-
-  if (mode === 'in-memory') return;
-
-  for (const kind of ['function', 'instance'] as const)
-    it(`warns once, with the path, about a context value that cannot be stored: ${kind}`, async () => {
-      const name = `lossy_${kind}`;
-      for (const id of ['one', 'other'])
-        await (await start(`${id} ${kind}`)).ask({ type: 'make', kind, name });
-      // Warnings arrive in order, so a duplicate would arrive before the marker's warning.
-      await (await start(`marker ${kind}`)).ask({ type: 'make', kind, name: `lossyMarker_${kind}` });
-      await until(() => lossesAt(`lossyMarker_${kind}`).length > 0);
-      expect(lossesAt(`context.values.${name}`)).to.have.length(1);
+    it('rejects an event that contains a symbol with SYNOD_BAD_OPTION', async () => {
+      const vault = await start('symbol in an event');
+      expect(await codeOf(vault.send({ type: 'put', values: { id: Symbol('id') } }))).to.equal(
+        'SYNOD_BAD_OPTION',
+      );
+      expect((await vault.getSnapshot()).context.values).to.deep.equal({});
     });
 
-  it('fails an actor with SYNOD_DATA_LOSS and the path if its context contains a symbol', async () => {
-    const vault = await start('symbol');
-    await rejectionOf(vault.ask({ type: 'make', kind: 'symbol', name: 'secret' }));
-    await until(() => harness().failuresOf('symbol').length > 0);
-    const { error } = harness().failuresOf('symbol')[0]!;
-    expect(error.code).to.equal('SYNOD_DATA_LOSS');
-    expect(error.message).to.include('context.values.secret');
-  });
-});
+    if (mode === 'in-memory') return;
+
+    for (const kind of ['function', 'instance'] as const)
+      it(`warns once, with the path, about a context value that cannot be stored: ${kind}`, async () => {
+        const name = `lossy_${kind}`;
+        for (const id of ['one', 'other'])
+          await (await start(`${id} ${kind}`)).ask({ type: 'make', kind, name });
+        // Warnings arrive in order, so a duplicate would arrive before the marker's warning.
+        await (await start(`marker ${kind}`)).ask({ type: 'make', kind, name: `lossyMarker_${kind}` });
+        await until(() => lossesAt(`lossyMarker_${kind}`).length > 0);
+        // Each process warns by itself.
+        expect(lossesAt(`context.values.${name}`)).to.have.lengthOf.within(1, mode === 'postgres' ? 2 : 1);
+      });
+
+    it('fails an actor with SYNOD_DATA_LOSS and the path if its context contains a symbol', async () => {
+      const vault = await start('symbol');
+      await rejectionOf(vault.ask({ type: 'make', kind: 'symbol', name: 'secret' }));
+      await until(() => harness().failuresOf('symbol').length > 0);
+      const { error } = harness().failuresOf('symbol')[0]!;
+      expect(error.code).to.equal('SYNOD_DATA_LOSS');
+      expect(error.message).to.include('context.values.secret');
+    });
+  },
+);
 
 describeModes('values in actors with strictData', ['durable'], { strictData: true }, ({ harness }) => {
   const start = (id: string) => harness().system.start('vault', { id });

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { benchCommand } from '../../../../src/cli/commands/bench-command.ts';
 import { hasEtcd } from '../../../../src/tools/bench/peers/etcd.ts';
+import { usePostgres } from '../../../postgres-server.ts';
 import { needs } from '../../../requirements.ts';
 import { Workplace } from '../synod-process.ts';
 
@@ -121,6 +122,31 @@ describe('synod bench', function () {
     for (const figure of [one?.perSecond, three?.oneHostRatio, ceiling?.perSecond])
       expect(figure).to.be.above(0);
     expect(workplace.leftBehind).to.deep.equal([]);
+  });
+
+  describe('with --postgres', () => {
+    const server = usePostgres();
+
+    it('measures rates, takeovers and churn, and drops its schemas', async () => {
+      const { status, stdout, stderr } = await workplace.run([
+        ...[
+          'bench',
+          '--protocol',
+          'actors',
+          '--operations',
+          'postgres,takeover,churn',
+          '--postgres',
+          server().url,
+        ],
+        ...['--seconds', '1', '--rounds', '1', '--in-flight', '8', '--actors', '100'],
+      ]);
+      expect(status, stderr).to.equal(0);
+      expect(stdout).to.match(/ask-blocking\W+3\W+256\W+\d.*after kill ms\W+MB\W+100\W.*\b4\W+open\W+\d/s);
+      await using client = await server().connect();
+      expect((await client.query("SELECT FROM pg_namespace WHERE nspname LIKE 'synod%'")).rowCount).to.equal(
+        0,
+      );
+    });
   });
 
   it('measures in-memory actors, plain XState actors and many durable actors', async () => {

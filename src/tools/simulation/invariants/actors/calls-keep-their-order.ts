@@ -95,7 +95,7 @@ function mustPrecede({ history }: Evidence, first: Call, second: Call): boolean 
   // The first snapshot may be lost in a gap. `resync` reports the gap only if the subscriber's actor still
   // exists.
   if (kind === 'subscribe' && error === undefined) return updates[0]?.kind === 'next';
-  return responded !== undefined && !history.wasDisruptedBy(responded.ms);
+  return responded !== undefined && !history.mayHaveGapsBy(responded.ms);
 }
 
 function describeStep({ call, position, exists }: Step): string {

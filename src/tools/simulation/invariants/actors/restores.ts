@@ -23,6 +23,8 @@ export interface Timelines {
   readonly logged: readonly string[];
   /** The wallets that have not become idle. */
   readonly busy: readonly string[];
+  /** Whether the actors and their client have kept running during the restores. */
+  readonly isLive: boolean;
 }
 
 function nameOf({ purchase, cause, timeline }: Invocation): string {
@@ -44,7 +46,9 @@ const aRestoreIssuesNoKeyTwice: ActorInvariant<Timelines> = {
 
 const aRestoreKeepsKeysInFlight: ActorInvariant<Timelines> = {
   name: 'A restore keeps the keys in flight',
-  *violations({ runs }) {
+  *violations({ runs, isLive }) {
+    // A running client may repeat an event that is not in the backup, which then starts a new invocation.
+    if (isLive) return;
     for (const [name, ofName] of groupBy(runs, ({ invocation }) => nameOf(invocation))) {
       const keys = new Set(ofName.map(({ key }) => key));
       if (keys.size > 1) yield `${name} ran with the keys ${[...keys].join(' and ')}`;

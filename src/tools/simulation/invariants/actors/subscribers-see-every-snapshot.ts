@@ -4,8 +4,8 @@ import { isThrowing } from '../../protocols/actors/recorder/recorder-machine.ts'
 import type { ActorInvariant } from './invariant.ts';
 
 /**
- * An observer receives consecutive snapshots, except after `resync`, which only a crash or a failover may
- * cause. The observer eventually catches up with the actor and is notified when the actor terminates. The
+ * An observer receives consecutive snapshots, except after `resync`, which only a crash, a failover or a
+ * handover may cause. The observer eventually catches up with the actor and is notified when the actor terminates. The
  * same applies to the predicate of `waitFor` and to `output`.
  */
 export const subscribersSeeEverySnapshot: ActorInvariant = {
@@ -26,7 +26,7 @@ function* checkUpdates(evidence: Evidence, call: Call): Iterable<string> {
   let isResynchronizing = false;
   for (const update of call.updates) {
     if (end !== undefined && update.kind !== 'close') yield `received ${update.kind} after ${end.kind}`;
-    const isDisrupted = history.wasDisruptedBy(update.at.ms);
+    const isDisrupted = history.mayHaveGapsBy(update.at.ms);
     if (update.kind === 'resync') {
       if (!isDisrupted) yield 'was resynchronized, although nothing had crashed or failed over';
       isResynchronizing = true;
@@ -74,7 +74,7 @@ function* checkEnd(
     if (final.status === 'done' && last.status !== 'done') yield 'ended without the final snapshot';
   }
   // After a gap, a removed actor has no current snapshot to resynchronize with.
-  if (history.wasDisruptedBy(end.at.ms)) return;
+  if (history.mayHaveGapsBy(end.at.ms)) return;
   if (end.kind === 'error' && end.error.code === 'SYNOD_NO_SUCH_ACTOR')
     yield 'failed with SYNOD_NO_SUCH_ACTOR after it had received a snapshot';
   for (const [entry, [run]] of evidence.actions) {

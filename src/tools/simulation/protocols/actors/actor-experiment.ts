@@ -1,6 +1,8 @@
 import { pause, type Random } from '../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../actors/hosts/simulated/seed.ts';
+import { placeAmong } from '../../../../../machines/actor-system/messages/placement.ts';
 import type { Injector, Strike, WeightedStrikes } from '../../faults/fault.ts';
+import type { FaultName } from '../../faults/index.ts';
 import { delaysEndWhenDue } from '../../invariants/actors/delays-end-when-due.ts';
 import { watchForConfig } from '../../invariants/actors/deploys.ts';
 import { pick } from '../../pick.ts';
@@ -16,6 +18,8 @@ import { Rollout } from './deploys/rollout.ts';
 import { OperatorWorkload } from './operator/operator-workload.ts';
 import { Mover } from './partitions/mover.ts';
 import { ProbeWorkload } from './partitions/probe-workload.ts';
+import { InboxWorkload } from './postgres/inbox-workload.ts';
+import { postgresStrikes } from './postgres/postgres-faults.ts';
 import { checkWhenSettled, type SettleLimits } from './recorder/check-history.ts';
 import { countSituations } from './recorder/count-situations.ts';
 import type { Call, Observed } from './recorder/history.ts';
@@ -25,10 +29,11 @@ import { checkUnhandledEvents } from './recorder/unhandled-events.ts';
 import { Workload } from './recorder/workload.ts';
 import { RestoreWorkload } from './restores/restore-workload.ts';
 import { RetryWorkload } from './retries/retry-workload.ts';
-import { settingsOf } from './settings.ts';
+import { type ActorExperimentSettings, settingsOf } from './settings.ts';
 import { openRun } from './simulated-machines.ts';
 import { type ActorWorld, OWNER } from './worlds/actor-world.ts';
 import { DurableWorld } from './worlds/durable-world.ts';
+import { PostgresWorld } from './worlds/postgres-world.ts';
 import { ReplicatedWorld } from './worlds/replicated-world.ts';
 import type { SenderLink } from './worlds/sender-link.ts';
 
@@ -54,6 +59,8 @@ const PARTITIONED = {
   earlySenders: ['a'],
   unhandledProbability: 0.2,
 };
+/** Each sender of a run on PostgreSQL needs a member, and each call takes several requests to the database. */
+const POSTGRES = { slowdown: 1.5, callsMax: 70, earlySenders: ['a'], replacementProbability: 0.5 };
 const LINK_DELAY_MS_MAX = 400;
 const LINK_LOSS_MAX = 0.3;
 /**
@@ -78,12 +85,13 @@ const OPTIONAL = {
   chains: ChainWorkload,
   restores: RestoreWorkload,
   probes: ProbeWorkload,
+  inbox: InboxWorkload,
 };
 
 type OptionalWorkloads = { [Name in keyof typeof OPTIONAL]?: InstanceType<(typeof OPTIONAL)[Name]> };
 
 /** Like the history, these workloads are checked when the system is first idle, and again after the restarts. */
-const CHECKED_WITH_HISTORY = ['addressing', 'retries', 'deploys'] as const;
+const CHECKED_WITH_HISTORY = ['addressing', 'retries', 'deploys', 'inbox'] as const;
 /** These workloads are checked each time the system is idle. */
 const CHECKED_AT_REST = ['operator', 'chains', 'restores'] as const;
 
@@ -112,12 +120,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const rollout = settings.deploys
       ? new Rollout(options.nodes, mode !== 'durable', derivedRandom(seed, 'rollout'))
       : undefined;
-    super(
-      options,
-      mode === 'durable'
-        ? new DurableWorld(options, settings, rollout)
-        : new ReplicatedWorld(options, settings, mode === 'raft' ? raftLog : paxosLog, rollout),
-    );
+    super(options, worldOf(options, settings, rollout));
     this.#rollout = rollout;
     if (rollout !== undefined) watchForConfig(this.host, this.violations);
     this.#random = derivedRandom(seed, 'system');
@@ -126,12 +129,13 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
         ? 0
         : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
     this.#actors = Array.from({ length }, (_, index) => `actor-${index}`);
+    const { slowdown, callsMax } = loadOf(settings);
     this.#workload = new Workload({
       history: this.world.history,
       random: derivedRandom(seed, 'workload'),
       actors: this.#actors,
-      pauseMsMax: this.#random.integer(100, 220) * (settings.partitioned ? PARTITIONED.slowdown : 1),
-      callsMax: settings.partitioned ? PARTITIONED.callsMax : CALLS_MAX,
+      pauseMsMax: this.#random.integer(100, 220) * slowdown,
+      callsMax,
     });
   }
 
@@ -148,6 +152,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       ...Object.assign({}, ...optional),
       ...leases?.counts,
       ...this.#mover?.counts,
+      ...this.#postgres?.counts,
       evicted: this.#evicted,
       delayedFrames: sum(({ delayedFrames }) => delayedFrames),
       lostFrames: sum(({ lostFrames }) => lostFrames),
@@ -173,11 +178,15 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const closes: WeightedStrikes = this.world.settings.partitioned
       ? [[2 * crashes, async (injector) => this.#mover!.restartGracefully(injector.randomNode())]]
       : [];
-    return {
+    const strikes: Partial<Record<FaultName, WeightedStrikes>> = {
       delay: [[0.5, onLink(drawDelay)]],
       'client-loss': [[0.5, onLink(drawLoss)]],
       crash: [[2 * crashes, crashExecutor], ...deploys, ...closes],
     };
+    const postgres = this.#postgres && postgresStrikes(this.#postgres, this.options.faults);
+    for (const name of Object.keys(postgres ?? {}) as FaultName[])
+      strikes[name] = [...(strikes[name] ?? []), ...postgres![name]!];
+    return strikes;
   }
 
   start(): Promise<void> {
@@ -198,7 +207,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   async heal(): Promise<void> {
     this.#isHealed = true;
-    for (const link of this.world.links.values()) link.heal();
+    this.world.heal();
   }
 
   async work(): Promise<void> {
@@ -221,8 +230,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       return pause(clock, PROLOGUE_MS);
     }
     const clients = new Map([[OWNER, this.world.owner]]);
-    for (const name of settings.partitioned ? PARTITIONED.earlySenders : EARLY_SENDERS)
-      clients.set(name, await this.world.connect(name));
+    for (const name of loadOf(settings).earlySenders) clients.set(name, await this.world.connect(name));
     // A system receives reports only after it has connected to the nodes.
     await pause(clock, CONNECT_MS);
     for (const [name, client] of clients) this.#addSender(name, client);
@@ -232,6 +240,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     for (const name of ['addressing', 'retries', 'operator', 'chains'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
     if (settings.deploys) await this.#add('deploys').start();
+    if (this.#postgres !== undefined) this.#workOn(this.#postgres);
     await pause(clock, PROLOGUE_MS);
     if (leases !== undefined) await this.#movePartitions(this.world as ReplicatedWorld);
   }
@@ -244,6 +253,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     await this.#optional.probes?.finish();
     await this.#lateSender;
     await this.#workload.stop();
+    if (this.#postgres !== undefined) this.#postgres.onTakeover = undefined;
     await Promise.all(this.#optionalRuns);
     await this.recovered();
   }
@@ -311,6 +321,38 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   get #owner(): Sender {
     return this.#senders[0]!;
+  }
+
+  get #postgres(): PostgresWorld | undefined {
+    return this.world instanceof PostgresWorld ? this.world : undefined;
+  }
+
+  #workOn(world: PostgresWorld): void {
+    const random = this.#random;
+    this.#runInBackground(this.#add('inbox').run());
+    world.onTakeover = (shard, client) => this.#runInBackground(this.#callFormerOwner(shard, client));
+    // Only before the first crash can a repeated action be blamed on a handover.
+    if (random.next() < POSTGRES.replacementProbability)
+      world.later(random.integer(0, PROLOGUE_MS / 2), () => world.replaceMember(random));
+  }
+
+  /**
+   * Changes an actor through another process, and then reads it in the process that has just lost its shard.
+   * Sometimes both processes change it at once, which only the fence's token can put in order.
+   */
+  async #callFormerOwner(shard: number, client: string): Promise<void> {
+    const actor = this.#actors.find(
+      (id) => placeAmong(['recorder', id], this.world.settings.shards) === shard,
+    );
+    const reader = this.#senders.find(({ name }) => name === client);
+    if (actor === undefined || reader === undefined) return;
+    const writer = this.#senders.find((sender) => sender !== reader)!;
+    const write = async (sender: Sender): Promise<void> => {
+      for (let left = this.#random.integer(1, 3); left > 0; left--)
+        await sender.deliver(actor, 'ask', (id) => ({ type: 'count', id }));
+    };
+    await Promise.all([write(writer), this.#random.next() < 0.5 && write(reader)]);
+    await reader.getSnapshot(actor);
   }
 
   #addSender(name: string, client: ActorClient): Sender {
@@ -389,6 +431,24 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       }
     }
   }
+}
+
+function loadOf({ mode, partitioned }: ActorExperimentSettings): {
+  readonly slowdown: number;
+  readonly callsMax: number;
+  readonly earlySenders: readonly string[];
+} {
+  if (mode === 'postgres') return POSTGRES;
+  return partitioned ? PARTITIONED : { slowdown: 1, callsMax: CALLS_MAX, earlySenders: EARLY_SENDERS };
+}
+
+function worldOf(options: SystemOptions, settings: ActorExperimentSettings, rollout?: Rollout): ActorWorld {
+  const { mode, restores } = settings;
+  if (mode === 'durable') return new DurableWorld(options, settings, rollout);
+  if (mode !== 'postgres')
+    return new ReplicatedWorld(options, settings, mode === 'raft' ? raftLog : paxosLog, rollout);
+  const senders = restores ? [] : [...POSTGRES.earlySenders, LATE_SENDER];
+  return new PostgresWorld(options, settings, senders, rollout);
 }
 
 function drawDelay(link: SenderLink, random: Random): void {

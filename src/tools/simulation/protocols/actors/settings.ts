@@ -16,7 +16,7 @@ import {
 import { BadOptionError } from '../../../../errors.ts';
 import type { Limits } from './recorder/history.ts';
 
-const MODES = ['durable', 'raft', 'paxos'] as const;
+const MODES = ['durable', 'raft', 'paxos', 'postgres'] as const;
 const NO_WORKLOADS = {
   addressing: false,
   retries: false,
@@ -29,9 +29,12 @@ const NO_WORKLOADS = {
 
 /** The settings of an actor system experiment. */
 export interface ActorExperimentSettings extends Limits {
-  /** With `durable`, each node is a shard. Otherwise, the nodes are replicas that use the named protocol. */
+  /**
+   * With `durable`, each node is a shard. With `postgres`, which no seed draws, the nodes share the shards of a
+   * simulated database. Otherwise, the nodes are replicas that use the named protocol.
+   */
   readonly mode: (typeof MODES)[number];
-  /** The number of executor threads per replica. */
+  /** The number of executor threads per replica, or per node with `postgres`. */
   readonly threads: number;
   readonly idleMs: number;
   readonly inMemoryMax: number;
@@ -58,6 +61,17 @@ export interface ActorExperimentSettings extends Limits {
   readonly chains: boolean;
   /** Whether a backup is restored. That workload runs alone, because a restore would undo the calls of the others. */
   readonly restores: boolean;
+  /** The number of shards. This and the following settings apply only to `postgres`. */
+  readonly shards: number;
+  readonly leaseMs: number;
+  /** Whether the database notifies the members of parcels. If not, they poll. */
+  readonly notifications: boolean;
+  /** Whether the members and their clients keep running during a restore. */
+  readonly liveRestores: boolean;
+}
+
+export function isReplicated(mode: ActorExperimentSettings['mode']): boolean {
+  return mode === 'raft' || mode === 'paxos';
 }
 
 export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
@@ -80,6 +94,10 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   partitions: PARTITIONS_RULE,
   chains: flag,
   restores: flag,
+  shards: whole(1, 64),
+  leaseMs: milliseconds(100, 5000),
+  notifications: flag,
+  liveRestores: flag,
 });
 
 /**
@@ -109,6 +127,26 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     partitions: sometimes(0.3, random.integer(1, 4), random.integer(5, 32)),
     chains: later.next() < 0.4,
     restores: later.next() < 0.15,
+    shards: later.integer(1, 4),
+    leaseMs: later.integer(300, 700),
+    notifications: later.next() < 0.8,
+    liveRestores: false,
+  };
+}
+
+/** A run on PostgreSQL has more nodes and a workload of its own, so it has at most one of the optional workloads. */
+function postgresFrom(drawn: ActorExperimentSettings, random: Random): ActorExperimentSettings {
+  const workload = random.integer(0, 11);
+  return {
+    ...drawn,
+    threads: random.next() < 0.8 ? 1 : 2,
+    addressing: workload === 0,
+    retries: workload === 1,
+    deploys: workload === 2 || workload === 3,
+    operator: workload === 4,
+    retention: workload === 4 && random.next() < 0.3,
+    chains: workload === 5,
+    liveRestores: random.next() < 0.6,
   };
 }
 
@@ -134,14 +172,15 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
   const random = derivedRandom(seed, 'settings');
   const drawn = drawSettings(random, derivedRandom(seed, 'later settings'));
   const isRequested = given.partitioned ?? (given.partitions === undefined ? undefined : true);
-  if (isRequested && given.mode === 'durable')
+  if (isRequested && !isReplicated(given.mode ?? 'raft'))
     throw new BadOptionError('settings.mode', given.mode, "'raft' or 'paxos' for a run with partitions");
   // A restored log repeats the epochs by which the checks of partitions identify leases.
   if (isRequested && given.restores)
     throw new BadOptionError('settings.restores', given.restores, 'false for a run with partitions');
   const partitioned =
-    isRequested ?? (drawn.partitioned && !given.restores && (given.mode ?? drawn.mode) !== 'durable');
-  const settings = { ...(partitioned ? partitionedFrom(drawn, random) : drawn), ...given, partitioned };
+    isRequested ?? (drawn.partitioned && !given.restores && isReplicated(given.mode ?? drawn.mode));
+  const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
+  const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
   const hasChosen = given.addressing || given.retries || given.deploys || given.chains;
   if (given.restores ?? (settings.restores && !(hasChosen || given.operator || given.retention)))
     return { ...settings, ...NO_WORKLOADS, restores: true };

@@ -37,6 +37,10 @@ export class Rollout {
     return { machines: new URL(file, import.meta.url).href, config: packConfig(CONFIG, provide as never) };
   }
 
+  releaseOf(node: string): number {
+    return this.#releases.get(node)!;
+  }
+
   /** Gives a node its next release, if there is one, from its next start. */
   upgrade(node: string): void {
     this.#releases.set(node, Math.min(this.#releases.get(node)! + 1, LAST_RELEASE));

@@ -119,6 +119,7 @@ export class History {
   readonly overflows = new Set<string | undefined>();
   #disruptedAtMs = Number.POSITIVE_INFINITY;
   #movedAtMs = Number.POSITIVE_INFINITY;
+  #handedOverAtMs = Number.POSITIVE_INFINITY;
   #moments = 0;
 
   constructor(clock: Clock, limits: Limits) {
@@ -181,6 +182,16 @@ export class History {
   /** Records that a partition has moved, which restarts the invocations of its actors. */
   noteMove(): void {
     this.#movedAtMs = Math.min(this.#movedAtMs, this.clock.now());
+  }
+
+  /** Records that a shard has moved, which also interrupts its subscriptions, but repeats no action. */
+  noteHandOver(): void {
+    this.noteMove();
+    this.#handedOverAtMs = Math.min(this.#handedOverAtMs, this.clock.now());
+  }
+
+  mayHaveGapsBy(ms: number): boolean {
+    return Math.min(this.#disruptedAtMs, this.#handedOverAtMs) <= ms;
   }
 
   mayHaveRestartedInvocationsBy(ms: number): boolean {

@@ -21,6 +21,8 @@ const PATIENCE_MS = 5000;
 
 /** Ignores a full mailbox, and the end of the client at a restore. */
 const ignoreRejection = ignoring('SYNOD_MAILBOX_FULL', 'SYNOD_CLOSED');
+/** A client that keeps running may also find that its session or its wallet is not in the backup. */
+const ignoreLiveRejection = ignoring('SYNOD_MAILBOX_FULL', 'SYNOD_SESSION_EXPIRED', 'SYNOD_NO_SUCH_ACTOR');
 
 /** Takes a backup under load, and restores it once or twice. Each restore begins a new timeline. */
 export class RestoreWorkload extends OptionalWorkload<RestoreClient> implements WalletEnvironment {
@@ -91,6 +93,7 @@ export class RestoreWorkload extends OptionalWorkload<RestoreClient> implements 
         lost: this.#lost,
         logged: wallets.flatMap(({ context }) => context.log),
         busy,
+        isLive: this.world.settings.liveRestores,
       });
     }
   }
@@ -98,13 +101,18 @@ export class RestoreWorkload extends OptionalWorkload<RestoreClient> implements 
   /** Called while the disks hold exactly the backup. */
   #beginTimeline(): void {
     this.timeline += 1;
-    for (const id of this.#purchases) this.#lost.add(id);
+    // A client that keeps running may repeat a purchase in the new timeline.
+    if (!this.world.settings.liveRestores) for (const id of this.#purchases) this.#lost.add(id);
     this.#purchases = [];
     this.#acknowledged = [];
     for (const { context, hasMail } of this.world.storedCopies()[0]!) {
       const invocation = (context as WalletContext | undefined)?.invocation;
       if (hasMail && invocation !== undefined) this.#queuedBehind.add(invocation.purchase.id);
     }
+  }
+
+  get #ignoreRejection(): (error: unknown) => undefined {
+    return this.world.settings.liveRestores ? ignoreLiveRejection : ignoreRejection;
   }
 
   #startBuyers(): Promise<unknown> {
@@ -116,7 +124,7 @@ export class RestoreWorkload extends OptionalWorkload<RestoreClient> implements 
     const { random } = this;
     await this.client
       .start('wallet', { id: wallet, input: this.runName, ...NO_TIMEOUT })
-      .catch(ignoreRejection);
+      .catch(this.#ignoreRejection);
     for (let left = PURCHASES_MAX; left > 0; left--) {
       await pause(this.clock, random.integer(0, PAUSE_MS_MAX));
       if (!this.#isBuying) return;
@@ -126,10 +134,11 @@ export class RestoreWorkload extends OptionalWorkload<RestoreClient> implements 
 
   async #buy(wallet: string, ms: number): Promise<void> {
     const id = `purchase-${++this.#lastPurchase}`;
+    const acknowledged = this.#acknowledged;
     this.#purchases.push(id);
     await this.client
       .get('wallet', wallet)
       .send({ type: 'buy', purchase: { id, ms } }, NO_TIMEOUT)
-      .then(() => this.#acknowledged.push(id), ignoreRejection);
+      .then(() => acknowledged.push(id), this.#ignoreRejection);
   }
 }

@@ -1,6 +1,5 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Envelope } from '../../../../../../actors/core/address.ts';
-import type { ProgramReference } from '../../../../../../actors/core/program.ts';
 import { pause } from '../../../../../../actors/core/world.ts';
 import { type LifeEvent, SimulatedHost } from '../../../../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
@@ -10,7 +9,11 @@ import type { NodeGroup, NodeGroupOptions } from '../../../../../cluster/node-gr
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { STORED_INVARIANTS } from '../../../invariants/actors/stored-actors.ts';
 import type { SystemOptions } from '../../../system.ts';
-import { type Instrument, instrumentedProgram } from '../../../watch/instrumented-program.ts';
+import {
+  type Instrument,
+  instrumentedProgram,
+  type ProgramSelector,
+} from '../../../watch/instrumented-program.ts';
 import { WatchedWorld } from '../../watched-world.ts';
 import * as lastRelease from '../deploys/release-3.ts';
 import type { NodeCode } from '../deploys/rollout.ts';
@@ -19,7 +22,7 @@ import { groupBy } from '../recorder/evidence.ts';
 import { History, type Observed } from '../recorder/history.ts';
 import type { ActorClient } from '../recorder/sender.ts';
 import { link, RECOVERY_MACHINES_URL, wallet } from '../recovery-machines.ts';
-import { type ActorExperimentSettings, retentionOf } from '../settings.ts';
+import { type ActorExperimentSettings, isReplicated, retentionOf } from '../settings.ts';
 import { MACHINES_URL } from '../simulated-machines.ts';
 import { SenderLink } from './sender-link.ts';
 import { shortenPages } from './short-pages.ts';
@@ -27,7 +30,7 @@ import { type StoredActor, type StoredShard, storedShardOn } from './stored-shar
 
 export const MACHINES: Record<string, AnyStateMachine> = machinesOf({ ...lastRelease, link, wallet });
 
-/** Returns the program options shared by durable and replicated systems. */
+/** Returns the program options that all kinds of systems share. */
 export function programOptions(
   settings: ActorExperimentSettings,
   code: NodeCode = { machines: settings.chains || settings.restores ? RECOVERY_MACHINES_URL : MACHINES_URL },
@@ -93,7 +96,7 @@ export abstract class ActorWorld extends WatchedWorld {
   constructor(
     { seed, nodes, world }: SystemOptions,
     settings: ActorExperimentSettings,
-    programOf: (node: string) => ProgramReference,
+    programOf: ProgramSelector,
     instruments: readonly Instrument[],
     leases?: LeaseWatch,
   ) {
@@ -102,7 +105,7 @@ export abstract class ActorWorld extends WatchedWorld {
     const program = instrumentedProgram(programOf, all, { isComplete: true });
     this.leases = leases;
     this.#seed = seed;
-    this.#isReplicated = settings.mode !== 'durable';
+    this.#isReplicated = isReplicated(settings.mode);
     this.settings = settings;
     this.#program = program;
     this.host = new SimulatedHost({
@@ -141,14 +144,18 @@ export abstract class ActorWorld extends WatchedWorld {
 
   /** Returns the actors on disk: one list for each replica, or a single list for all shards. */
   storedCopies(): (readonly StoredActor[])[] {
-    const lists = this.nodes.flatMap((node) => this.#storedOn(node) ?? []).map(({ actors }) => actors);
+    const lists = this.storedOn().map(({ actors }) => actors);
     return this.#isReplicated ? lists : [lists.flat()];
   }
 
   /** @throws Violation if the index, the counts or the histories on a node's disk disagree with its actors. */
   checkDisk(node: string): void {
-    const shard = this.#storedOn(node);
-    if (shard !== undefined) assertInvariants(STORED_INVARIANTS, shard);
+    for (const shard of this.storedOn(node)) assertInvariants(STORED_INVARIANTS, shard);
+  }
+
+  /** Ends the faults that the host does not know of. */
+  heal(): void {
+    for (const link of this.links.values()) link.heal();
   }
 
   crashExecutor(node: string, index: number): void {
@@ -170,7 +177,7 @@ export abstract class ActorWorld extends WatchedWorld {
    */
   async restore(backup: Backup, onWritten: () => void): Promise<void> {
     this.#restoring = this.#replaceDisks(backup).then(onWritten);
-    await Promise.all(this.nodes.map((node) => this.restart(node)));
+    await Promise.all(this.host.nodes.map((node) => this.restart(node)));
     await this.openOwner();
   }
 
@@ -183,6 +190,19 @@ export abstract class ActorWorld extends WatchedWorld {
   protected abstract openOwner(): Promise<void>;
 
   protected abstract closeOwner(): Promise<void>;
+
+  /** Returns what the disks of one node, or of all nodes, hold. */
+  protected storedOn(node?: string): StoredShard[] {
+    return (node === undefined ? this.nodes : [node]).flatMap(
+      (name) => storedShardOn(this.host, name, this.#isReplicated, this.settings.eventsMax) ?? [],
+    );
+  }
+
+  protected noteCrash(node: string): void {
+    this.leases?.noteCrash(node);
+    this.crashes += 1;
+    this.history.noteDisruption();
+  }
 
   protected addLink(name: string, clientRole: string): SenderLink {
     const link = new SenderLink(this.host, clientRole, derivedRandom(this.#seed, 'link', name));
@@ -214,7 +234,8 @@ export abstract class ActorWorld extends WatchedWorld {
   }
 
   async #replaceDisks(backup: Backup): Promise<void> {
-    const { host, nodes, group } = this;
+    const { host, group } = this;
+    const { nodes } = host;
     await Promise.all(nodes.map((node) => group.crash(Number(node))));
     await this.closeOwner();
     // A real system has other threads or another cluster id after a restore, so no earlier frame reaches it.
@@ -224,17 +245,11 @@ export abstract class ActorWorld extends WatchedWorld {
     await backup();
   }
 
-  #storedOn(node: string): StoredShard | undefined {
-    return storedShardOn(this.host, node, this.#isReplicated, this.settings.eventsMax);
-  }
-
   #onLifecycleEvent(event: LifeEvent, error: unknown): void {
     if (event.event === 'member' && event.present)
       for (const { gateway } of this.links.values()) gateway.nodeStarted(event.node);
     if (event.event !== 'crash') return;
-    this.leases?.noteCrash(event.node);
-    this.crashes += 1;
-    this.history.noteDisruption();
+    this.noteCrash(event.node);
     if (event.reason === 'failed') this.recordFailure(event.node, error);
     try {
       this.checkDisk(event.node);

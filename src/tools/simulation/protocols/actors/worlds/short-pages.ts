@@ -4,6 +4,7 @@ import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/ind
 import type { Inquire } from '../../../../../../machines/actor-system/messages/inquiries.ts';
 import { INQUIRY } from '../../../../../../machines/actor-system/messages/inquiries.ts';
 import type { ToProgram } from '../../../../../../machines/replication/primary/messages.ts';
+import type { ToShardFrame } from '../../../../../actor-system/backends/postgres/link-messages.ts';
 
 const PAGE_ACTORS_MAX = 2;
 
@@ -14,9 +15,9 @@ export function shortenPages(host: SimulatedHost): void {
 }
 
 function shortened(envelope: Envelope): Envelope {
-  const given = envelope.message as Inquire | ToProgram;
-  if (given.type === 'toProgram' && given.isRead) {
-    const message: ToProgram = { ...given, frame: packFrame(unpackFrame(given.frame).map(shortened)) };
+  const given = envelope.message as Inquire | ToProgram | ToShardFrame;
+  if (given.type === 'toShard' || (given.type === 'toProgram' && given.isRead)) {
+    const message = { ...given, frame: packFrame(unpackFrame(given.frame).map(shortened)) };
     return { ...envelope, message };
   }
   if (given.type !== 'inquire') return envelope;

@@ -1,7 +1,7 @@
 import { encodeKey } from '../../../../../../actors/encoding/key-bytes.ts';
 import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/index.ts';
 import type { JournalKey, JournalView } from '../../../../../../actors/storage/journal.ts';
-import type { MemoryDisk } from '../../../../../../actors/storage/memory-journal.ts';
+import type { SortedRecords } from '../../../../../../actors/storage/sorted-records.ts';
 import { ACTORS } from '../../../../../../machines/actor-system/backends/replicated.ts';
 import type { ActorRecord } from '../../../../../../machines/actor-system/data/actor-record.ts';
 import { DataCodec } from '../../../../../../machines/actor-system/data/codec/data-codec.ts';
@@ -55,7 +55,11 @@ export function storedShardOn(
 ): StoredShard | undefined {
   const disk = isReplica ? host.storeDiskOf(node) : host.diskOf(node);
   if (disk.isDamaged) return undefined;
-  const journal = isReplica ? replicatedIn(viewOf(disk)) : viewOf(disk);
+  return storedShardIn(disk.records, eventsMax, isReplica);
+}
+
+export function storedShardIn(stored: SortedRecords, eventsMax: number, isReplica = false): StoredShard {
+  const journal = isReplica ? replicatedIn(viewOf(stored)) : viewOf(stored);
   const records = new ActorRecords(journal);
   const receivers = Array.from(journal.range([TABLES.mailbox]), ([, bytes]) =>
     keyOf(readEntry(bytes).operation).join('/'),
@@ -107,7 +111,7 @@ function replicatedIn(store: JournalView): JournalView {
 }
 
 /** Opening a `MemoryJournal` would take the disk away from its node. */
-function viewOf({ records }: MemoryDisk): JournalView {
+function viewOf(records: SortedRecords): JournalView {
   return {
     get: (key) => records.get(encodeKey(key)),
     *range(prefix, from): IterableIterator<readonly [JournalKey, Uint8Array]> {

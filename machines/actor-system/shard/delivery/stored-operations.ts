@@ -1,0 +1,47 @@
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import { readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import type { Operation } from '../../messages/operations.ts';
+import { OPERATION } from '../../messages/operations.ts';
+import type { StoredOperation } from '../backend.ts';
+import type { Transaction } from '../storage/transaction.ts';
+
+/**
+ * Takes the place of a node in the `forward` table. A restore stores the operations that were in transit under
+ * this name, in the journal of their receiver.
+ */
+export const RESTORED = 'restored';
+
+/** Returns the operations that were in transit between shards when the backup was made. */
+export function restoredOperationsIn(journal: JournalView): StoredOperation[] {
+  return Array.from(journal.range([TABLES.forward, RESTORED]), ([key, bytes]) => ({
+    key,
+    operation: readValue(bytes, OPERATION)!,
+  }));
+}
+
+/**
+ * Accepts operations that someone else has stored for the shard, and deletes them in the same transaction. They cannot
+ * be stored as mailbox entries, because whether they are queued, ignored or rejected depends on their actors.
+ */
+export class StoredOperations {
+  readonly #transaction: Transaction;
+  readonly #accept: (operation: Operation) => void;
+  readonly #accepted: StoredOperation['key'][] = [];
+
+  constructor(transaction: Transaction, accept: (operation: Operation) => void) {
+    this.#transaction = transaction;
+    this.#accept = accept;
+  }
+
+  accept(operations: readonly StoredOperation[]): void {
+    for (const { key, operation } of operations) {
+      this.#accept(operation);
+      this.#accepted.push(key);
+      this.#transaction.require();
+    }
+  }
+
+  collect(writes: Writes): void {
+    if (this.#accepted.length > 0) for (const key of this.#accepted.splice(0)) writes?.push(remove(key));
+  }
+}

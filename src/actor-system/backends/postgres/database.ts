@@ -1,0 +1,150 @@
+import type { SynodError } from '../../../../actors/support/errors.ts';
+
+/**
+ * Receives the result of a request, or the error. After an error, the request may have taken effect, or may still take
+ * effect at any later time. Promises would not do, because the simulator does not run their jobs between turns.
+ */
+export type Respond<Result> = (result: Result | SynodError) => void;
+
+/** The proof that a request comes from the owner of a shard, and that the database still has all its commits. */
+export interface Fence {
+  readonly shard: number;
+  /** Identifies one ownership of the shard. */
+  readonly token: string;
+  /** The number of the owner's last acknowledged commit, or of its acquisition. */
+  readonly sequence: number;
+}
+
+export interface ShardCommit extends Fence {
+  /** The new values by encoded key, or undefined for a deleted record. */
+  readonly records: ReadonlyMap<string, Uint8Array | undefined>;
+  /** The ids of the inbox rows to delete. */
+  readonly delivered: readonly number[];
+}
+
+/** Returns the sequence number of a shard after a commit. A commit without writes only checks the fence. */
+export function sequenceAfter({ sequence, records, delivered }: ShardCommit): number {
+  return records.size + delivered.length === 0 ? sequence : sequence + 1;
+}
+
+/** The first `countMax` records whose encoded keys are from `start` up to, but excluding, `end`. */
+export interface KeyRange {
+  readonly start: string;
+  readonly end: string;
+  readonly countMax: number;
+}
+
+export interface ShardLoad extends Fence {
+  readonly ranges: readonly KeyRange[];
+}
+
+export interface LoadedRecord {
+  readonly key: string;
+  readonly value: Uint8Array;
+}
+
+/** The records of each range of a {@link ShardLoad} in key order, or undefined if the fence has rejected it. */
+export type Loaded = readonly (readonly LoadedRecord[])[] | undefined;
+
+/** The code that a member runs. */
+export interface Release {
+  readonly id: string;
+  readonly machines: readonly string[];
+}
+
+export interface Claim {
+  readonly shard: number;
+  /** The claim fails if the shard has begun another run since this one. */
+  readonly run: number;
+  readonly token: string;
+}
+
+export interface Renewal {
+  readonly member: string;
+  /** Undefined for a member that runs no actors. */
+  readonly release: Release | undefined;
+  /** Makes the release the latest one, unless the member has joined already. */
+  readonly isJoining: boolean;
+  readonly isLeaving: boolean;
+  /** The time from now at which the lease ends, by the database's clock. */
+  readonly leaseMs: number;
+  /** The ownerships to give up. */
+  readonly surrendered: readonly Pick<Fence, 'shard' | 'token'>[];
+  /** A claim succeeds if the shard has no owner, belongs to this member, or its owner's lease has ended. */
+  readonly claims: readonly Claim[];
+}
+
+export interface MemberRow {
+  readonly id: string;
+  readonly release: string | null;
+  /** Higher for a release that has joined later. Null for a member that runs no actors. */
+  readonly rank: number | null;
+  readonly isLeaving: boolean;
+}
+
+export interface ShardRow {
+  readonly owner: string | null;
+  readonly token: string | null;
+  /** When the shard was last acquired, in milliseconds since 1970. It increases with each acquisition. */
+  readonly run: number;
+  /** Increases with each acquisition, and with each commit that writes. */
+  readonly sequence: number;
+}
+
+/** The members whose lease has not ended, and all shards in order. */
+export interface View {
+  readonly members: readonly MemberRow[];
+  readonly shards: readonly ShardRow[];
+}
+
+export interface ExchangeRequest {
+  readonly member: string;
+  /** The parcel for each receiving member. */
+  readonly parcels: ReadonlyMap<string, Uint8Array>;
+  /** The shards whose oldest inbox rows to return. */
+  readonly inboxes: readonly number[];
+}
+
+/** An operation that the application has written in one of its own transactions. */
+export type InboxRow = { readonly id: number; readonly shard: number } & (
+  | { readonly kind: 'packed'; readonly operation: Uint8Array }
+  | {
+      /** `unknown` is the start of a machine that no running release has. */
+      readonly kind: 'send' | 'start' | 'unknown';
+      readonly machine: string;
+      readonly actor: string;
+      /** The event or the input. Null if a start has no input. */
+      readonly json: string | null;
+    }
+);
+
+export interface Exchanged {
+  /** Some of the parcels for the member, oldest first. They are returned at most once. */
+  readonly parcels: readonly Uint8Array[];
+  /** Whether further parcels may be waiting. */
+  readonly hasMore: boolean;
+  /** In the order of their ids. */
+  readonly inbox: readonly InboxRow[];
+}
+
+/**
+ * What a member needs from PostgreSQL. Each request is one transaction, and holds no lock once its member has sent it.
+ * A member has at most one renewal, one exchange, and one commit or load in flight.
+ */
+export interface Database {
+  /** Renews the lease of a member and changes its ownerships durably. Responds with the resulting view. */
+  renew(renewal: Renewal, respond: Respond<View>): void;
+  /**
+   * Writes durably for each shard whose fence holds, and responds with the others. The fence also holds if the same
+   * commit has landed before, so that it can be repeated. Otherwise it also needs the delivered rows to exist.
+   */
+  commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void;
+  load(loads: readonly ShardLoad[], respond: Respond<readonly Loaded[]>): void;
+  /** Sends and receives parcels, which are not durable. */
+  exchange(request: ExchangeRequest, respond: Respond<Exchanged>): void;
+  /** Sets the function to call when a parcel for the member may have arrived. */
+  listen(member: string, wake: () => void): void;
+  /** Whether that function is called. If not, the member must poll. */
+  readonly isListening: boolean;
+  close(): void;
+}

@@ -1,0 +1,38 @@
+import { SynodError } from '../../../../actors/support/errors.ts';
+
+/** PostgreSQL cannot be reached, or has rejected a request. The code says which, and the message has the remedy. */
+export class PostgresError extends SynodError {}
+
+/** Warns that the database has lost commits, as after a restore or a failover to an asynchronous standby. */
+export class RewoundError extends SynodError {
+  constructor() {
+    super(
+      'SYNOD_POSTGRES_REWOUND',
+      'the database has gone back in time, so the actors continue from their earlier states, and calls that were ' +
+        'acknowledged since then are lost. Unless it was restored on purpose, check that its standbys are synchronous',
+    );
+  }
+}
+
+/** Warns that this process has stopped its actors, because another may be taking them over. */
+export class LeaseLostError extends SynodError {
+  constructor(leaseMs: number) {
+    super(
+      'SYNOD_LEASE_LOST',
+      `this process has not renewed its lease within leaseMs (${leaseMs}), and has stopped its actors. They continue ` +
+        'here or in another process. If the database was available, look for a stalled process or increase leaseMs',
+    );
+  }
+}
+
+/** Warns that a shard has stopped because of a damaged record or a bug. The other shards continue. */
+export class ShardFailedError extends SynodError {
+  constructor(shard: number, cause: unknown) {
+    super(
+      'SYNOD_SHARD_FAILED',
+      `shard ${shard} has stopped and will be loaded again: ${(cause as Error | undefined)?.message ?? cause}. ` +
+        "If this repeats and nothing else writes to Synod's tables, report it as a bug",
+      { cause },
+    );
+  }
+}

@@ -1,0 +1,35 @@
+import type { PackedError } from '../../../../actors/platform/thread-errors.ts';
+
+// Messages between the thread of a member and the clients in its process. Any of them may be lost.
+
+/** The role of a member on its node. */
+export const MEMBER = 'member';
+
+export type ToShardFrame = { readonly type: 'toShard'; readonly shard: number; readonly frame: Uint8Array };
+
+export type FromShardFrame = {
+  readonly type: 'fromShard';
+  readonly shard: number;
+  readonly run: number;
+  readonly frame: Uint8Array;
+};
+
+export interface MemberSummary {
+  readonly id: string;
+  readonly release: string | undefined;
+  readonly isLeaving: boolean;
+  /** Whether shards may move to this member. */
+  readonly isLatest: boolean;
+}
+
+/** Sent after each attempt to renew the lease. */
+export type MemberState = {
+  readonly type: 'memberState';
+  readonly members: readonly MemberSummary[];
+  /** The current run of each shard, and its owner if that has a lease. */
+  readonly shards: readonly { readonly run: number; readonly owner: string | undefined }[];
+  /** Whether the member is about to claim shards. */
+  readonly isClaiming: boolean;
+  /** Why the member cannot use the database. */
+  readonly problem: PackedError | undefined;
+};

@@ -1,0 +1,124 @@
+import type { Envelope, Message } from '../../../../actors/core/address.ts';
+import { CLIENTS } from '../../../../actors/core/host.ts';
+import { packFrames, unpackFrame } from '../../../../actors/encoding/codec.ts';
+import { unpackError } from '../../../../actors/platform/thread-errors.ts';
+import type { SynodError } from '../../../../actors/support/errors.ts';
+import { SHARD } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { sizeMark } from '../../../../machines/shared/limits.ts';
+import { Gateway, type GatewayUser } from '../../../client/gateway.ts';
+import { NodeDownError } from '../../../errors.ts';
+import { PostgresError } from './errors.ts';
+import { type FromShardFrame, MEMBER, type MemberState, type ToShardFrame } from './link-messages.ts';
+
+export interface MemberLinkOptions {
+  readonly id: string;
+  /** The node that runs the member. */
+  readonly node: string;
+  readonly shards: number;
+}
+
+/** Connects the clients of a process to all shards through its member. They see each run of a shard as a restart. */
+export class MemberLink implements GatewayUser {
+  /** The gateway that clients join. Its nodes are the shards. */
+  readonly gateway: Gateway;
+  /** Resolves when the member has its first shards, and rejects if it cannot use the database. */
+  readonly joined: Promise<void>;
+  readonly #outer: Gateway;
+  readonly #options: MemberLinkOptions;
+  /** The latest known run of each shard. */
+  readonly #runs: number[];
+  #state: MemberState | undefined;
+  #settleJoined!: (problem: SynodError | undefined) => void;
+
+  /** @param outer The gateway to the member's node. */
+  constructor(outer: Gateway, options: MemberLinkOptions) {
+    const { id, shards } = options;
+    this.#outer = outer;
+    this.#options = options;
+    this.#runs = Array.from({ length: shards }, () => 0);
+    this.joined = new Promise((resolve, reject) => {
+      this.#settleJoined = (problem) => (problem === undefined ? resolve() : reject(problem));
+    });
+    this.joined.catch(() => {});
+    const host = {
+      nodes: this.#runs.map((_, shard) => String(shard)),
+      clients: `${CLIENTS}:${id}`,
+      clock: outer.clock,
+      random: outer.random,
+      send: (shard: string, envelopes: readonly Envelope[]) => this.#send(Number(shard), envelopes),
+      hold: () => outer.hold(),
+      causeOf: (needed: readonly string[]) => this.problem ?? this.#unowned(needed),
+    };
+    this.gateway = new Gateway(host, SHARD);
+    outer.join(id, this);
+  }
+
+  /** The last state of the member, or undefined while its thread is down. */
+  get state(): MemberState | undefined {
+    return this.#state;
+  }
+
+  /** Why this process cannot use the database, if that is known. */
+  get problem(): SynodError | undefined {
+    if (!this.#outer.isUp(this.#options.node)) return new NodeDownError(this.#options.node);
+    if (this.#state?.problem === undefined) return undefined;
+    const { code, message } = unpackError(this.#state.problem) as SynodError;
+    return new PostgresError(code as `SYNOD_${string}`, message);
+  }
+
+  /** Returns the shards that a member owns. */
+  shardsOf(member: string): string[] {
+    return this.gateway.nodes.filter((_, shard) => this.#state?.shards[shard]?.owner === member);
+  }
+
+  receive(message: Message): void {
+    if (message.type === 'memberState') this.#noteState(message as MemberState);
+    if (message.type !== 'fromShard') return;
+    const { shard, run, frame } = message as FromShardFrame;
+    if (run < this.#runs[shard]!) return;
+    this.#noteRun(shard, run);
+    this.gateway.receive(unpackFrame(frame), String(shard));
+  }
+
+  nodeEnded(): void {
+    if (this.#outer.isUp(this.#options.node)) return;
+    this.#settleJoined(this.problem);
+    this.#state = undefined;
+    for (const shard of this.gateway.nodes) this.gateway.nodeEnded(shard);
+  }
+
+  #noteState(state: MemberState): void {
+    this.#state = state;
+    if (state.problem !== undefined || !state.isClaiming) this.#settleJoined(state.problem && this.problem);
+    for (const [shard, { run, owner }] of state.shards.entries()) {
+      // A frame may have revealed a later run than the view has.
+      if (run < this.#runs[shard]!) continue;
+      if (owner !== undefined) this.#noteRun(shard, run);
+      else if (this.gateway.isUp(String(shard))) this.gateway.nodeEnded(String(shard));
+    }
+  }
+
+  #noteRun(shard: number, run: number): void {
+    const node = String(shard);
+    if (run === this.#runs[shard] && this.gateway.isUp(node)) return;
+    this.#runs[shard] = run;
+    this.gateway.nodeStarted(node);
+  }
+
+  #send(shard: number, envelopes: readonly Envelope[]): void {
+    const { id, node } = this.#options;
+    for (const frame of packFrames(envelopes)) {
+      const message: ToShardFrame = { type: 'toShard', shard, frame, ...sizeMark(frame.byteLength) };
+      this.#outer.send(id, node, message, MEMBER);
+    }
+  }
+
+  #unowned(shards: readonly string[]): SynodError | undefined {
+    const shard = shards.find((name) => !this.gateway.isUp(name));
+    if (shard === undefined) return undefined;
+    return new PostgresError(
+      'SYNOD_NO_OWNER',
+      `no process runs shard ${shard}. Start one with createActorSystem on the same schema, or wait for the takeover`,
+    );
+  }
+}

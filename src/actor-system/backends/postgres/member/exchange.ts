@@ -1,0 +1,127 @@
+import type { Clock } from '../../../../../actors/core/world.ts';
+import { LINK_BYTES_MAX, pack, unpack } from '../../../../../actors/encoding/codec.ts';
+import { isSynodError } from '../../../../../actors/support/errors.ts';
+import {
+  type Encoded,
+  type Format,
+  listOf,
+  PLAIN,
+  variantsOf,
+} from '../../../../../machines/actor-system/messages/format.ts';
+import type { Database, Exchanged, InboxRow } from '../database.ts';
+import { DueFlag, Lane } from './lane.ts';
+
+/** The interval at which inboxes are read. A transaction of the application sends no notification. */
+const INBOX_MS = 400;
+/** Without notifications, the member polls after a part of the time for which it has seen no parcel. */
+const POLL = { partOfSilence: 0.25, msMin: 1, msMax: 100 };
+
+/** What members send each other. Processes of different releases must agree on it, so only ever append fields. */
+export type Item =
+  /** `from` is the node part of the sender's address. */
+  | { readonly kind: 'toShard'; readonly shard: number; readonly from: string; readonly frame: Uint8Array }
+  | { readonly kind: 'fromShard'; readonly shard: number; readonly run: number; readonly frame: Uint8Array }
+  /** The members or the owners have changed. */
+  | { readonly kind: 'changed' };
+
+const PARCEL: Format<readonly Item[]> = listOf(
+  variantsOf<Item>({
+    toShard: { shard: PLAIN, from: PLAIN, frame: PLAIN },
+    fromShard: { shard: PLAIN, run: PLAIN, frame: PLAIN },
+    changed: {},
+  }),
+);
+
+/** A shard that is ready for the next rows of its inbox. */
+export interface InboxReader {
+  readonly shard: number;
+  deliver(rows: readonly InboxRow[]): void;
+}
+
+export interface ExchangeOptions {
+  readonly member: string;
+  readonly database: Database;
+  readonly clock: Clock;
+  readonly wake: () => void;
+  readonly receive: (item: Item) => void;
+  readonly inboxReaders: () => readonly InboxReader[];
+}
+
+/** Carries items between members through the database, and reads the inboxes. An item may be lost, but not repeated. */
+export class Exchange {
+  readonly lane: Lane;
+  readonly #options: ExchangeOptions;
+  readonly #outgoing = new Map<string, Item[]>();
+  #outgoingBytes = 0;
+  readonly #receiving: DueFlag;
+  readonly #inboxes: DueFlag;
+  #activeMs: number;
+
+  constructor(options: ExchangeOptions) {
+    const { member, database, clock, wake } = options;
+    this.#options = options;
+    this.lane = new Lane(clock, wake);
+    this.#receiving = new DueFlag(clock, wake);
+    this.#inboxes = new DueFlag(clock, wake);
+    this.#activeMs = clock.now();
+    database.listen(member, () => this.#receiving.set());
+  }
+
+  get isIdle(): boolean {
+    return this.lane.isFree && this.#outgoing.size === 0;
+  }
+
+  send(member: string, item: Item): void {
+    if (this.#outgoingBytes > LINK_BYTES_MAX) return;
+    if ('frame' in item) this.#outgoingBytes += item.frame.byteLength;
+    if (!this.#outgoing.has(member)) this.#outgoing.set(member, []);
+    this.#outgoing.get(member)!.push(item);
+    this.#options.wake();
+  }
+
+  dropOutgoing(): void {
+    this.#outgoing.clear();
+    this.#outgoingBytes = 0;
+  }
+
+  readInboxes(): void {
+    this.#inboxes.set();
+  }
+
+  /** Sends a request, if there is a reason to and the lane is free. */
+  advance(): void {
+    if (!this.lane.isFree || !(this.#outgoing.size > 0 || this.#receiving.isDue || this.#inboxes.isDue))
+      return;
+    const { member, database, clock, inboxReaders } = this.#options;
+    const readers = this.#inboxes.isDue ? inboxReaders() : [];
+    if (this.#inboxes.isDue) this.#inboxes.clearFor(INBOX_MS);
+    this.#receiving.isDue = false;
+    const parcels = new Map<string, Uint8Array>();
+    for (const [receiver, items] of this.#outgoing) parcels.set(receiver, pack(PARCEL.encode(items)));
+    if (parcels.size > 0) this.#activeMs = clock.now();
+    this.dropOutgoing();
+    const request = { member, parcels, inboxes: readers.map(({ shard }) => shard) };
+    const respond = this.lane.begin((result: Exchanged) => this.#handle(result, readers));
+    database.exchange(request, (result) => {
+      // The lost parcels may have had this item. Without any parcel, the next request would also hide a lasting error.
+      if (isSynodError(result))
+        for (const receiver of parcels.keys()) this.send(receiver, { kind: 'changed' });
+      respond(result);
+    });
+  }
+
+  #handle({ parcels, hasMore, inbox }: Exchanged, readers: readonly InboxReader[]): void {
+    const { database, clock, receive } = this.#options;
+    if (parcels.length > 0) this.#activeMs = clock.now();
+    for (const parcel of parcels)
+      for (const item of PARCEL.decode(unpack(parcel) as Encoded<readonly Item[]>)) receive(item);
+    for (const reader of readers) {
+      const rows = inbox.filter(({ shard }) => shard === reader.shard);
+      if (rows.length > 0) reader.deliver(rows);
+    }
+    const pollMs = POLL.partOfSilence * (clock.now() - this.#activeMs);
+    if (hasMore) this.#receiving.set();
+    else if (!database.isListening)
+      this.#receiving.clearFor(Math.min(Math.max(pollMs, POLL.msMin), POLL.msMax));
+  }
+}

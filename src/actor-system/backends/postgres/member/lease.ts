@@ -1,0 +1,208 @@
+import type { Cancel, Clock, Random } from '../../../../../actors/core/world.ts';
+import type { Claim, Database, Fence, Release, Renewal, View } from '../database.ts';
+import { DueFlag, Lane } from './lane.ts';
+import { planOf } from './plan.ts';
+
+const RENEWALS_PER_LEASE = 6;
+/** A member considers its lease lost after this part of it, in case its clock is slower than that of the database. */
+const TRUSTED_PART = 0.9;
+/** After an outage, the other members get this many intervals to return before their shards are claimed. */
+const RETURN_INTERVALS = 2;
+/** The part of an interval after which a failed claim is repeated. */
+const CLAIM_RETRY_PART = 0.1;
+
+export interface LeaseOptions {
+  readonly member: string;
+  readonly release: Release | undefined;
+  readonly leaseMs: number;
+  readonly database: Database;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly wake: () => void;
+}
+
+/** The shards that a member runs, as its lease controls them. */
+export interface LeaseHolder {
+  /** Returns the token under which the member runs a shard, if it does. */
+  tokenOf(shard: number): string | undefined;
+  start(fence: Fence, run: number): void;
+  /** Stops a shard immediately. */
+  stop(shard: number): void;
+  /** Lets a shard finish its work. The holder then stops it and calls {@link Lease.surrender}. */
+  handOver(shard: number): void;
+  /** Called before the shards stop because the lease has ended, or because the database has lost commits. */
+  lost(reason: 'lapsed' | 'rewound'): void;
+  /** @param hasChanged Whether the renewal has changed what the other members should do. */
+  renewed(view: View, hasChanged: boolean): void;
+}
+
+/**
+ * Keeps the lease of a member, and moves its ownerships towards the {@link planOf | plan}. The lease only decides when
+ * a shard may be taken over, and when a member that is cut off stops running user code. No write or read relies on it.
+ */
+export class Lease {
+  readonly lane: Lane;
+  readonly #options: LeaseOptions;
+  readonly #holder: LeaseHolder;
+  readonly #renewal: DueFlag;
+  /** The highest sequence number that this member has seen for each shard. */
+  #sequences: number[] = [];
+  #claims: Omit<Claim, 'token'>[] = [];
+  readonly #surrendered = new Map<number, string>();
+  #phase: 'joining' | 'staying' | 'leaving' | 'ending' | 'ended' = 'joining';
+  #wasLeaving = false;
+  /** Undefined while the member has no lease. */
+  #validUntilMs: number | undefined;
+  #cancelLapse: Cancel | undefined;
+  /** Until this time, the member claims only the shards that were its own. */
+  #patientUntilMs = 0;
+  #mustRetry = false;
+
+  constructor(options: LeaseOptions, holder: LeaseHolder) {
+    this.#options = options;
+    this.#holder = holder;
+    this.lane = new Lane(options.clock, options.wake);
+    this.#renewal = new DueFlag(options.clock, options.wake);
+  }
+
+  get isClaiming(): boolean {
+    return this.#claims.length > 0;
+  }
+
+  get hasEnded(): boolean {
+    return this.#phase === 'ended';
+  }
+
+  /** Renews the lease now, to get a current view. */
+  refresh(): void {
+    this.#renewal.set();
+  }
+
+  noteCommitted({ shard, sequence }: Fence): void {
+    this.#sequences[shard] = sequence;
+  }
+
+  surrender({ shard, token }: Pick<Fence, 'shard' | 'token'>): void {
+    this.#surrendered.set(shard, token);
+    this.refresh();
+  }
+
+  /** Tells the others that no shard should move to this member. */
+  beginLeaving(): void {
+    this.#phase = 'leaving';
+    this.#claims = [];
+    this.refresh();
+  }
+
+  /** Ends the lease, which frees all shards of this member. They must have stopped. */
+  end(): void {
+    this.#phase = 'ending';
+    this.#cancelLapse?.();
+    this.#validUntilMs = undefined;
+    this.refresh();
+  }
+
+  /** Sends a renewal, if one is due and the lane is free. */
+  advance(): void {
+    if (!this.lane.isFree || this.hasEnded || !(this.#renewal.isDue || this.#mustRetry)) return;
+    const { member, release, leaseMs, database, clock, random } = this.#options;
+    const renewal: Renewal = {
+      member,
+      release,
+      isJoining: this.#phase === 'joining',
+      isLeaving: this.#phase === 'leaving' || this.#phase === 'ending',
+      leaseMs: this.#phase === 'ending' ? 0 : leaseMs,
+      surrendered: Array.from(this.#surrendered, ([shard, token]) => ({ shard, token })),
+      claims: this.#claims.map((claim) => ({ ...claim, token: `${member} ${random.integer(0, 2 ** 48)}` })),
+    };
+    const validUntilMs = clock.now() + TRUSTED_PART * leaseMs;
+    // Commits that are acknowledged later may be missing from the view.
+    const sequences = [...this.#sequences];
+    this.#mustRetry = true;
+    this.#renewal.clearFor(this.#intervalMs);
+    const renewed = (view: View): void => this.#noteRenewed(renewal, view, validUntilMs, sequences);
+    database.renew(renewal, this.lane.begin(renewed));
+  }
+
+  get #intervalMs(): number {
+    return this.#options.leaseMs / RENEWALS_PER_LEASE;
+  }
+
+  #noteRenewed(renewal: Renewal, view: View, validUntilMs: number, sequences: readonly number[]): void {
+    const { clock } = this.#options;
+    const { claims, surrendered, isLeaving, leaseMs } = renewal;
+    this.#mustRetry = false;
+    this.#claims = [];
+    for (const { shard } of surrendered) this.#surrendered.delete(shard);
+    // After a stall, this response may be handled before the timer.
+    if (clock.now() >= (this.#validUntilMs ?? Number.POSITIVE_INFINITY)) this.#lapse();
+    this.#checkSequences(view, sequences);
+    for (const [shard, { token }] of view.shards.entries())
+      if (this.#holder.tokenOf(shard) !== token) this.#holder.stop(shard);
+
+    const isJoining = this.#validUntilMs === undefined;
+    const granted = claims.filter(({ shard, token }) => view.shards[shard]?.token === token);
+    const hasChanged = isJoining || isLeaving !== this.#wasLeaving || granted.length + surrendered.length > 0;
+    this.#wasLeaving = isLeaving;
+    if (leaseMs === 0) this.#phase = 'ended';
+    else if (this.#phase !== 'ending' && clock.now() < validUntilMs) this.#extend(validUntilMs);
+    if (this.#phase === 'staying' && this.#validUntilMs !== undefined) {
+      for (const { shard, token } of granted) {
+        const { run, sequence } = view.shards[shard]!;
+        this.#holder.start({ shard, token, sequence }, run);
+      }
+      this.#follow(view);
+      // A claim fails while a commit of the previous owner locks the shard.
+      if (this.isClaiming && granted.length === claims.length) this.refresh();
+      else if (this.isClaiming) clock.after(CLAIM_RETRY_PART * this.#intervalMs, () => this.refresh());
+    }
+    this.#holder.renewed(view, hasChanged);
+  }
+
+  #extend(validUntilMs: number): void {
+    const { clock } = this.#options;
+    if (this.#phase === 'joining') this.#phase = 'staying';
+    else if (this.#validUntilMs === undefined)
+      this.#patientUntilMs = clock.now() + RETURN_INTERVALS * this.#intervalMs;
+    this.#validUntilMs = validUntilMs;
+    this.#cancelLapse?.();
+    this.#cancelLapse = clock.after(validUntilMs - clock.now(), () => this.#lapse());
+  }
+
+  #lapse(): void {
+    this.#cancelLapse?.();
+    this.#validUntilMs = undefined;
+    this.#claims = [];
+    this.#stopAll('lapsed');
+  }
+
+  /** Any shard may have had messages from a lost commit of another, so all of them reload. */
+  #checkSequences({ shards }: View, expected: readonly number[]): void {
+    const isRewound = shards.some(({ sequence }, shard) => sequence < (expected[shard] ?? 0));
+    if (isRewound) this.#stopAll('rewound');
+    this.#sequences = shards.map(({ sequence }, shard) =>
+      isRewound ? sequence : Math.max(sequence, this.#sequences[shard] ?? 0),
+    );
+  }
+
+  #stopAll(reason: 'lapsed' | 'rewound'): void {
+    this.#holder.lost(reason);
+    for (const shard of this.#sequences.keys()) this.#holder.stop(shard);
+  }
+
+  #follow(view: View): void {
+    const { member, clock } = this.#options;
+    const live = new Set(view.members.map(({ id }) => id));
+    const isPatient = clock.now() < this.#patientUntilMs;
+    for (const [shard, planned] of planOf(view).entries()) {
+      const { owner, token, run } = view.shards[shard]!;
+      if (this.#holder.tokenOf(shard) !== undefined) {
+        if (planned !== member) this.#holder.handOver(shard);
+      } else if (planned !== member) {
+        if (owner === member) this.surrender({ shard, token: token! });
+      } else if (owner === member || owner === null || !(live.has(owner) || isPatient)) {
+        if (!this.#surrendered.has(shard)) this.#claims.push({ shard, run });
+      }
+    }
+  }
+}

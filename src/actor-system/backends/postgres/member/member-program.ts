@@ -1,0 +1,79 @@
+import type { Effect } from '../../../../../actors/core/effects.ts';
+import type { Program, ProgramContext } from '../../../../../actors/core/program.ts';
+import type { NodeWorker } from '../../../../../actors/core/worker.ts';
+import { setup } from '../../../../../actors/xstate/library.ts';
+import type { ActorSystemProgramOptions } from '../../../../../machines/actor-system/backends/local.ts';
+import { executorOf } from '../../../../../machines/actor-system/backends/shard-program.ts';
+import { actorSettings } from '../../../../../machines/actor-system/shard/settings.ts';
+import type { Database, Release } from '../database.ts';
+import { MEMBER, type ToShardFrame } from '../link-messages.ts';
+import { Member, type MemberOptions } from './member.ts';
+
+/** Even without a grace period for its actors, a closing member needs time to free its shards. */
+const GRACE_MS_MIN = 1000;
+
+export interface MemberActors extends Omit<ActorSystemProgramOptions, 'isDurable'> {
+  readonly release: Release;
+  /** The number of executor threads, which all shards share. */
+  readonly threads: number;
+}
+
+/** The options must be plain data. */
+export interface MemberProgramOptions extends Pick<MemberOptions, 'id' | 'shards' | 'leaseMs'> {
+  /** Undefined for a member that only carries the calls of its clients. */
+  readonly actors: MemberActors | undefined;
+}
+
+/** Creates the program of a member. Its executors load first, so that code which cannot start never joins. */
+export async function memberProgram(
+  context: ProgramContext,
+  { id, shards, leaseMs, actors: given }: MemberProgramOptions,
+  database: Database,
+): Promise<Program> {
+  const services = context as Required<ProgramContext>;
+  const actors = given && (await startExecutors(services, given));
+  const wake = (): void => services.inject(MEMBER, { type: 'wake' });
+  const member = new Member({ id, node: context.node, shards, leaseMs, database, services, actors, wake });
+  const machine = setup({
+    types: {} as { events: ToShardFrame | { readonly type: 'wake' } },
+    actions: {
+      submit({ event }): Effect[] {
+        member.submit(event as ToShardFrame);
+        return [];
+      },
+      takeTurn: (): Effect[] => member.takeTurn(),
+    },
+  }).createMachine({
+    id: MEMBER,
+    entry: 'takeTurn',
+    on: { toShard: { actions: 'submit' }, wake: { actions: 'takeTurn' } },
+  });
+  return {
+    roles: { [MEMBER]: machine },
+    start: [{ role: MEMBER, input: undefined }],
+    hosted: {
+      charts: actors?.workers[0]?.charts ?? {},
+      actors: () => member.nodes.flatMap((node) => [...node.actors()]),
+    },
+    drain: {
+      graceMs: Math.max(actors?.settings.closeGraceMs ?? 0, GRACE_MS_MIN),
+      begin: (done) =>
+        member.close(() => {
+          database.close();
+          done();
+        }),
+    },
+  };
+}
+
+async function startExecutors(
+  { startWorker }: Required<ProgramContext>,
+  { release, threads, machines, config, resultsWaitMs, inspection, ...overrides }: MemberActors,
+): Promise<MemberOptions['actors']> {
+  const settings = { ...actorSettings(overrides), resultsWaitMs, inspection };
+  const executor = executorOf(machines, { ...settings, isDurable: true, isShared: true }, config);
+  const workers: NodeWorker[] = await Promise.all(
+    Array.from({ length: threads }, () => startWorker(executor)),
+  );
+  return { release, settings, workers };
+}

@@ -1,0 +1,289 @@
+import { addressOf, type Message, nodeOf } from '../../../../../actors/core/address.ts';
+import { type Effect, send, warn } from '../../../../../actors/core/effects.ts';
+import { CLIENTS, isClients } from '../../../../../actors/core/host.ts';
+import type { NodeWorker } from '../../../../../actors/core/worker.ts';
+import { drainTogether } from '../../../../../actors/hosts/hosted/drain-together.ts';
+import type { HostedNode, HostedNodeOptions } from '../../../../../actors/hosts/hosted/hosted-node.ts';
+import { WorkerChannels } from '../../../../../actors/hosts/hosted/worker-channels.ts';
+import { packError } from '../../../../../actors/platform/thread-errors.ts';
+import type { SynodError } from '../../../../../actors/support/errors.ts';
+import { SYSTEM } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
+import { sizeMark } from '../../../../../machines/shared/limits.ts';
+import type { Database, Fence, Release, View } from '../database.ts';
+import { LeaseLostError, PostgresError, RewoundError, ShardFailedError } from '../errors.ts';
+import type { FromShardFrame, MemberState, ToShardFrame } from '../link-messages.ts';
+import { Exchange, type Item } from './exchange.ts';
+import { Lane } from './lane.ts';
+import { Lease, type LeaseHolder } from './lease.ts';
+import { receiversOf } from './plan.ts';
+import { ShardRun } from './shard-run.ts';
+import { SharedCommits } from './shared-commits.ts';
+
+/** Each shard has its own executor object, so all of them may report a problem of the machines within this time. */
+const SAME_WARNING_MS = 10_000;
+
+export interface MemberOptions {
+  /** Unique among all processes that ever use the schema. */
+  readonly id: string;
+  readonly node: string;
+  readonly shards: number;
+  readonly leaseMs: number;
+  readonly database: Database;
+  readonly services: HostedNodeOptions['services'];
+  /** Undefined for a member that only carries the calls of its clients. */
+  readonly actors:
+    | { readonly release: Release; readonly settings: ShardSettings; readonly workers: readonly NodeWorker[] }
+    | undefined;
+  /** Schedules a call of {@link Member.takeTurn}. */
+  readonly wake: () => void;
+}
+
+/**
+ * The part of a process that uses the database. It runs the shards that its {@link Lease} gives it, and routes the
+ * frames between them, the clients of this process, and the other members.
+ */
+export class Member implements LeaseHolder {
+  readonly #options: MemberOptions;
+  readonly #lease: Lease;
+  readonly #commits: SharedCommits;
+  readonly #exchange: Exchange;
+  readonly #channels: WorkerChannels;
+  readonly #runs = new Map<number, ShardRun>();
+  readonly #effects: Effect[] = [];
+  /** The shard that has last emitted each recent warning. */
+  readonly #warned = new Map<string, number>();
+  #view: View = { members: [], shards: [] };
+  #problem: SynodError | undefined;
+  #isAwake = false;
+  #closed: (() => void) | undefined;
+
+  constructor(options: MemberOptions) {
+    const { id: member, leaseMs, database, services, actors } = options;
+    const { clock, random } = services;
+    const wake = this.#wake;
+    this.#options = options;
+    this.#channels = new WorkerChannels(actors?.workers ?? []);
+    this.#lease = new Lease(
+      { member, release: actors?.release, leaseMs, database, clock, random, wake },
+      this,
+    );
+    this.#commits = new SharedCommits(database, new Lane(clock, wake), {
+      committed: (fence) => this.#lease.noteCommitted(fence),
+      fenced: (shard) => {
+        this.stop(shard);
+        this.#lease.refresh();
+      },
+      wake,
+    });
+    this.#exchange = new Exchange({
+      member,
+      database,
+      clock,
+      wake,
+      receive: (item) => this.#receive(item),
+      inboxReaders: () => [...this.#runs.values()].filter(({ isReadyForInbox }) => isReadyForInbox),
+    });
+  }
+
+  get nodes(): HostedNode[] {
+    return Array.from(this.#runs.values(), ({ node }) => node);
+  }
+
+  /** Handles a frame from a client of this process. */
+  submit({ shard, frame }: ToShardFrame): void {
+    this.#sendToShard(shard, `${CLIENTS}:${this.#options.id}`, frame);
+    this.#wake();
+  }
+
+  /** Runs the turns of the shards, and then sends what they have produced in as few requests as possible. */
+  takeTurn(): Effect[] {
+    this.#isAwake = false;
+    for (const { node } of this.#runs.values()) if (node.hasTurn) node.takeTurn();
+    this.#checkProblem();
+    if (this.#lease.hasEnded && this.#exchange.isIdle) {
+      this.#closed?.();
+      this.#closed = undefined;
+    } else {
+      this.#commits.advance();
+      this.#lease.advance();
+      this.#exchange.advance();
+    }
+    return this.#effects.splice(0);
+  }
+
+  /** Lets all shards finish their work, frees them, and tells the other members. */
+  close(done: () => void): void {
+    this.#closed = done;
+    this.#lease.beginLeaving();
+    drainTogether(this.nodes, () => {
+      // The channels stay open, so that the executors wait for the cleanups of their actors.
+      for (const run of this.#runs.values()) this.#end(run);
+      this.#lease.end();
+    });
+  }
+
+  tokenOf(shard: number): string | undefined {
+    return this.#runs.get(shard)?.journal.fence.token;
+  }
+
+  start(fence: Fence, run: number): void {
+    const { node, shards, services, actors } = this.#options;
+    const { shard } = fence;
+    const runs = this.#runs;
+    const started: ShardRun = new ShardRun({
+      nodes: Array.from({ length: shards }, (_, number) => String(number)),
+      on: node,
+      run,
+      services,
+      journal: this.#commits.open(fence),
+      channel: this.#channels.open(),
+      settings: {
+        ...actors!.settings,
+        get inMemoryMax() {
+          return actors!.settings.inMemoryMax / runs.size;
+        },
+      },
+      send: (destination, frame) => this.#route(started, destination, frame),
+      warn: (warning) => this.#warnOnce(shard, warning),
+      failed: (error) => {
+        this.#emit(warn(new ShardFailedError(shard, error)));
+        services.clock.soon(() => runs.get(shard) === started && this.stop(shard));
+      },
+      wake: this.#wake,
+      readInbox: () => this.#exchange.readInboxes(),
+    });
+    runs.set(shard, started);
+  }
+
+  stop(shard: number): void {
+    const run = this.#runs.get(shard);
+    if (run === undefined) return;
+    this.#end(run);
+    run.channel.close();
+  }
+
+  handOver(shard: number): void {
+    const run = this.#runs.get(shard)!;
+    if (run.isHandingOver) return;
+    run.isHandingOver = true;
+    const surrender = (): void => {
+      if (this.#runs.get(shard) !== run) return;
+      this.stop(shard);
+      this.#lease.surrender(run.journal.fence);
+    };
+    run.node.drain(surrender, (stop) => stop());
+  }
+
+  lost(reason: 'lapsed' | 'rewound'): void {
+    // These frames may stem from commits that the database no longer has.
+    this.#exchange.dropOutgoing();
+    if (reason === 'rewound') this.#emit(warn(new RewoundError()));
+    else if (this.#runs.size > 0) this.#emit(warn(new LeaseLostError(this.#options.leaseMs)));
+  }
+
+  renewed(view: View, hasChanged: boolean): void {
+    const { id, shards } = this.#options;
+    this.#view = view;
+    for (const { id: other } of hasChanged || this.#lease.hasEnded ? view.members : [])
+      if (other !== id) this.#exchange.send(other, { kind: 'changed' });
+    if (view.shards.length !== shards)
+      throw new PostgresError(
+        'SYNOD_POSTGRES_SCHEMA',
+        `the schema now has ${view.shards.length} shards instead of ${shards}. Restart this process`,
+      );
+    this.#checkProblem();
+    this.#report();
+  }
+
+  readonly #wake = (): void => {
+    if (this.#isAwake) return;
+    this.#isAwake = true;
+    this.#options.wake();
+  };
+
+  #end(run: ShardRun): void {
+    this.#runs.delete(run.shard);
+    this.#commits.close(run.journal);
+    run.node.stop();
+  }
+
+  #route({ shard, run }: ShardRun, destination: string, frame: Uint8Array): void {
+    if (!isClients(destination)) {
+      this.#sendToShard(Number(destination), String(shard), frame);
+      return;
+    }
+    const isForAll = destination === nodeOf(SYSTEM);
+    const members = isForAll
+      ? this.#view.members.map(({ id }) => id)
+      : [destination.slice(CLIENTS.length + 1)];
+    for (const member of members) this.#send(member, { kind: 'fromShard', shard, run, frame });
+  }
+
+  #sendToShard(shard: number, from: string, frame: Uint8Array): void {
+    const owner = this.#runs.has(shard) ? this.#options.id : this.#ownerOf(shard);
+    if (owner !== undefined) this.#send(owner, { kind: 'toShard', shard, from, frame });
+  }
+
+  #send(member: string, item: Item): void {
+    if (member === this.#options.id) this.#receive(item);
+    else this.#exchange.send(member, item);
+  }
+
+  /** A frame for a shard that has moved is dropped. Its sender repeats it when it learns of the move. */
+  #receive(item: Item): void {
+    if (item.kind === 'changed') this.#lease.refresh();
+    if (item.kind === 'toShard') this.#runs.get(item.shard)?.node.receive(item.frame, item.from);
+    if (item.kind !== 'fromShard') return;
+    const { shard, run, frame } = item;
+    this.#tell<FromShardFrame>({ type: 'fromShard', shard, run, frame, ...sizeMark(frame.byteLength) });
+  }
+
+  #ownerOf(shard: number): string | undefined {
+    const { members, shards } = this.#view;
+    return members.find(({ id }) => id === shards[shard]?.owner)?.id;
+  }
+
+  #checkProblem(): void {
+    const problem = this.#lease.lane.problem ?? this.#commits.lane.problem ?? this.#exchange.lane.problem;
+    if (problem?.code === this.#problem?.code) return;
+    this.#problem = problem;
+    if (problem !== undefined) this.#emit(warn(problem));
+    this.#report();
+  }
+
+  #report(): void {
+    const view = this.#view;
+    const receivers = receiversOf(view);
+    this.#tell<MemberState>({
+      type: 'memberState',
+      members: view.members.map((member) => ({
+        id: member.id,
+        release: member.release ?? undefined,
+        isLeaving: member.isLeaving,
+        isLatest: receivers.includes(member),
+      })),
+      shards: view.shards.map(({ run }, shard) => ({ run, owner: this.#ownerOf(shard) })),
+      isClaiming: this.#lease.isClaiming,
+      problem: this.#problem && packError(this.#problem),
+    });
+  }
+
+  #warnOnce(shard: number, warning: Error): void {
+    const { message } = warning;
+    if ((this.#warned.get(message) ?? shard) !== shard) return;
+    this.#warned.set(message, shard);
+    this.#options.services.clock.after(SAME_WARNING_MS, () => this.#warned.delete(message));
+    this.#emit(warn(warning));
+  }
+
+  /** Sends a message to the clients of this process, whose link has joined their gateway under the member's id. */
+  #tell<Sent extends Message>(message: Sent): void {
+    this.#emit(send(addressOf(CLIENTS, this.#options.id), message));
+  }
+
+  #emit(effect: Effect): void {
+    this.#effects.push(effect);
+    this.#wake();
+  }
+}

@@ -1,0 +1,101 @@
+import { BadOptionError } from '../../../../actors/support/errors.ts';
+import { checkOption, milliseconds, type Rule, whole } from '../../../../actors/support/options.ts';
+import { isObject, isObjectLiteral } from '../../../../actors/support/realms.ts';
+import { nearestName } from '../../../../actors/support/wording.ts';
+
+/** Where and how an actor system uses PostgreSQL. All other options go to the `Client` of `pg`. */
+export interface PostgresOptions {
+  /** A URL such as `postgres://user:password@host:5432/database`. */
+  readonly connectionString?: string | undefined;
+  /** The schema that holds the tables of this system, and no others. Defaults to `synod`. */
+  readonly schema?: string | undefined;
+  /**
+   * The number of shards, which limits how many processes can share the actors. It is fixed when the schema is created.
+   * Defaults to the schema's number, or to 32 for a new schema.
+   */
+  readonly shards?: number | undefined;
+  /** How long the actors of a process that has died wait for their takeover. Defaults to 6,000. */
+  readonly leaseMs?: number | undefined;
+  /** A function is called for each new connection. */
+  readonly password?: string | (() => string | Promise<string>) | undefined;
+  readonly [option: string]: unknown;
+}
+
+/**
+ * A URL or options. The type includes undefined so that an environment variable can be passed as it is, but that
+ * value is rejected.
+ */
+export type PostgresTarget = string | PostgresOptions | undefined;
+
+/** The validated options. */
+export interface PostgresSettings {
+  readonly schema: string;
+  readonly shards: number | undefined;
+  readonly leaseMs: number;
+  /** The options of `pg`. Except for `password`, they are plain data. */
+  readonly client: Omit<PostgresOptions, 'schema' | 'shards' | 'leaseMs'>;
+}
+
+export const DEFAULT_SCHEMA = 'synod';
+export const DEFAULT_SHARDS = 32;
+const DEFAULT_LEASE_MS = 6000;
+
+export const SHARDS_RULE: Rule = whole(1, 1024);
+export const SCHEMA_RULE: Rule = {
+  expected: 'a name of at most 63 lowercase letters, digits, hyphens and underscores',
+  accepts: (value) => typeof value === 'string' && /^(?!pg_)[a-z_][a-z0-9_-]{0,62}$/.test(value),
+};
+
+const OWN_OPTIONS = ['connectionString', 'schema', 'shards', 'leaseMs'];
+const CONNECTION_STRING = /^(postgres(ql)?:\/\/|socket:|\/)/;
+/** A password with an unescaped separator would be read as a host or a database, whose names appear in errors. */
+const MISPLACED_PASSWORD = /^\w+:\/\/[^/?#]*[/?#][^=]*@/;
+
+/**
+ * Validates the `postgres` option. No message includes a value that could be a password.
+ * @throws BadOptionError if the option is invalid.
+ */
+export function postgresSettings(target: unknown): PostgresSettings {
+  const hasOptions = isObject(target) && isObjectLiteral(target) && Object.keys(target).length > 0;
+  const options = (hasOptions ? target : { connectionString: target }) as PostgresOptions;
+  const { schema = DEFAULT_SCHEMA, shards, leaseMs = DEFAULT_LEASE_MS, ...client } = options;
+  checkOption(SCHEMA_RULE, schema, 'postgres.schema');
+  checkOption(SHARDS_RULE, shards, 'postgres.shards');
+  checkOption(milliseconds(100, 3_600_000), leaseMs, 'postgres.leaseMs');
+  if ('connectionString' in client)
+    checkConnectionString(client.connectionString, hasOptions ? 'postgres.connectionString' : 'postgres');
+  for (const [name, value] of Object.entries(client)) {
+    // `pg` ignores unknown options, so a misspelled `schema` would select another system.
+    const meant = OWN_OPTIONS.includes(name) ? undefined : nearestName(name, OWN_OPTIONS);
+    if (meant !== undefined) throw badOption(`postgres.${name}`, `unknown option; did you mean ${meant}?`);
+    if (!(name === 'password' && typeof value === 'function') && !isCloneable(value))
+      throw badOption(
+        `postgres.${name}`,
+        'expected plain data, because the connections belong to another thread',
+      );
+  }
+  return { schema, shards, leaseMs, client };
+}
+
+function checkConnectionString(value: unknown, name: string): void {
+  const expected = 'expected a URL such as postgres://user:password@host:5432/database';
+  if (value === undefined || value === '')
+    throw badOption(name, `${expected}; received ${JSON.stringify(value)}. Is its environment variable set?`);
+  if (typeof value !== 'string' || !CONNECTION_STRING.test(value))
+    throw badOption(name, name === 'postgres' ? `${expected}, or a plain object with options` : expected);
+  if (MISPLACED_PASSWORD.test(value))
+    throw badOption(name, `${expected}; encode the password with encodeURIComponent`);
+}
+
+function isCloneable(value: unknown): boolean {
+  try {
+    structuredClone(value);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function badOption(name: string, problem: string): BadOptionError {
+  return new BadOptionError(name, undefined, '', `${name}: ${problem}`);
+}

@@ -1,0 +1,139 @@
+import type { Host } from '../../../../actors/core/host.ts';
+import type { Counted } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { SYSTEM_NAME } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { NodeGroup, type NodeGroupOptions } from '../../../cluster/node-group.ts';
+import type { WriteInTransaction } from '../../client/types.ts';
+import { Actors } from '../../references/actors.ts';
+import type { Backend, ClientOptions } from '../../system/backend.ts';
+import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
+import { MEMBER } from './link-messages.ts';
+import { MemberLink, type MemberLinkOptions } from './member-link.ts';
+
+/** A process that has a lease. */
+export interface ProcessStatus {
+  readonly id: string;
+  /** Whether it is the process that has called `status()`. */
+  readonly isSelf: boolean;
+  /** A hash of its machines. Undefined if it runs no actors. */
+  readonly release: string | undefined;
+  /**
+   * - `running`: shards may move to it.
+   * - `outdated`: other code has joined later, so it gets no further shards.
+   * - `leaving`: it is closing.
+   * - `connected`: it runs no actors.
+   */
+  readonly state: 'running' | 'outdated' | 'leaving' | 'connected';
+  /** The number of shards that it owns. */
+  readonly shards: number;
+  /** The number of actors in its memory. Undefined if one of its shards does not respond. */
+  readonly inMemory: number | undefined;
+  /** The number of dead letters since it has acquired its shards. Undefined if one of them does not respond. */
+  readonly deadLetters: number | undefined;
+}
+
+/** The status of a system on PostgreSQL. `threads` has one entry, which describes this process. */
+export interface PostgresActorSystemStatus extends ActorSystemStatus {
+  readonly shards: number;
+  /** The number of shards that wait for an owner. */
+  readonly unowned: number;
+  readonly processes: readonly ProcessStatus[];
+  /** Why this process cannot use the database. The other fields may then be out of date. */
+  readonly problem: string | undefined;
+}
+
+export interface PostgresBackendOptions extends MemberLinkOptions, Pick<Backend<unknown>, 'backUp'> {
+  readonly runsActors: boolean;
+  readonly writeInTransaction: WriteInTransaction;
+}
+
+/** Runs one member on the only node of a host. The journals of all shards are in a database that the members share. */
+export class PostgresBackend extends NodeGroup implements Backend<PostgresActorSystemStatus> {
+  readonly group: NodeGroup = this;
+  readonly backUp: PostgresBackendOptions['backUp'];
+  readonly #options: PostgresBackendOptions;
+  readonly #link: MemberLink;
+  #client: Pick<Actors, 'close'> | undefined;
+
+  constructor(
+    options: PostgresBackendOptions,
+    host: Host,
+    group: NodeGroupOptions,
+    afterClose?: () => Promise<void>,
+  ) {
+    super(host, MEMBER, group, afterClose);
+    const link = new MemberLink(this.gateway, options);
+    this.#options = options;
+    this.#link = link;
+    this.backUp = (file, wait) => this.calls.run('the backup', () => options.backUp(file, wait));
+    NodeGroup.monitoringOf(this).sharing = {
+      problem: () => link.problem?.message,
+      measures: (shard) => !options.runsActors || link.state?.shards[Number(shard)]?.owner === options.id,
+    };
+  }
+
+  async open<Module>(options: ClientOptions): Promise<Actors<Module>> {
+    const { host, calls } = this;
+    const { gateway, joined } = this.#link;
+    const { writeInTransaction } = this.#options;
+    await host.open();
+    const actors = new Actors<Module>({
+      ...options,
+      gateway,
+      name: SYSTEM_NAME,
+      nodes: gateway.nodes,
+      calls,
+      writeInTransaction: async (transaction, operation) => {
+        calls.assertOpen('writing in a transaction');
+        await writeInTransaction(transaction, operation);
+      },
+    });
+    this.#client = actors;
+    const [failure] = (await this.startNodes(host.nodes)).values();
+    if (failure !== undefined) throw failure;
+    await joined;
+    return actors;
+  }
+
+  status(count: () => Promise<readonly (Counted | undefined)[]>): Promise<PostgresActorSystemStatus> {
+    return this.calls.run('the status request', async () => {
+      const counters = await count();
+      const link = this.#link;
+      const { id: self, node, shards } = this.#options;
+      const sumOf = (member: string, name: 'inMemory' | 'deadLetters'): number | undefined => {
+        const counts = link.shardsOf(member).map((shard) => counters[Number(shard)]?.[name]);
+        return counts.includes(undefined) ? undefined : counts.reduce((sum: number, one) => sum + one!, 0);
+      };
+      const processes = (link.state?.members ?? []).map(
+        ({ id, release, isLeaving, isLatest }): ProcessStatus => ({
+          id,
+          isSelf: id === self,
+          release,
+          state: isLeaving
+            ? 'leaving'
+            : release === undefined
+              ? 'connected'
+              : isLatest
+                ? 'running'
+                : 'outdated',
+          shards: link.shardsOf(id).length,
+          inMemory: sumOf(id, 'inMemory'),
+          deadLetters: sumOf(id, 'deadLetters'),
+        }),
+      );
+      const { inMemory, deadLetters } = processes.find(({ isSelf }) => isSelf) ?? {};
+      return {
+        threads: [{ thread: Number(node), up: this.topology.isUp(node), inMemory, deadLetters }],
+        shards,
+        unowned: processes.reduce((left, process) => left - process.shards, shards),
+        processes,
+        problem: link.problem?.message,
+      };
+    });
+  }
+
+  override close(): Promise<void> {
+    this.#client?.close();
+    this.#link.gateway.close();
+    return super.close();
+  }
+}

@@ -1,0 +1,18 @@
+import { createHash } from 'node:crypto';
+import { statesOf } from '../../../../actors/xstate/machines.ts';
+import { fingerprintOf } from '../../../../machines/actor-system/executor/definitions/declarations.ts';
+import { signatureOf } from '../../../../machines/actor-system/executor/definitions/signatures.ts';
+import type { MachinesModule } from '../../client/machines-module.ts';
+import type { Release } from './database.ts';
+
+/** Identifies code by the definitions of its machines and the text of their functions, but not of what those import. */
+export function releaseOf({ machines, provide }: Pick<MachinesModule, 'machines' | 'provide'>): Release {
+  const names = Object.keys(machines).sort();
+  const parts = names.map((name) => {
+    const machine = machines[name]!;
+    const states = statesOf(machine.root).map(({ config }) => signatureOf(config));
+    return [name, fingerprintOf(machine), signatureOf(machine.implementations), states];
+  });
+  const hash = createHash('sha256').update(JSON.stringify([parts, signatureOf(provide)]));
+  return { id: hash.digest('hex').slice(0, 12), machines: names };
+}

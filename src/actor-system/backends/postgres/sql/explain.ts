@@ -1,0 +1,73 @@
+import { PostgresError } from '../errors.ts';
+
+type Code = `SYNOD_POSTGRES_${string}`;
+
+const UNAVAILABLE = 'SYNOD_POSTGRES_UNAVAILABLE';
+const SCHEMA_MISSING = [
+  'SYNOD_POSTGRES_SCHEMA',
+  'Check the database and `postgres.schema`. `createActorSystem` creates the schema, and `synod postgres schema` prints its SQL',
+] as const;
+const AUTHENTICATION = [
+  'SYNOD_POSTGRES_AUTHENTICATION',
+  "Check the user and the password, and that the server's pg_hba.conf admits this host with or without TLS",
+] as const;
+const READ_ONLY = [
+  'SYNOD_POSTGRES_READ_ONLY',
+  'Connect to the primary server instead of a standby, and check default_transaction_read_only',
+] as const;
+
+/** By SQLSTATE. See https://www.postgresql.org/docs/current/errcodes-appendix.html. */
+const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string]>> = {
+  '25006': READ_ONLY,
+  '28000': AUTHENTICATION,
+  '28P01': AUTHENTICATION,
+  '3D000': [UNAVAILABLE, 'Create the database, or correct its name'],
+  '3F000': SCHEMA_MISSING,
+  '42501': [
+    'SYNOD_POSTGRES_PRIVILEGE',
+    'Make the role the owner of the schema, as with CREATE SCHEMA synod AUTHORIZATION role, or grant the privileges in docs/postgres.md',
+  ],
+  '42883': SCHEMA_MISSING,
+  '42P01': SCHEMA_MISSING,
+  '53100': [
+    'SYNOD_POSTGRES_DISK_FULL',
+    "Free or add disk space on the database's server. No acknowledged call is lost",
+  ],
+  '53300': [UNAVAILABLE, 'Increase max_connections, or connect through a pooler'],
+  '55P03': [
+    UNAVAILABLE,
+    "Look for a transaction that locks Synod's tables, or a synchronous standby that is down",
+  ],
+};
+
+/** Returns the SQLSTATE of an error from the server. */
+export function sqlStateOf(error: unknown): string | undefined {
+  const { code } = Object(error) as { readonly code?: unknown };
+  return typeof code === 'string' && /^[0-9]/.test(code) ? code : undefined;
+}
+
+/** Returns whether {@link explain} knows a remedy for an error. */
+export function hasRemedy(error: unknown): boolean {
+  return (sqlStateOf(error) ?? '') in EXPLANATIONS;
+}
+
+/**
+ * Converts an error of `pg` into one with a remedy. The original is not its `cause`, because that may hold the password.
+ * @param server Names the server in the message.
+ */
+export function explain(
+  error: unknown,
+  server: string,
+  password?: unknown,
+): PostgresError & { sqlState?: string } {
+  const { message = '', errors = [] } = Object(error) as Partial<AggregateError>;
+  // A host with several addresses fails with one error for each.
+  const text: string = message || errors[0]?.message || String(error);
+  const sqlState = sqlStateOf(error);
+  // Neither `pg` nor PgBouncer uses an SQLSTATE for these.
+  const byText = /SASL|authentication failed/.test(text) ? AUTHENTICATION : undefined;
+  const [code, remedy] = EXPLANATIONS[sqlState ?? ''] ??
+    byText ?? [UNAVAILABLE, 'Check that the server is running, and that this host can reach it'];
+  const safe = typeof password === 'string' && password !== '' ? text.replaceAll(password, '***') : text;
+  return Object.assign(new PostgresError(code, `${server}: ${safe}. ${remedy}`), sqlState && { sqlState });
+}

@@ -1,0 +1,85 @@
+import { BadOptionError } from '../../../../../actors/support/errors.ts';
+import { PostgresError } from '../errors.ts';
+import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
+import { Connection } from './connection.ts';
+import { explain } from './explain.ts';
+import { quoted, SCHEMA_VERSION, schemaSql } from './schema.ts';
+
+const STATEMENT_MS = 30_000;
+/** The SQLSTATEs with which creating the schema fails if another process has been faster. */
+export const DUPLICATES = ['23505', '42P06', '42P07', '42710', '42723'];
+
+/** Opens a connection for work outside a member. */
+export function connectionFor({ client }: PostgresSettings): Connection {
+  return new Connection(client, { timeoutMs: STATEMENT_MS });
+}
+
+/**
+ * Checks that a process can run on the schema, and returns its number of shards.
+ * @param mayCreate Whether to create the schema if it is missing.
+ * @throws PostgresError if the database or the schema cannot be used.
+ * @throws BadOptionError if the schema has another number of shards than the settings.
+ */
+export async function openSchema(settings: PostgresSettings, mayCreate: boolean): Promise<number> {
+  await using connection = connectionFor(settings);
+  await assertWritable(connection);
+  const found = await findSchema(connection, settings);
+  if (found !== undefined) return found;
+  if (!mayCreate) throw noSchemaError(settings);
+  const { schema, shards = DEFAULT_SHARDS } = settings;
+  try {
+    await connection.query(schemaSql(schema, shards));
+    return shards;
+  } catch (error) {
+    if (!DUPLICATES.includes((error as { sqlState?: string }).sqlState ?? '')) throw error;
+    const created = await findSchema(connection, settings);
+    if (created === undefined) throw foreignSchemaError(schema);
+    return created;
+  }
+}
+
+/** Like {@link openSchema}, but returns undefined if Synod has no tables in the schema. It also works on a standby. */
+export async function findSchema(
+  connection: Pick<Connection, 'query'>,
+  { schema, shards }: PostgresSettings,
+): Promise<number | undefined> {
+  const table = `${quoted(schema)}.settings`;
+  if ((await connection.query('SELECT WHERE to_regclass($1) IS NOT NULL', [table])).length === 0)
+    return undefined;
+  const [stored] = await connection.query<{ version?: unknown; shards?: unknown }>(
+    `SELECT * FROM ${table} LIMIT 1`,
+  );
+  if (typeof stored?.version !== 'number') throw foreignSchemaError(schema);
+  if (stored.version !== SCHEMA_VERSION)
+    throw new PostgresError(
+      'SYNOD_POSTGRES_SCHEMA',
+      `the schema ${schema} has version ${stored.version}, but this release of Synod uses version ${SCHEMA_VERSION}. Upgrade Synod`,
+    );
+  if (shards !== undefined && shards !== stored.shards)
+    throw new BadOptionError(
+      'postgres.shards',
+      shards,
+      `${stored.shards}, with which the schema ${schema} was created (to change it, restore a backup to a new schema)`,
+    );
+  return stored.shards as number;
+}
+
+export function noSchemaError({ schema }: PostgresSettings): PostgresError {
+  return new PostgresError(
+    'SYNOD_POSTGRES_SCHEMA',
+    `the schema ${schema} holds no actor system. Check the names of the database and the schema, or call createActorSystem first`,
+  );
+}
+
+/** Without this check, a standby would report that it cannot read an unlogged table. */
+async function assertWritable(connection: Connection): Promise<void> {
+  const rows = await connection.query("SELECT WHERE current_setting('transaction_read_only') = 'on'");
+  if (rows.length > 0) throw explain({ code: '25006', message: 'the server is read-only' }, 'PostgreSQL');
+}
+
+function foreignSchemaError(schema: string): PostgresError {
+  return new PostgresError(
+    'SYNOD_POSTGRES_SCHEMA',
+    `the schema ${schema} has other objects with names that Synod needs. Set \`postgres.schema\` to a schema of its own`,
+  );
+}

@@ -1,0 +1,347 @@
+/*
+ * The tables and routines of schema version 1. They are stored data: a change needs a new version and a migration.
+ *
+ * Every write is a call of a procedure that commits by itself. The server therefore never waits for a client while it
+ * holds a lock, not even for the last message of the extended protocol. Nothing relies on the state of a session, which
+ * a pooler would not keep.
+ */
+
+export const SCHEMA_VERSION = 1;
+
+/** The size limit of the JSON that `send` and `start` accept. Its packed form then fits into a record. */
+const JSON_BYTES_MAX = 4 * 1024 * 1024;
+/** The most that one exchange returns: parcels, and rows of each inbox. The first may exceed the size. */
+const PARCELS = { countMax: 64, bytesMax: 16 * 1024 * 1024 };
+const INBOX = { countMax: 256, bytesMax: 1024 * 1024 };
+
+/**
+ * A request that waits for a lock gives up, because its sender would repeat it on a new connection, and the waiting
+ * ones would use up all connections. Plans are cached, and must still be good when a small table has grown.
+ * Only a warning reveals that a commit has stopped waiting for the synchronous standbys.
+ */
+const SETTINGS = Object.entries({
+  client_min_messages: 'warning',
+  lock_timeout: '2s',
+  plan_cache_mode: 'force_generic_plan',
+  enable_seqscan: 'off',
+  enable_bitmapscan: 'off',
+  enable_hashjoin: 'off',
+  enable_mergejoin: 'off',
+  jit: 'off',
+});
+
+/** Returns the schema's name as an SQL identifier. The name has been validated. */
+export function quoted(schema: string): string {
+  return `"${schema}"`;
+}
+
+/** Returns the SQL that creates the schema. Run it in one transaction. */
+export function schemaSql(schema: string, shards: number): string {
+  const name = quoted(schema);
+  return `-- Synod's schema, version ${SCHEMA_VERSION}. Run it in one transaction.
+
+-- Unlike IF NOT EXISTS, this needs no privilege on the database if the schema exists.
+DO $$ BEGIN IF to_regnamespace('${name}') IS NULL THEN CREATE SCHEMA ${name}; END IF; END $$;
+
+${[tables(name, shards), forApplications(name), forMembers(name)].join('\n')}`;
+}
+
+function tables(s: string, shards: number): string {
+  return `CREATE TABLE ${s}.settings (version integer PRIMARY KEY, shards integer NOT NULL);
+INSERT INTO ${s}.settings VALUES (${SCHEMA_VERSION}, ${shards});
+
+-- The versions of the application's code. The one that has joined last has the highest rank.
+CREATE TABLE ${s}.releases (id text PRIMARY KEY, rank integer NOT NULL, machines text[] NOT NULL);
+
+-- The processes and their leases. A process without a release runs no actors.
+CREATE TABLE ${s}.members (
+  id text PRIMARY KEY,
+  release text,
+  is_leaving boolean NOT NULL,
+  expires_at timestamptz NOT NULL
+) WITH (fillfactor = 50, vacuum_truncate = false);
+
+CREATE TABLE ${s}.shards (
+  shard integer PRIMARY KEY,
+  owner text,
+  token text,
+  run bigint NOT NULL DEFAULT 0,
+  sequence bigint NOT NULL DEFAULT 0
+) WITH (fillfactor = 10, vacuum_truncate = false);
+INSERT INTO ${s}.shards (shard) SELECT generate_series(0, ${shards - 1});
+
+-- The journals of the shards.
+CREATE TABLE ${s}.records (
+  shard integer,
+  key bytea,
+  value bytea NOT NULL,
+  PRIMARY KEY (shard, key)
+) WITH (fillfactor = 80, vacuum_truncate = false);
+
+-- Frames between processes. Their senders repeat them if they are lost. A transaction adds one row for each receiver.
+-- An identity column would have an unlogged sequence, which can be unreadable on a promoted standby.
+CREATE UNLOGGED TABLE ${s}.parcels (
+  receiver text,
+  id bigint DEFAULT txid_current(),
+  payload bytea NOT NULL,
+  PRIMARY KEY (receiver, id)
+) WITH (vacuum_truncate = false);
+
+-- Operations from the application's transactions: either packed, or as JSON.
+CREATE TABLE ${s}.inbox (
+  shard integer,
+  id bigint GENERATED ALWAYS AS IDENTITY,
+  operation bytea,
+  kind text,
+  machine text,
+  actor text,
+  json_text text,
+  PRIMARY KEY (shard, id)
+) WITH (vacuum_truncate = false);
+`;
+}
+
+function forApplications(s: string): string {
+  return `-- Places an actor as Synod does: by the FNV-1a hash of the code points of "machine/id".
+CREATE FUNCTION ${s}.shard_of(machine text, id text) RETURNS integer LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  bytes bytea := convert_to(machine || '/' || id, 'UTF8');
+  hash bigint := 2166136261;
+  point integer;
+  missing integer := 0;
+BEGIN
+  FOR i IN 0 .. length(bytes) - 1 LOOP
+    IF missing > 0 THEN
+      point := (point << 6) | (get_byte(bytes, i) & 63);
+      missing := missing - 1;
+    ELSE
+      point := get_byte(bytes, i);
+      missing := CASE WHEN point < 128 THEN 0 WHEN point < 224 THEN 1 WHEN point < 240 THEN 2 ELSE 3 END;
+      IF missing > 0 THEN point := point & (63 >> missing); END IF;
+    END IF;
+    IF missing = 0 THEN hash := ((hash # point) * 16777619) & 4294967295; END IF;
+  END LOOP;
+  RETURN hash % (SELECT shards FROM ${s}.settings);
+END $$;
+
+CREATE FUNCTION ${s}.enqueue(kind text, machine text, id text, json_text text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  IF coalesce(octet_length(machine), 0) NOT BETWEEN 1 AND 1024 THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'machine: expected the name of an exported machine (SYNOD_BAD_OPTION)';
+  ELSIF coalesce(octet_length(convert_to(id, 'UTF8')), 0) NOT BETWEEN 1 AND 512 THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'id: expected a string of 1 to 512 bytes in UTF-8 (SYNOD_BAD_OPTION)';
+  ELSIF octet_length(json_text) > ${JSON_BYTES_MAX} THEN
+    RAISE program_limit_exceeded USING MESSAGE =
+      'the JSON exceeds ${JSON_BYTES_MAX} bytes. Store it in a table, and send its key (SYNOD_RECORD_TOO_LARGE)';
+  END IF;
+  INSERT INTO ${s}.inbox (shard, kind, machine, actor, json_text)
+  VALUES (${s}.shard_of(machine, id), kind, machine, id, json_text);
+END $$;
+
+-- Sends an event to an actor if the current transaction commits.
+CREATE FUNCTION ${s}.send(machine text, id text, event jsonb) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  IF jsonb_typeof(event -> 'type') IS DISTINCT FROM 'string' THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'event: expected an object with a "type" (SYNOD_BAD_OPTION)';
+  END IF;
+  PERFORM ${s}.enqueue('send', machine, id, event::text);
+END $$;
+
+-- Starts an actor, unless it exists, if the current transaction commits.
+CREATE FUNCTION ${s}.start(machine text, id text, input jsonb DEFAULT NULL) RETURNS void LANGUAGE sql AS $$
+  SELECT ${s}.enqueue('start', machine, id, input::text)
+$$;
+`;
+}
+
+function forMembers(s: string): string {
+  const begin = (isDurable: boolean): string => `COMMIT;
+  SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+  PERFORM ${s}.configure(${isDurable});`;
+  // Rows are found with subqueries. A join would scan a whole table that was nearly empty when it was last analyzed.
+  const inboxRow = `(SELECT ctid FROM ${s}.inbox i WHERE i.shard = d.shard AND i.id = d.id)`;
+  return `-- The remaining routines are for Synod itself.
+
+CREATE FUNCTION ${s}.configure(is_durable boolean) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM
+    ${SETTINGS.map(([name, value]) => `set_config('${name}', '${value}', true),`).join('\n    ')}
+    set_config('synchronous_commit', CASE
+      WHEN NOT is_durable THEN 'off'
+      WHEN current_setting('synchronous_commit') = 'remote_apply' THEN 'remote_apply'
+      ELSE 'on'
+    END, true);
+END $$;
+
+CREATE PROCEDURE ${s}.renew(
+  member_id text, release_id text, machine_names text[], is_joining boolean, leaving boolean, lease_ms float8,
+  surrendered_tokens text[], claimed_shards integer[], claimed_runs bigint[], claimed_tokens text[], INOUT result text
+) LANGUAGE plpgsql AS $$
+BEGIN
+  ${begin(true)}
+  IF release_id IS NOT NULL AND NOT EXISTS (SELECT FROM ${s}.members WHERE id = member_id) THEN
+    INSERT INTO ${s}.releases SELECT release_id, coalesce(max(rank), 0) + 1, machine_names FROM ${s}.releases
+    ON CONFLICT (id) DO UPDATE SET rank = excluded.rank WHERE is_joining;
+    DELETE FROM ${s}.releases WHERE id IN (
+      SELECT id FROM ${s}.releases r
+      WHERE rank < (SELECT max(rank) - 100 FROM ${s}.releases)
+        AND id <> release_id AND NOT EXISTS (SELECT FROM ${s}.members WHERE release = r.id)
+      FOR UPDATE SKIP LOCKED);
+  END IF;
+  INSERT INTO ${s}.members VALUES (member_id, release_id, leaving, clock_timestamp() + lease_ms * interval '1 ms')
+  ON CONFLICT (id) DO UPDATE SET is_leaving = excluded.is_leaving, expires_at = excluded.expires_at;
+
+  UPDATE ${s}.shards SET owner = NULL, token = NULL
+  WHERE token = ANY (surrendered_tokens) OR (lease_ms = 0 AND owner = member_id);
+  UPDATE ${s}.shards s
+  SET owner = member_id, token = c.token, sequence = s.sequence + 1,
+    run = greatest(s.run + 1, floor(extract(epoch FROM clock_timestamp()) * 1000))
+  FROM (
+    SELECT c.shard, c.token FROM unnest(claimed_shards, claimed_runs, claimed_tokens) c (shard, run, token)
+    JOIN ${s}.shards s USING (shard, run)
+    WHERE s.owner = member_id
+      OR NOT EXISTS (SELECT FROM ${s}.members WHERE id = s.owner AND expires_at > clock_timestamp())
+    FOR UPDATE OF s SKIP LOCKED
+  ) c
+  WHERE s.shard = c.shard;
+
+  DELETE FROM ${s}.members
+  WHERE id IN (SELECT id FROM ${s}.members WHERE expires_at <= clock_timestamp() FOR UPDATE SKIP LOCKED);
+  IF FOUND THEN
+    DELETE FROM ${s}.parcels WHERE (receiver, id) IN (
+      SELECT receiver, id FROM ${s}.parcels WHERE receiver NOT IN (SELECT id FROM ${s}.members) FOR UPDATE SKIP LOCKED);
+  END IF;
+
+  result := json_build_object(
+    'members', (
+      SELECT coalesce(json_agg(json_build_object(
+        'id', m.id, 'release', m.release, 'rank', r.rank, 'isLeaving', m.is_leaving) ORDER BY m.id), '[]')
+      FROM ${s}.members m LEFT JOIN ${s}.releases r ON r.id = m.release
+      WHERE m.expires_at > clock_timestamp()),
+    'shards', (
+      SELECT json_agg(json_build_object('owner', owner, 'token', token, 'run', run, 'sequence', sequence) ORDER BY shard)
+      FROM ${s}.shards));
+  COMMIT;
+END $$;
+
+-- A commit that has landed before passes the fence and is written again, so that the call waits for the standbys.
+CREATE PROCEDURE ${s}.write(
+  fence_shards integer[], fence_tokens text[], sequences_before bigint[], sequences_after bigint[],
+  put_shards integer[], put_keys bytea[], put_values bytea[], deleted_shards integer[], deleted_keys bytea[],
+  delivered_shards integer[], delivered_ids bigint[], INOUT accepted integer[]
+) LANGUAGE plpgsql AS $$
+DECLARE
+  without_rows integer[] := '{}';
+BEGIN
+  ${begin(true)}
+  -- A crash can undo an asynchronous commit of the application after a shard has read its rows.
+  IF cardinality(delivered_ids) > 0 THEN
+    without_rows := array(
+      SELECT DISTINCT d.shard FROM unnest(delivered_shards, delivered_ids) d (shard, id)
+      WHERE ${inboxRow} IS NULL);
+  END IF;
+  WITH fences AS (
+    SELECT * FROM unnest(fence_shards, fence_tokens, sequences_before, sequences_after) f (shard, token, before, after)
+  ), advanced AS (
+    UPDATE ${s}.shards s SET sequence = f.after FROM fences f
+    WHERE f.after > f.before AND s.shard = f.shard AND s.token = f.token
+      AND (s.sequence = f.after OR (s.sequence = f.before AND f.shard <> ALL (without_rows)))
+    RETURNING s.shard
+  )
+  SELECT array(
+    SELECT shard FROM advanced
+    UNION ALL
+    SELECT s.shard FROM fences f JOIN ${s}.shards s USING (shard, token)
+    WHERE f.after = f.before AND s.sequence = f.before
+  ) INTO accepted;
+
+  IF cardinality(deleted_keys) > 0 THEN
+    DELETE FROM ${s}.records WHERE ctid = ANY (array(
+      SELECT (SELECT ctid FROM ${s}.records r WHERE r.shard = d.shard AND r.key = d.key)
+      FROM unnest(deleted_shards, deleted_keys) d (shard, key) WHERE d.shard = ANY (accepted)));
+  END IF;
+  IF cardinality(put_keys) > 0 THEN
+    INSERT INTO ${s}.records
+    SELECT * FROM unnest(put_shards, put_keys, put_values) p (shard, key, value) WHERE p.shard = ANY (accepted)
+    ON CONFLICT (shard, key) DO UPDATE SET value = excluded.value;
+  END IF;
+  IF cardinality(delivered_ids) > 0 THEN
+    DELETE FROM ${s}.inbox WHERE ctid = ANY (array(
+      SELECT ${inboxRow}
+      FROM unnest(delivered_shards, delivered_ids) d (shard, id) WHERE d.shard = ANY (accepted)));
+  END IF;
+  COMMIT;
+END $$;
+
+-- Returns the records of each range under its number from 1, and a row with the number -1 - shard for a broken fence.
+CREATE FUNCTION ${s}.read(
+  fence_shards integer[], fence_tokens text[], fence_sequences bigint[],
+  range_shards integer[], range_starts bytea[], range_ends bytea[], range_limits integer[]
+) RETURNS TABLE (number integer, key bytea, value bytea) LANGUAGE plpgsql STABLE
+${SETTINGS.map(([name, value]) => `SET ${name} = '${value}'`).join(' ')} AS $$
+BEGIN
+  RETURN QUERY
+  SELECT -1 - f.shard, NULL::bytea, NULL::bytea
+  FROM unnest(fence_shards, fence_tokens, fence_sequences) f (shard, token, sequence)
+  WHERE NOT EXISTS (SELECT FROM ${s}.shards s WHERE s.shard = f.shard AND s.token = f.token AND s.sequence = f.sequence)
+  UNION ALL
+  SELECT q.n::integer, r.key, r.value
+  FROM unnest(range_shards, range_starts, range_ends, range_limits) WITH ORDINALITY q (shard, low, high, count_max, n),
+  LATERAL (
+    SELECT r.key, r.value FROM ${s}.records r WHERE r.shard = q.shard AND r.key >= q.low AND r.key < q.high
+    ORDER BY r.key LIMIT q.count_max
+  ) r;
+END $$;
+
+-- Each received parcel is preceded by its length. The notification only wakes a receiver.
+CREATE PROCEDURE ${s}.exchange(
+  member_id text, receivers text[], payloads bytea[], inbox_shards integer[],
+  INOUT received bytea, INOUT has_more boolean, INOUT inbox_rows text
+) LANGUAGE plpgsql AS $$
+BEGIN
+  ${begin(false)}
+  IF cardinality(receivers) > 0 THEN
+    INSERT INTO ${s}.parcels (receiver, payload)
+    SELECT * FROM unnest(receivers, payloads) p (receiver, payload)
+    WHERE EXISTS (SELECT FROM ${s}.members WHERE id = p.receiver);
+    PERFORM pg_notify(receiver, '') FROM unnest(receivers) receiver;
+  END IF;
+
+  WITH oldest AS (
+    SELECT id, sum(size) OVER (ORDER BY id) - size AS size_before
+    FROM (
+      SELECT id, length(payload) AS size FROM ${s}.parcels WHERE receiver = member_id ORDER BY id LIMIT ${PARCELS.countMax}
+    ) p
+  ), taken AS (
+    DELETE FROM ${s}.parcels
+    WHERE receiver = member_id AND id = ANY (array(SELECT id FROM oldest WHERE size_before < ${PARCELS.bytesMax}))
+    RETURNING id, payload
+  )
+  SELECT string_agg(int4send(length(payload)) || payload, '' ORDER BY id),
+    count(*) = ${PARCELS.countMax} OR coalesce(sum(length(payload)), 0) >= ${PARCELS.bytesMax}
+  INTO received, has_more FROM taken;
+
+  IF cardinality(inbox_shards) > 0 THEN
+    SELECT json_agg(i ORDER BY id) INTO inbox_rows FROM (
+      SELECT id, shard, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json", CASE
+        WHEN operation IS NOT NULL THEN 'packed'
+        WHEN kind = 'start' AND NOT EXISTS (
+          SELECT FROM ${s}.members m JOIN ${s}.releases r ON r.id = m.release WHERE machine = ANY (r.machines)
+        ) THEN 'unknown'
+        ELSE kind
+      END AS kind
+      FROM (
+        SELECT *, sum(size) OVER (PARTITION BY shard ORDER BY id) - size AS size_before
+        FROM unnest(inbox_shards) wanted, LATERAL (
+          SELECT *, coalesce(length(operation), octet_length(json_text), 0) AS size
+          FROM ${s}.inbox WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
+        ) i
+      ) i
+      -- Once the member's lease has been removed, even its own machines would look unknown.
+      WHERE size_before < ${INBOX.bytesMax} AND EXISTS (SELECT FROM ${s}.members WHERE id = member_id)
+    ) i;
+  END IF;
+  COMMIT;
+END $$;
+`;
+}

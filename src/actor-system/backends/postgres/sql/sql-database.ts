@@ -1,0 +1,195 @@
+import type { Client } from 'pg';
+import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import {
+  type Database,
+  type Exchanged,
+  type ExchangeRequest,
+  type InboxRow,
+  type Loaded,
+  type LoadedRecord,
+  type Renewal,
+  type Respond,
+  type ShardCommit,
+  type ShardLoad,
+  sequenceAfter,
+  type View,
+} from '../database.ts';
+import type { PostgresSettings } from '../options.ts';
+import { byteaArray } from './bytea-array.ts';
+import { Connection } from './connection.ts';
+import { quoted } from './schema.ts';
+
+/** Longer than the routines wait for a lock. */
+const STATEMENT_MS = 3000;
+const LIMIT_MAX = 2 ** 31 - 1;
+
+/** Calls the routines of `schema.ts` on three connections, so that neither commits nor parcels delay a renewal. */
+export class SqlDatabase implements Database {
+  isListening = false;
+  readonly #schema: string;
+  readonly #renewals: Connection;
+  readonly #journals: Connection;
+  readonly #exchanges: Connection;
+  #listener: { readonly member: string; readonly wake: () => void } | undefined;
+
+  constructor({ schema, leaseMs, client }: Omit<PostgresSettings, 'shards'>) {
+    this.#schema = quoted(schema);
+    // A renewal that gets no response must leave time for another.
+    this.#renewals = new Connection(client, { timeoutMs: leaseMs / 3 });
+    this.#journals = new Connection(client, { timeoutMs: STATEMENT_MS });
+    this.#exchanges = new Connection(client, {
+      timeoutMs: STATEMENT_MS,
+      opened: (opened) => this.#listenOn(opened),
+      ended: () => {
+        this.isListening = false;
+        this.#listener?.wake();
+      },
+    });
+  }
+
+  renew(renewal: Renewal, respond: Respond<View>): void {
+    const { member, release, isJoining, isLeaving, leaseMs, surrendered, claims } = renewal;
+    const values = [
+      ...[member, release?.id, release?.machines, isJoining, isLeaving, leaseMs],
+      ...columnsOf(surrendered, 'token'),
+      ...columnsOf(claims, 'shard', 'run', 'token'),
+      null,
+    ];
+    const called = this.#run<{ result: string }>(this.#renewals, 'CALL', 'renew', values);
+    settle(called, ([row]) => JSON.parse(row!.result), respond);
+  }
+
+  commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void {
+    const puts = { shards: [] as number[], keys: [] as string[], values: [] as Uint8Array[] };
+    const deletes = { shards: [] as number[], keys: [] as string[] };
+    for (const { shard, records } of commits)
+      for (const [key, value] of records) {
+        const { shards, keys } = value === undefined ? deletes : puts;
+        shards.push(shard);
+        keys.push(key);
+        if (value !== undefined) puts.values.push(value);
+      }
+    const deliveries = commits.flatMap(({ shard, delivered }) => delivered.map((id) => ({ shard, id })));
+    const values = [
+      ...columnsOf(commits, 'shard', 'token', 'sequence'),
+      commits.map(sequenceAfter),
+      ...[puts.shards, byteaArray(puts.keys), byteaArray(puts.values)],
+      ...[deletes.shards, byteaArray(deletes.keys)],
+      ...columnsOf(deliveries, 'shard', 'id'),
+      null,
+    ];
+    const called = this.#run<{ accepted: number[] }>(this.#journals, 'CALL', 'write', values);
+    const shards = commits.map(({ shard }) => shard);
+    settle(called, ([row]) => shards.filter((shard) => !row!.accepted.includes(shard)), respond);
+  }
+
+  load(loads: readonly ShardLoad[], respond: Respond<readonly Loaded[]>): void {
+    type Row = { readonly number: number; readonly key: Buffer; readonly value: Buffer };
+    const ranges = loads.flatMap(({ ranges }) => ranges);
+    const values = [
+      ...columnsOf(loads, 'shard', 'token', 'sequence'),
+      loads.flatMap(({ shard, ranges }) => ranges.map(() => shard)),
+      byteaArray(ranges.map(({ start }) => start)),
+      byteaArray(ranges.map(({ end }) => end)),
+      ranges.map(({ countMax }) => Math.min(countMax, LIMIT_MAX)),
+    ];
+    const resultsOf = (rows: readonly Row[]): Loaded[] => {
+      const fenced = new Set<number>();
+      const records = ranges.map((): LoadedRecord[] => []);
+      for (const { number, key, value } of rows)
+        if (number < 0) fenced.add(-1 - number);
+        else records[number - 1]!.push({ key: key.toString('latin1'), value });
+      return loads.map(({ shard, ranges }) => {
+        const own = records.splice(0, ranges.length);
+        return fenced.has(shard) ? undefined : own;
+      });
+    };
+    settle(this.#run<Row>(this.#journals, 'SELECT * FROM', 'read', values), resultsOf, respond);
+  }
+
+  exchange({ member, parcels, inboxes }: ExchangeRequest, respond: Respond<Exchanged>): void {
+    type Row = {
+      readonly received: Buffer | null;
+      readonly has_more: boolean;
+      readonly inbox_rows: string | null;
+    };
+    const values = [
+      member,
+      [...parcels.keys()],
+      byteaArray([...parcels.values()]),
+      inboxes,
+      null,
+      null,
+      null,
+    ];
+    const resultOf = ([row]: readonly Row[]): Exchanged => ({
+      parcels: parcelsIn(row!.received ?? Buffer.of()),
+      hasMore: row!.has_more,
+      inbox: JSON.parse(row!.inbox_rows ?? '[]').map(inboxRowOf),
+    });
+    settle(this.#run<Row>(this.#exchanges, 'CALL', 'exchange', values), resultOf, respond);
+  }
+
+  listen(member: string, wake: () => void): void {
+    this.#listener = { member, wake };
+  }
+
+  close(): void {
+    this.#listener = undefined;
+    for (const connection of [this.#renewals, this.#journals, this.#exchanges]) void connection.close();
+  }
+
+  #run<Row>(connection: Connection, verb: string, routine: string, values: unknown[]): Promise<Row[]> {
+    const parameters = values.map((_, index) => `$${index + 1}`);
+    const bytes = values.reduce((sum: number, value) => sum + (Buffer.isBuffer(value) ? value.length : 0), 0);
+    return connection.query(`${verb} ${this.#schema}.${routine}(${parameters})`, values, transitMs(bytes));
+  }
+
+  /**
+   * A pooler reports a process id of its own. Behind one, `LISTEN` would succeed, but its notifications would reach
+   * whichever client uses that server connection at the time.
+   */
+  async #listenOn(client: Client): Promise<void> {
+    const { rows } = await client.query('SELECT pg_backend_pid() AS pid');
+    if (this.#listener === undefined || rows[0].pid !== (client as Client & { processID: number }).processID)
+      return;
+    client.on('notification', this.#listener.wake);
+    this.isListening = await client.query(`LISTEN ${client.escapeIdentifier(this.#listener.member)}`).then(
+      () => true,
+      () => false,
+    );
+  }
+}
+
+/** An error that `respond` throws is a bug, which must end the thread instead of looking like an outage. */
+function settle<Rows, Result>(
+  rows: Promise<Rows>,
+  resultOf: (rows: Rows) => Result,
+  respond: Respond<Result>,
+): void {
+  rows
+    .then((resolved) => respond(resultOf(resolved)), respond)
+    .catch((error: unknown) =>
+      queueMicrotask(() => {
+        throw error;
+      }),
+    );
+}
+
+function columnsOf<Row>(rows: readonly Row[], ...names: readonly (keyof Row)[]): unknown[][] {
+  return names.map((name) => rows.map((row) => row[name]));
+}
+
+function parcelsIn(received: Buffer): Uint8Array[] {
+  const parcels: Uint8Array[] = [];
+  for (let offset = 0; offset < received.length; ) {
+    const start = offset + 4;
+    offset = start + received.readInt32BE(offset);
+    parcels.push(new Uint8Array(received.buffer, received.byteOffset + start, offset - start));
+  }
+  return parcels;
+}
+
+function inboxRowOf(row: InboxRow): InboxRow {
+  return row.kind === 'packed' ? { ...row, operation: Buffer.from(String(row.operation), 'base64') } : row;
+}

@@ -1,0 +1,112 @@
+import { freshId } from '../../../../actors/platform/real-time.ts';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
+import { executorOf } from '../../../../machines/actor-system/backends/shard-program.ts';
+import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import { startOnThreads } from '../../../cluster/start-on-threads.ts';
+import { limitsOf } from '../../client/call-limits.ts';
+import type { MachinesModule } from '../../client/machines-module.ts';
+import { ActorSystem } from '../../system/actor-system.ts';
+import type { ActorBackup, BackUpOptions } from '../../system/back-up.ts';
+import type { BackendOptions } from '../backend-options.ts';
+import type { MemberActors } from './member/member-program.ts';
+import { type PostgresSettings, postgresSettings } from './options.ts';
+import { type PostgresActorSystemStatus, PostgresBackend } from './postgres-backend.ts';
+import { releaseOf } from './release.ts';
+import { openSchema } from './sql/open-schema.ts';
+import { servePassword } from './sql/password-bridge.ts';
+import { inboxWriter } from './sql/transactions.ts';
+import { backUpSchema } from './stored/back-up.ts';
+import { threadProgram } from './thread-program.ts';
+
+const NODE = '0';
+
+/** An actor system whose actors are stored in PostgreSQL, and shared among all processes that use the same schema. */
+export type PostgresActorSystem<Module> = ActorSystem<Module, PostgresActorSystemStatus>;
+
+/** Starts a process that runs its share of the actors. It creates the schema if necessary. */
+export function startPostgres<Module>(
+  { shards, host, system }: BackendOptions,
+  target: unknown,
+  module: MachinesModule,
+): Promise<PostgresActorSystem<Module>> {
+  const settings = postgresSettings(target);
+  for (const name of ['dataDir', 'journalBytesMax'] as const)
+    if (host[name] !== undefined)
+      throw new BadOptionError(name, host[name], 'no value, because `postgres` is set,');
+  return openMember(
+    settings,
+    { host, system },
+    { ...shards, threads: shards.threads ?? 1, release: releaseOf(module) },
+  );
+}
+
+/** Connects a process that runs no actors. */
+export function connectPostgres<Module>(
+  options: Omit<BackendOptions, 'shards'>,
+  target: unknown,
+): Promise<PostgresActorSystem<Module>> {
+  return openMember(postgresSettings(target), options, undefined);
+}
+
+async function openMember<Module>(
+  settings: PostgresSettings,
+  { host, system }: Omit<BackendOptions, 'shards'>,
+  actors: MemberActors | undefined,
+): Promise<PostgresActorSystem<Module>> {
+  const { schema, leaseMs, client } = settings;
+  const runsActors = actors !== undefined;
+  const shards = await openSchema(settings, runsActors);
+  const id = freshId();
+  const bridge =
+    typeof client.password === 'function' ? servePassword(client.password as () => string) : undefined;
+  const connection = { schema, client: bridge ? { ...client, password: undefined } : client };
+  const closing = new AbortController();
+  const backUp = (file: string, options: BackUpOptions | undefined): Promise<ActorBackup> => {
+    const { timeoutMs, signal = closing.signal } = limitsOf(options);
+    return backUpSchema(settings, file, { timeoutMs, signal: AbortSignal.any([signal, closing.signal]) });
+  };
+  const backend = {
+    id,
+    node: NODE,
+    shards,
+    runsActors,
+    backUp,
+    writeInTransaction: inboxWriter(schema, shards),
+  };
+  let opened: PostgresActorSystem<Module> | undefined;
+  try {
+    await startOnThreads(
+      {
+        protocol: 'actors',
+        nodes: [NODE],
+        program: threadProgram({
+          id,
+          shards,
+          leaseMs,
+          actors,
+          ...connection,
+          passwordChannel: bridge?.channel,
+        }),
+        ...(actors && {
+          preloadedWorker: executorOf(actors.machines, { ...actorSettings(actors), isDurable: true }).module,
+        }),
+        usesStore: false,
+        damaged: 'refuse',
+        events: host,
+        threads: { ...host, journal: 'memory' },
+      },
+      (threads, group, afterClose) =>
+        new PostgresBackend(backend, threads, group, () => {
+          closing.abort();
+          return afterClose().finally(bridge?.close);
+        }),
+      async (started) => {
+        opened = await ActorSystem.open(started, system);
+      },
+    );
+  } catch (error) {
+    bridge?.close();
+    throw error;
+  }
+  return opened!;
+}

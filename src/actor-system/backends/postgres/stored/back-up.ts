@@ -1,0 +1,68 @@
+import { pack } from '../../../../../actors/encoding/codec.ts';
+import { timeMs } from '../../../../../actors/platform/real-time.ts';
+import { checkOption, required, text } from '../../../../../actors/support/options.ts';
+import type { StoredRecord } from '../../../../../machines/actor-system/data/backup-pages.ts';
+import { KEPT_TABLES } from '../../../../../machines/actor-system/data/backup-tables.ts';
+import { readValue, TABLES } from '../../../../../machines/actor-system/data/records.ts';
+import { OPERATION } from '../../../../../machines/actor-system/messages/operations.ts';
+import { RESTORED } from '../../../../../machines/actor-system/shard/delivery/stored-operations.ts';
+import { PROGRESS } from '../../../../../machines/actor-system/shard/state/index-records.ts';
+import { type ThreadPage, writeBackup } from '../../../../cluster/backup/backup-file.ts';
+import { checkTarget } from '../../../../cluster/backup/backup-target.ts';
+import { type Progress, throwIfAborted } from '../../../../cluster/backup/progress.ts';
+import type { ActorBackup } from '../../../system/back-up.ts';
+import { storedOperationOf } from '../member/inbox.ts';
+import type { PostgresSettings } from '../options.ts';
+import { Snapshot } from './snapshot.ts';
+import type { TransactionLimits } from './transaction.ts';
+
+/**
+ * Writes a backup of a schema, in which each shard takes the place of a thread. A snapshot of the database is a
+ * consistent cut, because no message leaves a shard before its commit.
+ */
+export async function backUpSchema(
+  settings: PostgresSettings,
+  file: string,
+  options: TransactionLimits & Progress,
+): Promise<ActorBackup> {
+  checkOption(required(text), file, 'file');
+  checkTarget(file);
+  const time = new Date(timeMs()).toISOString();
+  try {
+    await using snapshot = await Snapshot.open(settings, options);
+    const header = { threads: snapshot.shards, time, backend: 'postgres' } as const;
+    await writeBackup(file, header, pagesOf(snapshot, options), options.signal);
+    return { time };
+  } catch (error) {
+    throwIfAborted(options.signal, 'backup');
+    throw error;
+  }
+}
+
+async function* pagesOf(snapshot: Snapshot, { onProgress }: Progress): AsyncGenerator<ThreadPage> {
+  for (let shard = 0; shard < snapshot.shards; shard++) {
+    onProgress?.(shard / snapshot.shards);
+    for await (const records of journalOf(snapshot, shard)) yield { thread: shard, records: pack(records) };
+  }
+}
+
+/** Yields the records of a shard as a thread would have them, which every release can restore. */
+async function* journalOf(snapshot: Snapshot, shard: number): AsyncGenerator<StoredRecord[]> {
+  let lastRestored = 0;
+  for await (const records of snapshot.records(shard)) {
+    for (const [[table, receiver, number]] of records)
+      if (table === TABLES.forward && receiver === RESTORED) lastRestored = Number(number);
+    yield records.filter(([[table]]) => KEPT_TABLES.has(String(table))).map(withoutRun);
+  }
+  for await (const rows of snapshot.inbox(shard))
+    yield rows.map((row) => [
+      [TABLES.forward, RESTORED, ++lastRestored],
+      pack(OPERATION.encode(storedOperationOf(row).operation)),
+    ]);
+}
+
+/** A thread's run is 0. With any other, the restored system would compare its whole index with its actors. */
+function withoutRun([key, value]: StoredRecord): StoredRecord {
+  if (key[0] !== TABLES.indexed) return [key, value];
+  return [key, pack(PROGRESS.encode({ ...readValue(value, PROGRESS)!, run: 0 }))];
+}

@@ -1,0 +1,23 @@
+import type { LoadProgram, ProgramReference } from '../../../../actors/core/program.ts';
+import { type MemberProgramOptions, memberProgram } from './member/member-program.ts';
+import type { PostgresSettings } from './options.ts';
+import { passwordFrom } from './sql/password-bridge.ts';
+import { SqlDatabase } from './sql/sql-database.ts';
+
+export interface ThreadProgramOptions
+  extends MemberProgramOptions,
+    Pick<PostgresSettings, 'schema' | 'client'> {
+  /** Set if the password is a function, which stays on the thread of the application. */
+  readonly passwordChannel: string | undefined;
+}
+
+/** Returns a reference to the program of a member on a real database. */
+export function threadProgram(options: ThreadProgramOptions): ProgramReference {
+  return { module: import.meta.url, options };
+}
+
+export const program: LoadProgram = (context, given) => {
+  const { client, passwordChannel, ...options } = given as ThreadProgramOptions;
+  const password = passwordChannel === undefined ? client.password : passwordFrom(passwordChannel);
+  return memberProgram(context, options, new SqlDatabase({ ...options, client: { ...client, password } }));
+};

@@ -1,0 +1,50 @@
+import type { Command } from 'commander';
+import { type PostgresOptions, postgresSettings } from '../actor-system/backends/postgres/options.ts';
+import { UsageError } from '../support/exit-status.ts';
+import { integer } from './option-values.ts';
+
+export interface PostgresArguments {
+  readonly postgres?: string;
+  readonly schema?: string;
+  readonly shards?: number;
+}
+
+export const SCHEMA_OPTION = ['--schema <name>', 'the schema in PostgreSQL (default: synod)'] as const;
+export const shardCount: (text: string) => number = integer('--shards', 1, 1024);
+
+export function withPostgresOptions(command: Command): Command {
+  return command
+    .option('--postgres <url>', 'the URL of a PostgreSQL database (default: $SYNOD_POSTGRES_URL)')
+    .option(...SCHEMA_OPTION);
+}
+
+/**
+ * Returns the `postgres` option that the arguments describe, or undefined if they select no database.
+ * @param others The names of the command's other sources. Any of them takes precedence over the environment.
+ * @throws UsageError if the arguments conflict or are invalid. The message never includes the URL.
+ */
+export function postgresOptionsOf<Arguments extends PostgresArguments>(
+  given: Arguments,
+  others: readonly (keyof Arguments & string)[],
+  env: Readonly<Record<string, string | undefined>>,
+): PostgresOptions | undefined {
+  const { postgres, schema, shards } = given;
+  const other = others.find((name) => given[name] !== undefined);
+  if (other !== undefined && postgres !== undefined)
+    throw new UsageError(`--${other} and --postgres cannot be used together`);
+  const connectionString =
+    other === undefined ? (postgres ?? (env.SYNOD_POSTGRES_URL || undefined)) : undefined;
+  if (connectionString === undefined) {
+    if (schema === undefined && shards === undefined) return undefined;
+    throw new UsageError(`--${schema === undefined ? 'shards' : 'schema'} can only be used with --postgres`);
+  }
+  const options = { connectionString, schema, shards };
+  try {
+    postgresSettings(options);
+  } catch (error) {
+    const source = postgres === undefined ? '$SYNOD_POSTGRES_URL' : '--postgres';
+    const { message } = error as Error;
+    throw new UsageError(message.replace(/^postgres\.connectionString/, source).replace(/^postgres\./, '--'));
+  }
+  return options;
+}

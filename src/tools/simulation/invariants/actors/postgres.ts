@@ -1,0 +1,104 @@
+import type { Renewal, View } from '../../../../actor-system/backends/postgres/database.ts';
+import type { Tables } from '../../protocols/actors/postgres/tables.ts';
+import { callError, type DeadLetter } from '../../protocols/actors/recorder/history.ts';
+import { Violation } from '../../violation.ts';
+import type { ActorInvariant } from './invariant.ts';
+
+/** A transaction of the application. Its moments are positions in the order of the history. */
+export interface AppTransaction {
+  readonly began: number;
+  /** Undefined if it has not committed. */
+  committed?: number;
+  readonly events: { readonly actor: string; readonly id: string }[];
+}
+
+export interface InboxEvidence {
+  readonly transactions: readonly AppTransaction[];
+  /** The ids of the events that each actor has processed. */
+  readonly logs: ReadonlyMap<string, readonly string[]>;
+  readonly deadLetters: readonly DeadLetter[];
+}
+
+const transactionsTakeEffectOnce: ActorInvariant<InboxEvidence> = {
+  name: 'A transaction takes effect once if it commits',
+  *violations({ transactions, logs, deadLetters }) {
+    for (const { committed, events } of transactions)
+      for (const { actor, id } of events) {
+        const times = logs.get(actor)!.filter((entry) => entry === id).length;
+        const reasons = deadLetters.filter(({ entry }) => entry === id).map(({ reason }) => reason);
+        const outcome = committed === undefined ? 'rolled back' : 'committed';
+        if (times + reasons.length !== (committed === undefined ? 0 : 1))
+          yield `${id} was ${outcome}, processed ${times} times, and a dead letter ${reasons.length} times`;
+        // Each transaction starts its actors first.
+        if (reasons.some((reason) => reason !== 'full')) yield `${id} is a dead letter (${reasons})`;
+      }
+  },
+};
+
+const transactionsKeepTheirOrder: ActorInvariant<InboxEvidence> = {
+  name: 'A transaction keeps its order',
+  *violations({ transactions, logs }) {
+    const sent = new Map(
+      transactions.flatMap((transaction) =>
+        transaction.events.map(({ id }, index) => [id, { transaction, index }] as const),
+      ),
+    );
+    for (const [actor, log] of logs)
+      for (const [position, id] of log.entries())
+        for (const later of log.slice(position + 1)) {
+          const [first, second] = [sent.get(id)!, sent.get(later)!];
+          const isReversed =
+            first.transaction === second.transaction
+              ? second.index < first.index
+              : second.transaction.committed! < first.transaction.began;
+          if (isReversed) yield `${actor} processed ${id} before ${later}`;
+        }
+  },
+};
+
+export const INBOX_INVARIANTS: readonly ActorInvariant<InboxEvidence>[] = [
+  transactionsTakeEffectOnce,
+  transactionsKeepTheirOrder,
+];
+
+/** A member cannot know of a release that has joined since its last view. */
+export const shardsMoveToTheLatestRelease: ActorInvariant<{
+  readonly renewal: Renewal;
+  readonly view: View | undefined;
+}> = {
+  name: 'Shards move only to the latest release',
+  *violations({ renewal: { member, claims }, view }) {
+    for (const { shard } of claims) {
+      if (view!.shards[shard]!.owner === member) continue;
+      const own = view!.members.find(({ id }) => id === member)!;
+      const later = view!.members.find(({ rank, isLeaving }) => !isLeaving && (rank ?? 0) > (own.rank ?? 0));
+      if (later !== undefined)
+        yield `${member} with ${own.release} claimed shard ${shard}, although ${later.id} runs ${later.release}`;
+    }
+  },
+};
+
+export const shardsEndUpBalanced: ActorInvariant<{
+  /** The running members, which all have the same release. */
+  readonly members: readonly string[];
+  readonly tables: Tables;
+}> = {
+  name: 'Shards end up balanced',
+  *violations({ members, tables }) {
+    for (const [shard, { owner }] of tables.shards.entries())
+      if (!members.includes(owner!)) yield `shard ${shard} has no running owner (${owner})`;
+    for (const [id, { release }] of tables.members)
+      if (release !== null && !members.includes(id)) yield `${id} has stopped, but still has a lease`;
+    for (const id of members) if (!tables.members.has(id)) yield `${id} has no lease`;
+    const shares = members.map((id) => tables.shards.filter(({ owner }) => owner === id).length);
+    if (Math.max(...shares) - Math.min(...shares) > 1) yield `the members own ${shares.join(', ')} shards`;
+  },
+};
+
+/** @throws Violation if a member has warned of something that the faults cannot cause. */
+export function checkWarning(warning: Error, wasRestored: boolean): void {
+  const { code, message } = callError(warning);
+  if (code === 'SYNOD_SHARD_FAILED') throw new Violation('Shards do not fail', message);
+  if (code === 'SYNOD_POSTGRES_REWOUND' && !wasRestored)
+    throw new Violation('Only a restore rewinds the database', message);
+}

@@ -1,0 +1,78 @@
+import { pause } from '../../../../../../actors/core/world.ts';
+import { assertInvariants } from '../../../invariants/actors/invariant.ts';
+import { type AppTransaction, INBOX_INVARIANTS } from '../../../invariants/actors/postgres.ts';
+import { pick } from '../../../pick.ts';
+import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
+import type { ActorClient } from '../recorder/sender.ts';
+import { OWNER } from '../worlds/actor-world.ts';
+import type { PostgresWorld } from '../worlds/postgres-world.ts';
+import { SimulatedTransaction } from './simulated-transaction.ts';
+
+const LEDGERS: readonly string[] = ['ledger-0', 'ledger-1'];
+const TRANSACTIONS_MAX = 12;
+const EVENTS_MAX = 4;
+const PAUSE_MS_MAX = 250;
+/** Long enough for a shard to read the rows of a later transaction first. */
+const OPEN_MS_MAX = 700;
+const ROLLBACK_PROBABILITY = 0.2;
+
+/** Starts actors and sends events to them in overlapping transactions of the application. */
+export class InboxWorkload extends OptionalWorkload<ActorClient> {
+  readonly #transactions: AppTransaction[] = [];
+
+  get counts(): Readonly<Record<string, number>> {
+    const commits = this.#transactions.flatMap(({ committed }) => committed ?? []);
+    return {
+      committedTransactions: commits.length,
+      abortedTransactions: this.#transactions.length - commits.length,
+      overtakingTransactions: commits.filter((order, index) => order < (commits[index - 1] ?? 0)).length,
+    };
+  }
+
+  /** Runs transactions until {@link stop} is called. Resolves when all have ended. */
+  async run(): Promise<void> {
+    const running: Promise<void>[] = [];
+    while (!this.isStopped && running.length < TRANSACTIONS_MAX) {
+      running.push(this.world.violations.watch(this.#transact(`transaction-${running.length}`)));
+      await pause(this.clock, this.random.next() * PAUSE_MS_MAX);
+    }
+    await Promise.all(running);
+  }
+
+  /** @throws Violation if an invariant still does not hold after `patienceMs`. */
+  check(patienceMs: number): Promise<void> {
+    return this.eventually(patienceMs, async () => {
+      const logs = new Map<string, readonly string[]>();
+      for (const id of LEDGERS) {
+        const read = this.client.get('recorder', id).getSnapshot(NO_TIMEOUT);
+        logs.set(id, (await read.catch(ignoring('SYNOD_NO_SUCH_ACTOR')))?.context.log ?? []);
+      }
+      const { deadLetters } = this.world.history.reports.get(OWNER)!;
+      assertInvariants(INBOX_INVARIANTS, { transactions: this.#transactions, logs, deadLetters });
+    });
+  }
+
+  async #transact(name: string): Promise<void> {
+    const { client, clock, random, runName } = this;
+    const { server, history } = this.world as PostgresWorld;
+    const transaction = new SimulatedTransaction(server);
+    const record: AppTransaction = { began: history.now().order, events: [] };
+    this.#transactions.push(record);
+    for (let left = random.integer(1, EVENTS_MAX); left > 0; left--) {
+      const id = pick(random, LEDGERS);
+      const input = { run: runName, incarnation: id };
+      const event = { type: pick(random, ['note', 'count'] as const), id: `${name}.${record.events.length}` };
+      const mustStart = record.events.every(({ actor }) => actor !== id);
+      record.events.push({ actor: id, id: event.id });
+      if (random.next() < 0.3) {
+        if (mustStart) transaction.call('start', ['recorder', id], input);
+        transaction.call('send', ['recorder', id], event);
+      } else {
+        if (mustStart) await client.start('recorder', { id, input, transaction });
+        await client.get('recorder', id).send(event, { transaction });
+      }
+      if (random.next() < 0.3) await pause(clock, random.next() ** 2 * OPEN_MS_MAX);
+    }
+    if (random.next() >= ROLLBACK_PROBABILITY && transaction.commit()) record.committed = history.now().order;
+  }
+}

@@ -1,0 +1,186 @@
+import type { Clock, Random } from '../../../../../../actors/core/world.ts';
+import type {
+  Database,
+  Exchanged,
+  ExchangeRequest,
+  Loaded,
+  Renewal,
+  Respond,
+  ShardCommit,
+  ShardLoad,
+  View,
+} from '../../../../../actor-system/backends/postgres/database.ts';
+import { PostgresError } from '../../../../../actor-system/backends/postgres/errors.ts';
+import type { Finish, Listener, SimulatedServer } from './simulated-server.ts';
+
+/** The time until a member notices a failed request. A few failures are silent, and take a timeout. */
+const FAILURE = { msMax: 20, timeoutProbability: 0.2, timeoutMsMax: 200 };
+const UNAVAILABLE = new PostgresError('SYNOD_POSTGRES_UNAVAILABLE', 'the simulated connection has failed');
+// A member sends its errors to its clients, and a stack would make those frames differ between runs.
+delete UNAVAILABLE.stack;
+
+/** The network between all members and the server. Faults change its fields. */
+export class DatabaseNetwork {
+  readonly counts = { lostRequests: 0, lostResponses: 0, lateRequests: 0 };
+  latencyMsMax = 0.5;
+  requestLossProbability = 0;
+  responseLossProbability = 0;
+  /** The probability that a request fails for its member, and lands up to `lateMsMax` later. */
+  lateProbability = 0;
+  lateMsMax = 0;
+  /** The time until which each node cannot reach the server. */
+  readonly cutUntilMs = new Map<string, number>();
+
+  /** Also drops the late requests. */
+  heal(): void {
+    this.latencyMsMax = 0.5;
+    this.requestLossProbability = 0;
+    this.responseLossProbability = 0;
+    this.lateProbability = 0;
+    this.lateMsMax = 0;
+    this.cutUntilMs.clear();
+  }
+}
+
+export interface SimulatedDatabaseOptions {
+  readonly node: string;
+  readonly server: SimulatedServer;
+  readonly network: DatabaseNetwork;
+  readonly random: Random;
+  /** Carries the requests, which land even if their member has crashed. */
+  readonly worldClock: Clock;
+  /** Carries the responses, which wait while the node is paused. */
+  readonly nodeClock: Clock;
+  readonly notifications: boolean;
+  /** Called with each renewal, and with the last view that the member has received. */
+  readonly renewing: (renewal: Renewal, view: View | undefined) => void;
+}
+
+/** The connections of one member to a {@link SimulatedServer}. */
+export class SimulatedDatabase implements Database {
+  isListening = false;
+  isClosed = false;
+  readonly #options: SimulatedDatabaseOptions;
+  #view: View | undefined;
+  #wake: () => void = () => {};
+
+  constructor(options: SimulatedDatabaseOptions) {
+    this.#options = options;
+  }
+
+  renew(renewal: Renewal, respond: Respond<View>): void {
+    const { server, renewing } = this.#options;
+    renewing(renewal, this.#view);
+    this.#request<View>(
+      (finish) => server.renew(renewal, finish),
+      (view) => {
+        if (view !== undefined) this.#view = view;
+        respond(view ?? UNAVAILABLE);
+      },
+    );
+  }
+
+  commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void {
+    this.#request<readonly number[]>(
+      (finish) => this.#options.server.commit(commits, finish),
+      (fenced) => respond(fenced ?? UNAVAILABLE),
+    );
+  }
+
+  load(loads: readonly ShardLoad[], respond: Respond<readonly Loaded[]>): void {
+    this.#request<readonly Loaded[]>(
+      (finish) => finish(loads.map((load) => this.#options.server.tables.read(load))),
+      (loaded) => respond(loaded ?? UNAVAILABLE),
+    );
+  }
+
+  exchange(request: ExchangeRequest, respond: Respond<Exchanged>): void {
+    const { server, notifications } = this.#options;
+    const listener = this.#listenerFor(request.member);
+    let isOpen = true;
+    this.#request<Exchanged>(
+      (finish) => {
+        if (notifications && isOpen) {
+          this.isListening = true;
+          server.listeners.set(request.member, listener);
+        }
+        finish(server.exchange(request));
+      },
+      (exchanged) => {
+        isOpen = false;
+        if (exchanged === undefined) listener.ended();
+        respond(exchanged ?? UNAVAILABLE);
+      },
+    );
+  }
+
+  listen(_member: string, wake: () => void): void {
+    this.#wake = wake;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.#wake = () => {};
+  }
+
+  get #isCut(): boolean {
+    const { node, network, worldClock } = this.#options;
+    return worldClock.now() < (network.cutUntilMs.get(node) ?? 0);
+  }
+
+  get #latencyMs(): number {
+    const { network, random } = this.#options;
+    return (0.2 + 0.8 * random.next()) * network.latencyMsMax;
+  }
+
+  #listenerFor(member: string): Listener {
+    const { server, nodeClock } = this.#options;
+    const wake = (): void => void nodeClock.after(this.#latencyMs, () => this.#wake());
+    return {
+      notified: () => {
+        if (!this.#isCut) wake();
+      },
+      ended: () => {
+        server.listeners.delete(member);
+        this.isListening = false;
+        wake();
+      },
+    };
+  }
+
+  #request<Result>(run: (finish: Finish<Result>) => void, respond: Finish<Result>): void {
+    const { server, network, random, worldClock, nodeClock } = this.#options;
+    const { timeline } = server;
+    const isReachable = (): boolean => !server.isDown && server.timeline === timeline && !this.#isCut;
+    const fail = (): void => {
+      const msMax = random.next() < FAILURE.timeoutProbability ? FAILURE.timeoutMsMax : FAILURE.msMax;
+      nodeClock.after(random.next() * msMax, () => respond(undefined));
+    };
+    const finish: Finish<Result> = (result) => {
+      if (result === undefined || this.#isCut) fail();
+      else nodeClock.after(this.#latencyMs, () => respond(result));
+    };
+    if (random.next() < network.lateProbability) {
+      fail();
+      worldClock.after(random.next() ** 2 * network.lateMsMax, () => {
+        if (network.lateMsMax === 0 || !isReachable()) return;
+        network.counts.lateRequests += 1;
+        run(() => {});
+      });
+      return;
+    }
+    worldClock.after(this.#latencyMs, () => {
+      if (!isReachable() || random.next() < network.requestLossProbability) {
+        network.counts.lostRequests += 1;
+        fail();
+      } else if (random.next() < network.responseLossProbability) {
+        // The member may repeat the request before the original is durable.
+        network.counts.lostResponses += 1;
+        fail();
+        run(() => {});
+      } else {
+        run(finish);
+      }
+    });
+  }
+}

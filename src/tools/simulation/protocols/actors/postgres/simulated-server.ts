@@ -1,0 +1,174 @@
+import type { Clock, Random } from '../../../../../../actors/core/world.ts';
+import {
+  type Exchanged,
+  type ExchangeRequest,
+  type InboxRow,
+  type Renewal,
+  type ShardCommit,
+  type ShardRow,
+  sequenceAfter,
+  type View,
+} from '../../../../../actor-system/backends/postgres/database.ts';
+import { pick } from '../../../pick.ts';
+import { Tables } from './tables.ts';
+
+const LOCKED_PROBABILITY = 0.05;
+/** Small limits for the results of an exchange let a short run reach them. */
+const ROWS_MAX: readonly number[] = [1, 3, 64];
+
+/** Receives the result of a transaction, or undefined if the server has stopped before it could respond. */
+export type Finish<Result> = (result: Result | undefined) => void;
+
+/** A connection that waits for notifications. */
+export interface Listener {
+  notified(): void;
+  ended(): void;
+}
+
+/** A transaction that is visible, but not yet durable. */
+interface Unflushed {
+  /** The tables right after the transaction. */
+  readonly tables: Tables;
+  readonly finish: (isAcknowledged: boolean) => void;
+}
+
+export interface ServerOptions {
+  readonly shards: number;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Called when a member has acquired a shard, with the row as it was before. */
+  readonly acquired: (shard: number, before: ShardRow) => void;
+}
+
+/** A PostgreSQL server with a synchronous standby. The transactions of members are visible before they are durable. */
+export class SimulatedServer {
+  readonly counts = { repeatedCommits: 0, fencedCommits: 0, lostCommits: 0, outages: 0 };
+  readonly listeners = new Map<string, Listener>();
+  tables: Tables;
+  flushMsMax = 1;
+  /** How far the database's clock has jumped ahead. */
+  clockAheadMs = 0;
+  /** Until this time, the server accepts no request. */
+  downUntilMs = 0;
+  /** The number of restores. No request outlives one. */
+  timeline = 0;
+  readonly #options: ServerOptions;
+  readonly #rowsMax: number;
+  readonly #parcels = new Map<string, Uint8Array[]>();
+  #durable: Tables;
+  #unflushed: Unflushed[] = [];
+  #lastInboxId = 0;
+
+  constructor(options: ServerOptions) {
+    this.#options = options;
+    this.#rowsMax = pick(options.random, ROWS_MAX);
+    this.tables = new Tables(options.shards);
+    this.#durable = this.tables.copy();
+  }
+
+  get isDown(): boolean {
+    return this.#options.clock.now() < this.downUntilMs;
+  }
+
+  /** The tables that survive every failover. They never change. */
+  get durable(): Tables {
+    return this.#durable;
+  }
+
+  renew(renewal: Renewal, finish: Finish<View>): void {
+    const { clock, random, acquired } = this.#options;
+    const { members, shards } = this.tables;
+    const [known, before] = [[renewal.member, ...members.keys()], [...shards]];
+    const isLocked = (): boolean => random.next() < LOCKED_PROBABILITY;
+    const view = this.tables.renew(renewal, clock.now() + this.clockAheadMs, isLocked);
+    if (known.some((id) => !members.has(id)))
+      for (const receiver of this.#parcels.keys()) if (!members.has(receiver)) this.#parcels.delete(receiver);
+    for (const [shard, row] of before.entries()) if (shards[shard]!.run !== row.run) acquired(shard, row);
+    this.#flush(view, finish);
+  }
+
+  commit(commits: readonly ShardCommit[], finish: Finish<readonly number[]>): void {
+    const fenced: number[] = [];
+    let hasWritten = false;
+    for (const commit of commits) {
+      const isFirst = this.tables.holds(commit);
+      if (!this.tables.write(commit)) fenced.push(commit.shard);
+      else if (sequenceAfter(commit) > commit.sequence) {
+        hasWritten = true;
+        if (!isFirst) this.counts.repeatedCommits += 1;
+      }
+    }
+    this.counts.fencedCommits += fenced.length;
+    // A transaction that writes nothing does not wait for the standby.
+    if (hasWritten) this.#flush(fenced, finish);
+    else finish(fenced);
+  }
+
+  exchange({ member, parcels, inboxes }: ExchangeRequest): Exchanged {
+    for (const [receiver, parcel] of parcels) {
+      if (this.tables.members.has(receiver))
+        this.#parcels.set(receiver, [...(this.#parcels.get(receiver) ?? []), parcel]);
+      this.listeners.get(receiver)?.notified();
+    }
+    const taken = this.#parcels.get(member)?.splice(0, this.#rowsMax) ?? [];
+    const inbox = this.tables.members.has(member) ? this.tables.readInboxes(inboxes, this.#rowsMax) : [];
+    return { parcels: taken, hasMore: taken.length === this.#rowsMax, inbox };
+  }
+
+  nextInboxId(): number {
+    return ++this.#lastInboxId;
+  }
+
+  /** Commits a transaction of the application, together with all earlier ones. Returns false during an outage. */
+  commitInbox(rows: readonly InboxRow[]): boolean {
+    if (this.isDown) return false;
+    this.#acknowledge(this.#unflushed.length);
+    this.tables.insert(rows);
+    this.#durable = this.tables.copy();
+    return true;
+  }
+
+  /**
+   * Ends all connections, and empties the unlogged table.
+   * @param keptPart The part of the unflushed transactions that the next server has.
+   */
+  failOver(outageMs: number, keptPart: number): void {
+    const kept = Math.floor(keptPart * this.#unflushed.length);
+    this.counts.outages += 1;
+    this.counts.lostCommits += this.#unflushed.length - kept;
+    this.downUntilMs = this.#options.clock.now() + outageMs;
+    this.#restart(this.#unflushed[kept - 1]?.tables ?? this.#durable);
+  }
+
+  restore(backup: Tables): void {
+    this.timeline += 1;
+    this.#restart(backup);
+  }
+
+  #restart(tables: Tables): void {
+    this.#durable = tables;
+    this.tables = tables.copy();
+    this.#parcels.clear();
+    for (const { finish } of this.#unflushed.splice(0)) finish(false);
+    for (const listener of [...this.listeners.values()]) listener.ended();
+  }
+
+  #flush<Result>(result: Result, finish: Finish<Result>): void {
+    const { clock, random } = this.#options;
+    const unflushed: Unflushed = {
+      tables: this.tables.copy(),
+      finish: (isAcknowledged) => finish(isAcknowledged ? result : undefined),
+    };
+    this.#unflushed.push(unflushed);
+    const flushMs = (0.3 + 0.7 * random.next()) * this.flushMsMax;
+    clock.after(flushMs, () => this.#acknowledge(this.#unflushed.indexOf(unflushed) + 1));
+  }
+
+  /** The log is sequential, so a flush also covers the earlier transactions. */
+  #acknowledge(count: number): void {
+    for (const { tables, finish } of this.#unflushed.splice(0, count)) {
+      this.#durable = tables;
+      finish(true);
+    }
+  }
+}

@@ -1,0 +1,48 @@
+import { pack } from '../../../../../../actors/encoding/codec.ts';
+import {
+  type ActorKey,
+  keyOf,
+  OPERATION,
+} from '../../../../../../machines/actor-system/messages/operations.ts';
+import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
+import type { InboxRow } from '../../../../../actor-system/backends/postgres/database.ts';
+import type { SqlTransaction, WriteInTransaction } from '../../../../../actor-system/client/types.ts';
+import type { SimulatedServer } from './simulated-server.ts';
+
+/** An open transaction of the application. Its rows get their ids when they are written, not when it commits. */
+export class SimulatedTransaction implements SqlTransaction {
+  readonly #server: SimulatedServer;
+  readonly #rows: InboxRow[] = [];
+
+  constructor(server: SimulatedServer) {
+    this.#server = server;
+  }
+
+  /** Adds a packed operation to the inbox of an actor's shard. */
+  async query(_text: string, [key, operation]: unknown[]): Promise<void> {
+    this.#rows.push({
+      ...this.#placeOf(key as ActorKey),
+      kind: 'packed',
+      operation: operation as Uint8Array,
+    });
+  }
+
+  /** Does what the SQL function `send` or `start` does. */
+  call(kind: 'send' | 'start', key: ActorKey, value: unknown): void {
+    const [machine, actor] = key;
+    this.#rows.push({ ...this.#placeOf(key), kind, machine, actor, json: JSON.stringify(value) });
+  }
+
+  /** Returns whether the transaction has committed. */
+  commit(): boolean {
+    return this.#server.commitInbox(this.#rows);
+  }
+
+  #placeOf(key: ActorKey): Pick<InboxRow, 'id' | 'shard'> {
+    return { id: this.#server.nextInboxId(), shard: placeAmong(key, this.#server.tables.shards.length) };
+  }
+}
+
+export const writeInTransaction: WriteInTransaction = async (transaction, operation) => {
+  await transaction.query('INSERT', [keyOf(operation), pack(OPERATION.encode(operation))]);
+};

@@ -1,0 +1,125 @@
+import { SortedRecord, SortedRecords } from '../../../../../../actors/storage/sorted-records.ts';
+import {
+  type Fence,
+  type InboxRow,
+  type Loaded,
+  type LoadedRecord,
+  type Release,
+  type Renewal,
+  type ShardCommit,
+  type ShardLoad,
+  type ShardRow,
+  sequenceAfter,
+  type View,
+} from '../../../../../actor-system/backends/postgres/database.ts';
+
+interface Lease {
+  readonly release: string | null;
+  readonly isLeaving: boolean;
+  readonly expiresAtMs: number;
+}
+
+/** The logged tables of `sql/schema.ts`, with a method for each of its routines. Keep the two in step. */
+export class Tables {
+  releases = new Map<string, Release & { readonly rank: number }>();
+  members = new Map<string, Lease>();
+  shards: ShardRow[];
+  records: SortedRecords[];
+  /** In the order of their ids. */
+  inbox: readonly InboxRow[] = [];
+
+  constructor(shards: number) {
+    this.shards = Array.from({ length: shards }, () => ({ owner: null, token: null, run: 0, sequence: 0 }));
+    this.records = this.shards.map(() => new SortedRecords());
+  }
+
+  copy(): Tables {
+    const copied = new Tables(0);
+    copied.releases = new Map(this.releases);
+    copied.members = new Map(this.members);
+    copied.shards = [...this.shards];
+    copied.records = this.records.map((records) => records.copy());
+    copied.inbox = this.inbox;
+    return copied;
+  }
+
+  /** @param isLocked Returns whether another transaction has locked a shard, so that a claim skips it. */
+  renew(renewal: Renewal, nowMs: number, isLocked: () => boolean): View {
+    const { member, release, isJoining, isLeaving, leaseMs, surrendered, claims } = renewal;
+    const { releases, members, shards } = this;
+    if (release !== undefined && !members.has(member) && (isJoining || !releases.has(release.id))) {
+      const rank = Math.max(0, ...Array.from(releases.values(), ({ rank }) => rank)) + 1;
+      releases.set(release.id, { ...release, rank });
+    }
+    const known = members.get(member) ?? { release: release?.id ?? null };
+    members.set(member, { ...known, isLeaving, expiresAtMs: nowMs + leaseMs });
+    for (const [shard, row] of shards.entries())
+      if (surrendered.some(({ token }) => token === row.token) || (leaseMs === 0 && row.owner === member))
+        shards[shard] = { ...row, owner: null, token: null };
+    for (const [id, { expiresAtMs }] of members) if (expiresAtMs <= nowMs) members.delete(id);
+    for (const { shard, run, token } of claims) {
+      const row = shards[shard]!;
+      if (row.run !== run || (row.owner !== member && members.has(row.owner!)) || isLocked()) continue;
+      const next = Math.max(run + 1, Math.floor(nowMs));
+      shards[shard] = { owner: member, token, run: next, sequence: row.sequence + 1 };
+    }
+    return {
+      members: [...members.keys()].sort().map((id) => {
+        const { release, isLeaving } = members.get(id)!;
+        return { id, release, rank: releases.get(release!)?.rank ?? null, isLeaving };
+      }),
+      shards: [...shards],
+    };
+  }
+
+  /** Returns whether the shard has the token of a fence, and either its sequence number or `landed`. */
+  holds({ shard, token, sequence }: Fence, landed: number = sequence): boolean {
+    const row = this.shards[shard]!;
+    return row.token === token && (row.sequence === sequence || row.sequence === landed);
+  }
+
+  /** Returns whether the fence has accepted the commit. */
+  write(commit: ShardCommit): boolean {
+    const { shard, records, delivered } = commit;
+    const sequence = sequenceAfter(commit);
+    if (!this.holds(commit, sequence)) return false;
+    if (sequence === commit.sequence) return true;
+    const exists = (id: number): boolean => this.inbox.some((row) => row.shard === shard && row.id === id);
+    if (this.shards[shard]!.sequence === commit.sequence && !delivered.every(exists)) return false;
+    this.shards[shard] = { ...this.shards[shard]!, sequence };
+    for (const [key, value] of records)
+      if (value === undefined) this.records[shard]!.delete(key);
+      else this.records[shard]!.put(new SortedRecord(key, value));
+    if (delivered.length > 0)
+      this.inbox = this.inbox.filter((row) => row.shard !== shard || !delivered.includes(row.id));
+    return true;
+  }
+
+  read(load: ShardLoad): Loaded {
+    if (!this.holds(load)) return undefined;
+    return load.ranges.map(({ start, end, countMax }) => {
+      const found: LoadedRecord[] = [];
+      for (const { encoded: key, value } of this.records[load.shard]!.from(start)) {
+        if (key >= end || found.length === countMax) break;
+        found.push({ key, value: Buffer.from(value) });
+      }
+      return found;
+    });
+  }
+
+  insert(rows: readonly InboxRow[]): void {
+    this.inbox = [...this.inbox, ...rows].sort((a, b) => a.id - b.id);
+  }
+
+  /** Returns the oldest rows of each of these inboxes. */
+  readInboxes(shards: readonly number[], countMax: number): InboxRow[] {
+    const isKnown = (machine: string): boolean =>
+      [...this.members.values()].some(({ release }) =>
+        this.releases.get(release!)?.machines.includes(machine),
+      );
+    return shards
+      .flatMap((wanted) => this.inbox.filter(({ shard }) => shard === wanted).slice(0, countMax))
+      .sort((a, b) => a.id - b.id)
+      .map((row) => (row.kind === 'start' && !isKnown(row.machine) ? { ...row, kind: 'unknown' } : row));
+  }
+}

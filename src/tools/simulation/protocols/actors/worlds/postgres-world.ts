@@ -1,0 +1,305 @@
+import type { Program, ProgramContext } from '../../../../../../actors/core/program.ts';
+import { pause, type Random } from '../../../../../../actors/core/world.ts';
+import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
+import { SYSTEM_NAME } from '../../../../../../machines/actor-system/messages/client-messages.ts';
+import type { ShardRow } from '../../../../../actor-system/backends/postgres/database.ts';
+import { MEMBER } from '../../../../../actor-system/backends/postgres/link-messages.ts';
+import { memberProgram } from '../../../../../actor-system/backends/postgres/member/member-program.ts';
+import { MemberLink } from '../../../../../actor-system/backends/postgres/member-link.ts';
+import { PostgresBackend } from '../../../../../actor-system/backends/postgres/postgres-backend.ts';
+import { Actors } from '../../../../../actor-system/references/actors.ts';
+import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
+import { CallScope } from '../../../../../cluster/call-scope.ts';
+import { assertInvariants } from '../../../invariants/actors/invariant.ts';
+import {
+  checkWarning,
+  shardsEndUpBalanced,
+  shardsMoveToTheLatestRelease,
+} from '../../../invariants/actors/postgres.ts';
+import { pick, takeRandom } from '../../../pick.ts';
+import type { SystemOptions } from '../../../system.ts';
+import { violationIn } from '../../../violation.ts';
+import { until } from '../../experiment-defaults.ts';
+import type { Rollout } from '../deploys/rollout.ts';
+import { DatabaseNetwork, SimulatedDatabase } from '../postgres/simulated-database.ts';
+import { SimulatedServer } from '../postgres/simulated-server.ts';
+import { writeInTransaction } from '../postgres/simulated-transaction.ts';
+import { callError } from '../recorder/history.ts';
+import type { RecorderModule } from '../recorder/recorder-machine.ts';
+import type { ActorClient } from '../recorder/sender.ts';
+import type { ActorExperimentSettings } from '../settings.ts';
+import { ActorWorld, type Backup, MACHINES, OWNER, programOptions } from './actor-world.ts';
+import { type StoredShard, storedShardIn } from './stored-shard.ts';
+
+const ABSENCE_MS_MAX = 300;
+const BALANCE = { pollMs: 20, patienceMs: 8000 };
+const CONNECT_MS_MAX = 1000;
+
+/** One incarnation of a node. */
+interface SimulatedMember {
+  readonly id: string;
+  readonly database: SimulatedDatabase;
+}
+
+/**
+ * Returns the node of each client's member. The nodes after `nodes` run no actors, and do not crash. A client outlives
+ * the crashes of its node, which stand for those of the member's thread. At least one node has no client, so that its
+ * whole process can be replaced.
+ */
+function placeClients(
+  clients: readonly string[],
+  { seed, nodes }: SystemOptions,
+  hasDeploys: boolean,
+): Map<string, string> {
+  const random = derivedRandom(seed, 'clients of members');
+  const free = hasDeploys ? [] : nodes.slice(0, -1);
+  let next = nodes.length;
+  return new Map(
+    clients.map((name) => [
+      name,
+      free.length > 0 && random.next() < 0.7 ? takeRandom(random, free) : String(next++),
+    ]),
+  );
+}
+
+/** Members that share the shards of a simulated database. */
+export class PostgresWorld extends ActorWorld {
+  readonly group: PostgresBackend;
+  readonly executors: number;
+  readonly server: SimulatedServer;
+  readonly network = new DatabaseNetwork();
+  /** Called when a shard is taken from the running member of this client. */
+  onTakeover: ((shard: number, client: string) => void) | undefined;
+  readonly #nodes: readonly string[];
+  readonly #clientNodes: ReadonlyMap<string, string>;
+  readonly #rollout: Rollout | undefined;
+  readonly #random: Random;
+  readonly #members = new Map<string, SimulatedMember>();
+  readonly #replacements = new Map<string, Promise<void>>();
+  readonly #counts = { handovers: 0, takeovers: 0, lostLeases: 0, closedMembers: 0, rewinds: 0 };
+  #owner: ActorSystem<RecorderModule> | undefined;
+  #lastMember = 0;
+  #phase: 'starting' | 'faulty' | 'healed' = 'starting';
+
+  /** @param senders The names of the processes that will connect. */
+  constructor(
+    options: SystemOptions,
+    settings: ActorExperimentSettings,
+    senders: readonly string[],
+    rollout?: Rollout,
+  ) {
+    const clientNodes = placeClients([OWNER, ...senders], options, settings.deploys);
+    const node = clientNodes.get(OWNER)!;
+    // The backend expects its own node to be the first that starts.
+    const nodes = [...new Set([node, ...options.nodes, ...clientNodes.values()])];
+    const programOf = () => (context: ProgramContext) => this.#load(context);
+    super({ ...options, nodes }, settings, programOf, options.instruments);
+    const { shards, threads } = settings;
+    this.#nodes = options.nodes;
+    this.#clientNodes = clientNodes;
+    this.#rollout = rollout;
+    this.#random = derivedRandom(options.seed, 'database');
+    this.executors = threads;
+    this.server = new SimulatedServer({
+      shards,
+      clock: this.host.clock,
+      random: this.#random,
+      acquired: (shard, before) => this.#noteAcquired(shard, before),
+    });
+    const backUp = (): Promise<never> => Promise.reject(new TypeError('a simulation writes no files'));
+    this.group = new PostgresBackend(
+      { id: OWNER, node, shards, runsActors: this.#nodes.includes(node), backUp, writeInTransaction },
+      this.host,
+      { ...this.groupOptions, onWarning: (warning) => this.#noteWarning(warning) },
+    );
+  }
+
+  /** The nodes that run actors. */
+  override get nodes(): readonly string[] {
+    return this.#nodes;
+  }
+
+  get owner(): ActorClient {
+    return this.#owner!;
+  }
+
+  get counts(): Readonly<Record<string, number>> {
+    return { ...this.#counts, ...this.server.counts, ...this.network.counts };
+  }
+
+  async start(): Promise<void> {
+    await this.openOwner();
+    await this.recovered();
+    this.#phase = 'faulty';
+  }
+
+  async backUp(): Promise<Backup> {
+    const { server } = this;
+    const { durable } = server;
+    return async () => server.restore(durable);
+  }
+
+  override async restore(backup: Backup, onWritten: () => void): Promise<void> {
+    if (!this.settings.liveRestores) return super.restore(backup, onWritten);
+    await backup();
+    onWritten();
+  }
+
+  async connect(name: string): Promise<ActorClient> {
+    const { shards } = this.settings;
+    const node = this.#clientNodes.get(name)!;
+    const link = new MemberLink(this.addLink(name, MEMBER).gateway, { id: name, node, shards });
+    const { gateway } = link;
+    const actors = new Actors<RecorderModule>({
+      gateway,
+      name: SYSTEM_NAME,
+      clientId: name,
+      nodes: gateway.nodes,
+      machines: MACHINES,
+      calls: new CallScope(),
+      ...this.history.listener(name),
+    });
+    // A system receives reports only after it has reached the shards.
+    await until(this.host.clock, () => link.state !== undefined);
+    await actors.counters(CONNECT_MS_MAX);
+    return actors;
+  }
+
+  async countInMemory(): Promise<number | undefined> {
+    const counters = await ActorSystem.actorsOf(this.#owner!).counters(CONNECT_MS_MAX);
+    return counters.includes(undefined) ? undefined : counters.reduce((sum, one) => sum + one!.inMemory, 0);
+  }
+
+  override async restart(node: string): Promise<void> {
+    const wasUp = this.group.isUp(Number(node));
+    await super.restart(node);
+    if (!wasUp) for (const { gateway } of this.links.values()) gateway.nodeStarted(node);
+  }
+
+  /** Closes a member gracefully in the background, and starts another, possibly with the next release. */
+  replaceMember(random: Random): void {
+    const replaceable = this.nodes.filter((node) => this.#clientOn(node) === undefined);
+    const node = pick(random, replaceable);
+    const [absenceMs, upgrades] = [random.next() * ABSENCE_MS_MAX, random.next() < 0.5];
+    if (this.#replacements.has(node) || !this.host.running.includes(node)) return;
+    const replaced = this.#replace(node, absenceMs, upgrades).finally(() => this.#replacements.delete(node));
+    this.#replacements.set(node, this.violations.watch(replaced));
+  }
+
+  /** Injects a fault after a delay, unless the faults are over by then. */
+  later(ms: number, inject: () => void): void {
+    this.host.clock.after(ms, () => this.#phase === 'faulty' && inject());
+  }
+
+  override heal(): void {
+    super.heal();
+    this.#phase = 'healed';
+    this.network.heal();
+    this.server.flushMsMax = 1;
+    this.server.downUntilMs = 0;
+  }
+
+  /** @throws Violation unless the running members soon share all shards evenly. */
+  override async recovered(): Promise<void> {
+    const { clock } = this.host;
+    await Promise.all(this.#replacements.values());
+    for (const untilMs = clock.now() + BALANCE.patienceMs; ; await pause(clock, BALANCE.pollMs)) {
+      const members = this.nodes.map((node) => this.#members.get(node)!.id);
+      const ownership = { members, tables: this.server.durable };
+      const violation = violationIn(() => assertInvariants([shardsEndUpBalanced], ownership));
+      if (violation === undefined) return;
+      if (clock.now() > untilMs) throw violation;
+    }
+  }
+
+  /** Returns the shards that the node's member owns, or all shards if no node is given. */
+  protected override storedOn(node?: string): StoredShard[] {
+    const { shards, records } = this.server.durable;
+    return records
+      .filter((_, shard) => node === undefined || shards[shard]!.owner === this.#members.get(node)?.id)
+      .map((stored) => storedShardIn(stored, this.settings.eventsMax));
+  }
+
+  protected override noteCrash(node: string): void {
+    if (this.#members.get(node)?.database.isClosed) this.#counts.closedMembers += 1;
+    else super.noteCrash(node);
+    this.host.clock.soon(() => {
+      if (!this.host.running.includes(node))
+        for (const { gateway } of this.links.values()) gateway.nodeEnded(node);
+    });
+  }
+
+  protected async openOwner(): Promise<void> {
+    this.#owner = await ActorSystem.open(this.group, {
+      machines: MACHINES,
+      clientId: OWNER,
+      ...this.history.listener(OWNER),
+    });
+  }
+
+  protected async closeOwner(): Promise<void> {
+    ActorSystem.actorsOf(this.#owner!).close();
+  }
+
+  #clientOn(node: string): string | undefined {
+    return [...this.#clientNodes].find(([, other]) => other === node)?.[0];
+  }
+
+  #load(context: ProgramContext): Promise<Program> {
+    const { node } = context;
+    const { settings, server, network, violations } = this;
+    const { shards, leaseMs, threads, notifications } = settings;
+    const id = this.#clientOn(node) ?? `member-${++this.#lastMember}`;
+    const database = new SimulatedDatabase({
+      node,
+      server,
+      network,
+      notifications,
+      random: this.#random,
+      worldClock: this.host.clock,
+      nodeClock: context.clock,
+      renewing: (renewal, view) =>
+        violations.runCheck(() => assertInvariants([shardsMoveToTheLatestRelease], { renewal, view })),
+    });
+    this.#members.set(node, { id, database });
+    const actors = this.nodes.includes(node)
+      ? {
+          ...programOptions(settings, this.#rollout?.codeOf(node)),
+          threads,
+          release: { id: `release-${this.#rollout?.releaseOf(node) ?? 1}`, machines: Object.keys(MACHINES) },
+        }
+      : undefined;
+    return memberProgram(context, { id, shards, leaseMs, actors }, database);
+  }
+
+  async #replace(node: string, absenceMs: number, upgrades: boolean): Promise<void> {
+    const { host, group } = this;
+    const member = this.#members.get(node);
+    await host.drain(node);
+    // Another fault may have restarted the node meanwhile.
+    if (this.#members.get(node) !== member) return;
+    if (upgrades) this.#rollout?.upgrade(node);
+    await group.crash(Number(node));
+    await pause(host.clock, absenceMs);
+    await this.restart(node);
+  }
+
+  #noteAcquired(shard: number, { owner }: ShardRow): void {
+    if (this.#phase === 'starting') return;
+    this.history.noteHandOver();
+    this.#counts[owner === null ? 'handovers' : 'takeovers'] += 1;
+    if (owner === null) return;
+    this.history.noteDisruption();
+    if (this.#clientNodes.has(owner) && this.server.tables.shards[shard]!.owner !== owner)
+      this.onTakeover?.(shard, owner);
+  }
+
+  #noteWarning(warning: Error): void {
+    const { code } = callError(warning);
+    this.violations.runCheck(() => checkWarning(warning, this.server.timeline > 0));
+    if (code === 'SYNOD_POSTGRES_REWOUND') this.#counts.rewinds += 1;
+    if (code !== 'SYNOD_LEASE_LOST') return;
+    this.#counts.lostLeases += 1;
+    this.history.noteDisruption();
+  }
+}

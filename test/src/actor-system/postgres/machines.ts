@@ -1,0 +1,28 @@
+import { appendFileSync, existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { withRetry } from 'synod/actor';
+import { fromPromise, setup } from 'xstate';
+
+export { codecs, ledger, task, tenant, timer, upload, vault } from '../acceptance-machines.ts';
+export { counter } from '../machines.ts';
+export { order, stock } from '../monitoring/machines.ts';
+
+const attempt = fromPromise<void, string>(async ({ input: file }) => {
+  appendFileSync(file, 'begin\n');
+  while (!existsSync(`${file}.released`)) await sleep(5);
+  await sleep(5);
+  appendFileSync(file, 'end\n');
+});
+
+/** Holds one of two permits until its file is released. */
+export const limited = setup({
+  types: { input: {} as string, context: {} as { file: string } },
+  actors: { attempt: withRetry(attempt, { concurrencyMax: 2 }) },
+}).createMachine({
+  context: ({ input }) => ({ file: input }),
+  initial: 'working',
+  states: {
+    working: { invoke: { src: 'attempt', input: ({ context }) => context.file, onDone: 'done' } },
+    done: { type: 'final' },
+  },
+});

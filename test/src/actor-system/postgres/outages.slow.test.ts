@@ -1,0 +1,185 @@
+import { expect } from 'chai';
+import { PostgresServer, usePostgres } from '../../../postgres-server.ts';
+import { linesOf, PATIENT, rejectionOf, release, temporaryPaths, until, untilBalanced } from '../harness.ts';
+import { Deployment, idsByShard, SHARDS, type System } from './deployment.ts';
+import { TcpProxy } from './proxy.ts';
+
+const healthOf = ({ metricsAddress }: System) => fetch(`http://${metricsAddress}/health`);
+
+/** Adds one to a counter in each shard, and returns the new counts. */
+function addToAll(system: System): Promise<number[]> {
+  return Promise.all(
+    idsByShard('counter').map(async (id) => {
+      const counter = await system.start('counter', { id, ...PATIENT });
+      return (await counter.ask({ type: 'add' }, PATIENT)).context.count;
+    }),
+  );
+}
+
+const each = (count: number) => Array(SHARDS).fill(count);
+
+describe('a system whose PostgreSQL fails', () => {
+  // With these defaults, a crash loses every recent commit that has not asked for durability.
+  const server = usePostgres({ synchronous_commit: 'off', wal_writer_delay: '10s' });
+  const newPath = temporaryPaths();
+
+  it('loses neither its new schema nor an acknowledged call in a crash, although commits are asynchronous by default', async () => {
+    await using deployment = new Deployment(server());
+    const system = await deployment.open();
+    for (const count of [1, 2]) {
+      expect(await addToAll(system)).to.deep.equal(each(count));
+      await server().stop('immediate');
+      await server().start();
+    }
+    expect(await addToAll(system)).to.deep.equal(each(3));
+    expect(deployment.warningCodes).not.to.include('SYNOD_POSTGRES_REWOUND');
+  });
+
+  it('pauses during an outage that outlasts its lease, says why, and resumes by itself', async () => {
+    await using deployment = new Deployment(server(), { leaseMs: 2000 });
+    const [system] = await Promise.all([deployment.open({ listenMetrics: 0 }), deployment.open()]);
+    await untilBalanced(system, 2);
+    await addToAll(system);
+    deployment.warnings.length = 0;
+    await server().stop();
+    let pending: Promise<number[]>;
+    try {
+      pending = addToAll(system);
+      await until(() =>
+        ['SYNOD_POSTGRES_UNAVAILABLE', 'SYNOD_LEASE_LOST'].every((code) =>
+          deployment.warningCodes.includes(code),
+        ),
+      );
+      await until(async () => (await healthOf(system)).status === 503);
+      expect((await system.status()).problem).to.include(`127.0.0.1:${server().port}`);
+      const { code, message } = await rejectionOf(system.get('counter', '0').getSnapshot({ timeoutMs: 10 }));
+      expect(code).to.equal('SYNOD_TIMEOUT');
+      expect(message).to.include('Check that the server is running');
+    } finally {
+      await server().start();
+    }
+    expect(await pending).to.deep.equal(each(2));
+    await until(async () => (await healthOf(system)).status === 200);
+  });
+
+  it('closes during an outage', async () => {
+    await using deployment = new Deployment(server());
+    const system = await deployment.open({ closeGraceMs: 100 });
+    await server().stop();
+    try {
+      const code = rejectionOf(addToAll(system));
+      await system.close();
+      expect((await code).code).to.equal('SYNOD_CLOSED');
+    } finally {
+      await server().start();
+    }
+  });
+
+  it('replaces connections that are cut silently', async () => {
+    using proxy = await TcpProxy.start(server().port);
+    await using deployment = new Deployment(server(), { connectionString: proxy.url, leaseMs: 6000 });
+    await deployment.open();
+    const caller = await deployment.connect();
+    await addToAll(caller);
+    proxy.cutSilently();
+    expect(await addToAll(caller)).to.deep.equal(each(2));
+  });
+
+  for (const table of ['records', 'parcels'])
+    it(`explains a full disk, and applies the waiting calls once there is space for ${table}`, async () => {
+      await using deployment = new Deployment(server());
+      const { schema } = deployment;
+      const owner = await deployment.open({ listenMetrics: 0 });
+      const system = table === 'records' ? owner : await deployment.connect({ listenMetrics: 0 });
+      await server().query(`
+      CREATE FUNCTION ${schema}.fail() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE disk_full; END $$;
+      CREATE TRIGGER fail BEFORE INSERT ON ${schema}.${table} EXECUTE FUNCTION ${schema}.fail()`);
+      const pending = addToAll(system);
+      await until(() => deployment.warningCodes.includes('SYNOD_POSTGRES_DISK_FULL'));
+      await until(async () => (await (await healthOf(system)).text()).includes('Free or add disk space'));
+      await server().query(`DROP TRIGGER fail ON ${schema}.${table}`);
+      expect(await pending).to.deep.equal(each(1));
+    });
+
+  it('acknowledges no commit whose wait for the synchronous standby is cancelled', async () => {
+    // The server reports the cancellation only in a warning, which this default would hide.
+    await using primary = await PostgresServer.start({ client_min_messages: 'error' });
+    await using standby = await primary.startStandby();
+    await primary.waitForStandby();
+    await using deployment = new Deployment(primary);
+    const counter = await (await deployment.open()).start('counter', { id: 'a', ...PATIENT });
+    await counter.getSnapshot(PATIENT);
+    await standby.stop();
+    let isAcknowledged = false;
+    const sending = counter.send({ type: 'add' }, PATIENT).then(() => {
+      isAcknowledged = true;
+    });
+    const cancel = `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE '%.write(%'`;
+    // Each further wait shows that the commit was repeated.
+    for (let count = 0; count < 3; count++)
+      await until(async () => isAcknowledged || (await primary.query(cancel)).rowCount! > 0);
+    expect(isAcknowledged).to.equal(false);
+    await standby.start();
+    await sending;
+    expect((await counter.getSnapshot(PATIENT)).context.count).to.equal(1);
+  });
+
+  describe('when the database goes back in time', () => {
+    /** Copies the server as it is now. The returned function makes the proxy lead to the copy. */
+    async function copyBehind(proxy: TcpProxy) {
+      const copy = await server().startStandby();
+      await copy.promote();
+      return {
+        async restore() {
+          proxy.target = copy.port;
+          await server().query(
+            `SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'synod'`,
+          );
+        },
+        [Symbol.asyncDispose]: () => copy[Symbol.asyncDispose](),
+      };
+    }
+
+    it('warns, and continues from the restored states', async () => {
+      using proxy = await TcpProxy.start(server().port);
+      await using deployment = new Deployment(server(), { connectionString: proxy.url });
+      const [system] = await Promise.all([deployment.open(), deployment.open()]);
+      await untilBalanced(system, 2);
+      await addToAll(system);
+      await using copy = await copyBehind(proxy);
+      await addToAll(system);
+      // The runs of these shards are then later than those in the copy.
+      const third = await deployment.open();
+      await untilBalanced(system, 3);
+      await third.close();
+      expect(await addToAll(system)).to.deep.equal(each(3));
+      await copy.restore();
+      expect(await addToAll(system)).to.deep.equal(each(2));
+      expect(deployment.warningCodes).to.include('SYNOD_POSTGRES_REWOUND');
+      await deployment[Symbol.asyncDispose]();
+    });
+
+    it('reuses no idempotency key for a new event, even if no process sees the restore', async () => {
+      await using deployment = new Deployment(server());
+      const { schema } = deployment;
+      const file = newPath();
+      {
+        await using system = await deployment.open({ closeGraceMs: 0 });
+        await (await system.start('task', { id: 'old', input: { file }, ...PATIENT })).getSnapshot(PATIENT);
+      }
+      const dump = await server().run('pg_dump', '--inserts', '-n', schema, server().url);
+      const newKeys = async () => {
+        await using system = await deployment.open({ closeGraceMs: 0 });
+        const [old, other] = [system.get('task', 'old'), newPath()];
+        await old.ask({ type: 'again' }, PATIENT);
+        release(other);
+        const started = await system.start('task', { id: 'new', input: { file: other }, ...PATIENT });
+        return [linesOf(file).at(-1), await started.output(PATIENT)];
+      };
+      const lost = await newKeys();
+      await server().query(`DROP SCHEMA ${schema} CASCADE; ${dump.replace(/^\\.*$/gm, '')}`);
+      const keys = [linesOf(file)[0], ...lost, ...(await newKeys())];
+      expect(keys).to.have.members([...new Set(keys)]);
+    });
+  });
+});

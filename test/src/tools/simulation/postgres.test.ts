@@ -1,0 +1,21 @@
+import { expect } from 'chai';
+import { experiment } from '../../../../src/tools/simulation/experiment.ts';
+import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
+
+describe('a simulated actor system on PostgreSQL', function () {
+  this.timeout(120_000);
+
+  it('violates no invariant while its shards move', async () => {
+    const { counts } = await experiment({ protocol: actors, seed: 1, settings: { mode: 'postgres' } });
+    expect(counts.takeovers).to.be.above(0);
+    expect(counts.committedTransactions).to.be.above(0);
+  });
+
+  it('rejects partitions', async () => {
+    const settings = { mode: 'postgres', partitions: 4 };
+    const error = await experiment({ protocol: actors, seed: 1, settings }).catch(
+      (thrown: unknown) => thrown,
+    );
+    expect(error).to.include({ code: 'SYNOD_BAD_OPTION' });
+  });
+});
