@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'chai';
 import { type Client, createCluster, kv, openKeyValueStore, restoreBackup, type SynodError } from 'synod';
 import { isLong } from '../../long.ts';
+import { steady } from '../../steady-coordinator.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
 import { LARGE, NOT_PLAIN, oddValues, PLAIN, type Recipe, valueBy } from './programs/odd-values.ts';
 
@@ -149,8 +150,7 @@ describe('unusual values', function () {
   for (const coordinator of ['single', 'replicated'] as const) {
     it(`are rejected with an error code by transactions with a ${coordinator} coordinator`, async () => {
       await using cluster = await createCluster({
-        protocol: '2pc',
-        coordinator,
+        ...steady(coordinator),
         nodes: 3,
         journal: 'memory',
         ...events,

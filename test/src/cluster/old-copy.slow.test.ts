@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { createCluster, kv, openKeyValueStore, type SynodError } from 'synod';
+import { steady } from '../../steady-coordinator.ts';
 
 const codeOf = (error: unknown) => (error as SynodError | undefined)?.code;
 
@@ -54,7 +55,7 @@ describe('a node whose folder is replaced with an old copy', () => {
 
   for (const coordinator of ['single', 'replicated'] as const) {
     it(`fails with SYNOD_OLD_COPY in 2pc with a ${coordinator} coordinator`, async () => {
-      const options = { protocol: '2pc', nodes: 3, coordinator, dataDir: data() } as const;
+      const options = { ...steady(coordinator), nodes: 3, dataDir: data() };
       const putIn = async (value: string) => {
         await using cluster = await createCluster(options);
         const client = await cluster.client();
