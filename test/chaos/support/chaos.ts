@@ -1,4 +1,5 @@
 import { derivedRandom } from '../../../actors/hosts/simulated/seed.ts';
+import { isSynodError } from '../../../actors/support/errors.ts';
 import { TimeoutError } from '../../../src/errors.ts';
 import { Violation } from '../../../src/tools/simulation/violation.ts';
 import { type FaultProfile, ON_THREADS, planFaults } from './fault-plan.ts';
@@ -68,7 +69,10 @@ export async function chaos(
   const plan = planFaults({ random, nodes: cluster.nodes }, durationMs, system.faults ?? ON_THREADS);
   const nemesis = new Nemesis(cluster, plan);
   try {
-    const work = system.work();
+    const work = system.work().catch((error: unknown) => {
+      // The workloads handle the errors that the faults may cause.
+      throw isSynodError(error) ? new Violation('calls do not fail', error.stack!) : error;
+    });
     work.catch(fail);
     await Promise.race([nemesis.run().then(() => sleep(COOLDOWN_MS)), failure]);
     system.stop();
@@ -98,7 +102,11 @@ async function within(work: Promise<void>, what: string): Promise<void> {
   try {
     await Promise.race([work, late]);
   } catch (error) {
-    throw error instanceof TimeoutError ? new Violation('liveness', `${what}: ${error.stack}`) : error;
+    if (!isSynodError(error)) throw error;
+    throw new Violation(
+      error instanceof TimeoutError ? 'liveness' : 'calls do not fail',
+      `${what}: ${error.stack}`,
+    );
   } finally {
     clearTimeout(timer);
   }
