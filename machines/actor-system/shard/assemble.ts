@@ -303,7 +303,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
 
   const stored = new StoredOperations(transaction, (operation) => intake.accept(operation));
   stored.accept(restoredOperationsIn(journal));
-  backend.listenToInbox?.((operations, deleted) => {
+  backend.inbox?.listen((operations, deleted) => {
     const accept = (): void => {
       if (!listener.isServing()) return;
       stored.accept(operations);

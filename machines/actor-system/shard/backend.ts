@@ -7,6 +7,20 @@ export interface StoredOperation {
   readonly operation: Operation;
 }
 
+/** Holds operations that do not come through a session. */
+export interface Inbox {
+  /**
+   * Called once the shard can accept the operations. It calls `deleted` when their deletion is durable, and ignores
+   * them if it has stopped serving.
+   */
+  listen(accept: (operations: readonly StoredOperation[], deleted: () => void) => void): void;
+  /**
+   * Returns a function that tells whether the shard has accepted a read that began after this call. If not, that
+   * function requests such a read.
+   */
+  mark(): () => boolean;
+}
+
 /** All that a shard knows about the backend that hosts it. */
 export interface ShardBackend {
   /** False if nothing survives a restart. The shard then neither writes to its journal nor evicts actors. */
@@ -32,11 +46,5 @@ export interface ShardBackend {
   readonly startMs?: number;
   /** What warnings call a shard. Defaults to `thread`. */
   readonly noun?: string;
-  /**
-   * Called once the shard can accept operations that do not come through a session. It calls `deleted` when their
-   * deletion is durable, and ignores them if it has stopped serving.
-   */
-  readonly listenToInbox?: (
-    accept: (operations: readonly StoredOperation[], deleted: () => void) => void,
-  ) => void;
+  readonly inbox?: Inbox;
 }

@@ -8,7 +8,7 @@ import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import type { Counted, ToShard } from '../messages/client-messages.ts';
 import type { Report } from '../messages/executor-messages.ts';
-import { type ActorKey, keyOf, OPERATION } from '../messages/operations.ts';
+import { type ActorKey, keyOf, OPERATION, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { assemble, type ShardOptions } from './assemble.ts';
 import { Drain } from './executors/drain.ts';
@@ -69,15 +69,21 @@ export class Shard {
   /** Handles the messages of each sender in order, once the records of their actors are present. */
   handle(message: Received<ToShard>): void {
     if (this.#reads.waitingCount >= WAITING_MAX) return;
-    const operations =
-      message.type === 'submit' || message.type === 'forward' ? message.operations : undefined;
+    const { intake } = this.#parts;
+    const hasOperations = message.type === 'submit' || message.type === 'forward';
+    let decoded: readonly Operation[] | undefined;
+    const operations = (): readonly Operation[] =>
+      (decoded ??= hasOperations ? message.operations.map(OPERATION.decode) : []);
+    const isInboxRead = this.#options.backend.inbox?.mark();
     this.#reads.when(
       message.from,
-      () => this.#parts.intake.probe(operations?.map(OPERATION.decode) ?? []),
+      () => intake.probe(operations()),
       () => {
         // The shard may have begun to drain while the message was waiting.
-        if (operations === undefined || this.isServing) this.#handleMessage(message);
+        if (!hasOperations || this.isServing) this.#handleMessage(message);
       },
+      // The start of a missing actor may have been committed to the inbox.
+      isInboxRead && (() => !this.isServing || !intake.lacksActor(operations()) || isInboxRead()),
     );
   }
 

@@ -74,6 +74,8 @@ export interface ActorClientOptions extends ClientSettings {
   readonly nodes: readonly string[];
   /** Set only in a system on PostgreSQL. */
   readonly writeInTransaction?: WriteInTransaction;
+  /** Whether the storage can go back in time while the client is running. */
+  readonly mayRewind?: boolean;
 }
 
 /** Routes each operation to the shard that owns its actor, and packs and unpacks user data. */
@@ -121,6 +123,7 @@ export class ActorClient implements Outgoing {
           send: (message) => gateway.send(name, node, message),
           onNotice: (notice) => this.#report(notice),
           ignoresNotices: options.ignoresNotices,
+          mayRewind: options.mayRewind,
           needsNotices: onActorFailed !== undefined || onDeadLetter !== undefined,
         }),
     );

@@ -55,7 +55,7 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'forgotten':
       return new SynodError(
         'SYNOD_RESULT_FORGOTTEN',
-        `${describeOperation(operation)} was handled, but its reply was lost and is no longer stored. Read the actor's snapshot to check the result`,
+        `${describeOperation(operation)} was accepted, but its reply was lost and is no longer stored. Read the actor's snapshot to check the result`,
       );
   }
 }

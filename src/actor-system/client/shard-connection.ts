@@ -27,6 +27,7 @@ export interface ShardConnectionOptions extends ShardLink {
   readonly needsNotices: boolean;
   /** If true, the connection neither reports nor acknowledges notices. */
   readonly ignoresNotices?: boolean | undefined;
+  readonly mayRewind?: boolean | undefined;
 }
 
 /** A client's connection to one shard: its session, its subscriptions and its position in the notice log. */
@@ -46,6 +47,7 @@ export class ShardConnection implements GatewayUser {
     this.#options = options;
     this.#backoff = new Backoff(options.gateway.clock.now());
     this.#subscriptions = new Subscriptions({
+      mayRewind: options.mayRewind === true,
       submit: (operation) => this.session.submit(operation, Number.POSITIVE_INFINITY, IGNORED),
       poll: () => this.#poll(),
     });

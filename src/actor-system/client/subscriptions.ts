@@ -43,6 +43,8 @@ interface Subscription {
 }
 
 export interface SubscriptionsHost {
+  /** Whether the shard's storage can go back in time, after which a revision stands for another state. */
+  readonly mayRewind: boolean;
   submit(operation: Operation): { readonly sends: number };
   poll(): void;
 }
@@ -173,7 +175,7 @@ export class Subscriptions {
     const observer = () => (this.#subscriptions.has(id) ? subscription.observer : undefined);
     if (isResuming) {
       const isUnchanged = before?.incarnation === after?.incarnation && before?.steps === after?.steps;
-      if (hasSeenAnything && isUnchanged && change.kind !== 'failed') return;
+      if (hasSeenAnything && isUnchanged && change.kind !== 'failed' && !this.#host.mayRewind) return;
       observer()?.resync?.();
       if (before !== undefined && change.kind !== 'failed' && before.incarnation !== after?.incarnation)
         observer()?.stopped?.();

@@ -67,6 +67,18 @@ export class Intake {
       if (fitsKey(key)) directory.probe(key);
   }
 
+  /** Returns whether an operation needs an actor that is missing, and that no earlier one of them starts. */
+  lacksActor(operations: readonly Operation[]): boolean {
+    const { directory, fitsKey } = this.#options;
+    const started = new Set<string>();
+    return operations.some((operation) => {
+      if (operation.kind === 'unsubscribe' || operation.kind === 'unwatch') return false;
+      const key = keyOf(operation);
+      if (operation.kind === 'start') started.add(uniqueName(key));
+      return fitsKey(key) && !directory.has(key) && !started.has(uniqueName(key));
+    });
+  }
+
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */
   accept(operation: Operation, caller?: Caller, openStream?: () => Stream | undefined): Result {
     const { directory, runner, activations, streams } = this.#options;

@@ -64,6 +64,13 @@ export class Directory {
     entries.probe(entries.recovered.get(name)?.sequences ?? []);
   }
 
+  /** Returns whether an id has an actor or stored mail, without bringing it into memory. Needs the reads of {@link probe}. */
+  has(key: ActorKey): boolean {
+    const { records, entries } = this.#options;
+    const name = uniqueName(key);
+    return this.#actors.get(name)?.exists ?? (entries.recovered.has(name) || records?.has(key) === true);
+  }
+
   /** Returns whether {@link find} may be called in this turn. If not, the actor's records are loaded. */
   canFind(key: ActorKey): boolean {
     return this.#options.reads.isReady(() => this.probe(key));

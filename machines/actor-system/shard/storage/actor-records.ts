@@ -41,6 +41,10 @@ export class ActorRecords {
     );
   }
 
+  has(key: ActorKey): boolean {
+    return this.#settled.get([TABLES.actor, ...key]) !== undefined;
+  }
+
   /** Makes the reads with which an actor enters memory. See `Reads`. */
   probe(key: ActorKey): void {
     this.actor(key);

@@ -15,6 +15,7 @@ export type ShardJournal = JournalView & Pick<Journal, 'settled' | 'onDemand'>;
 interface Waiting {
   readonly probe: () => unknown;
   readonly run: () => void;
+  readonly mayRun: (() => boolean) | undefined;
 }
 
 /**
@@ -81,14 +82,18 @@ export class Reads {
     return this.#misses === misses;
   }
 
-  /** Calls `run` as soon as the reads of a probe can be made, and earlier calls with the same `queue` have run. */
-  when(queue: unknown, probe: () => unknown, run: () => void): void {
-    if ((this.#waitingCount === 0 || !this.#queues.has(queue)) && this.isReady(probe)) {
+  /**
+   * Calls `run` as soon as the reads of a probe can be made, and earlier calls with the same `queue` have run.
+   * @param mayRun A further condition, which may make the reads of the probe. It is checked again in each turn.
+   */
+  when(queue: unknown, probe: () => unknown, run: () => void, mayRun?: () => boolean): void {
+    const work = { probe, run, mayRun };
+    if ((this.#waitingCount === 0 || !this.#queues.has(queue)) && this.#isDue(work)) {
       run();
       return;
     }
     if (!this.#queues.has(queue)) this.#queues.set(queue, new Queue());
-    this.#queues.get(queue)!.push({ probe, run });
+    this.#queues.get(queue)!.push(work);
     this.#waitingCount += 1;
   }
 
@@ -114,7 +119,7 @@ export class Reads {
   resume(): void {
     if (this.#waitingCount === 0 || this.#isLoading) return;
     for (const [name, queue] of this.#queues) {
-      while (queue.length > 0 && this.isReady(queue.at(0)!.probe)) {
+      while (queue.length > 0 && this.#isDue(queue.at(0)!)) {
         this.#waitingCount -= 1;
         queue.shift()!.run();
       }
@@ -136,6 +141,10 @@ export class Reads {
       this.#isLoading = false;
       this.#wake();
     });
+  }
+
+  #isDue({ probe, mayRun }: Waiting): boolean {
+    return this.isReady(probe) && (mayRun?.() ?? true);
   }
 
   #probeKey(key: JournalKey): Uint8Array | undefined {

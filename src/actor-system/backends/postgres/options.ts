@@ -7,7 +7,7 @@ import { nearestName } from '../../../../actors/support/wording.ts';
 export interface PostgresOptions {
   /** A URL such as `postgres://user:password@host:5432/database`. */
   readonly connectionString?: string | undefined;
-  /** The schema that holds the tables of this system, and no others. Defaults to `synod`. */
+  /** The schema that holds the tables of this system. Defaults to `synod`. */
   readonly schema?: string | undefined;
   /**
    * The number of shards, which limits how many processes can share the actors. It is fixed when the schema is created.

@@ -82,6 +82,7 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
       name: SYSTEM_NAME,
       nodes: gateway.nodes,
       calls,
+      mayRewind: true,
       writeInTransaction: async (transaction, operation) => {
         calls.assertOpen('writing in a transaction');
         await writeInTransaction(transaction, operation);

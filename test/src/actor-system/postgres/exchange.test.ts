@@ -21,7 +21,7 @@ describe('the exchange of parcels between members', () => {
       exchange: ({ parcels }, respond) =>
         respond((parcels.size > 0 && error) || { parcels: [], hasMore: false, inbox: [] }),
     };
-    const callbacks = { wake() {}, receive() {}, inboxReaders: () => [] };
+    const callbacks = { wake() {}, receive() {}, beginInboxReads: () => [] };
     const exchange = new Exchange({ member: 'a', database: database as Database, clock, ...callbacks });
     const request = () => {
       exchange.advance();

@@ -60,6 +60,15 @@ describe('opening a system on PostgreSQL', () => {
     await expectRejection(deployment.open(), 'SYNOD_POSTGRES_SCHEMA', 'Upgrade Synod');
   });
 
+  it('explains that its tables have been truncated', async () => {
+    await using deployment = new Deployment(server());
+    await (await deployment.open()).close();
+    for (const table of ['shards', 'settings']) {
+      await server().query(`TRUNCATE ${deployment.schema}.${table}`);
+      await expectRejection(deployment.open(), 'SYNOD_POSTGRES_SCHEMA', 'TRUNCATE');
+    }
+  });
+
   for (const table of ['settings', 'records'])
     it(`rejects a schema in which the application has a table named ${table}`, async () => {
       await using deployment = new Deployment(server());

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { Connection } from '../../../../src/actor-system/backends/postgres/sql/connection.ts';
 import { PostgresServer, usePostgres } from '../../../postgres-server.ts';
 import { linesOf, PATIENT, rejectionOf, release, temporaryPaths, until, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, SHARDS, type System } from './deployment.ts';
@@ -85,6 +86,25 @@ describe('a system whose PostgreSQL fails', () => {
     expect(await addToAll(caller)).to.deep.equal(each(2));
   });
 
+  it('waits for a response that takes longer than its timeout while it keeps arriving', async () => {
+    await using connection = new Connection({ connectionString: server().url }, { timeoutMs: 1000 });
+    const rows = await connection.query(
+      `SELECT repeat('x', 20000), pg_sleep(0.05) FROM generate_series(1, 50)`,
+    );
+    expect(rows).to.have.length(50);
+  });
+
+  it('gives a statement more time after each timeout, even if others succeed in between', async () => {
+    await using connection = new Connection({ connectionString: server().url }, { timeoutMs: 100 });
+    const succeeds = (text: string) =>
+      connection.query(text).then(
+        () => true,
+        () => false,
+      );
+    expect(await succeeds('SELECT pg_sleep(1)')).to.equal(false);
+    await until(async () => (await succeeds('SELECT 1')) && succeeds('SELECT pg_sleep(1)'));
+  });
+
   for (const table of ['records', 'parcels'])
     it(`explains a full disk, and applies the waiting calls once there is space for ${table}`, async () => {
       await using deployment = new Deployment(server());
@@ -156,6 +176,27 @@ describe('a system whose PostgreSQL fails', () => {
       await copy.restore();
       expect(await addToAll(system)).to.deep.equal(each(2));
       expect(deployment.warningCodes).to.include('SYNOD_POSTGRES_REWOUND');
+      await deployment[Symbol.asyncDispose]();
+    });
+
+    it('resynchronizes a subscriber whose actor has made as many steps as before', async () => {
+      using proxy = await TcpProxy.start(server().port);
+      await using deployment = new Deployment(server(), { connectionString: proxy.url });
+      const system = await deployment.open();
+      const ledger = await system.start('ledger', { id: 'a', ...PATIENT });
+      await ledger.ask({ type: 'add', value: 'kept' }, PATIENT);
+      await using copy = await copyBehind(proxy);
+      await ledger.ask({ type: 'add', value: 'lost' }, PATIENT);
+      const seen: string[] = [];
+      ledger.subscribe({
+        next: ({ context }) => seen.push(context.entries.join()),
+        resync: () => seen.push('resync'),
+      });
+      await until(() => seen.length > 0);
+      await copy.restore();
+      await ledger.ask({ type: 'add', value: 'new' }, PATIENT);
+      await until(() => seen.at(-1) === 'kept,new');
+      expect(seen.slice(0, 2)).to.deep.equal(['kept,lost', 'resync']);
       await deployment[Symbol.asyncDispose]();
     });
 

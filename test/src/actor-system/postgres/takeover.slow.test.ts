@@ -164,7 +164,8 @@ describe('moving shards between processes on PostgreSQL', () => {
   });
 
   it('resumes busy actors whose states exceed the size of one commit', async () => {
-    await using deployment = new Deployment(server(), { shards: 2, schema: 'with-hyphen' });
+    // Without a grace period, a busy process may close before it has freed its shards.
+    await using deployment = new Deployment(server(), { shards: 2, schema: 'with-hyphen', leaseMs: 6000 });
     const input = { file: newPath(), bytes: 100_000 };
     const first = await deployment.open({ closeGraceMs: 0 });
     const uploads = await Promise.all(

@@ -80,6 +80,22 @@ describe("operations in the application's transactions", () => {
         for (const id of ids) expect(await entriesOf(id)).to.deep.equal(numbers(20));
       });
 
+      it('make a started actor visible to every call right after the commit', async () => {
+        const calls = {
+          ask: (id: string) => system.get('ledger', id).ask({ type: 'add', value: 1 }, PATIENT),
+          read: (id: string) => system.get('ledger', id).getSnapshot(PATIENT),
+          wait: (id: string) => system.get('ledger', id).waitFor(() => true, PATIENT),
+        };
+        await using client = await server().connect();
+        for (const [name, call] of Object.entries(calls))
+          for (const id of idsByShard('ledger', `${name} ${way}`)) {
+            expect(await codeOf(call(id))).to.equal('SYNOD_NO_SUCH_ACTOR');
+            await start(client, id);
+            expect((await call(id)).status).to.equal('active');
+          }
+        deadLetters.length = 0;
+      });
+
       it('have no effect after a rollback of the transaction or to a savepoint', async () => {
         const id = await started('rollback');
         await using transaction = await begin();

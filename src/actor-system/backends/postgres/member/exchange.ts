@@ -8,7 +8,8 @@ import {
   PLAIN,
   variantsOf,
 } from '../../../../../machines/actor-system/messages/format.ts';
-import type { Database, Exchanged, InboxRow } from '../database.ts';
+import type { Database, Exchanged } from '../database.ts';
+import type { InboxRead } from './inbox.ts';
 import { DueFlag, Lane } from './lane.ts';
 
 /** The interval at which inboxes are read. A transaction of the application sends no notification. */
@@ -32,19 +33,13 @@ const PARCEL: Format<readonly Item[]> = listOf(
   }),
 );
 
-/** A shard that is ready for the next rows of its inbox. */
-export interface InboxReader {
-  readonly shard: number;
-  deliver(rows: readonly InboxRow[]): void;
-}
-
 export interface ExchangeOptions {
   readonly member: string;
   readonly database: Database;
   readonly clock: Clock;
   readonly wake: () => void;
   readonly receive: (item: Item) => void;
-  readonly inboxReaders: () => readonly InboxReader[];
+  readonly beginInboxReads: () => readonly InboxRead[];
 }
 
 /** Carries items between members through the database, and reads the inboxes. An item may be lost, but not repeated. */
@@ -92,16 +87,16 @@ export class Exchange {
   advance(): void {
     if (!this.lane.isFree || !(this.#outgoing.size > 0 || this.#receiving.isDue || this.#inboxes.isDue))
       return;
-    const { member, database, clock, inboxReaders } = this.#options;
-    const readers = this.#inboxes.isDue ? inboxReaders() : [];
+    const { member, database, clock, beginInboxReads } = this.#options;
+    const reads = this.#inboxes.isDue ? beginInboxReads() : [];
     if (this.#inboxes.isDue) this.#inboxes.clearFor(INBOX_MS);
     this.#receiving.isDue = false;
     const parcels = new Map<string, Uint8Array>();
     for (const [receiver, items] of this.#outgoing) parcels.set(receiver, pack(PARCEL.encode(items)));
     if (parcels.size > 0) this.#activeMs = clock.now();
     this.dropOutgoing();
-    const request = { member, parcels, inboxes: readers.map(({ shard }) => shard) };
-    const respond = this.lane.begin((result: Exchanged) => this.#handle(result, readers));
+    const request = { member, parcels, inboxes: reads.map(({ shard }) => shard) };
+    const respond = this.lane.begin((result: Exchanged) => this.#handle(result, reads));
     database.exchange(request, (result) => {
       // The lost parcels may have had this item. Without any parcel, the next request would also hide a lasting error.
       if (isSynodError(result))
@@ -110,15 +105,12 @@ export class Exchange {
     });
   }
 
-  #handle({ parcels, hasMore, inbox }: Exchanged, readers: readonly InboxReader[]): void {
+  #handle({ parcels, hasMore, inbox }: Exchanged, reads: readonly InboxRead[]): void {
     const { database, clock, receive } = this.#options;
     if (parcels.length > 0) this.#activeMs = clock.now();
     for (const parcel of parcels)
       for (const item of PARCEL.decode(unpack(parcel) as Encoded<readonly Item[]>)) receive(item);
-    for (const reader of readers) {
-      const rows = inbox.filter(({ shard }) => shard === reader.shard);
-      if (rows.length > 0) reader.deliver(rows);
-    }
+    for (const read of reads) read.deliver(inbox.filter(({ shard }) => shard === read.shard));
     const pollMs = POLL.partOfSilence * (clock.now() - this.#activeMs);
     if (hasMore) this.#receiving.set();
     else if (!database.isListening)

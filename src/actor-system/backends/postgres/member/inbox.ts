@@ -2,13 +2,71 @@ import type { JournalKey } from '../../../../../actors/storage/journal.ts';
 import { DataCodec } from '../../../../../machines/actor-system/data/codec/data-codec.ts';
 import { readValue } from '../../../../../machines/actor-system/data/records.ts';
 import { OPERATION, type Operation } from '../../../../../machines/actor-system/messages/operations.ts';
-import type { StoredOperation } from '../../../../../machines/actor-system/shard/backend.ts';
+import type { Inbox, StoredOperation } from '../../../../../machines/actor-system/shard/backend.ts';
 import type { InboxRow } from '../database.ts';
 
 /** A shard deletes an inbox row as if it were a record in this table of its journal. */
 const INBOX = 'inbox';
 
 const codec = new DataCodec();
+
+/** A read of the inbox of one shard. It may never get a result. */
+export interface InboxRead {
+  readonly shard: number;
+  deliver(rows: readonly InboxRow[]): void;
+}
+
+/** Passes the rows of a shard's inbox to the shard. The reads are numbered in the order in which they begin. */
+export class ShardInbox implements Inbox {
+  readonly #shard: number;
+  readonly #requestRead: () => void;
+  #accept: Parameters<Inbox['listen']>[0] | undefined;
+  #isDelivering = false;
+  #begun = 0;
+  #accepted = 0;
+  /** The last read that the shard has waited for. */
+  #awaited = 0;
+
+  constructor(shard: number, requestRead: () => void) {
+    this.#shard = shard;
+    this.#requestRead = requestRead;
+  }
+
+  listen(accept: Parameters<Inbox['listen']>[0]): void {
+    this.#accept = accept;
+    this.#requestRead();
+  }
+
+  mark(): () => boolean {
+    const read = this.#begun + 1;
+    return () => {
+      if (this.#accepted >= read) return true;
+      if (this.#awaited < read) this.#requestRead();
+      this.#awaited = Math.max(this.#awaited, read);
+      return false;
+    };
+  }
+
+  /** Returns undefined until the earlier rows are durably deleted, so that none is delivered twice. */
+  beginRead(): InboxRead | undefined {
+    if (this.#accept === undefined || this.#isDelivering) return undefined;
+    const read = ++this.#begun;
+    return { shard: this.#shard, deliver: (rows) => this.#deliver(read, rows) };
+  }
+
+  #deliver(read: number, rows: readonly InboxRow[]): void {
+    if (rows.length === 0 && this.#awaited <= this.#accepted) {
+      this.#accepted = read;
+      return;
+    }
+    this.#isDelivering = true;
+    this.#accept!(rows.map(storedOperationOf), () => {
+      this.#isDelivering = false;
+      this.#accepted = read;
+      if (rows.length > 0 || this.#awaited > read) this.#requestRead();
+    });
+  }
+}
 
 export function storedOperationOf(row: InboxRow): StoredOperation {
   return { key: [INBOX, row.id], operation: operationOf(row) };

@@ -82,7 +82,7 @@ export class Member implements LeaseHolder {
       clock,
       wake,
       receive: (item) => this.#receive(item),
-      inboxReaders: () => [...this.#runs.values()].filter(({ isReadyForInbox }) => isReadyForInbox),
+      beginInboxReads: () => [...this.#runs.values()].flatMap(({ inbox }) => inbox.beginRead() ?? []),
     });
   }
 

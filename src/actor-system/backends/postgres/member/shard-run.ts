@@ -3,11 +3,8 @@ import { HostedNode, type HostedNodeOptions } from '../../../../../actors/hosts/
 import type { WorkerChannel } from '../../../../../actors/hosts/hosted/worker-channels.ts';
 import { shardProgram } from '../../../../../machines/actor-system/backends/shard-program.ts';
 import { fitsJournal } from '../../../../../machines/actor-system/data/records.ts';
-import type { StoredOperation } from '../../../../../machines/actor-system/shard/backend.ts';
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
-import type { InboxRow } from '../database.ts';
-import type { InboxReader } from './exchange.ts';
-import { storedOperationOf } from './inbox.ts';
+import { ShardInbox } from './inbox.ts';
 import type { ShardJournal } from './shard-journal.ts';
 
 export interface ShardRunOptions
@@ -15,21 +12,19 @@ export interface ShardRunOptions
   readonly journal: ShardJournal;
   readonly channel: WorkerChannel;
   readonly settings: ShardSettings;
-  /** Called when the shard is ready for more rows of its inbox. */
+  /** Requests a read of the inboxes. */
   readonly readInbox: () => void;
 }
 
 /** One ownership of a shard, from its acquisition until it stops. */
-export class ShardRun implements InboxReader {
+export class ShardRun {
   readonly shard: number;
   readonly run: number;
   readonly journal: ShardJournal;
   readonly channel: WorkerChannel;
+  readonly inbox: ShardInbox;
   readonly node: HostedNode;
   isHandingOver = false;
-  readonly #readInbox: () => void;
-  #accept: ((operations: readonly StoredOperation[], deleted: () => void) => void) | undefined;
-  #isDelivering = false;
 
   constructor({ channel, settings, readInbox, ...options }: ShardRunOptions) {
     const { journal, run } = options;
@@ -37,7 +32,7 @@ export class ShardRun implements InboxReader {
     this.run = run;
     this.journal = journal;
     this.channel = channel;
-    this.#readInbox = readInbox;
+    this.inbox = new ShardInbox(this.shard, readInbox);
     const program = (context: ProgramContext): Program =>
       shardProgram(context, settings, {
         isDurable: true,
@@ -46,24 +41,8 @@ export class ShardRun implements InboxReader {
         fitsKey: (key) => fitsJournal(key, false),
         startMs: run,
         noun: 'shard',
-        listenToInbox: (accept) => {
-          this.#accept = accept;
-          readInbox();
-        },
+        inbox: this.inbox,
       });
     this.node = new HostedNode({ ...options, name: String(this.shard), program, workers: channel.workers });
-  }
-
-  /** Rows are read only after the earlier ones are durably deleted, so none is delivered twice. */
-  get isReadyForInbox(): boolean {
-    return this.#accept !== undefined && !this.#isDelivering;
-  }
-
-  deliver(rows: readonly InboxRow[]): void {
-    this.#isDelivering = true;
-    this.#accept!(rows.map(storedOperationOf), () => {
-      this.#isDelivering = false;
-      this.#readInbox();
-    });
   }
 }

@@ -1,5 +1,7 @@
 import { createRequire } from 'node:module';
+import type { Socket } from 'node:net';
 import type { Client, ClientConfig } from 'pg';
+import type { Cancel } from '../../../../../actors/core/world.ts';
 import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
 import { PostgresError } from '../errors.ts';
@@ -14,7 +16,7 @@ const CLOSE_MS = 1000;
 const PATIENCE_MAX = 64;
 
 export interface ConnectionOptions {
-  /** How long to wait for the result of a statement. A connection that is cut silently reports nothing. */
+  /** How long a statement may transfer nothing. A connection that is cut silently reports no error. */
   readonly timeoutMs: number;
   /** Runs on each new connection, before its first statement. */
   readonly opened?: (client: Client) => Promise<void>;
@@ -34,12 +36,28 @@ function loadDriver(): typeof import('pg') {
   }
 }
 
+/** Destroys the socket of a client once it has received nothing for a whole period. */
+function endIfSilent(client: Client, periodMs: number, ending: () => void): Cancel {
+  const socket = client.connection.stream as Socket;
+  let cancel: Cancel;
+  const watch = (bytesRead: number): void => {
+    cancel = realClock.after(periodMs, () => {
+      if (socket.bytesRead > bytesRead) return watch(socket.bytesRead);
+      ending();
+      socket.destroy(new Error(`no response within ${Math.round(periodMs)} ms`));
+    });
+  };
+  watch(socket.bytesRead);
+  return () => cancel();
+}
+
 /** Runs one statement at a time. It connects on demand, and after any error, because the server may have changed. */
 export class Connection implements AsyncDisposable {
   readonly #config: PostgresSettings['client'];
   readonly #options: ConnectionOptions;
   #client: Client | undefined;
-  #patience = 1;
+  /** The factor for each statement whose last attempt has timed out. */
+  readonly #patience = new Map<string, number>();
   #isClosed = false;
   /** Set if the server has stopped waiting for its synchronous standbys, which it reports as a success. */
   #unreplicated: Error | undefined;
@@ -62,16 +80,15 @@ export class Connection implements AsyncDisposable {
     try {
       if (this.#isClosed) throw new Error('the connection is closed');
       if (isNew) await client.connect();
-      const timeoutMs = this.#patience * (this.#options.timeoutMs + extraMs);
-      cancel = realClock.after(timeoutMs, () => {
-        this.#patience = Math.min(2 * this.#patience, PATIENCE_MAX);
-        client.connection.stream.destroy(new Error(`no response within ${Math.round(timeoutMs)} ms`));
-      });
+      const patience = this.#patience.get(text) ?? 1;
+      cancel = endIfSilent(client, patience * (this.#options.timeoutMs + extraMs), () =>
+        this.#patience.set(text, Math.min(2 * patience, PATIENCE_MAX)),
+      );
       if (isNew) await this.#options.opened?.(client);
       this.#unreplicated = undefined;
       const { rows } = await client.query(text, values);
       if (this.#unreplicated !== undefined) throw this.#unreplicated;
-      this.#patience = 1;
+      this.#patience.delete(text);
       return rows;
     } catch (error) {
       this.#drop(client);

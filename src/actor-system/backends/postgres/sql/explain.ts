@@ -40,6 +40,15 @@ const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string
   ],
 };
 
+/** Neither `pg` nor PgBouncer uses an SQLSTATE for these. */
+const BY_TEXT: readonly (readonly [RegExp, readonly [code: Code, remedy: string]])[] = [
+  [/SASL|authentication failed/, AUTHENTICATION],
+  [
+    /SSL|certificate/,
+    [UNAVAILABLE, "Check `sslmode` in the URL, or `postgres.ssl` and the server's CA in `ssl.ca`"],
+  ],
+];
+
 /** Returns the SQLSTATE of an error from the server. */
 export function sqlStateOf(error: unknown): string | undefined {
   const { code } = Object(error) as { readonly code?: unknown };
@@ -64,8 +73,7 @@ export function explain(
   // A host with several addresses fails with one error for each.
   const text: string = message || errors[0]?.message || String(error);
   const sqlState = sqlStateOf(error);
-  // Neither `pg` nor PgBouncer uses an SQLSTATE for these.
-  const byText = /SASL|authentication failed/.test(text) ? AUTHENTICATION : undefined;
+  const byText = BY_TEXT.find(([pattern]) => pattern.test(text))?.[1];
   const [code, remedy] = EXPLANATIONS[sqlState ?? ''] ??
     byText ?? [UNAVAILABLE, 'Check that the server is running, and that this host can reach it'];
   const safe = typeof password === 'string' && password !== '' ? text.replaceAll(password, '***') : text;

@@ -43,12 +43,14 @@ export async function findSchema(
   connection: Pick<Connection, 'query'>,
   { schema, shards }: PostgresSettings,
 ): Promise<number | undefined> {
-  const table = `${quoted(schema)}.settings`;
-  if ((await connection.query('SELECT WHERE to_regclass($1) IS NOT NULL', [table])).length === 0)
-    return undefined;
+  const exists = async (table: string): Promise<boolean> =>
+    (await connection.query('SELECT WHERE to_regclass($1) IS NOT NULL', [`${quoted(schema)}.${table}`]))
+      .length > 0;
+  if (!(await exists('settings'))) return undefined;
   const [stored] = await connection.query<{ version?: unknown; shards?: unknown }>(
-    `SELECT * FROM ${table} LIMIT 1`,
+    `SELECT * FROM ${quoted(schema)}.settings LIMIT 1`,
   );
+  if (stored === undefined && (await exists('shards'))) throw emptiedSchemaError(schema);
   if (typeof stored?.version !== 'number') throw foreignSchemaError(schema);
   if (stored.version !== SCHEMA_VERSION)
     throw new PostgresError(
@@ -61,6 +63,8 @@ export async function findSchema(
       shards,
       `${stored.shards}, with which the schema ${schema} was created (to change it, restore a backup to a new schema)`,
     );
+  if ((await connection.query(`SELECT FROM ${quoted(schema)}.shards`)).length !== stored.shards)
+    throw emptiedSchemaError(schema);
   return stored.shards as number;
 }
 
@@ -75,6 +79,13 @@ export function noSchemaError({ schema }: PostgresSettings): PostgresError {
 async function assertWritable(connection: Connection): Promise<void> {
   const rows = await connection.query("SELECT WHERE current_setting('transaction_read_only') = 'on'");
   if (rows.length > 0) throw explain({ code: '25006', message: 'the server is read-only' }, 'PostgreSQL');
+}
+
+function emptiedSchemaError(schema: string): PostgresError {
+  return new PostgresError(
+    'SYNOD_POSTGRES_SCHEMA',
+    `rows that Synod needs have been deleted from the schema ${schema}, as by TRUNCATE. Restore the schema, or drop it to start without actors`,
+  );
 }
 
 function foreignSchemaError(schema: string): PostgresError {

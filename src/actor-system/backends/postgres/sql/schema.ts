@@ -219,7 +219,8 @@ BEGIN
       FROM ${s}.members m LEFT JOIN ${s}.releases r ON r.id = m.release
       WHERE m.expires_at > clock_timestamp()),
     'shards', (
-      SELECT json_agg(json_build_object('owner', owner, 'token', token, 'run', run, 'sequence', sequence) ORDER BY shard)
+      SELECT coalesce(json_agg(json_build_object(
+        'owner', owner, 'token', token, 'run', run, 'sequence', sequence) ORDER BY shard), '[]')
       FROM ${s}.shards));
   COMMIT;
 END $$;

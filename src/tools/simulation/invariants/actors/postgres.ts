@@ -9,6 +9,8 @@ export interface AppTransaction {
   readonly began: number;
   /** Undefined if it has not committed. */
   committed?: number;
+  /** Whether a read right after the commit has found no actor for the first event. */
+  wasMissing?: boolean;
   readonly events: { readonly actor: string; readonly id: string }[];
 }
 
@@ -56,9 +58,18 @@ const transactionsKeepTheirOrder: ActorInvariant<InboxEvidence> = {
   },
 };
 
+const committedStartsAreVisible: ActorInvariant<InboxEvidence> = {
+  name: 'An actor exists once its start has committed',
+  *violations({ transactions }) {
+    for (const { wasMissing, events } of transactions)
+      if (wasMissing) yield `${events[0]!.actor} did not exist after the commit of ${events[0]!.id}`;
+  },
+};
+
 export const INBOX_INVARIANTS: readonly ActorInvariant<InboxEvidence>[] = [
   transactionsTakeEffectOnce,
   transactionsKeepTheirOrder,
+  committedStartsAreVisible,
 ];
 
 /** A member cannot know of a release that has joined since its last view. */

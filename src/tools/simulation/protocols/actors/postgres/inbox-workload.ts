@@ -73,6 +73,9 @@ export class InboxWorkload extends OptionalWorkload<ActorClient> {
       }
       if (random.next() < 0.3) await pause(clock, random.next() ** 2 * OPEN_MS_MAX);
     }
-    if (random.next() >= ROLLBACK_PROBABILITY && transaction.commit()) record.committed = history.now().order;
+    if (random.next() < ROLLBACK_PROBABILITY || !transaction.commit()) return;
+    record.committed = history.now().order;
+    const read = client.get('recorder', record.events[0]!.actor).getSnapshot(NO_TIMEOUT);
+    record.wasMissing = (await read.catch(ignoring('SYNOD_NO_SUCH_ACTOR'))) === undefined;
   }
 }

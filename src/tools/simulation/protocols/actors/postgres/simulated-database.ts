@@ -54,6 +54,8 @@ export interface SimulatedDatabaseOptions {
   readonly notifications: boolean;
   /** Called with each renewal, and with the last view that the member has received. */
   readonly renewing: (renewal: Renewal, view: View | undefined) => void;
+  /** Called with each view before the member receives it. */
+  readonly viewed: (view: View) => void;
 }
 
 /** The connections of one member to a {@link SimulatedServer}. */
@@ -69,12 +71,13 @@ export class SimulatedDatabase implements Database {
   }
 
   renew(renewal: Renewal, respond: Respond<View>): void {
-    const { server, renewing } = this.#options;
+    const { server, renewing, viewed } = this.#options;
     renewing(renewal, this.#view);
     this.#request<View>(
       (finish) => server.renew(renewal, finish),
       (view) => {
-        if (view !== undefined) this.#view = view;
+        this.#view = view ?? this.#view;
+        if (view !== undefined) viewed(view);
         respond(view ?? UNAVAILABLE);
       },
     );

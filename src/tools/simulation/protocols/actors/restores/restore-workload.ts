@@ -21,8 +21,13 @@ const PATIENCE_MS = 5000;
 
 /** Ignores a full mailbox, and the end of the client at a restore. */
 const ignoreRejection = ignoring('SYNOD_MAILBOX_FULL', 'SYNOD_CLOSED');
-/** A client that keeps running may also find that its session or its wallet is not in the backup. */
-const ignoreLiveRejection = ignoring('SYNOD_MAILBOX_FULL', 'SYNOD_SESSION_EXPIRED', 'SYNOD_NO_SUCH_ACTOR');
+/** A client that keeps running may also find that its session, its wallet or its call is not in the backup. */
+const ignoreLiveRejection = ignoring(
+  'SYNOD_MAILBOX_FULL',
+  'SYNOD_SESSION_EXPIRED',
+  'SYNOD_NO_SUCH_ACTOR',
+  'SYNOD_RESULT_FORGOTTEN',
+);
 
 /** Takes a backup under load, and restores it once or twice. Each restore begins a new timeline. */
 export class RestoreWorkload extends OptionalWorkload<RestoreClient> implements WalletEnvironment {

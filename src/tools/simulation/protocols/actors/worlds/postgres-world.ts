@@ -2,7 +2,7 @@ import type { Program, ProgramContext } from '../../../../../../actors/core/prog
 import { pause, type Random } from '../../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
 import { SYSTEM_NAME } from '../../../../../../machines/actor-system/messages/client-messages.ts';
-import type { ShardRow } from '../../../../../actor-system/backends/postgres/database.ts';
+import type { ShardRow, View } from '../../../../../actor-system/backends/postgres/database.ts';
 import { MEMBER } from '../../../../../actor-system/backends/postgres/link-messages.ts';
 import { memberProgram } from '../../../../../actor-system/backends/postgres/member/member-program.ts';
 import { MemberLink } from '../../../../../actor-system/backends/postgres/member-link.ts';
@@ -157,6 +157,7 @@ export class PostgresWorld extends ActorWorld {
       nodes: gateway.nodes,
       machines: MACHINES,
       calls: new CallScope(),
+      mayRewind: true,
       ...this.history.listener(name),
     });
     // A system receives reports only after it has reached the shards.
@@ -207,9 +208,11 @@ export class PostgresWorld extends ActorWorld {
       const members = this.nodes.map((node) => this.#members.get(node)!.id);
       const ownership = { members, tables: this.server.durable };
       const violation = violationIn(() => assertInvariants([shardsEndUpBalanced], ownership));
-      if (violation === undefined) return;
+      if (violation === undefined) break;
       if (clock.now() > untilMs) throw violation;
     }
+    // Until it hears from the new owners, the client would resynchronize a subscription after a past handover.
+    await ActorSystem.actorsOf(this.#owner!).counters(BALANCE.patienceMs);
   }
 
   /** Returns the shards that the node's member owns, or all shards if no node is given. */
@@ -258,6 +261,7 @@ export class PostgresWorld extends ActorWorld {
       random: this.#random,
       worldClock: this.host.clock,
       nodeClock: context.clock,
+      viewed: (view) => this.#noteView(view),
       renewing: (renewal, view) =>
         violations.runCheck(() => assertInvariants([shardsMoveToTheLatestRelease], { renewal, view })),
     });
@@ -292,6 +296,12 @@ export class PostgresWorld extends ActorWorld {
     this.history.noteDisruption();
     if (this.#clientNodes.has(owner) && this.server.tables.shards[shard]!.owner !== owner)
       this.onTakeover?.(shard, owner);
+  }
+
+  /** A lease that ends interrupts subscriptions, even if its member renews it before a takeover. */
+  #noteView({ members, shards }: View): void {
+    if (shards.some(({ owner }) => owner !== null && !members.some(({ id }) => id === owner)))
+      this.history.noteHandOver();
   }
 
   #noteWarning(warning: Error): void {
