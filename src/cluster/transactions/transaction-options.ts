@@ -1,5 +1,6 @@
 import type { ProgramReference } from '../../../actors/core/program.ts';
 import { paxosCommitProgram } from '../../../machines/paxos-commit/program.ts';
+import type { PaxosCommitSettings } from '../../../machines/paxos-commit/settings.ts';
 import { twoPhaseCommitProgram } from '../../../machines/two-phase-commit/program.ts';
 import type { TwoPhaseCommitSettings } from '../../../machines/two-phase-commit/settings.ts';
 import type { NodeGroupOptions } from '../node-group.ts';
@@ -18,7 +19,7 @@ export interface CreateTransactionClusterOptions extends NodeGroupOptions, Threa
    */
   readonly coordinator?: CoordinatorKind;
   /** Overrides for the default presumption, optimisations, limits and timeouts. */
-  readonly settings?: Partial<TwoPhaseCommitSettings>;
+  readonly settings?: Partial<TwoPhaseCommitSettings> | Partial<PaxosCommitSettings>;
 }
 
 /** The leader and one follower. */

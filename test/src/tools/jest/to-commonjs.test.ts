@@ -21,7 +21,11 @@ function evaluate(...lines: string[]): Record<string, unknown> {
 describe('the conversion to CommonJS for Jest', () => {
   it('converts every module of the package, and keeps its line numbers', () => {
     const dist = fileURLToPath(new URL('dist', ROOT));
-    const scripts = [join('cli', 'main.js'), join('tools', 'build', 'merge-modules.js')];
+    const scripts = [
+      join('cli', 'main.js'),
+      join('tools', 'build', 'merge-modules.js'),
+      join('tools', 'bench', 'actors', 'postgres', 'replica-process.js'),
+    ];
     for (const folder of ['actors', 'machines', 'src'])
       for (const name of readdirSync(join(dist, folder), { recursive: true, encoding: 'utf8' })) {
         if (!name.endsWith('.js') || scripts.includes(name)) continue;
