@@ -32,7 +32,9 @@ describe('the postgres option', () => {
   ];
   for (const [title, postgres, message] of invalid)
     it(`rejects ${title}, without showing the password`, async () => {
-      for (const open of [createActorSystem, connectActorSystem]) {
+      for (const open of [createActorSystem, connectActorSystem] as ((
+        options: never,
+      ) => Promise<unknown>)[]) {
         const error = await rejectionOf(open({ machines, postgres } as never));
         expect(error.code).to.equal('SYNOD_BAD_OPTION');
         expect(inspect(error)).to.include(message).and.not.include(SECRET);

@@ -1,8 +1,10 @@
+import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
-import { codeOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
+import { usePostgres } from '../../../postgres-server.ts';
+import { codeOf, PATIENT, rejectionOf, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
 import { richValues } from './released-data-machines.ts';
 
 type Machines = typeof import('./released-data-machines.ts');
@@ -13,30 +15,47 @@ interface Metadata {
   readonly keys: Record<string, string>;
 }
 
-for (const name of ['durable', 'raft'] as const) {
-  describe(`a ${name} data folder left by a killed process at commit bbbca7f`, () => {
+const TITLES = {
+  durable: 'a durable data folder left by a killed process at commit bbbca7f',
+  raft: 'a raft data folder left by a killed process at commit bbbca7f',
+  postgres: 'a PostgreSQL schema of version 1 with the actors of that durable folder',
+};
+
+const fixtureOf = (file: string) => new URL(`test/src/actor-system/upgrades/released-data/${file}`, ROOT);
+
+for (const [name, title] of Object.entries(TITLES)) {
+  describe(title, () => {
+    const server = name === 'postgres' ? usePostgres() : undefined;
     const newPath = temporaryPaths();
     const reports: string[] = [];
     let dataDir = '';
     let oldKeys: Metadata['keys'] = {};
     let system: Pick<ActorSystem<Machines>, 'start' | 'get' | 'list'> & AsyncDisposable;
 
-    before(() => {
+    before(async () => {
       dataDir = newPath();
-      const fixture = new URL(`test/src/actor-system/upgrades/released-data/${name}.br`, ROOT);
-      oldKeys = unpackFolder<Metadata>(fixture, dataDir).keys;
+      oldKeys = unpackFolder<Metadata>(fixtureOf(name === 'raft' ? 'raft.br' : 'durable.br'), dataDir).keys;
+      await server?.().query(readFileSync(fixtureOf('postgres-1.sql'), 'utf8'));
     });
 
     async function open(): Promise<void> {
       const options = {
         machines: moduleBeside('./released-data-machines', import.meta.url),
-        dataDir,
         onActorFailed: ({ id }: { id: string }, error: unknown) => reports.push(`${id} failed: ${error}`),
         onNodeEnded: (node: number, error: unknown) => reports.push(`node ${node} ended: ${error}`),
       };
-      system = await (name === 'raft'
-        ? createActorSystem<Machines>({ ...options, replicate: { protocol: 'raft', nodes: 3 } })
-        : createActorSystem<Machines>(options));
+      if (server !== undefined)
+        system = await createActorSystem<Machines>({
+          ...options,
+          postgres: { connectionString: server().url, ...STEADY_LEASE },
+        });
+      else if (name === 'durable') system = await createActorSystem<Machines>({ ...options, dataDir });
+      else
+        system = await createActorSystem<Machines>({
+          ...options,
+          dataDir,
+          replicate: { protocol: 'raft', nodes: 3 },
+        });
     }
 
     const recorder = (id: string) => system.get('recorder', id);
@@ -80,7 +99,7 @@ for (const name of ['durable', 'raft'] as const) {
         it('delivers events between actors once, through the references in their contexts', async () => {
           // Only the durable folder has events in its outbox. A replicated system had no links between actors
           // that the writer could disconnect.
-          const release = name === 'durable' ? 'new' : 'old';
+          const release = name === 'raft' ? 'old' : 'new';
           expect(await logAfterMarker('left', 'right', `marker ${round}`)).to.deep.equal([
             'acknowledged old',
             'received old',
@@ -167,6 +186,12 @@ for (const name of ['durable', 'raft'] as const) {
           expect(context.touches).to.equal(1 + round);
         });
 
+        if (server !== undefined)
+          it('delivers the operations in the inbox once', async () => {
+            const { context } = await recorder('inbox').getSnapshot(PATIENT);
+            expect(context.log).to.deep.equal(['json new']);
+          });
+
         it('lists all stored actors and reports no failures', async () => {
           const names: string[] = [];
           for await (const { machine, id } of system.list())
@@ -174,6 +199,7 @@ for (const name of ['durable', 'raft'] as const) {
           expect(names).to.have.members([
             ...['archive', 'company', 'courier', 'form', 'observer', 'reminder'],
             ...['busy', 'done', 'failed', 'left', 'reminded', 'right', 'started', 'watched'],
+            ...(server === undefined ? [] : ['inbox']),
           ]);
           expect(reports).to.deep.equal([]);
         });

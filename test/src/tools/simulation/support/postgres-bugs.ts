@@ -3,6 +3,7 @@ import { isSynodError } from '../../../../../actors/support/errors.ts';
 import { StoredOperations } from '../../../../../machines/actor-system/shard/delivery/stored-operations.ts';
 import { Transaction } from '../../../../../machines/actor-system/shard/storage/transaction.ts';
 import { sequenceAfter } from '../../../../../src/actor-system/backends/postgres/database.ts';
+import { ShardInbox } from '../../../../../src/actor-system/backends/postgres/member/inbox.ts';
 import { Member } from '../../../../../src/actor-system/backends/postgres/member/member.ts';
 import { SharedCommits } from '../../../../../src/actor-system/backends/postgres/member/shared-commits.ts';
 import type { Strengths } from '../../../../../src/tools/simulation/faults/index.ts';
@@ -167,6 +168,12 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
         },
       });
     },
+  },
+  {
+    what: 'a shard reports a missing actor without reading its inbox',
+    faults: {},
+    invariants: ['An actor exists once its start has committed'],
+    plant: () => patch(ShardInbox.prototype, { mark: () => () => true }),
   },
   {
     what: 'a shard reads only the inbox rows after the last id that it has seen',
