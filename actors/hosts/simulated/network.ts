@@ -78,8 +78,8 @@ export class SimulatedNetwork {
   readonly #late: LateFrame[] = [];
   /** The traced frames in flight, by trace id. */
   readonly #inFlight = new Map<string, TracedFlight>();
-  /** Frames sent before this time are dropped if they are late. */
-  #lostBefore = 0;
+  /** Frames sent up to this time are dropped if they are late. */
+  #lostUpTo = -1;
   #settings: NetworkSettings;
   #frames = 0;
 
@@ -137,7 +137,7 @@ export class SimulatedNetwork {
 
   /** Drops every in-flight frame that will not arrive within 100 ms. */
   loseLate(): void {
-    this.#lostBefore = this.#options.clock.nowMicroseconds;
+    this.#lostUpTo = this.#options.clock.nowMicroseconds;
   }
 
   /** Restores every link in both directions, and cancels pending {@link delayNext} requests. */
@@ -240,7 +240,7 @@ export class SimulatedNetwork {
       if (id !== undefined) this.#inFlight.delete(id);
       if (this.isCut(flight)) {
         this.#trace(flight, { event: 'drop', reason: 'cut' });
-      } else if (flight.sentAt < this.#lostBefore && clock.nowMicroseconds > this.#lostBefore + LATE_AFTER) {
+      } else if (flight.sentAt <= this.#lostUpTo && clock.nowMicroseconds > this.#lostUpTo + LATE_AFTER) {
         this.#trace(flight, { event: 'drop', reason: 'lost' });
       } else if (!isUp(flight.to) || flight.removals < this.#removalsOf(flight.to)) {
         this.#trace(flight, { event: 'drop', reason: 'down' });

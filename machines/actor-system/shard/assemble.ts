@@ -307,7 +307,8 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     const accept = (): void => {
       if (!listener.isServing()) return;
       stored.accept(operations);
-      transaction.afterDurable(deleted);
+      if (operations.length === 0) deleted();
+      else transaction.afterDurable(deleted);
     };
     clock.defer(() =>
       reads.when(stored, () => intake.probe(operations.map(({ operation }) => operation)), accept),

@@ -15,8 +15,8 @@ export interface Inbox {
    */
   listen(accept: (operations: readonly StoredOperation[], deleted: () => void) => void): void;
   /**
-   * Returns a function that tells whether the shard has accepted a read that began after this call. If not, that
-   * function requests such a read.
+   * Returns a function that tells whether the shard has accepted all operations that were committed before this call.
+   * If not, that function requests a read.
    */
   mark(): () => boolean;
 }
@@ -47,4 +47,9 @@ export interface ShardBackend {
   /** What warnings call a shard. Defaults to `thread`. */
   readonly noun?: string;
   readonly inbox?: Inbox;
+  /**
+   * Returns whether the operations of a machine must wait, because the shard may move to newer code that has this
+   * machine. Only called if there is an inbox.
+   */
+  readonly leavesToSuccessor?: (machine: string) => boolean;
 }

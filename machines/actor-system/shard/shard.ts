@@ -74,7 +74,14 @@ export class Shard {
     let decoded: readonly Operation[] | undefined;
     const operations = (): readonly Operation[] =>
       (decoded ??= hasOperations ? message.operations.map(OPERATION.decode) : []);
-    const isInboxRead = this.#options.backend.inbox?.mark();
+    const { inbox, leavesToSuccessor } = this.#options.backend;
+    const isInboxRead = inbox?.mark();
+    const mayRun = (): boolean => {
+      if (!this.isServing) return true;
+      if (operations().some(({ machine }) => leavesToSuccessor?.(machine))) return false;
+      // The inbox may hold the start of an actor, or events that precede its deletion.
+      return !intake.dependsOnExistence(operations()) || isInboxRead!();
+    };
     this.#reads.when(
       message.from,
       () => intake.probe(operations()),
@@ -82,8 +89,7 @@ export class Shard {
         // The shard may have begun to drain while the message was waiting.
         if (!hasOperations || this.isServing) this.#handleMessage(message);
       },
-      // The start of a missing actor may have been committed to the inbox.
-      isInboxRead && (() => !this.isServing || !intake.lacksActor(operations()) || isInboxRead()),
+      isInboxRead && mayRun,
     );
   }
 

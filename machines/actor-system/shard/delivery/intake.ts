@@ -67,15 +67,13 @@ export class Intake {
       if (fitsKey(key)) directory.probe(key);
   }
 
-  /** Returns whether an operation needs an actor that is missing, and that no earlier one of them starts. */
-  lacksActor(operations: readonly Operation[]): boolean {
+  /** Returns whether an operation starts, deletes or misses an actor. Needs the reads of {@link probe}. */
+  dependsOnExistence(operations: readonly Operation[]): boolean {
     const { directory, fitsKey } = this.#options;
-    const started = new Set<string>();
     return operations.some((operation) => {
       if (operation.kind === 'unsubscribe' || operation.kind === 'unwatch') return false;
       const key = keyOf(operation);
-      if (operation.kind === 'start') started.add(uniqueName(key));
-      return fitsKey(key) && !directory.has(key) && !started.has(uniqueName(key));
+      return operation.kind === 'stop' || (fitsKey(key) && !directory.has(key));
     });
   }
 

@@ -118,13 +118,20 @@ export type InboxRow = { readonly id: number; readonly shard: number } & (
     }
 );
 
+export interface InboxPage {
+  /** The oldest rows of a shard, in the order of their ids. */
+  readonly rows: readonly InboxRow[];
+  /** Whether further rows may be waiting. */
+  readonly hasMore: boolean;
+}
+
 export interface Exchanged {
   /** Some of the parcels for the member, oldest first. They are returned at most once. */
   readonly parcels: readonly Uint8Array[];
   /** Whether further parcels may be waiting. */
   readonly hasMore: boolean;
-  /** In the order of their ids. */
-  readonly inbox: readonly InboxRow[];
+  /** A page for each requested shard. Empty if the member's lease has been removed. */
+  readonly inboxes: readonly InboxPage[];
 }
 
 /**

@@ -30,6 +30,8 @@ export type MemberState = {
   readonly shards: readonly { readonly run: number; readonly owner: string | undefined }[];
   /** Whether the member is about to claim shards. */
   readonly isClaiming: boolean;
+  /** Set from when the member has lost its lease until it has a new one. */
+  readonly lapse: string | undefined;
   /** Why the member cannot use the database. */
   readonly problem: PackedError | undefined;
 };

@@ -61,8 +61,10 @@ export class MemberLink implements GatewayUser {
   /** Why this process cannot use the database, if that is known. */
   get problem(): SynodError | undefined {
     if (!this.#outer.isUp(this.#options.node)) return new NodeDownError(this.#options.node);
-    if (this.#state?.problem === undefined) return undefined;
-    const { code, message } = unpackError(this.#state.problem) as SynodError;
+    const { problem, lapse } = this.#state ?? {};
+    if (problem === undefined)
+      return lapse === undefined ? undefined : new PostgresError('SYNOD_LEASE_LOST', lapse);
+    const { code, message } = unpackError(problem) as SynodError;
     return new PostgresError(code as `SYNOD_${string}`, message);
   }
 

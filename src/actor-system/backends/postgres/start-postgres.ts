@@ -71,7 +71,7 @@ async function openMember<Module>(
     shards,
     runsActors,
     backUp,
-    writeInTransaction: inboxWriter(schema, shards),
+    writeInTransaction: inboxWriter(schema),
   };
   let opened: PostgresActorSystem<Module> | undefined;
   try {

@@ -19,7 +19,7 @@ describe('the exchange of parcels between members', () => {
     const database: Partial<Database> = {
       listen() {},
       exchange: ({ parcels }, respond) =>
-        respond((parcels.size > 0 && error) || { parcels: [], hasMore: false, inbox: [] }),
+        respond((parcels.size > 0 && error) || { parcels: [], hasMore: false, inboxes: [] }),
     };
     const callbacks = { wake() {}, receive() {}, beginInboxReads: () => [] };
     const exchange = new Exchange({ member: 'a', database: database as Database, clock, ...callbacks });

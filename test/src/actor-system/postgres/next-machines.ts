@@ -1,4 +1,4 @@
 // A later release of machines.ts.
 
-export { shipment } from '../acceptance-machines.ts';
+export { counter as added } from '../machines.ts';
 export * from './machines.ts';

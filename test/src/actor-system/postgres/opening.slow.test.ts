@@ -1,7 +1,9 @@
 import { execFile } from 'node:child_process';
 import { inspect, promisify } from 'node:util';
 import { expect } from 'chai';
+import pg from 'pg';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { Connection } from '../../../../src/actor-system/backends/postgres/sql/connection.ts';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT, rejectionOf, until, untilBalanced } from '../harness.ts';
@@ -58,6 +60,24 @@ describe('opening a system on PostgreSQL', () => {
     await expectRejection(deployment.open(withShards(SHARDS + 1)), 'SYNOD_BAD_OPTION', 'postgres.shards');
     await server().query(`UPDATE ${deployment.schema}.settings SET version = version + 1`);
     await expectRejection(deployment.open(), 'SYNOD_POSTGRES_SCHEMA', 'Upgrade Synod');
+  });
+
+  it("ignores the application's type parsers", async () => {
+    const { BOOL, BYTEA, INT4 } = pg.types.builtins;
+    const defaults = new Map([BOOL, BYTEA, INT4].map((id) => [id, pg.types.getTypeParser(id)]));
+    using _restoring = {
+      [Symbol.dispose]() {
+        for (const [id, parser] of defaults) pg.types.setTypeParser(id, parser);
+      },
+    };
+    for (const id of defaults.keys()) pg.types.setTypeParser(id, String);
+    const bytes = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
+    for (const format of ['hex', 'escape']) {
+      const client = { connectionString: server().url, options: `-c bytea_output=${format}` };
+      await using connection = new Connection(client, { timeoutMs: 60_000 });
+      const rows = await connection.query('SELECT true AS flag, $1::bytea AS bytes, 7 AS count', [bytes]);
+      expect(rows).to.deep.equal([{ flag: true, bytes, count: 7 }]);
+    }
   });
 
   it('explains that its tables have been truncated', async () => {

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { Connection } from '../../../../src/actor-system/backends/postgres/sql/connection.ts';
+import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { PostgresServer, usePostgres } from '../../../postgres-server.ts';
 import { linesOf, PATIENT, rejectionOf, release, temporaryPaths, until, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, SHARDS, type System } from './deployment.ts';
@@ -61,6 +62,34 @@ describe('a system whose PostgreSQL fails', () => {
     }
     expect(await pending).to.deep.equal(each(2));
     await until(async () => (await healthOf(system)).status === 200);
+  });
+
+  it('is unhealthy as soon as it has lost its lease, although no request has failed twice', async () => {
+    using proxy = await TcpProxy.start(server().port);
+    await using deployment = new Deployment(server(), { connectionString: proxy.url, leaseMs: 2000 });
+    const system = await deployment.open({ listenMetrics: 0 });
+    proxy.isSilent = true;
+    await until(async () => (await healthOf(system)).status === 503);
+    expect(deployment.warningCodes)
+      .to.include('SYNOD_LEASE_LOST')
+      .and.not.include('SYNOD_POSTGRES_UNAVAILABLE');
+    proxy.isSilent = false;
+    await until(async () => (await healthOf(system)).status === 200);
+  });
+
+  it('leaves a schema that has been created again with other shards to the new processes', async () => {
+    await using deployment = new Deployment(server(), { leaseMs: 2000 });
+    const { schema } = deployment;
+    const stale = await deployment.open();
+    await server().query(`ALTER SCHEMA ${schema} RENAME TO ${schema}_before; ${schemaSql(schema, 5)}`);
+    const next = await deployment.open({ postgres: { ...deployment.postgres, shards: 5 } });
+    await until(() => deployment.warnings.some(({ message }) => message.includes('no longer has 6 shards')));
+    expect(await addToAll(next)).to.deep.equal(each(1));
+    await using transaction = await server().connect();
+    for (const id of idsByShard('counter')) {
+      await stale.get('counter', id).send({ type: 'add' }, { transaction });
+      await next.get('counter', id).waitFor(({ context }) => context.count === 2, PATIENT);
+    }
   });
 
   it('closes during an outage', async () => {

@@ -5,6 +5,8 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 export class TcpProxy implements Disposable {
   /** The port to which new connections are forwarded. */
   target: number;
+  /** While this is set, all data is dropped. */
+  isSilent = false;
   readonly #sockets = new Set<Socket>();
   readonly #forwarding = new Set<Socket>();
   readonly #server = createServer({ noDelay: true }, (client) => {
@@ -40,7 +42,7 @@ export class TcpProxy implements Disposable {
   #forward(from: Socket, to: Socket): void {
     this.#sockets.add(from);
     this.#forwarding.add(from);
-    from.on('data', (data) => this.#forwarding.has(from) && to.write(data));
+    from.on('data', (data) => this.#forwarding.has(from) && !this.isSilent && to.write(data));
     from.on('error', () => {});
     from.on('close', () => {
       this.#sockets.delete(from);

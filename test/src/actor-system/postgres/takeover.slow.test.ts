@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
+import type { PostgresActorSystem } from 'synod';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import {
@@ -74,6 +75,22 @@ describe('moving shards between processes on PostgreSQL', () => {
       );
     }
     await load.stop();
+    expect(deployment.warnings).to.deep.equal([]);
+  });
+
+  it('moves a shard to the latest code as soon as a call needs a machine that only that code has', async () => {
+    await using deployment = new Deployment(server());
+    await deployment.open();
+    const latest = (await deployment.open({ machines: NEXT_MACHINES })) as unknown as PostgresActorSystem<
+      typeof import('./next-machines.ts')
+    >;
+    await Promise.all(
+      idsByShard('added').map(async (id) => {
+        const added = await latest.start('added', { id, ...PATIENT });
+        expect((await added.ask({ type: 'add' }, PATIENT)).context.count).to.equal(1);
+      }),
+    );
+    expect(new Set(await deployment.owners()).size).to.equal(1);
     expect(deployment.warnings).to.deep.equal([]);
   });
 

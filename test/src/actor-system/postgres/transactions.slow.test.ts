@@ -96,6 +96,20 @@ describe("operations in the application's transactions", () => {
         deadLetters.length = 0;
       });
 
+      it('precede a later start or deletion of their actor', async () => {
+        await using client = await server().connect();
+        for (const id of idsByShard('ledger', `lifecycle ${way}`)) {
+          await start(client, id);
+          await add(client, id, 'first');
+          const ledger = await system.start('ledger', { id, ...PATIENT });
+          expect((await ledger.getSnapshot(PATIENT)).context.entries).to.deep.equal(['first']);
+          await add(client, id, 'last');
+          await ledger.delete(PATIENT);
+          await system.start('ledger', { id, ...PATIENT });
+          expect(await entriesOf(id)).to.deep.equal([]);
+        }
+      });
+
       it('have no effect after a rollback of the transaction or to a savepoint', async () => {
         const id = await started('rollback');
         await using transaction = await begin();
@@ -162,6 +176,15 @@ describe("operations in the application's transactions", () => {
       FROM generate_series(0, 2) n`);
     expect(await entriesOf(many!.id)).to.deep.equal(numbers(600));
     expect(await entriesOf(large!.id)).to.deep.equal(numbers(3));
+  });
+
+  it('make the last actor of a transaction visible, even if it exceeds one read of the inbox', async () => {
+    await server().query(
+      `SELECT ${schema}.start('ledger', 'bulk ' || n) FROM generate_series(1, ${300 * SHARDS}) n`,
+    );
+    expect((await system.get('ledger', `bulk ${300 * SHARDS}`).getSnapshot(PATIENT)).status).to.equal(
+      'active',
+    );
   });
 
   it('keep all data types with the `transaction` option', async () => {
@@ -315,6 +338,7 @@ describe("operations in the application's transactions", () => {
     await server().query(`SELECT ${own}.start('ledger', 'early')`);
     const database = new SqlDatabase({
       schema: own,
+      shards: 1,
       leaseMs: 60_000,
       client: { connectionString: server().url },
     });
@@ -322,7 +346,7 @@ describe("operations in the application's transactions", () => {
     const kinds = async (): Promise<string[]> => {
       const request = { member: 'late', parcels: new Map(), inboxes: [0] };
       const result = await new Promise((resolve) => database.exchange(request, resolve));
-      return (result as Exchanged).inbox.map(({ kind }) => kind);
+      return (result as Exchanged).inboxes.flatMap(({ rows }) => rows.map(({ kind }) => kind));
     };
     expect(await kinds()).to.deep.equal([]);
 
@@ -337,6 +361,7 @@ describe("operations in the application's transactions", () => {
     await server().query(`${schemaSql(own, 1)} UPDATE ${own}.shards SET token = 'mine'`);
     const database = new SqlDatabase({
       schema: own,
+      shards: 1,
       leaseMs: 60_000,
       client: { connectionString: server().url },
     });
@@ -358,6 +383,7 @@ describe("operations in the application's transactions", () => {
     await server().query(`SELECT ${own}.start('ledger', 'a') FROM generate_series(1, 1000)`);
     const database = new SqlDatabase({
       schema: own,
+      shards: 1,
       leaseMs: 60_000,
       client: { connectionString: server().url },
     });

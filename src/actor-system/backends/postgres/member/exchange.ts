@@ -105,12 +105,12 @@ export class Exchange {
     });
   }
 
-  #handle({ parcels, hasMore, inbox }: Exchanged, reads: readonly InboxRead[]): void {
+  #handle({ parcels, hasMore, inboxes }: Exchanged, reads: readonly InboxRead[]): void {
     const { database, clock, receive } = this.#options;
     if (parcels.length > 0) this.#activeMs = clock.now();
     for (const parcel of parcels)
       for (const item of PARCEL.decode(unpack(parcel) as Encoded<readonly Item[]>)) receive(item);
-    for (const read of reads) read.deliver(inbox.filter(({ shard }) => shard === read.shard));
+    for (const [index, page] of inboxes.entries()) reads[index]!.deliver(page);
     const pollMs = POLL.partOfSilence * (clock.now() - this.#activeMs);
     if (hasMore) this.#receiving.set();
     else if (!database.isListening)

@@ -3,7 +3,7 @@ import { DataCodec } from '../../../../../machines/actor-system/data/codec/data-
 import { readValue } from '../../../../../machines/actor-system/data/records.ts';
 import { OPERATION, type Operation } from '../../../../../machines/actor-system/messages/operations.ts';
 import type { Inbox, StoredOperation } from '../../../../../machines/actor-system/shard/backend.ts';
-import type { InboxRow } from '../database.ts';
+import type { InboxPage, InboxRow } from '../database.ts';
 
 /** A shard deletes an inbox row as if it were a record in this table of its journal. */
 const INBOX = 'inbox';
@@ -13,7 +13,7 @@ const codec = new DataCodec();
 /** A read of the inbox of one shard. It may never get a result. */
 export interface InboxRead {
   readonly shard: number;
-  deliver(rows: readonly InboxRow[]): void;
+  deliver(page: InboxPage): void;
 }
 
 /** Passes the rows of a shard's inbox to the shard. The reads are numbered in the order in which they begin. */
@@ -23,6 +23,7 @@ export class ShardInbox implements Inbox {
   #accept: Parameters<Inbox['listen']>[0] | undefined;
   #isDelivering = false;
   #begun = 0;
+  /** The last read that has emptied the inbox. */
   #accepted = 0;
   /** The last read that the shard has waited for. */
   #awaited = 0;
@@ -51,10 +52,10 @@ export class ShardInbox implements Inbox {
   beginRead(): InboxRead | undefined {
     if (this.#accept === undefined || this.#isDelivering) return undefined;
     const read = ++this.#begun;
-    return { shard: this.#shard, deliver: (rows) => this.#deliver(read, rows) };
+    return { shard: this.#shard, deliver: (page) => this.#deliver(read, page) };
   }
 
-  #deliver(read: number, rows: readonly InboxRow[]): void {
+  #deliver(read: number, { rows, hasMore }: InboxPage): void {
     if (rows.length === 0 && this.#awaited <= this.#accepted) {
       this.#accepted = read;
       return;
@@ -62,7 +63,7 @@ export class ShardInbox implements Inbox {
     this.#isDelivering = true;
     this.#accept!(rows.map(storedOperationOf), () => {
       this.#isDelivering = false;
-      this.#accepted = read;
+      if (!hasMore) this.#accepted = read;
       if (rows.length > 0 || this.#awaited > read) this.#requestRead();
     });
   }

@@ -69,6 +69,15 @@ export class Lease {
     return this.#claims.length > 0;
   }
 
+  /** Whether a renewal is due or in flight. */
+  get isRefreshing(): boolean {
+    return this.#renewal.isDue || this.#mustRetry;
+  }
+
+  get hasLapsed(): boolean {
+    return this.#phase === 'staying' && this.#validUntilMs === undefined;
+  }
+
   get hasEnded(): boolean {
     return this.#phase === 'ended';
   }
@@ -104,7 +113,7 @@ export class Lease {
 
   /** Sends a renewal, if one is due and the lane is free. */
   advance(): void {
-    if (!this.lane.isFree || this.hasEnded || !(this.#renewal.isDue || this.#mustRetry)) return;
+    if (!this.lane.isFree || this.hasEnded || !this.isRefreshing) return;
     const { member, release, leaseMs, database, clock, random } = this.#options;
     const renewal: Renewal = {
       member,

@@ -11,7 +11,7 @@ import { SYSTEM } from '../../../../../machines/actor-system/messages/client-mes
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import { sizeMark } from '../../../../../machines/shared/limits.ts';
 import type { Database, Fence, Release, View } from '../database.ts';
-import { LeaseLostError, PostgresError, RewoundError, ShardFailedError } from '../errors.ts';
+import { LeaseLostError, RewoundError, ShardFailedError } from '../errors.ts';
 import type { FromShardFrame, MemberState, ToShardFrame } from '../link-messages.ts';
 import { Exchange, type Item } from './exchange.ts';
 import { Lane } from './lane.ts';
@@ -152,6 +152,7 @@ export class Member implements LeaseHolder {
       },
       wake: this.#wake,
       readInbox: () => this.#exchange.readInboxes(),
+      leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
     });
     runs.set(shard, started);
   }
@@ -180,18 +181,14 @@ export class Member implements LeaseHolder {
     this.#exchange.dropOutgoing();
     if (reason === 'rewound') this.#emit(warn(new RewoundError()));
     else if (this.#runs.size > 0) this.#emit(warn(new LeaseLostError(this.#options.leaseMs)));
+    this.#report();
   }
 
   renewed(view: View, hasChanged: boolean): void {
-    const { id, shards } = this.#options;
+    const { id } = this.#options;
     this.#view = view;
     for (const { id: other } of hasChanged || this.#lease.hasEnded ? view.members : [])
       if (other !== id) this.#exchange.send(other, { kind: 'changed' });
-    if (view.shards.length !== shards)
-      throw new PostgresError(
-        'SYNOD_POSTGRES_SCHEMA',
-        `the schema now has ${view.shards.length} shards instead of ${shards}. Restart this process`,
-      );
     this.#checkProblem();
     this.#report();
   }
@@ -206,6 +203,18 @@ export class Member implements LeaseHolder {
     this.#runs.delete(run.shard);
     this.#commits.close(run.journal);
     run.node.stop();
+  }
+
+  /** A deploy that adds a machine must not strand its first actors on the processes that it replaces. */
+  #leavesToSuccessor(run: ShardRun, machine: string): boolean {
+    const { id, actors, services } = this.#options;
+    if (actors!.release.machines.includes(machine)) return false;
+    const receivers = receiversOf(this.#view);
+    // The caller's process may have joined since the last view. The caller repeats its message.
+    if (receivers.length === 0 || receivers.some((member) => member.id === id))
+      return this.#lease.isRefreshing;
+    services.clock.soon(() => this.#runs.get(run.shard) === run && this.handOver(run.shard));
+    return true;
   }
 
   #route({ shard, run }: ShardRun, destination: string, frame: Uint8Array): void {
@@ -265,6 +274,7 @@ export class Member implements LeaseHolder {
       })),
       shards: view.shards.map(({ run }, shard) => ({ run, owner: this.#ownerOf(shard) })),
       isClaiming: this.#lease.isClaiming,
+      lapse: this.#lease.hasLapsed ? new LeaseLostError(this.#options.leaseMs).message : undefined,
       problem: this.#problem && packError(this.#problem),
     });
   }

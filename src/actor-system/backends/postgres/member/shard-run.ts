@@ -14,6 +14,7 @@ export interface ShardRunOptions
   readonly settings: ShardSettings;
   /** Requests a read of the inboxes. */
   readonly readInbox: () => void;
+  readonly leavesToSuccessor: (machine: string) => boolean;
 }
 
 /** One ownership of a shard, from its acquisition until it stops. */
@@ -26,7 +27,7 @@ export class ShardRun {
   readonly node: HostedNode;
   isHandingOver = false;
 
-  constructor({ channel, settings, readInbox, ...options }: ShardRunOptions) {
+  constructor({ channel, settings, readInbox, leavesToSuccessor, ...options }: ShardRunOptions) {
     const { journal, run } = options;
     this.shard = journal.fence.shard;
     this.run = run;
@@ -42,6 +43,7 @@ export class ShardRun {
         startMs: run,
         noun: 'shard',
         inbox: this.inbox,
+        leavesToSuccessor,
       });
     this.node = new HostedNode({ ...options, name: String(this.shard), program, workers: channel.workers });
   }

@@ -7,6 +7,7 @@ import { BadOptionError } from '../../../../../actors/support/errors.ts';
 import { PostgresError } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
 import { explain } from './explain.ts';
+import { TYPES } from './parsers.ts';
 
 /** Loading through a constant hides the optional package from bundlers. */
 const DRIVER = 'pg';
@@ -116,7 +117,7 @@ export class Connection implements AsyncDisposable {
     const defaults = { connectionTimeoutMillis: CONNECT_MS, fallback_application_name: 'synod' };
     let client: Client;
     try {
-      client = new Client({ ...defaults, ...this.#config, binary: false } as ClientConfig);
+      client = new Client({ ...defaults, ...this.#config, binary: false, types: TYPES } as ClientConfig);
     } catch (error) {
       throw new BadOptionError('postgres', undefined, '', `postgres: ${(error as Error).message}`);
     }

@@ -29,6 +29,7 @@ const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string
   ],
   '42883': SCHEMA_MISSING,
   '42P01': SCHEMA_MISSING,
+  '42P15': ['SYNOD_POSTGRES_SCHEMA', 'Restore its tables, or restart this process if `shards` has changed'],
   '53100': [
     'SYNOD_POSTGRES_DISK_FULL',
     "Free or add disk space on the database's server. No acknowledged call is lost",

@@ -12,7 +12,7 @@ export const SCHEMA_VERSION = 1;
 const JSON_BYTES_MAX = 4 * 1024 * 1024;
 /** The most that one exchange returns: parcels, and rows of each inbox. The first may exceed the size. */
 const PARCELS = { countMax: 64, bytesMax: 16 * 1024 * 1024 };
-const INBOX = { countMax: 256, bytesMax: 1024 * 1024 };
+export const INBOX = { countMax: 256, bytesMax: 1024 * 1024 };
 
 /**
  * A request that waits for a lock gives up, because its sender would repeat it on a new connection, and the waiting
@@ -174,11 +174,15 @@ BEGIN
 END $$;
 
 CREATE PROCEDURE ${s}.renew(
-  member_id text, release_id text, machine_names text[], is_joining boolean, leaving boolean, lease_ms float8,
+  shard_count integer, member_id text, release_id text, machine_names text[], is_joining boolean, leaving boolean,
+  lease_ms float8,
   surrendered_tokens text[], claimed_shards integer[], claimed_runs bigint[], claimed_tokens text[], INOUT result text
 ) LANGUAGE plpgsql AS $$
 BEGIN
   ${begin(true)}
+  IF shard_count <> (SELECT count(*) FROM ${s}.shards) THEN
+    RAISE invalid_schema_definition USING MESSAGE = format('the schema no longer has %s shards', shard_count);
+  END IF;
   IF release_id IS NOT NULL AND NOT EXISTS (SELECT FROM ${s}.members WHERE id = member_id) THEN
     INSERT INTO ${s}.releases SELECT release_id, coalesce(max(rank), 0) + 1, machine_names FROM ${s}.releases
     ON CONFLICT (id) DO UPDATE SET rank = excluded.rank WHERE is_joining;
@@ -219,8 +223,7 @@ BEGIN
       FROM ${s}.members m LEFT JOIN ${s}.releases r ON r.id = m.release
       WHERE m.expires_at > clock_timestamp()),
     'shards', (
-      SELECT coalesce(json_agg(json_build_object(
-        'owner', owner, 'token', token, 'run', run, 'sequence', sequence) ORDER BY shard), '[]')
+      SELECT json_agg(json_build_object('owner', owner, 'token', token, 'run', run, 'sequence', sequence) ORDER BY shard)
       FROM ${s}.shards));
   COMMIT;
 END $$;
@@ -323,8 +326,8 @@ BEGIN
   INTO received, has_more FROM taken;
 
   IF cardinality(inbox_shards) > 0 THEN
-    SELECT json_agg(i ORDER BY id) INTO inbox_rows FROM (
-      SELECT id, shard, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json", CASE
+    SELECT coalesce(json_agg(i ORDER BY id), '[]') INTO inbox_rows FROM (
+      SELECT id, shard, size, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json", CASE
         WHEN operation IS NOT NULL THEN 'packed'
         WHEN kind = 'start' AND NOT EXISTS (
           SELECT FROM ${s}.members m JOIN ${s}.releases r ON r.id = m.release WHERE machine = ANY (r.machines)
@@ -338,9 +341,10 @@ BEGIN
           FROM ${s}.inbox WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
         ) i
       ) i
-      -- Once the member's lease has been removed, even its own machines would look unknown.
-      WHERE size_before < ${INBOX.bytesMax} AND EXISTS (SELECT FROM ${s}.members WHERE id = member_id)
-    ) i;
+      WHERE size_before < ${INBOX.bytesMax}
+    ) i
+    -- Once the member's lease has been removed, even its own machines would look unknown.
+    HAVING EXISTS (SELECT FROM ${s}.members WHERE id = member_id);
   END IF;
   COMMIT;
 END $$;

@@ -1,5 +1,6 @@
 import type { Client } from 'pg';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import type { InboxPage } from '../database.ts';
 import {
   type Database,
   type Exchanged,
@@ -17,7 +18,7 @@ import {
 import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import { Connection } from './connection.ts';
-import { quoted } from './schema.ts';
+import { INBOX, quoted } from './schema.ts';
 
 /** Longer than the routines wait for a lock. */
 const STATEMENT_MS = 3000;
@@ -27,12 +28,14 @@ const LIMIT_MAX = 2 ** 31 - 1;
 export class SqlDatabase implements Database {
   isListening = false;
   readonly #schema: string;
+  readonly #shards: number;
   readonly #renewals: Connection;
   readonly #journals: Connection;
   readonly #exchanges: Connection;
   #listener: { readonly member: string; readonly wake: () => void } | undefined;
 
-  constructor({ schema, leaseMs, client }: Omit<PostgresSettings, 'shards'>) {
+  constructor({ schema, shards, leaseMs, client }: PostgresSettings & { readonly shards: number }) {
+    this.#shards = shards;
     this.#schema = quoted(schema);
     // A renewal that gets no response must leave time for another.
     this.#renewals = new Connection(client, { timeoutMs: leaseMs / 3 });
@@ -50,7 +53,7 @@ export class SqlDatabase implements Database {
   renew(renewal: Renewal, respond: Respond<View>): void {
     const { member, release, isJoining, isLeaving, leaseMs, surrendered, claims } = renewal;
     const values = [
-      ...[member, release?.id, release?.machines, isJoining, isLeaving, leaseMs],
+      ...[this.#shards, member, release?.id, release?.machines, isJoining, isLeaving, leaseMs],
       ...columnsOf(surrendered, 'token'),
       ...columnsOf(claims, 'shard', 'run', 'token'),
       null,
@@ -125,7 +128,7 @@ export class SqlDatabase implements Database {
     const resultOf = ([row]: readonly Row[]): Exchanged => ({
       parcels: parcelsIn(row!.received ?? Buffer.of()),
       hasMore: row!.has_more,
-      inbox: JSON.parse(row!.inbox_rows ?? '[]').map(inboxRowOf),
+      inboxes: row!.inbox_rows === null ? [] : pagesOf(inboxes, JSON.parse(row!.inbox_rows)),
     });
     settle(this.#run<Row>(this.#exchanges, 'CALL', 'exchange', values), resultOf, respond);
   }
@@ -188,6 +191,17 @@ function parcelsIn(received: Buffer): Uint8Array[] {
     parcels.push(new Uint8Array(received.buffer, received.byteOffset + start, offset - start));
   }
   return parcels;
+}
+
+function pagesOf(
+  shards: readonly number[],
+  all: readonly (InboxRow & { readonly size: number })[],
+): InboxPage[] {
+  return shards.map((shard) => {
+    const rows = all.filter((row) => row.shard === shard);
+    const bytes = rows.reduce((sum, { size }) => sum + size, 0);
+    return { rows: rows.map(inboxRowOf), hasMore: rows.length === INBOX.countMax || bytes >= INBOX.bytesMax };
+  });
 }
 
 function inboxRowOf(row: InboxRow): InboxRow {

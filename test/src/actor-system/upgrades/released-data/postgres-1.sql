@@ -126,13 +126,17 @@ BEGIN
 END $$;
 
 CREATE PROCEDURE "synod".renew(
-  member_id text, release_id text, machine_names text[], is_joining boolean, leaving boolean, lease_ms float8,
+  shard_count integer, member_id text, release_id text, machine_names text[], is_joining boolean, leaving boolean,
+  lease_ms float8,
   surrendered_tokens text[], claimed_shards integer[], claimed_runs bigint[], claimed_tokens text[], INOUT result text
 ) LANGUAGE plpgsql AS $$
 BEGIN
   COMMIT;
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   PERFORM "synod".configure(true);
+  IF shard_count <> (SELECT count(*) FROM "synod".shards) THEN
+    RAISE invalid_schema_definition USING MESSAGE = format('the schema no longer has %s shards', shard_count);
+  END IF;
   IF release_id IS NOT NULL AND NOT EXISTS (SELECT FROM "synod".members WHERE id = member_id) THEN
     INSERT INTO "synod".releases SELECT release_id, coalesce(max(rank), 0) + 1, machine_names FROM "synod".releases
     ON CONFLICT (id) DO UPDATE SET rank = excluded.rank WHERE is_joining;
@@ -173,8 +177,7 @@ BEGIN
       FROM "synod".members m LEFT JOIN "synod".releases r ON r.id = m.release
       WHERE m.expires_at > clock_timestamp()),
     'shards', (
-      SELECT coalesce(json_agg(json_build_object(
-        'owner', owner, 'token', token, 'run', run, 'sequence', sequence) ORDER BY shard), '[]')
+      SELECT json_agg(json_build_object('owner', owner, 'token', token, 'run', run, 'sequence', sequence) ORDER BY shard)
       FROM "synod".shards));
   COMMIT;
 END $$;
@@ -281,8 +284,8 @@ BEGIN
   INTO received, has_more FROM taken;
 
   IF cardinality(inbox_shards) > 0 THEN
-    SELECT json_agg(i ORDER BY id) INTO inbox_rows FROM (
-      SELECT id, shard, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json", CASE
+    SELECT coalesce(json_agg(i ORDER BY id), '[]') INTO inbox_rows FROM (
+      SELECT id, shard, size, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json", CASE
         WHEN operation IS NOT NULL THEN 'packed'
         WHEN kind = 'start' AND NOT EXISTS (
           SELECT FROM "synod".members m JOIN "synod".releases r ON r.id = m.release WHERE machine = ANY (r.machines)
@@ -296,9 +299,10 @@ BEGIN
           FROM "synod".inbox WHERE shard = wanted ORDER BY id LIMIT 256
         ) i
       ) i
-      -- Once the member's lease has been removed, even its own machines would look unknown.
-      WHERE size_before < 1048576 AND EXISTS (SELECT FROM "synod".members WHERE id = member_id)
-    ) i;
+      WHERE size_before < 1048576
+    ) i
+    -- Once the member's lease has been removed, even its own machines would look unknown.
+    HAVING EXISTS (SELECT FROM "synod".members WHERE id = member_id);
   END IF;
   COMMIT;
 END $$;

@@ -111,8 +111,11 @@ export class SimulatedServer {
       this.listeners.get(receiver)?.notified();
     }
     const taken = this.#parcels.get(member)?.splice(0, this.#rowsMax) ?? [];
-    const inbox = this.tables.members.has(member) ? this.tables.readInboxes(inboxes, this.#rowsMax) : [];
-    return { parcels: taken, hasMore: taken.length === this.#rowsMax, inbox };
+    const pages = (this.tables.members.has(member) ? inboxes : []).map((shard) => {
+      const rows = this.tables.readInboxes([shard], this.#rowsMax);
+      return { rows, hasMore: rows.length === this.#rowsMax };
+    });
+    return { parcels: taken, hasMore: taken.length === this.#rowsMax, inboxes: pages };
   }
 
   nextInboxId(): number {
