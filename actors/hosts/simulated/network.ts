@@ -78,8 +78,8 @@ export class SimulatedNetwork {
   readonly #late: LateFrame[] = [];
   /** The traced frames in flight, by trace id. */
   readonly #inFlight = new Map<string, TracedFlight>();
-  /** Frames sent up to this time are dropped if they are late. */
-  #lostUpTo = -1;
+  /** A frame that was in flight at one of these times is dropped if it arrives much later. */
+  readonly #lossTimes: number[] = [];
   #settings: NetworkSettings;
   #frames = 0;
 
@@ -137,7 +137,7 @@ export class SimulatedNetwork {
 
   /** Drops every in-flight frame that will not arrive within 100 ms. */
   loseLate(): void {
-    this.#lostUpTo = this.#options.clock.nowMicroseconds;
+    this.#lossTimes.push(this.#options.clock.nowMicroseconds);
   }
 
   /** Restores every link in both directions, and cancels pending {@link delayNext} requests. */
@@ -240,7 +240,9 @@ export class SimulatedNetwork {
       if (id !== undefined) this.#inFlight.delete(id);
       if (this.isCut(flight)) {
         this.#trace(flight, { event: 'drop', reason: 'cut' });
-      } else if (flight.sentAt <= this.#lostUpTo && clock.nowMicroseconds > this.#lostUpTo + LATE_AFTER) {
+      } else if (
+        this.#lossTimes.some((at) => flight.sentAt < at && clock.nowMicroseconds > at + LATE_AFTER)
+      ) {
         this.#trace(flight, { event: 'drop', reason: 'lost' });
       } else if (!isUp(flight.to) || flight.removals < this.#removalsOf(flight.to)) {
         this.#trace(flight, { event: 'drop', reason: 'down' });

@@ -39,7 +39,8 @@ export interface ExchangeOptions {
   readonly clock: Clock;
   readonly wake: () => void;
   readonly receive: (item: Item) => void;
-  readonly beginInboxReads: () => readonly InboxRead[];
+  /** Begins a read for each of these shards that is ready for it, or for all that are. */
+  readonly beginInboxReads: (shards: ReadonlySet<number> | undefined) => readonly InboxRead[];
 }
 
 /** Carries items between members through the database, and reads the inboxes. An item may be lost, but not repeated. */
@@ -50,6 +51,7 @@ export class Exchange {
   #outgoingBytes = 0;
   readonly #receiving: DueFlag;
   readonly #inboxes: DueFlag;
+  readonly #wanted = new Set<number>();
   #activeMs: number;
 
   constructor(options: ExchangeOptions) {
@@ -79,16 +81,19 @@ export class Exchange {
     this.#outgoingBytes = 0;
   }
 
-  readInboxes(): void {
-    this.#inboxes.set();
+  /** Reads the inbox of a shard ahead of the interval. */
+  readInbox(shard: number): void {
+    this.#wanted.add(shard);
+    this.#options.wake();
   }
 
   /** Sends a request, if there is a reason to and the lane is free. */
   advance(): void {
-    if (!this.lane.isFree || !(this.#outgoing.size > 0 || this.#receiving.isDue || this.#inboxes.isDue))
-      return;
+    const isDue = this.#outgoing.size + this.#wanted.size > 0 || this.#receiving.isDue || this.#inboxes.isDue;
+    if (!this.lane.isFree || !isDue) return;
     const { member, database, clock, beginInboxReads } = this.#options;
-    const reads = this.#inboxes.isDue ? beginInboxReads() : [];
+    const reads = beginInboxReads(this.#inboxes.isDue ? undefined : this.#wanted);
+    this.#wanted.clear();
     if (this.#inboxes.isDue) this.#inboxes.clearFor(INBOX_MS);
     this.#receiving.isDue = false;
     const parcels = new Map<string, Uint8Array>();

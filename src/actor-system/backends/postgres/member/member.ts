@@ -82,7 +82,8 @@ export class Member implements LeaseHolder {
       clock,
       wake,
       receive: (item) => this.#receive(item),
-      beginInboxReads: () => [...this.#runs.values()].flatMap(({ inbox }) => inbox.beginRead() ?? []),
+      beginInboxReads: (shards = new Set(this.#runs.keys())) =>
+        [...shards].flatMap((shard) => this.#runs.get(shard)?.inbox.beginRead() ?? []),
     });
   }
 
@@ -151,7 +152,7 @@ export class Member implements LeaseHolder {
         services.clock.soon(() => runs.get(shard) === started && this.stop(shard));
       },
       wake: this.#wake,
-      readInbox: () => this.#exchange.readInboxes(),
+      readInbox: () => this.#exchange.readInbox(shard),
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
     });
     runs.set(shard, started);

@@ -12,7 +12,7 @@ export interface ShardRunOptions
   readonly journal: ShardJournal;
   readonly channel: WorkerChannel;
   readonly settings: ShardSettings;
-  /** Requests a read of the inboxes. */
+  /** Requests a read of the shard's inbox. */
   readonly readInbox: () => void;
   readonly leavesToSuccessor: (machine: string) => boolean;
 }
