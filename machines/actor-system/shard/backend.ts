@@ -15,7 +15,7 @@ export interface Inbox {
    */
   listen(accept: (operations: readonly StoredOperation[], deleted: () => void) => void): void;
   /**
-   * Returns a function that tells whether the shard has accepted all operations that were committed before this call.
+   * Returns a function that checks whether the shard has accepted all operations that were committed before this call.
    * If not, that function requests a read.
    */
   mark(): () => boolean;

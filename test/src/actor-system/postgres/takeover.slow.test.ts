@@ -146,12 +146,12 @@ describe('moving shards between processes on PostgreSQL', () => {
     await until(() => stalled.warnings.includes('SYNOD_LEASE_LOST'));
   });
 
-  it('answers no read from a former owner whose lease seems valid to it', async () => {
+  it('answers no read from a previous owner whose lease seems valid to it', async () => {
     await using deployment = new Deployment(server(), { shards: 1, leaseMs: 3_600_000 });
-    const former = await deployment.open();
-    const counter = await former.start('counter', { id: 'a', ...PATIENT });
+    const previous = await deployment.open();
+    const counter = await previous.start('counter', { id: 'a', ...PATIENT });
     await counter.ask({ type: 'add' }, PATIENT);
-    // Without its row, the former owner is not told about the next process.
+    // Without its row, the previous owner is not notified of the next process.
     await server().query(`DELETE FROM ${deployment.schema}.members`);
     const next = await deployment.open();
     await next.get('counter', 'a').ask({ type: 'add' }, PATIENT);

@@ -96,7 +96,7 @@ export class Lease {
     this.refresh();
   }
 
-  /** Tells the others that no shard should move to this member. */
+  /** Announces that no shard should move to this member. */
   beginLeaving(): void {
     this.#phase = 'leaving';
     this.#claims = [];

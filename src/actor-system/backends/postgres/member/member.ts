@@ -113,7 +113,7 @@ export class Member implements LeaseHolder {
     return this.#effects.splice(0);
   }
 
-  /** Lets all shards finish their work, frees them, and tells the other members. */
+  /** Lets all shards finish their work, frees them, and notifies the other members. */
   close(done: () => void): void {
     this.#closed = done;
     this.#lease.beginLeaving();
@@ -167,7 +167,7 @@ export class Member implements LeaseHolder {
 
   handOver(shard: number): void {
     const run = this.#runs.get(shard)!;
-    if (run.isHandingOver) return;
+    if (run.isHandingOver || this.#closed !== undefined) return;
     run.isHandingOver = true;
     const surrender = (): void => {
       if (this.#runs.get(shard) !== run) return;
@@ -246,7 +246,7 @@ export class Member implements LeaseHolder {
     if (item.kind === 'toShard') this.#runs.get(item.shard)?.node.receive(item.frame, item.from);
     if (item.kind !== 'fromShard') return;
     const { shard, run, frame } = item;
-    this.#tell<FromShardFrame>({ type: 'fromShard', shard, run, frame, ...sizeMark(frame.byteLength) });
+    this.#notify<FromShardFrame>({ type: 'fromShard', shard, run, frame, ...sizeMark(frame.byteLength) });
   }
 
   #ownerOf(shard: number): string | undefined {
@@ -265,7 +265,7 @@ export class Member implements LeaseHolder {
   #report(): void {
     const view = this.#view;
     const receivers = receiversOf(view);
-    this.#tell<MemberState>({
+    this.#notify<MemberState>({
       type: 'memberState',
       members: view.members.map((member) => ({
         id: member.id,
@@ -289,7 +289,7 @@ export class Member implements LeaseHolder {
   }
 
   /** Sends a message to the clients of this process, whose link has joined their gateway under the member's id. */
-  #tell<Sent extends Message>(message: Sent): void {
+  #notify<Sent extends Message>(message: Sent): void {
     this.#emit(send(addressOf(CLIENTS, this.#options.id), message));
   }
 

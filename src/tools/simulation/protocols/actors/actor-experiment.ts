@@ -338,7 +338,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   /**
    * Changes an actor through another process, and then reads it in the process that has just lost its shard.
-   * Sometimes both processes change it at once, which only the fence's token can put in order.
+   * Sometimes both processes change it concurrently, which only the fence's token can put in order.
    */
   async #callFormerOwner(shard: number, client: string): Promise<void> {
     const actor = this.#actors.find(

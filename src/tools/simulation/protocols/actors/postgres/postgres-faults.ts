@@ -14,7 +14,7 @@ export function postgresStrikes(world: PostgresWorld, faults: Strengths): NonNul
   const { server, network, host } = world;
   const { clock } = host;
   const { loss = 0, delay = 0, late = 0, 'slow-disk': slowDisk = 0 } = faults;
-  const strike = (weight: number, inject: (injector: Injector) => void): WeightedStrikes => [
+  const weighted = (weight: number, inject: (injector: Injector) => void): WeightedStrikes => [
     [weight, async (injector) => inject(injector)],
   ];
   const upTo = (max: number, random: Random): number => (random.next() < 0.3 ? 0 : random.next() * max);
@@ -23,23 +23,23 @@ export function postgresStrikes(world: PostgresWorld, faults: Strengths): NonNul
     network.cutUntilMs.set(injector.randomNode(), clock.now() + aroundLeaseMs(injector.random));
   };
   return {
-    loss: strike(3, ({ random }) => {
+    loss: weighted(3, ({ random }) => {
       network.requestLossProbability = upTo(loss, random);
       network.responseLossProbability = upTo(loss, random);
     }),
-    delay: strike(1, ({ random }) => {
+    delay: weighted(1, ({ random }) => {
       network.latencyMsMax = 0.5 + upTo(delay, random);
     }),
-    late: strike(3, ({ random }) => {
+    late: weighted(3, ({ random }) => {
       network.lateProbability = upTo(LATE_PROBABILITY_MAX, random);
       network.lateMsMax = late;
     }),
-    'slow-disk': strike(1, ({ random }) => {
+    'slow-disk': weighted(1, ({ random }) => {
       server.flushMsMax = 1 + upTo(slowDisk, random);
     }),
-    cut: strike(2, cut),
-    partition: strike(1, ({ random }) => server.failOver(random.next() * aroundLeaseMs(random), 1)),
-    'half-flush': strike(2, ({ random }) => {
+    cut: weighted(2, cut),
+    partition: weighted(1, ({ random }) => server.failOver(random.next() * aroundLeaseMs(random), 1)),
+    'half-flush': weighted(2, ({ random }) => {
       const [lagMs, keptPart] = [random.next() * LAG_MS_MAX, upTo(1, random)];
       const outageMs = random.next() * LAG_MS_MAX;
       server.flushMsMax = 4 * LAG_MS_MAX;
@@ -50,12 +50,12 @@ export function postgresStrikes(world: PostgresWorld, faults: Strengths): NonNul
         server.failOver(outageMs, keptPart);
       });
     }),
-    pause: strike(2, (injector) => host.pause(injector.randomNode(), aroundLeaseMs(injector.random))),
-    // Leases end before their members expect it, so that only the fence stops a former owner.
-    drift: strike(2, (injector) => {
+    pause: weighted(2, (injector) => host.pause(injector.randomNode(), aroundLeaseMs(injector.random))),
+    // Leases end before their members expect it, so that only the fence stops a previous owner.
+    drift: weighted(2, (injector) => {
       server.clockAheadMs += aroundLeaseMs(injector.random);
       if (injector.random.next() < 0.5) cut(injector);
     }),
-    members: strike(4, ({ random }) => world.replaceMember(random)),
+    members: weighted(4, ({ random }) => world.replaceMember(random)),
   };
 }

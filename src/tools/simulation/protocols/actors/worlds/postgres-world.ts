@@ -211,7 +211,7 @@ export class PostgresWorld extends ActorWorld {
       if (violation === undefined) break;
       if (clock.now() > untilMs) throw violation;
     }
-    // Until it hears from the new owners, the client would resynchronize a subscription after a past handover.
+    // Until the new owners respond to it, the client would resynchronize a subscription after a past handover.
     await ActorSystem.actorsOf(this.#owner!).counters(BALANCE.patienceMs);
   }
 
