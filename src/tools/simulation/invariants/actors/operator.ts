@@ -12,6 +12,7 @@ export interface Tickets {
   /** The idempotency key of each run of a promise, by task. */
   readonly runs: ReadonlyMap<string, readonly string[]>;
   readonly retention: RetentionSettings;
+  readonly hadStaleOwner: boolean;
 }
 
 export const A_LISTING_YIELDS_EACH_ACTOR_ONCE = 'A listing yields each actor once';
@@ -58,7 +59,8 @@ const aRetriedEventTakesEffectOnce: ActorInvariant<Tickets> = {
 
 const aStoredResultIsNotComputedAgain: ActorInvariant<Tickets> = {
   name: 'A stored result is not computed again',
-  *violations({ scripts, runs }) {
+  *violations({ scripts, runs, hadStaleOwner }) {
+    if (hadStaleOwner) return;
     for (const { runsUntilStored } of scripts)
       for (const [task, count] of runsUntilStored)
         if ((runs.get(task)?.length ?? 0) > count)

@@ -89,7 +89,8 @@ export class OperatorWorkload extends OptionalWorkload<OperatorClient> implement
       await Promise.all(scripts.map((script) => this.#read(script, logs)));
       if (clock.now() < untilMs && scripts.some(({ id, ending }) => ending !== 'active' && logs.has(id)))
         continue;
-      return assertInvariants(OPERATOR_INVARIANTS, { scripts, logs, runs, retention });
+      const { hadStaleOwner } = this.world;
+      return assertInvariants(OPERATOR_INVARIANTS, { scripts, logs, runs, retention, hadStaleOwner });
     }
   }
 

@@ -81,6 +81,8 @@ export abstract class ActorWorld extends WatchedWorld {
   crashes = 0;
   failovers = 0;
   executorCrashes = 0;
+  /** Whether a running process has lost a shard. Until it notices, it may still start promises. */
+  hadStaleOwner = false;
   /** Undefined unless the system has partitions. */
   readonly leases: LeaseWatch | undefined;
   protected readonly groupOptions: NodeGroupOptions = {

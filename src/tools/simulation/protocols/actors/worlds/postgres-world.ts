@@ -294,8 +294,9 @@ export class PostgresWorld extends ActorWorld {
     this.#counts[owner === null ? 'handovers' : 'takeovers'] += 1;
     if (owner === null) return;
     this.history.noteDisruption();
-    if (this.#clientNodes.has(owner) && this.server.tables.shards[shard]!.owner !== owner)
-      this.onTakeover?.(shard, owner);
+    if (this.server.tables.shards[shard]!.owner === owner) return;
+    this.hadStaleOwner ||= this.host.running.some((node) => this.#members.get(node)?.id === owner);
+    if (this.#clientNodes.has(owner)) this.onTakeover?.(shard, owner);
   }
 
   /** A lease that ends interrupts subscriptions, even if its member renews it before a takeover. */
