@@ -32,7 +32,7 @@ describe('checkFolder', () => {
     );
 
   for (const fixtures of [CLUSTERS, ACTORS]) {
-    for (const name of readdirSync(fixtures)) {
+    for (const name of readdirSync(fixtures).filter((file) => file.endsWith('.br'))) {
       it(`accepts a folder of an earlier release and changes nothing: ${fixtures === ACTORS ? 'actors, ' : ''}${name}`, async () => {
         unpackFolder(new URL(name, fixtures), folder());
         const before = stamps();
