@@ -1,5 +1,9 @@
 import type { Command } from 'commander';
-import { type PostgresOptions, postgresSettings } from '../actor-system/backends/postgres/options.ts';
+import {
+  type PostgresOptions,
+  postgresSettings,
+  SHARDS_MAX,
+} from '../actor-system/backends/postgres/options.ts';
 import { UsageError } from '../support/exit-status.ts';
 import { integer } from './option-values.ts';
 
@@ -10,7 +14,7 @@ export interface PostgresArguments {
 }
 
 export const SCHEMA_OPTION = ['--schema <name>', 'the schema in PostgreSQL (default: synod)'] as const;
-export const shardCount: (text: string) => number = integer('--shards', 1, 1024);
+export const shardCount: (text: string) => number = integer('--shards', 1, SHARDS_MAX);
 
 export function withPostgresOptions(command: Command): Command {
   return command

@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import type { DamagePolicy, Host } from '../../actors/core/host.ts';
 import { assertNotOnNodeThread } from '../../actors/hosts/threads/nodes/nested-host.ts';
 import { ThreadHost } from '../../actors/hosts/threads/thread-host.ts';
@@ -51,6 +52,11 @@ export interface ThreadOptions {
    * true.
    */
   readonly ref?: boolean;
+}
+
+/** Returns the number of threads of a new actor system, which leaves one processor to its callers. */
+export function defaultThreadCount(): number {
+  return Math.max(1, availableParallelism() - 1);
 }
 
 export const THREAD_RULES: Rules<ThreadOptions> = {

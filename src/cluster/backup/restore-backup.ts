@@ -1,6 +1,5 @@
 import { readdirSync, statSync } from 'node:fs';
 import { rename, rm, rmdir } from 'node:fs/promises';
-import { availableParallelism } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { JOURNAL_BYTES_MAX } from '../../../actors/hosts/threads/thread-host-options.ts';
 import {
@@ -37,6 +36,7 @@ import { BadOptionError } from '../../errors.ts';
 import { NODES_MAX } from '../cluster-options.ts';
 import { ANY_MEMBERS, type Members, namesOf } from '../network/network-options.ts';
 import { type LogBeginning, PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../protocols.ts';
+import { defaultThreadCount } from '../start-on-threads.ts';
 import { type BackupDescription, type BackupHeader, checkBackup, piecesOf } from './backup-file.ts';
 import { type Progress, phaseOf, throwIfAborted } from './progress.ts';
 import { FIRST_POSITION, type Source, shardWritesOf, threadsToReplica } from './restore-actors.ts';
@@ -156,7 +156,7 @@ export async function openSource(
 /** Returns the default number of threads. The number of shards on PostgreSQL says nothing about this host. */
 function threadsOf(header: BackupHeader): number | undefined {
   if (!('threads' in header)) return undefined;
-  return header.backend === undefined ? header.threads : Math.max(1, availableParallelism() - 1);
+  return header.backend === undefined ? header.threads : defaultThreadCount();
 }
 
 /** The writers of each node's two databases. */

@@ -1,9 +1,8 @@
-import { availableParallelism } from 'node:os';
 import { readClusterFile } from '../../../../actors/storage/folder/cluster-file.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { executorOf } from '../../../../machines/actor-system/backends/shard-program.ts';
 import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
-import { startOnThreads } from '../../../cluster/start-on-threads.ts';
+import { defaultThreadCount, startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { ActorSystem } from '../../system/actor-system.ts';
 import type { BackendOptions } from '../backend-options.ts';
 import { LocalBackend } from './local-backend.ts';
@@ -39,5 +38,5 @@ export async function startLocal<Module>({
 
 function defaultThreads(dataDir: string | undefined): number {
   const stored = dataDir === undefined ? undefined : readClusterFile(dataDir);
-  return stored?.nodes.length ?? Math.max(1, availableParallelism() - 1);
+  return stored?.nodes.length ?? defaultThreadCount();
 }

@@ -40,7 +40,8 @@ export const DEFAULT_SCHEMA = 'synod';
 export const DEFAULT_SHARDS = 32;
 const DEFAULT_LEASE_MS = 6000;
 
-export const SHARDS_RULE: Rule = whole(1, 1024);
+export const SHARDS_MAX = 1024;
+const SHARDS_RULE: Rule = whole(1, SHARDS_MAX);
 export const SCHEMA_RULE: Rule = {
   expected: 'a name of at most 63 lowercase letters, digits, hyphens and underscores',
   accepts: (value) => typeof value === 'string' && /^(?!pg_)[a-z_][a-z0-9_-]{0,62}$/.test(value),

@@ -1,9 +1,10 @@
+import { compareKeys } from '../../../../../actors/storage/cache/key-order.ts';
 import type { MemberRow, View } from '../database.ts';
 
 /** Returns the members that shards may move to: those that stay, and that run the latest release among such members. */
 export function receiversOf({ members }: View): MemberRow[] {
   const staying = members.filter(isStaying);
-  const [latest] = staying.toSorted((a, b) => b.rank! - a.rank! || compareTexts(a.release!, b.release!));
+  const [latest] = staying.toSorted((a, b) => b.rank! - a.rank! || compareKeys(a.release!, b.release!));
   return staying.filter(({ release }) => release === latest!.release);
 }
 
@@ -16,7 +17,7 @@ export function planOf(view: View): (string | undefined)[] {
   for (const [shard, { owner }] of view.shards.entries()) owned.get(owner!)?.push(shard);
   const countOf = (id: string): number => owned.get(id)!.length;
   // An uneven remainder stays with the members that have the most.
-  const ranked = [...owned.keys()].sort((a, b) => countOf(b) - countOf(a) || compareTexts(a, b));
+  const ranked = [...owned.keys()].sort((a, b) => countOf(b) - countOf(a) || compareKeys(a, b));
   const receivers = new Set(receiversOf(view).map(({ id }) => id));
   const outdated = ranked.filter((id) => !receivers.has(id));
   const latest = ranked.filter((id) => receivers.has(id));
@@ -31,7 +32,7 @@ export function planOf(view: View): (string | undefined)[] {
 
   const plan: (string | undefined)[] = view.shards.map(() => undefined);
   const vacancies: string[] = [];
-  for (const id of [...ranked].sort(compareTexts)) {
+  for (const id of [...ranked].sort(compareKeys)) {
     for (const shard of owned.get(id)!.slice(0, quotas.get(id))) plan[shard] = id;
     for (let count = countOf(id); count < quotas.get(id)!; count++) vacancies.push(id);
   }
@@ -45,9 +46,4 @@ function isStaying({ release, isLeaving }: MemberRow): boolean {
 /** Divides a count evenly. The first members get the remainder. */
 function sharesOf(count: number, members: readonly string[]): Map<string, number> {
   return new Map(members.map((id, index) => [id, Math.ceil((count - index) / members.length)]));
-}
-
-/** Unlike `localeCompare`, this gives the same order in every process. */
-function compareTexts(a: string, b: string): number {
-  return Number(a > b) - Number(a < b);
 }

@@ -1,17 +1,16 @@
-import { encodeKey } from '../../../../../actors/encoding/key-bytes.ts';
+import { boundsBelow, encodeKey } from '../../../../../actors/encoding/key-bytes.ts';
 import type { JournalKey, JournalRequest } from '../../../../../actors/storage/journal.ts';
 import { SortedRecord, SortedRecords } from '../../../../../actors/storage/sorted-records.ts';
 import type { KeyRange, LoadedRecord } from '../database.ts';
 
-/** Appended to an encoded key, these give the next possible key, and the bounds of the keys below it. */
-const SUFFIX = { next: '\x00', firstBelow: '\x01', afterBelow: '\xff' };
+/** Appended to an encoded key, this gives the next possible key. */
+const NEXT = '\x00';
 
 type Bounds = Pick<KeyRange, 'start' | 'end'>;
 
 function boundsOf(prefix: JournalKey, from: JournalKey | undefined): Bounds {
-  const encoded = encodeKey(prefix);
-  const [first, wanted] = [encoded + SUFFIX.firstBelow, encodeKey(from ?? prefix)];
-  return { start: wanted > first ? wanted : first, end: encoded + SUFFIX.afterBelow };
+  const { start, end } = boundsBelow(prefix, from);
+  return { start: start.toString('latin1'), end: end.toString('latin1') };
 }
 
 /** Converts requests to ranges, without repetitions. */
@@ -20,7 +19,7 @@ export function rangesOf(requests: readonly JournalRequest[]): KeyRange[] {
   for (const request of requests) {
     if ('key' in request) {
       const start = encodeKey(request.key);
-      ranges.set(start, { start, end: start + SUFFIX.next, countMax: 1 });
+      ranges.set(start, { start, end: start + NEXT, countMax: 1 });
       continue;
     }
     const bounds = boundsOf(request.prefix, request.from);
@@ -42,11 +41,11 @@ export class RecordCache {
   constructor(ranges: readonly KeyRange[] = [], loaded: readonly (readonly LoadedRecord[])[] = []) {
     for (const [index, { start, end, countMax }] of ranges.entries()) {
       const records = loaded[index]!;
-      if (end === start + SUFFIX.next) this.#keys.add(start);
+      if (end === start + NEXT) this.#keys.add(start);
       else
         this.#intervals.push({
           start,
-          end: records.length < countMax ? end : records.at(-1)!.key + SUFFIX.next,
+          end: records.length < countMax ? end : records.at(-1)!.key + NEXT,
         });
       for (const { key, value } of records) this.#set(key, value);
     }

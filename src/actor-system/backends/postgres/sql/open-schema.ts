@@ -5,7 +5,8 @@ import { Connection } from './connection.ts';
 import { explain } from './explain.ts';
 import { quoted, SCHEMA_VERSION, schemaSql } from './schema.ts';
 
-const STATEMENT_MS = 30_000;
+/** The default timeout of a statement outside a member. */
+export const STATEMENT_MS = 30_000;
 /** The SQLSTATEs with which creating the schema fails if another process has been faster. */
 export const DUPLICATES = ['23505', '42P06', '42P07', '42710', '42723'];
 

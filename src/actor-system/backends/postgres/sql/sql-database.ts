@@ -1,10 +1,10 @@
 import type { Client } from 'pg';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
-import type { InboxPage } from '../database.ts';
 import {
   type Database,
   type Exchanged,
   type ExchangeRequest,
+  type InboxPage,
   type InboxRow,
   type Loaded,
   type LoadedRecord,

@@ -1,9 +1,8 @@
 import { PostgresError } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
 import { Connection } from '../sql/connection.ts';
+import { STATEMENT_MS } from '../sql/open-schema.ts';
 import { quoted } from '../sql/schema.ts';
-
-const STATEMENT_MS = 30_000;
 
 export interface TransactionLimits {
   /** Limits each statement. */

@@ -330,7 +330,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
   #workOn(world: PostgresWorld): void {
     const random = this.#random;
     this.#runInBackground(this.#add('inbox').run());
-    world.onTakeover = (shard, client) => this.#runInBackground(this.#callFormerOwner(shard, client));
+    world.onTakeover = (shard, client) => this.#runInBackground(this.#callPreviousOwner(shard, client));
     // Only before the first crash can a repeated action be blamed on a handover.
     if (random.next() < POSTGRES.replacementProbability)
       world.later(random.integer(0, PROLOGUE_MS / 2), () => world.replaceMember(random));
@@ -340,7 +340,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
    * Changes an actor through another process, and then reads it in the process that has just lost its shard.
    * Sometimes both processes change it concurrently, which only the fence's token can put in order.
    */
-  async #callFormerOwner(shard: number, client: string): Promise<void> {
+  async #callPreviousOwner(shard: number, client: string): Promise<void> {
     const actor = this.#actors.find(
       (id) => placeAmong(['recorder', id], this.world.settings.shards) === shard,
     );

@@ -180,12 +180,12 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
     faults: {},
     invariants: [TRANSACTION],
     plant() {
-      const { readInboxes } = Tables.prototype;
+      const { readInbox } = Tables.prototype;
       const cursors = new WeakMap<Tables, number[]>();
       return patch(Tables.prototype, {
-        readInboxes(this: Tables, shards) {
+        readInbox(this: Tables, wanted) {
           const last = cursors.get(this) ?? [];
-          const all = readInboxes.call(this, shards, Number.POSITIVE_INFINITY);
+          const all = readInbox.call(this, wanted, Number.POSITIVE_INFINITY);
           const rows = all.filter(({ shard, id }) => id > (last[shard] ?? 0));
           for (const { shard, id } of rows) last[shard] = id;
           cursors.set(this, last);

@@ -112,7 +112,7 @@ export class SimulatedServer {
     }
     const taken = this.#parcels.get(member)?.splice(0, this.#rowsMax) ?? [];
     const pages = (this.tables.members.has(member) ? inboxes : []).map((shard) => {
-      const rows = this.tables.readInboxes([shard], this.#rowsMax);
+      const rows = this.tables.readInbox(shard, this.#rowsMax);
       return { rows, hasMore: rows.length === this.#rowsMax };
     });
     return { parcels: taken, hasMore: taken.length === this.#rowsMax, inboxes: pages };

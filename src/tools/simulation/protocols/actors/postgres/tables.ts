@@ -111,15 +111,15 @@ export class Tables {
     this.inbox = [...this.inbox, ...rows].sort((a, b) => a.id - b.id);
   }
 
-  /** Returns the oldest rows of each of these inboxes. */
-  readInboxes(shards: readonly number[], countMax: number): InboxRow[] {
+  /** Returns the oldest rows of a shard's inbox. */
+  readInbox(shard: number, countMax: number): InboxRow[] {
     const isKnown = (machine: string): boolean =>
       [...this.members.values()].some(({ release }) =>
         this.releases.get(release!)?.machines.includes(machine),
       );
-    return shards
-      .flatMap((wanted) => this.inbox.filter(({ shard }) => shard === wanted).slice(0, countMax))
-      .sort((a, b) => a.id - b.id)
+    return this.inbox
+      .filter((row) => row.shard === shard)
+      .slice(0, countMax)
       .map((row) => (row.kind === 'start' && !isKnown(row.machine) ? { ...row, kind: 'unknown' } : row));
   }
 }
