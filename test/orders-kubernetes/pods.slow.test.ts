@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { expect } from 'chai';
-import { isLong } from '../long.ts';
 import { isInstalled, needs } from '../requirements.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 import { podNames } from './deployment.ts';
@@ -111,12 +110,12 @@ describe('the orders example as the pods of a StatefulSet', () => {
   );
 
   it(
-    'starts in any order after all pods were killed and their addresses changed',
+    'starts in each order after all pods were killed and their addresses changed',
     withPods(async () => {
       await startAll();
       await shoppers.during(async () => {});
       await shoppers.verify();
-      for (const order of ['210', '120', '012', '021', '102', '201'].slice(0, isLong ? 6 : 2)) {
+      for (const order of ['012', '021', '102', '120', '201', '210']) {
         await Promise.all(running.map((pod) => pod.stop('SIGKILL')));
         shoppers.endpoints.clear();
         const [first, second, third] = [...order].map(Number) as [number, number, number];
