@@ -28,6 +28,7 @@ export const program: LoadProgram = async (context, options) => {
     isDurable,
     hasSuccessor: false,
     mayHaveUnindexedRuns: false,
+    isUpgraded: () => true,
     fitsKey: (key) => fitsJournal(key, false),
     snapshot: isDurable ? () => context.journal.snapshot() : undefined,
   });

@@ -40,6 +40,7 @@ const BACKEND: ShardBackend = {
   isDurable: true,
   hasSuccessor: true,
   mayHaveUnindexedRuns: true,
+  isUpgraded: () => true,
   fitsKey: (key) => fitsJournal(key, true),
 };
 

@@ -35,6 +35,11 @@ export interface ShardBackend {
    * a gap in the run numbers, the shard then compares the index with all its actors.
    */
   readonly mayHaveUnindexedRuns: boolean;
+  /**
+   * Returns whether every host that may run this shard reads data format 8. Until then, the shard writes only records
+   * that earlier releases can read. Called at each commit.
+   */
+  readonly isUpgraded: () => boolean;
   /** Returns whether the journal can store the records of an actor with this key. */
   readonly fitsKey: (key: ActorKey) => boolean;
   /** Takes a snapshot of the journal for a backup. Undefined if the backend makes its backups without the shard. */

@@ -39,6 +39,7 @@ export class ShardRun {
         isDurable: true,
         hasSuccessor: true,
         mayHaveUnindexedRuns: false,
+        isUpgraded: () => true,
         fitsKey: (key) => fitsJournal(key, false),
         startMs: run,
         noun: 'shard',
