@@ -33,6 +33,8 @@ export class Hosts implements AsyncDisposable {
   readonly running = new Map<string, Set<string>>();
   /** The counters whose callback has started while it was running on another node. */
   readonly overlaps: string[] = [];
+  /** The node on which each sleeper has started. */
+  readonly asleep: string[] = [];
   /** The node on which the timer of each sleeper has fired. */
   readonly woken: string[] = [];
   readonly warnings: Error[] = [];
@@ -121,6 +123,7 @@ export class Hosts implements AsyncDisposable {
   #sleeperOn(node: string): AnyStateMachine {
     return setup({ delays: { sleep: ({ context }) => context.sleepMs } }).createMachine({
       context: ({ input }) => ({ sleepMs: input, data: new Uint8Array(400_000) }),
+      entry: () => this.asleep.push(node),
       after: { sleep: { actions: () => this.woken.push(node) } },
     });
   }

@@ -109,7 +109,9 @@ describe('a replicated actor system with partitions', () => {
     expect((await hosts.run(hosts.system.status())).inMemory).to.equal(0);
     await hosts.run(hosts.cluster.crash(2));
     await hosts.advance(500);
-    expect(hosts.woken.length).to.be.within(36, 44);
+    const others = hosts.asleep.filter((node) => node !== '2');
+    expect(ids.length - others.length).to.be.above(10);
+    expect(hosts.woken.toSorted()).to.deep.equal(others.sort());
     await hosts.advance(2500);
     expect(hosts.woken).to.have.length(ids.length);
   });
