@@ -1,7 +1,16 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { brotliDecompressSync } from 'node:zlib';
-import { unpack } from 'msgpackr';
+import { brotliCompressSync, brotliDecompressSync } from 'node:zlib';
+import { pack, unpack } from 'msgpackr';
+
+/** Writes the files of a data folder, except for its locks, as a fixture for {@link unpackFolder}. */
+export function packFolder(folder: string, fixture: string, metadata: object = {}): void {
+  const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter(
+    (path) => statSync(join(folder, path)).isFile() && !/lock/.test(path),
+  );
+  const files = Object.fromEntries(paths.map((path) => [path, readFileSync(join(folder, path))]));
+  writeFileSync(fixture, brotliCompressSync(pack({ files, ...metadata })));
+}
 
 /**
  * Extracts a `.br` fixture into a folder. A fixture is Brotli-compressed msgpack: either an object that maps

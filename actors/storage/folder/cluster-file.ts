@@ -11,8 +11,9 @@ import { pathExists } from './files.ts';
  * - Version 5 changed the records of actor systems, which convert version 4 records themselves.
  * - Version 6 added node identities and checks for lost data.
  * - Version 7 added the index and the histories of actor systems, which index earlier actors themselves.
+ * - Version 8 added the patches of large snapshots, and replies that refer to them.
  */
-const FORMAT_VERSION = 7;
+const FORMAT_VERSION = 8;
 
 const FILE = 'cluster.json';
 
@@ -49,7 +50,7 @@ export function readClusterFile(path: string): ClusterFile | undefined {
   const { content, checksum } = file;
   if (!('formatVersion' in content)) throw new CorruptFolderError(path, `its ${FILE} is not a Synod file`);
   const { formatVersion } = content;
-  if (![1, 2, 3, 4, 5, 6, FORMAT_VERSION].includes(formatVersion as number)) {
+  if (![1, 2, 3, 4, 5, 6, 7, FORMAT_VERSION].includes(formatVersion as number)) {
     throw new WrongFolderError(
       path,
       `its format is ${JSON.stringify(formatVersion)}, but this version writes ${FORMAT_VERSION}`,

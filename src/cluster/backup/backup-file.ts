@@ -15,13 +15,16 @@ import { type Progress, throwIfAborted } from './progress.ts';
 /*
  * The backup file format. Each frame is a 4-byte little-endian length followed by that many bytes.
  *
- *   synod backup 1\n | header, as JSON | chunk | chunk ... | 0 | SHA-256 of all preceding bytes (32 bytes)
+ *   synod backup 2\n | header, as JSON | chunk | chunk ... | 0 | SHA-256 of all preceding bytes (32 bytes)
  *
  * The chunks are encoded with msgpack. For a cluster, they are the snapshot chunks that a node would send to a
  * lagging node. For an actor system without replication, they are pages of the journals of its threads.
+ *
+ * Format 1 has the same layout. Format 2 may hold the records of data format 8, which the restore of an earlier release
+ * would drop.
  */
 const SIGNATURE = /^synod backup (\d+)/;
-const FORMAT = 'synod backup 1\n';
+const FORMAT = 'synod backup 2\n';
 const LENGTH_BYTES = 4;
 const DIGEST_BYTES = 32;
 /** A chunk holds 1 MiB, or a single larger record of up to 16 MiB. */
@@ -150,8 +153,8 @@ async function* framesOf(
     const reader = new CheckedReader(path, file);
     const [, format] = SIGNATURE.exec(Buffer.from(await reader.read(FORMAT.length)).toString()) ?? [];
     if (format === undefined) throw new BadBackupError(path, 'it does not start with a backup header');
-    if (format !== '1')
-      throw new BadBackupError(path, `it has format ${format}, but this version only reads format 1`);
+    if (format !== '1' && format !== '2')
+      throw new BadBackupError(path, `it has format ${format}, but this version only reads formats 1 and 2`);
     for (let readBytes = 0; ; ) {
       throwIfAborted(signal, 'restore');
       onProgress?.(readBytes / size);

@@ -35,7 +35,7 @@ describe('data folder', () => {
       const { checksum, ...content } = JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8'));
       expect(checksum).to.be.a('number');
       expect(content).to.deep.equal({
-        formatVersion: 7,
+        formatVersion: 8,
         cluster,
         ...IDENTITY,
         members: IDENTITY.nodes,

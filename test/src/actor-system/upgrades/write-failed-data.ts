@@ -2,12 +2,11 @@
  * Generates an archive released-data/failed-FORMAT-KIND.br: `node write-failed-data.js durable|raft FILE`. `synod`
  * must resolve to a build of commit bbbca7f for format 4, or of commit 93e21984 for format 6.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { brotliCompressSync } from 'node:zlib';
-import { pack } from 'msgpackr';
 import { createActorSystem } from 'synod';
+import { packFolder } from '../../../packed-folder.ts';
 
 type Machines = typeof import('./failed-data-machines.ts');
 
@@ -24,11 +23,7 @@ const [kind, target] = process.argv.slice(2) as ['durable' | 'raft', string];
 const dataDir = mkdtempSync(join(tmpdir(), 'synod-failed-'));
 process.env.SYNOD_FORMER_DATA_BUG = '1';
 await fillFolder();
-const paths = readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).filter(
-  (path) => statSync(join(dataDir, path)).isFile() && !/lock/.test(path),
-);
-const files = Object.fromEntries(paths.map((path) => [path, readFileSync(join(dataDir, path))]));
-writeFileSync(target, brotliCompressSync(pack({ files })));
+packFolder(dataDir, target);
 rmSync(dataDir, { recursive: true });
 
 async function fillFolder(): Promise<void> {

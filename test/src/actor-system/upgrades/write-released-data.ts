@@ -5,14 +5,13 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { brotliCompressSync } from 'node:zlib';
-import { pack } from 'msgpackr';
 import { type ActorSystem, createActorSystem } from 'synod';
 import { moduleBeside, nodeArguments } from '../../../files.ts';
+import { packFolder } from '../../../packed-folder.ts';
 import { stepWallClock, WALL_CLOCK_ARGUMENTS } from '../step-wall-clock.ts';
 
 type Machines = typeof import('./released-data-machines.ts');
@@ -36,13 +35,9 @@ async function packKilledFolder(): Promise<void> {
   );
   const [, signal] = await once(child, 'exit');
   if (signal !== 'SIGKILL') throw new Error('the writer exited before it was killed');
-  const paths = readdirSync(dataDir, { recursive: true, encoding: 'utf8' }).filter(
-    (path) => statSync(join(dataDir, path)).isFile() && !/lock/.test(path),
-  );
-  const files = Object.fromEntries(paths.map((path) => [path, readFileSync(join(dataDir, path))]));
   const lines = readFileSync(file, 'utf8').matchAll(/^key (\S+) (.+)$/gm);
   const keys = Object.fromEntries([...lines].map(([, label, key]) => [label, key]));
-  writeFileSync(target, brotliCompressSync(pack({ files, keys })));
+  packFolder(dataDir, target, { keys });
   rmSync(folder, { recursive: true });
 }
 
