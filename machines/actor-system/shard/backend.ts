@@ -1,6 +1,9 @@
 import type { Journal, JournalKey } from '../../../actors/storage/journal.ts';
 import type { ActorKey, Operation } from '../messages/operations.ts';
 
+/** The latest data format that has added records which a shard of the previous release cannot read. */
+export const RECORDS_FORMAT = 8;
+
 /** An operation that waits in the database. Deleting `key` from the shard's journal removes it. */
 export interface StoredOperation {
   readonly key: JournalKey;
@@ -36,8 +39,8 @@ export interface ShardBackend {
    */
   readonly mayHaveUnindexedRuns: boolean;
   /**
-   * Returns whether every host that may run this shard reads data format 8. Until then, the shard writes only records
-   * that earlier releases can read. Called at each commit.
+   * Returns whether every host that may run this shard reads {@link RECORDS_FORMAT}. Until then, the shard writes only
+   * records that earlier releases can read. Called at each commit.
    */
   readonly isUpgraded: () => boolean;
   /** Returns whether the journal can store the records of an actor with this key. */

@@ -4,6 +4,7 @@ import { fingerprintOf } from '../../../../machines/actor-system/executor/defini
 import { signatureOf } from '../../../../machines/actor-system/executor/definitions/signatures.ts';
 import type { MachinesModule } from '../../client/machines-module.ts';
 import type { Release } from './database.ts';
+import { releaseIdOf } from './member/plan.ts';
 
 /** Identifies code by the definitions of its machines and the text of their functions, but not of what those import. */
 export function releaseOf({ machines, provide }: Pick<MachinesModule, 'machines' | 'provide'>): Release {
@@ -14,5 +15,5 @@ export function releaseOf({ machines, provide }: Pick<MachinesModule, 'machines'
     return [name, fingerprintOf(machine), signatureOf(machine.implementations), states];
   });
   const hash = createHash('sha256').update(JSON.stringify([parts, signatureOf(provide)]));
-  return { id: hash.digest('hex').slice(0, 12), machines: names };
+  return { id: releaseIdOf(hash.digest('hex').slice(0, 12)), machines: names };
 }

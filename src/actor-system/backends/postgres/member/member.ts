@@ -16,7 +16,7 @@ import type { FromShardFrame, MemberState, ToShardFrame } from '../link-messages
 import { Exchange, type Item } from './exchange.ts';
 import { Lane } from './lane.ts';
 import { Lease, type LeaseHolder } from './lease.ts';
-import { receiversOf } from './plan.ts';
+import { isUpgraded, receiversOf } from './plan.ts';
 import { ShardRun } from './shard-run.ts';
 import { SharedCommits } from './shared-commits.ts';
 
@@ -54,6 +54,7 @@ export class Member implements LeaseHolder {
   /** The shard that has last emitted each recent warning. */
   readonly #warned = new Map<string, number>();
   #view: View = { members: [], shards: [] };
+  #isUpgraded = false;
   #problem: SynodError | undefined;
   #isAwake = false;
   #closed: (() => void) | undefined;
@@ -153,6 +154,7 @@ export class Member implements LeaseHolder {
       },
       wake: this.#wake,
       readInbox: () => this.#exchange.readInbox(shard),
+      isUpgraded: () => this.#isUpgraded,
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
     });
     runs.set(shard, started);
@@ -188,6 +190,7 @@ export class Member implements LeaseHolder {
   renewed(view: View, hasChanged: boolean): void {
     const { id } = this.#options;
     this.#view = view;
+    this.#isUpgraded = isUpgraded(view);
     for (const { id: other } of hasChanged || this.#lease.hasEnded ? view.members : [])
       if (other !== id) this.#exchange.send(other, { kind: 'changed' });
     this.#checkProblem();

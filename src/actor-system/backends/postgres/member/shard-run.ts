@@ -14,6 +14,7 @@ export interface ShardRunOptions
   readonly settings: ShardSettings;
   /** Requests a read of the shard's inbox. */
   readonly readInbox: () => void;
+  readonly isUpgraded: () => boolean;
   readonly leavesToSuccessor: (machine: string) => boolean;
 }
 
@@ -27,7 +28,7 @@ export class ShardRun {
   readonly node: HostedNode;
   isHandingOver = false;
 
-  constructor({ channel, settings, readInbox, leavesToSuccessor, ...options }: ShardRunOptions) {
+  constructor({ channel, settings, readInbox, isUpgraded, leavesToSuccessor, ...options }: ShardRunOptions) {
     const { journal, run } = options;
     this.shard = journal.fence.shard;
     this.run = run;
@@ -39,7 +40,7 @@ export class ShardRun {
         isDurable: true,
         hasSuccessor: true,
         mayHaveUnindexedRuns: false,
-        isUpgraded: () => true,
+        isUpgraded,
         fitsKey: (key) => fitsJournal(key, false),
         startMs: run,
         noun: 'shard',

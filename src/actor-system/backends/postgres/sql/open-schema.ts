@@ -17,16 +17,25 @@ export function connectionFor({ client }: PostgresSettings): Connection {
 
 /**
  * Checks that a process can run on the schema, and returns its number of shards.
- * @param mayCreate Whether to create the schema if it is missing.
+ * @param runsActors Whether to create the schema if it is missing, and to migrate it if it has an earlier version.
  * @throws PostgresError if the database or the schema cannot be used.
  * @throws BadOptionError if the schema has another number of shards than the settings.
  */
-export async function openSchema(settings: PostgresSettings, mayCreate: boolean): Promise<number> {
+export async function openSchema(settings: PostgresSettings, runsActors: boolean): Promise<number> {
   await using connection = connectionFor(settings);
   await assertWritable(connection);
   const found = await findSchema(connection, settings);
-  if (found !== undefined) return found;
-  if (!mayCreate) throw noSchemaError(settings);
+  if (!runsActors) {
+    if (found === undefined) throw noSchemaError(settings);
+    return found;
+  }
+  const shards = found ?? (await createSchema(connection, settings));
+  await migrateSchema(connection, settings);
+  return shards;
+}
+
+/** Creates the schema, unless another process is faster, and returns its number of shards. */
+async function createSchema(connection: Connection, settings: PostgresSettings): Promise<number> {
   const { schema, shards = DEFAULT_SHARDS } = settings;
   try {
     await connection.query(schemaSql(schema, shards));
@@ -39,7 +48,35 @@ export async function openSchema(settings: PostgresSettings, mayCreate: boolean)
   }
 }
 
-/** Like {@link openSchema}, but returns undefined if Synod has no tables in the schema. It also works on a standby. */
+/**
+ * Raises the version of the schema, so that processes of earlier releases no longer start. Running ones continue.
+ * @throws PostgresError if the role lacks the privilege.
+ */
+export async function migrateSchema(
+  connection: Pick<Connection, 'query'>,
+  { schema }: PostgresSettings,
+): Promise<void> {
+  const table = `${quoted(schema)}.settings`;
+  const isEarlier = `version < ${SCHEMA_VERSION}`;
+  // An update needs its privilege even if it matches no row.
+  if ((await connection.query(`SELECT FROM ${table} WHERE ${isEarlier}`)).length === 0) return;
+  const update = `UPDATE ${table} SET version = ${SCHEMA_VERSION} WHERE ${isEarlier}`;
+  try {
+    // At a higher isolation level, the update would fail in all but one of the processes that start together.
+    await connection.query(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${update}`);
+  } catch (error) {
+    if ((error as { code?: string }).code !== 'SYNOD_POSTGRES_PRIVILEGE') throw error;
+    throw new PostgresError(
+      'SYNOD_POSTGRES_PRIVILEGE',
+      `the schema ${schema} must be migrated to version ${SCHEMA_VERSION}, but this role may not update ${table}. Run this as the table's owner: ${update}`,
+    );
+  }
+}
+
+/**
+ * Checks a schema of this or an earlier version without changing it, and returns its number of shards, or undefined if
+ * Synod has no tables in it. It also works on a standby.
+ */
 export async function findSchema(
   connection: Pick<Connection, 'query'>,
   { schema, shards }: PostgresSettings,
@@ -53,7 +90,7 @@ export async function findSchema(
   );
   if (stored === undefined && (await exists('shards'))) throw emptiedSchemaError(schema);
   if (typeof stored?.version !== 'number') throw foreignSchemaError(schema);
-  if (stored.version !== SCHEMA_VERSION)
+  if (stored.version > SCHEMA_VERSION)
     throw new PostgresError(
       'SYNOD_POSTGRES_SCHEMA',
       `the schema ${schema} has version ${stored.version}, but this release of Synod uses version ${SCHEMA_VERSION}. Upgrade Synod`,

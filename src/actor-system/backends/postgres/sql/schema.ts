@@ -1,12 +1,13 @@
 /*
- * The tables and routines of schema version 1. They are stored data: a change needs a new version and a migration.
+ * The tables and routines of the schema. They are stored data: a change needs a new version and a migration.
+ * Version 2 has those of version 1, and only says that the records may have data format 8.
  *
  * Every write is a call of a procedure that commits by itself. The server therefore never waits for a client while it
  * holds a lock, not even for the last message of the extended protocol. Nothing relies on the state of a session, which
  * a pooler would not keep.
  */
 
-export const SCHEMA_VERSION = 1;
+export const SCHEMA_VERSION = 2;
 
 /** The size limit of the JSON that `send` and `start` accept. Its packed form then fits into a record. */
 const JSON_BYTES_MAX = 4 * 1024 * 1024;

@@ -17,7 +17,7 @@ import { openSource, type RestoreOptions } from '../../../../cluster/backup/rest
 import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings, type PostgresTarget, postgresSettings } from '../options.ts';
 import { byteaArray } from '../sql/bytea-array.ts';
-import { DUPLICATES, findSchema } from '../sql/open-schema.ts';
+import { DUPLICATES, findSchema, migrateSchema } from '../sql/open-schema.ts';
 import { schemaSql } from '../sql/schema.ts';
 import { Transaction } from './transaction.ts';
 
@@ -92,6 +92,7 @@ async function prepare(
   await assertEmpty();
   await transaction.query(`LOCK ${schema}.shards IN EXCLUSIVE MODE`);
   await assertEmpty();
+  await migrateSchema(transaction, settings);
   return count;
 }
 

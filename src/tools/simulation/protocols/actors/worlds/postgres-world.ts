@@ -5,6 +5,7 @@ import { SYSTEM_NAME } from '../../../../../../machines/actor-system/messages/cl
 import type { ShardRow, View } from '../../../../../actor-system/backends/postgres/database.ts';
 import { MEMBER } from '../../../../../actor-system/backends/postgres/link-messages.ts';
 import { memberProgram } from '../../../../../actor-system/backends/postgres/member/member-program.ts';
+import { releaseIdOf } from '../../../../../actor-system/backends/postgres/member/plan.ts';
 import { MemberLink } from '../../../../../actor-system/backends/postgres/member-link.ts';
 import { PostgresBackend } from '../../../../../actor-system/backends/postgres/postgres-backend.ts';
 import { Actors } from '../../../../../actor-system/references/actors.ts';
@@ -270,7 +271,10 @@ export class PostgresWorld extends ActorWorld {
       ? {
           ...programOptions(settings, this.#rollout?.codeOf(node)),
           threads,
-          release: { id: `release-${this.#rollout?.releaseOf(node) ?? 1}`, machines: Object.keys(MACHINES) },
+          release: {
+            id: releaseIdOf(`release-${this.#rollout?.releaseOf(node) ?? 1}`),
+            machines: Object.keys(MACHINES),
+          },
         }
       : undefined;
     return memberProgram(context, { id, shards, leaseMs, actors }, database);
