@@ -1,7 +1,7 @@
 import type { LoadProgram, ProgramReference } from '../../actors/core/program.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
-import { programsOf } from '../replication/primary/replicated-program.ts';
+import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
@@ -45,13 +45,20 @@ export const program: LoadProgram = async (world, options) => {
   const readBatch = batchReader(journal.settled ?? journal);
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications);
-  const programs = await programsOf(applications, node, 'leader', state, settings.electionTimeoutMs, world);
+  const programs = await programsOf(
+    applications,
+    () => nodes,
+    'leader',
+    state,
+    settings.electionTimeoutMs,
+    world,
+  );
   const hasLostJournal = memory === 'lost' || records.hasLostJournal;
   const nonce = hasLostJournal ? random.integer(1, NONCE_MAX) : 0;
   const isNew = !hasLostJournal && compareBallots(records.ballot, LOWEST_BALLOT) === 0;
   return {
     roles: { acceptor, replica, leader, scout, commander, snapshotSender, ...programs.roles },
-    keepAlives: ['heartbeat', 'progress', 'leaseHeartbeat'],
+    keepAlives: ['heartbeat', 'progress', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'leader',
     start: [
       {

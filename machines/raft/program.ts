@@ -1,7 +1,7 @@
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
-import { programsOf } from '../replication/primary/replicated-program.ts';
+import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
 import { ReplicatedState } from '../replication/replicated-state.ts';
 import { snapshotSender } from '../replication/snapshots/snapshot-sender.ts';
 import { defaultsFor, SMALL_LOG_BYTES } from '../shared/small-journal.ts';
@@ -37,7 +37,6 @@ export const program: LoadProgram = async (world, options) => {
   );
   const applications = await loadApplications(references);
   const state = new ReplicatedState(store, applications);
-  const programs = await programsOf(applications, node, 'server', state, settings.electionTimeoutMs, world);
   const records = loadServerRecords(journal, state, nodes);
   // An empty journal does not prove that the node is new: an earlier incarnation may have supported a
   // leader's lease (section 6.4.1).
@@ -53,9 +52,18 @@ export const program: LoadProgram = async (world, options) => {
       configuration && { members: membersOf(configuration).map(nodeOfMember), removed: anchor?.removed ?? [] }
     );
   };
+  const current = (): readonly string[] => members()?.members ?? nodes;
+  const programs = await programsOf(
+    applications,
+    current,
+    'server',
+    state,
+    settings.electionTimeoutMs,
+    world,
+  );
   return {
     roles: { server, replica, snapshotSender, ...programs.roles },
-    keepAlives: ['heartbeat', 'heartbeatReply', 'leaseHeartbeat'],
+    keepAlives: ['heartbeat', 'heartbeatReply', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'server',
     members,
     start: [

@@ -12,7 +12,7 @@ import { REPLY } from '../messages/client-messages.ts';
 import { FRAME_VERSION, packTasks } from '../messages/executor-frames.ts';
 import type { Encoded } from '../messages/format.ts';
 import type { ActorKey } from '../messages/operations.ts';
-import type { ShardBackend } from '../shard/backend.ts';
+import { RECORDS_FORMAT, type ShardBackend } from '../shard/backend.ts';
 import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
 import { ActorRecords } from '../shard/storage/actor-records.ts';
 import { executorOf, shardProgram } from './shard-program.ts';
@@ -36,11 +36,10 @@ export interface ReplicatedActorsOptions extends Pick<Application, 'name' | 'mod
   readonly settings: ReplicatedSettings;
 }
 
-const BACKEND: ShardBackend = {
+const BACKEND: Omit<ShardBackend, 'isUpgraded'> = {
   isDurable: true,
   hasSuccessor: true,
   mayHaveUnindexedRuns: true,
-  isUpgraded: () => true,
   fitsKey: (key) => fitsJournal(key, true),
 };
 
@@ -68,7 +67,8 @@ export function replicatedActors({
         ? undefined
         : { version: FRAME_VERSION, stopFrame: (epoch) => packTasks({ kind: 'stop', epoch }) },
     graceMs: settings.closeGraceMs,
-    program: (context) => shardProgram(context, settings, BACKEND),
+    journalVersion: RECORDS_FORMAT,
+    program: (context, isUpgraded) => shardProgram(context, settings, { ...BACKEND, isUpgraded }),
     query([, actor]: ActorQuery, journal): Encoded<Reply> {
       const record = BACKEND.fitsKey(actor) ? new ActorRecords(journal).actor(actor)?.record : undefined;
       const snapshot = record && readableSnapshotOf(record);

@@ -34,3 +34,9 @@ export type FromProgram = {
  * asked.
  */
 export type RunsElsewhere = { readonly type: 'runsElsewhere' };
+
+/** Sent by the leader to the same role on a member. Releases up to data format 7 ignore it. */
+export type VersionRequest = { readonly type: 'versionRequest' };
+
+/** The latest version of the program's journal that a member reads. */
+export type VersionReport = { readonly type: 'versionReport'; readonly version: number };

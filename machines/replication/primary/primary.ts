@@ -1,12 +1,12 @@
 import type { Address, Received } from '../../../actors/core/address.ts';
-import { type Effect, type PersistedEvent, send } from '../../../actors/core/effects.ts';
+import { type Effect, type PersistedEvent, send, sendEarly } from '../../../actors/core/effects.ts';
 import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import type { Leadership, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
 import { endOfLease } from './leases/lease-stream.ts';
 import { type LeaseMessage, RENEW_MS, type WorkerOffered } from './leases/messages.ts';
-import type { RunsElsewhere, ToProgram } from './messages.ts';
+import type { RunsElsewhere, ToProgram, VersionReport, VersionRequest } from './messages.ts';
 import { ProgramRun, type ProgramRunOptions } from './program-run.ts';
 
 interface PrimaryContext {
@@ -27,7 +27,16 @@ interface Wake {
 interface Arguments {
   readonly context: PrimaryContext;
   readonly event: Received<
-    Leadership | Reply | ReadConfirmed | ToProgram | WorkerOffered | LeaseMessage | Wake | PersistedEvent
+    | Leadership
+    | Reply
+    | ReadConfirmed
+    | ToProgram
+    | VersionRequest
+    | VersionReport
+    | WorkerOffered
+    | LeaseMessage
+    | Wake
+    | PersistedEvent
   >;
 }
 type OnlyContext = Pick<Arguments, 'context'>;
@@ -51,11 +60,19 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
     isOver: ({ context }: OnlyContext) => context.run?.isOver === true,
     isUnanswered: ({ context }: OnlyContext) => context.run?.isAnswered === false,
     isAnswered: ({ context }: OnlyContext) => context.run?.isAnswered === true,
+    isUpgraded: ({ context }: OnlyContext) => context.run?.isUpgraded === true,
     hasLeases: ({ context }: OnlyContext) => context.run?.hasLeases === true,
   },
   actions: {
     denyLease: ({ event }: Arguments): Effect[] =>
       'epoch' in event ? [endOfLease(event.from, event.epoch)] : [],
+
+    reportVersion: ({ context, event }: Arguments): Effect[] => [
+      sendEarly<VersionReport>(event.from, {
+        type: 'versionReport',
+        version: context.options.journalVersion,
+      }),
+    ],
 
     sendAway({ context, event }: Arguments): Effect[] {
       if (event.type !== 'toProgram') return [];
@@ -89,6 +106,8 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
         case 'leaseData':
         case 'leaseEnded':
           return run.duringTurn(() => run.receiveFromWorker(event));
+        case 'versionReport':
+          return run.duringTurn(() => run.noteVersion(event));
         case 'wake':
           return run.work();
         default:
@@ -96,6 +115,7 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
       }
     },
 
+    askVersions: ({ context }: OnlyContext): Effect[] => context.run!.askVersions(),
     checkLeases: ({ context }: OnlyContext): Effect[] => context.run!.checkLeases(),
     sendAgain: ({ context }: OnlyContext): Effect[] => context.run!.sendAgain(),
     retry: ({ context }: OnlyContext): Effect[] => context.run!.retry(),
@@ -114,6 +134,7 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
   id: 'primary',
   context: ({ input }) => ({ options: input, run: undefined, clients: new Set(), lastToken: 0 }),
   initial: 'waiting',
+  on: { versionRequest: { actions: 'reportVersion' } },
   states: {
     /** Another node is the leader, or no leader is known. */
     waiting: {
@@ -136,7 +157,20 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
              * Waits for the run number. Once it arrives, this node has applied all writes from previous runs.
              */
             beginning: { always: { guard: 'hasBegun', target: 'running' } },
-            running: { entry: 'start' },
+            running: {
+              entry: 'start',
+              initial: 'upgrading',
+              states: {
+                /** A member may run a release that cannot read this version of the program's journal. */
+                upgrading: {
+                  entry: 'askVersions',
+                  always: { guard: 'isUpgraded', target: 'upgraded' },
+                  after: { retryMs: { target: 'upgrading', reenter: true } },
+                  on: { versionReport: { actions: 'handle' } },
+                },
+                upgraded: {},
+              },
+            },
           },
         },
         workers: {

@@ -6,36 +6,33 @@ import {
   type Received,
 } from '../../../actors/core/address.ts';
 import { awaitDurable, type Effect, type PersistedEvent, send, warn } from '../../../actors/core/effects.ts';
-import type { Program, ProgramContext } from '../../../actors/core/program.ts';
+import type { ProgramContext } from '../../../actors/core/program.ts';
 import type { NodeWorker } from '../../../actors/core/worker.ts';
 import { unpackFrame } from '../../../actors/encoding/codec.ts';
 import { HostedNode } from '../../../actors/hosts/hosted/hosted-node.ts';
 import { sizeMark } from '../../shared/limits.ts';
-import type { ReadableState } from '../application/application.ts';
+import type { Application } from '../application/application.ts';
 import type { ConfirmRead, ReadConfirmed } from '../replica-messages.ts';
 import type { Reply } from '../sessions/client-messages.ts';
 import { type JournalOperation, operationsOf, ReplicatedJournal, runIn } from './journal-operations.ts';
 import { LeasedWorkers, type LeaseSettings } from './leases/leased-workers.ts';
 import type { LeaseMessage, WorkerOffered } from './leases/messages.ts';
-import { type FromProgram, HOSTED, type ToProgram } from './messages.ts';
+import { type FromProgram, HOSTED, type ToProgram, type VersionReport } from './messages.ts';
 import { Proposals } from './proposals.ts';
+import { UpgradeCheck, type UpgradeCheckOptions } from './upgrade-check.ts';
 
 /** What the hosting node provides to a program. */
-export interface ProgramRunOptions {
+export interface ProgramRunOptions extends UpgradeCheckOptions {
   readonly node: string;
-  /** The role that runs the program. */
-  readonly role: string;
   /** The role that confirms reads. */
   readonly leaderRole: string;
   /** The name of the application whose state holds the program's journal. */
   readonly application: string;
-  readonly program: (context: ProgramContext) => Program;
+  readonly program: NonNullable<Application['program']>;
   readonly workers: readonly NodeWorker[];
   /** Set if the program leases the workers of all members. */
   readonly leases?: LeaseSettings | undefined;
-  /** Returns the application's state on this node. */
-  readonly state: () => ReadableState;
-  /** Returns a number that changes whenever that state does. */
+  /** Returns a number that changes whenever the application's state does. */
   readonly version: () => number;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
     Pick<ProgramContext, 'tracer'>;
@@ -60,6 +57,7 @@ export class ProgramRun {
   /** The run number, or undefined until the run has begun. */
   #run: number | undefined;
   #hosted: HostedNode | undefined;
+  #upgrade: UpgradeCheck | undefined;
   /** The program's pending messages and warnings. */
   #effects: Effect[] = [];
   #failure: { readonly error: unknown } | undefined;
@@ -114,16 +112,21 @@ export class ProgramRun {
     return this.#leased?.isEmpty === false;
   }
 
+  get isUpgraded(): boolean {
+    return this.#upgrade?.isUpgraded === true;
+  }
+
   /** Starts the program and announces the run to `clients`. Other clients learn of it when they ask. */
   start(clients: ReadonlySet<Address>): Effect[] {
     const { node, program, services, workers, state, runs } = this.#options;
     const run = this.#run!;
+    this.#upgrade = new UpgradeCheck(this.#options);
     this.#hosted = new HostedNode({
       name: HOSTED,
       nodes: [HOSTED],
       on: node,
       run,
-      program,
+      program: (context) => program(context, () => this.isUpgraded),
       services,
       workers,
       workerPool: this.#leased?.poolOf(run),
@@ -178,6 +181,16 @@ export class ProgramRun {
 
   receiveFromWorker(message: Received<WorkerOffered | LeaseMessage>): Effect[] {
     this.#leased?.receive(message);
+    return this.#takeEffects();
+  }
+
+  askVersions(): Effect[] {
+    return this.isUpgraded ? [] : this.#upgrade!.ask();
+  }
+
+  noteVersion(report: Received<VersionReport>): Effect[] {
+    const operation = this.#upgrade?.receive(report, this.#run!);
+    if (operation !== undefined) this.#commit([operation], () => {});
     return this.#takeEffects();
   }
 

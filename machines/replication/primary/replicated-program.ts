@@ -13,11 +13,14 @@ import type { ProgramRunOptions } from './program-run.ts';
 /** A lease lasts several election timeouts, because its expiry aborts and reruns the work of a worker. */
 const LEASE = { electionTimeouts: 4, msMin: 2000 };
 
+/** The messages that the roles of a program repeat even while the cluster is idle. */
+export const PROGRAM_KEEP_ALIVES = ['leaseHeartbeat', 'versionRequest', 'versionReport'];
+
 /** A program that survives the loss of its node. */
 export interface ReplicatedProgram<Query, Answer>
-  extends Pick<Application, 'name' | 'module' | 'workers' | 'sharedWorkers' | 'graceMs'> {
+  extends Pick<Application, 'name' | 'module' | 'workers' | 'sharedWorkers' | 'graceMs' | 'journalVersion'> {
   /** Creates the program, which runs only on the leader. Its journal is replicated. */
-  readonly program: (context: ProgramContext) => Program;
+  readonly program: NonNullable<Application['program']>;
   /** Answers a query from the program's journal. Can run on any node. */
   query(query: Query, journal: JournalView): Answer;
 }
@@ -48,11 +51,11 @@ export function programRoleOf(application: string): string {
  */
 export async function programsOf(
   applications: readonly Application[],
-  node: string,
+  members: ProgramRunOptions['members'],
   leaderRole: string,
   state: ReplicatedState,
   electionTimeoutMs: number,
-  { clock, random, timeMs, alarm, inject, tracer, startWorker }: ProgramContext,
+  { node, clock, random, timeMs, alarm, inject, tracer, startWorker }: ProgramContext,
 ): Promise<Pick<Program, 'roles' | 'start' | 'hosted' | 'drain'>> {
   const withPrograms = applications.filter(({ program }) => program !== undefined);
   if (withPrograms.length === 0) return { roles: {}, start: [] };
@@ -64,7 +67,13 @@ export async function programsOf(
   const leaseMs = Math.max(LEASE.msMin, LEASE.electionTimeouts * electionTimeoutMs);
   const inputs = await Promise.all(
     withPrograms.map(
-      async ({ name, program, workers: references = [], sharedWorkers }): Promise<ProgramRunOptions> => {
+      async ({
+        name,
+        program,
+        workers: references = [],
+        sharedWorkers,
+        journalVersion = 0,
+      }): Promise<ProgramRunOptions> => {
         const role = programRoleOf(name);
         const runs = (hosted: HostedNode | undefined) => {
           if (hosted === undefined) running.delete(role);
@@ -74,11 +83,23 @@ export async function programsOf(
         const workers = await Promise.all(references.map(startWorker));
         const data = {
           application: name,
+          journalVersion,
           state: () => state.reader(name),
           version: () => state.version(name),
         };
         const leases = sharedWorkers && { version: sharedWorkers.version, leaseMs };
-        return { node, role, leaderRole, ...data, program: program!, workers, leases, services, runs };
+        return {
+          node,
+          members,
+          role,
+          leaderRole,
+          ...data,
+          program: program!,
+          workers,
+          leases,
+          services,
+          runs,
+        };
       },
     ),
   );

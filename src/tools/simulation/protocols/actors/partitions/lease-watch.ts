@@ -66,11 +66,12 @@ export class LeaseWatch implements ProbeEnvironment {
   readonly instrument: Instrument = ({ node, inputs }) => {
     const role = programRoleOf(ACTORS);
     const options: ProgramRunOptions = Reflect.get(inputs, role);
-    const program: ProgramRunOptions['program'] = (context) => {
+    const program: ProgramRunOptions['program'] = (context, isUpgraded) => {
       const shardRun: ShardRun = { node, isRunning: true, committed: new Map() };
       this.shardRun = shardRun;
       this.#watchCommits(context.journal, shardRun);
-      const shard = options.program({ ...context, workerPool: this.#watched(context.workerPool!, shardRun) });
+      const workerPool = this.#watched(context.workerPool!, shardRun);
+      const shard = options.program({ ...context, workerPool }, isUpgraded);
       const stop = (): void => {
         shardRun.isRunning = false;
         // Every lease ends with its run, even if no other leader has been elected yet.

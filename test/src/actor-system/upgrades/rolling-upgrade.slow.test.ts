@@ -1,0 +1,114 @@
+import { expect } from 'chai';
+import { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host.ts';
+import { ACTORS, replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
+import type { ProgramRunOptions } from '../../../../machines/replication/primary/program-run.ts';
+import { programRoleOf } from '../../../../machines/replication/primary/replicated-program.ts';
+import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
+import { Cluster } from '../../../../src/cluster/cluster.ts';
+import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../../../../src/cluster/protocols.ts';
+import {
+  type Instrument,
+  instrumentedProgram,
+  replaceAction,
+} from '../../../../src/tools/simulation/watch/instrumented-program.ts';
+import { moduleBeside } from '../../../files.ts';
+import * as machines from './large-actor-machines.ts';
+
+const ROLE = programRoleOf(ACTORS);
+const NODES = ['0', '1', '2'];
+const MODULE = moduleBeside('./large-actor-machines', import.meta.url).href;
+
+/** Opens a system in virtual time. The nodes in `earlier` act like a release with data format 7 when they start. */
+async function open(protocol: ProtocolName, earlier: Set<string>) {
+  let isUpgraded = (): boolean => false;
+  const instrument: Instrument = (opened) => {
+    const isEarlier = earlier.has(opened.node);
+    const options: ProgramRunOptions = Reflect.get(opened.inputs, ROLE);
+    const program: ProgramRunOptions['program'] = (context, actual) => {
+      isUpgraded = isEarlier ? () => false : actual;
+      return options.program(context, isUpgraded);
+    };
+    Reflect.set(opened.inputs, ROLE, { ...options, program });
+    if (isEarlier)
+      for (const action of ['askVersions', 'reportVersion']) replaceAction(opened, ROLE, action, () => []);
+  };
+  const applications = [replicatedSystem({ machines: MODULE })];
+  const program = instrumentedProgram(
+    PROTOCOLS[protocol].program({ nodes: NODES, applications }),
+    [instrument],
+    {
+      isComplete: true,
+    },
+  );
+  const host = new SimulatedHost({ nodes: NODES, seed: 1, program: program.reference });
+  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 60_000);
+  const cluster = new Cluster(protocol, host, {});
+  await run(cluster.start());
+  const system = await run(
+    openReplicated<typeof machines>(cluster, {
+      machines: { conversation: machines.conversation },
+      clientId: 'client',
+    }),
+  );
+  const actor = await run(system.start('conversation', { id: 'a' }));
+  let count = 0;
+  return {
+    host,
+    cluster,
+    run,
+    /** Lets a second pass and calls the actor, so that a leader runs it. Returns what that leader's shard is told. */
+    async isUpgraded(): Promise<boolean> {
+      await host.run(host.clock.now() + 1000);
+      const { context } = await run(actor.ask({ type: 'say', number: count++ }));
+      expect(context).to.deep.equal(machines.conversationOf(count));
+      return isUpgraded();
+    },
+    async upgrade(node: number): Promise<void> {
+      await run(cluster.crash(node));
+      earlier.delete(String(node));
+      await run(cluster.restart(node));
+    },
+    async [Symbol.asyncDispose]() {
+      await run(cluster[Symbol.asyncDispose]());
+      program[Symbol.dispose]();
+    },
+  };
+}
+
+for (const protocol of PROTOCOL_NAMES)
+  describe(`the upgrade of actors that ${protocol} replicates`, () => {
+    it('is complete in a new cluster, and stays so under a new leader while a member is down', async () => {
+      await using world = await open(protocol, new Set());
+      expect(await world.isUpgraded()).to.equal(true);
+      await world.run(world.cluster.crash((await world.run(world.cluster.status())).leader!));
+      expect(await world.isUpgraded()).to.equal(true);
+    });
+
+    it('waits for the last member, even while that is down, and lets the cluster become idle', async () => {
+      await using world = await open(protocol, new Set(NODES));
+      for (const node of [0, 1]) {
+        await world.upgrade(node);
+        expect(await world.isUpgraded()).to.equal(false);
+      }
+      await world.run(world.cluster.crash(2));
+      expect(await world.isUpgraded()).to.equal(false);
+      await world.run(world.cluster.restart(2));
+      expect(await world.isUpgraded()).to.equal(false);
+      // Idle time is skipped. Otherwise, the heartbeats alone would be many thousands of messages.
+      const { messages } = (await world.host.tally('0'))!;
+      await world.host.run(world.host.clock.now() + 600_000);
+      expect((await world.host.tally('0'))!.messages - messages).to.be.below(2000);
+      // The leader stays, and its requests so far have had no response.
+      await world.upgrade(2);
+      expect(await world.isUpgraded()).to.equal(true);
+    });
+
+    if (protocol === 'raft')
+      it('waits for a member that was added, and is complete once that has been removed', async () => {
+        await using world = await open(protocol, new Set(['2', '3']));
+        await world.run(world.cluster.replaceNode(2));
+        expect(await world.isUpgraded()).to.equal(false);
+        await world.run(world.cluster.removeNode(3));
+        expect(await world.isUpgraded()).to.equal(true);
+      });
+  });
