@@ -43,7 +43,7 @@ export interface Message {
   readonly type: string;
   /**
    * Marks a message of 1 MiB or more, which is sent in its own frame. Packing many such messages together
-   * takes seconds.
+   * takes seconds. A node also extends its timeouts before it delivers such a message.
    */
   readonly isLarge?: true;
 }

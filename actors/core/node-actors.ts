@@ -121,7 +121,7 @@ export class NodeActors {
    * Removes and returns the most overdue of the first `started` timers, or undefined if none of them is due.
    */
   takeDue(nowMs: number, started: number): Timer | undefined {
-    return this.#timers.takeDue(nowMs, started);
+    return this.#timers.takeDue(nowMs, started, this.#program?.timeouts);
   }
 
   /** Announces the running actors to a newly attached inspector. */

@@ -1,5 +1,6 @@
 import type { AnyMachineSnapshot } from 'xstate';
 import { packFrames, unpackFrame } from '../encoding/codec.ts';
+import { estimateBytes } from '../encoding/plain-data.ts';
 import type { Journal, JournalWrite } from '../storage/journal.ts';
 import type { Envelope, Message, Received } from './address.ts';
 import { type Address, addressOf, nodeOf } from './address.ts';
@@ -19,6 +20,7 @@ import { Mailbox, type MailboxSettings } from './mailbox.ts';
 import { NodeActors, type OutwardEffect } from './node-actors.ts';
 import type { PeerDown, Program } from './program.ts';
 import { Releases } from './releases.ts';
+import { LARGE_BYTES_MIN, type PeerBusy } from './timeouts.ts';
 import type { Timer } from './timers.ts';
 import type { Cancel, World } from './world.ts';
 
@@ -320,13 +322,17 @@ export class Node {
   }
 
   #takeFrames(): void {
+    const timeouts = this.#program?.timeouts;
     for (let taken = 0; taken < this.#settings.framesPerTurnMax; taken++) {
       const arrived = this.#mailbox.take();
       if (arrived === undefined) return;
+      this.#announceIfLarge(arrived.frame.byteLength);
       try {
         for (const envelope of unpackFrame(arrived.frame)) {
-          if (nodeOf(envelope.to) === this.name && nodeOf(envelope.from) === arrived.from)
-            this.#local.push(envelope);
+          if (nodeOf(envelope.to) !== this.name || nodeOf(envelope.from) !== arrived.from) continue;
+          if (timeouts !== undefined && envelope.message.type === 'peerBusy')
+            timeouts.extend((envelope.message as PeerBusy).bytes);
+          else this.#local.push(envelope);
         }
       } catch (error) {
         this.#world.warn(error as Error);
@@ -334,10 +340,29 @@ export class Node {
     }
   }
 
+  /**
+   * Extends the timeouts of this node and its peers before it processes large data. The announcement promises
+   * nothing, and leaves in the middle of the turn, because the rest of the turn is what takes long.
+   */
+  #announceIfLarge(bytes: number): void {
+    if (bytes < LARGE_BYTES_MIN) return;
+    const { timeouts, peerWatcher } = this.#program ?? {};
+    if (timeouts === undefined || peerWatcher === undefined) return;
+    timeouts.extend(bytes);
+    const from = addressOf(this.name, peerWatcher);
+    const message: PeerBusy = { type: 'peerBusy', bytes };
+    for (const peer of timeouts.peers())
+      if (peer !== this.name) this.#post(peer, [{ to: addressOf(peer, peerWatcher), from, message }]);
+    this.#world.flushFrames?.();
+  }
+
   #deliverLocal(): void {
     // The array grows during the loop, because a delivery can send further local messages.
     for (let next = 0; next < this.#local.length; next++) {
       const { to, from, message } = this.#local[next]!;
+      // A local role can produce large data without having received any.
+      if (message.isLarge === true && nodeOf(from) === this.name)
+        this.#announceIfLarge(estimateBytes(message));
       // Object spread takes V8's slow path when it sees this many object shapes.
       const event: Received<Message> = Object.assign({}, message, { from });
       this.#actors.deliver(to, event, from);
@@ -520,6 +545,7 @@ export class Node {
     } else {
       this.#messages += envelopes.length;
       this.#frames += frames.length;
+      for (const frame of frames) this.#announceIfLarge(frame.byteLength);
     }
     for (const frame of frames) this.#world.send(destination, frame);
   }

@@ -6,6 +6,7 @@ import type { Address, Message } from './address.ts';
 import type { Chart } from './inspection/chart.ts';
 import type { StateChange } from './inspection/trace.ts';
 import type { ActorState } from './inspection/views.ts';
+import type { Timeouts } from './timeouts.ts';
 import type { NodeWorker, StartWorker, WorkerPool } from './worker.ts';
 import type { Alarm, Clock, Random } from './world.ts';
 
@@ -99,6 +100,8 @@ export interface Program {
   readonly keepAlives?: readonly string[];
   /** The role that receives {@link PeerDown}. */
   readonly peerWatcher?: string;
+  /** The timers that the node extends while it or a peer processes large data. Requires `peerWatcher`. */
+  readonly timeouts?: Timeouts;
   /**
    * Returns the current and removed members as far as this node knows, or undefined while the node has no
    * data.

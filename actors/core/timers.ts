@@ -65,17 +65,23 @@ export class Timers {
 
   /**
    * Removes and returns the most overdue of the first `started` timers, or undefined if none of them is due.
+   * @param timeouts Postpones the timers that are timeouts.
    */
-  takeDue(nowMs: number, started = this.#sequence): Timer | undefined {
+  takeDue(
+    nowMs: number,
+    started = this.#sequence,
+    timeouts?: { dueMsOf(timer: Timer): number },
+  ): Timer | undefined {
     if (nowMs < this.#nextDueMs) return undefined;
     let due: Timer | undefined;
     let next = Number.POSITIVE_INFINITY;
     for (const timer of this.#timers.keys()) {
-      if (timer.dueMs <= nowMs && timer.sequence < started && (due === undefined || isBefore(timer, due))) {
+      const dueMs = timeouts?.dueMsOf(timer) ?? timer.dueMs;
+      if (dueMs <= nowMs && timer.sequence < started && (due === undefined || isBefore(timer, due))) {
         if (due !== undefined) next = Math.min(next, due.dueMs);
         due = timer;
       } else {
-        next = Math.min(next, timer.dueMs);
+        next = Math.min(next, dueMs);
       }
     }
     this.#nextDueMs = next;

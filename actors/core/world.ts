@@ -31,6 +31,8 @@ export interface World {
   requestTurn(turn: () => void): void;
   /** Passes a frame to the transport. The frame may be lost, but is never modified. */
   send(node: string, frame: Uint8Array<ArrayBuffer>): void;
+  /** Transmits the frames sent so far. Defined only by a host that otherwise buffers them until the turn ends. */
+  flushFrames?(): void;
   /** Called at each checkpoint of a turn. To crash the node at that point, the world throws. */
   readonly turnStep?: (step: TurnStep) => void;
   /** Reports to the host that the node has failed and stopped. */

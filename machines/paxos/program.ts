@@ -1,4 +1,5 @@
 import type { LoadProgram, ProgramReference } from '../../actors/core/program.ts';
+import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
@@ -10,6 +11,7 @@ import type { AcceptorInput } from './acceptor/acceptor-context.ts';
 import { batchReader, loadAcceptorRecords } from './acceptor/acceptor-records.ts';
 import { compareBallots, LOWEST_BALLOT } from './ballot.ts';
 import { commander } from './leader/commander.ts';
+import { ROUNDS_WITHOUT_QUORUM_MAX } from './leader/elections.ts';
 import { leader } from './leader/leader.ts';
 import type { LeaderInput } from './leader/leader-context.ts';
 import { scout } from './leader/scout.ts';
@@ -35,7 +37,7 @@ export function paxosProgram(options: PaxosOptions): ProgramReference {
 
 /** Restores a node of a Multi-Paxos cluster from its journal and store. */
 export const program: LoadProgram = async (world, options) => {
-  const { node, memory, journal, store, random } = world;
+  const { node, memory, journal, store, random, clock } = world;
   const { nodes, applications: references, settings: overrides } = options as PaxosOptions;
   const settings = withDefaults<PaxosSettings>(
     defaultsFor(PAXOS_DEFAULTS, { acceptedBytesMax: SMALL_LOG_BYTES }, world.journalBytesMax),
@@ -56,10 +58,23 @@ export const program: LoadProgram = async (world, options) => {
   const hasLostJournal = memory === 'lost' || records.hasLostJournal;
   const nonce = hasLostJournal ? random.integer(1, NONCE_MAX) : 0;
   const isNew = !hasLostJournal && compareBallots(records.ballot, LOWEST_BALLOT) === 0;
+  const timeouts = new Timeouts({
+    clock,
+    delays: {
+      leader: ['electionTimeoutMs'],
+      commander: ['retryMs'],
+      replica: ['lagMs'],
+      primary: ['retryMs'],
+    },
+    peers: () => nodes,
+  });
+  // The leader tolerates silent followers at least as long as they tolerate a silent leader.
+  const slackMs = Math.max(0, settings.electionTimeoutMs - ROUNDS_WITHOUT_QUORUM_MAX * settings.progressMs);
   return {
     roles: { acceptor, replica, leader, scout, commander, snapshotSender, ...programs.roles },
     keepAlives: ['heartbeat', 'progress', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'leader',
+    timeouts,
     start: [
       {
         role: 'acceptor',
@@ -84,6 +99,7 @@ export const program: LoadProgram = async (world, options) => {
           nodes,
           settings,
           random,
+          extraRounds: () => (slackMs + timeouts.extensionMs) / settings.progressMs,
           promised: records.ballot,
           applied: state.applied,
           floor: records.floor,

@@ -2,6 +2,7 @@ import type { Message } from '../../actors/core/address.ts';
 import { awaitDurable, type Effect, persist, send, sendLazily } from '../../actors/core/effects.ts';
 import { assertEvent } from '../../actors/xstate/library.ts';
 import { bytesOf } from '../replication/sessions/batch.ts';
+import { sizeMark } from '../shared/limits.ts';
 import { compact, configurationAt, entriesFrom, lastIndex, logAfter, termAt, unload } from './log.ts';
 import type { CaughtUp, Committed } from './messages.ts';
 import { baseRecords, LOG_ENTRIES_MAX, resetRecords, toAnchor } from './records.ts';
@@ -103,10 +104,16 @@ function deliverCommitted(context: ServerContext): Effect[] {
     context.readEntry,
   );
   context.deliveredIndex = deliveredIndex + entries.length;
-  const delivery = toReplica<Committed>(context, { type: 'committed', first: deliveredIndex + 1, entries });
+  const bytes = entries.reduce((sum, { batch }) => sum + bytesOf(batch), 0);
+  const delivery = toReplica<Committed>(context, {
+    type: 'committed',
+    first: deliveredIndex + 1,
+    entries,
+    ...sizeMark(bytes),
+  });
   const { logCacheBytes } = context.settings;
   if (context.readEntry === undefined || logCacheBytes === undefined) return [delivery];
-  for (const { batch } of entries) context.cachedBytes += bytesOf(batch);
+  context.cachedBytes += bytes;
   if (context.cachedBytes <= logCacheBytes) return [delivery];
   context.cachedBytes = 0;
   // Wait for the flush before unloading: other servers may have committed entries that this node is still

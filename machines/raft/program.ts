@@ -1,4 +1,5 @@
 import type { LoadProgram, Program, ProgramReference } from '../../actors/core/program.ts';
+import { Timeouts } from '../../actors/core/timeouts.ts';
 import { withDefaults } from '../../actors/support/options.ts';
 import { type ApplicationReference, loadApplications } from '../replication/application/load-applications.ts';
 import { PROGRAM_KEEP_ALIVES, programsOf } from '../replication/primary/replicated-program.ts';
@@ -65,6 +66,11 @@ export const program: LoadProgram = async (world, options) => {
     roles: { server, replica, snapshotSender, ...programs.roles },
     keepAlives: ['heartbeat', 'heartbeatReply', ...PROGRAM_KEEP_ALIVES],
     peerWatcher: 'server',
+    timeouts: new Timeouts({
+      clock,
+      delays: { server: ['electionTimeoutMs', 'quorumTimeoutMs', 'retryMs'], primary: ['retryMs'] },
+      peers: () => members()?.members ?? nodes,
+    }),
     members,
     start: [
       {

@@ -1,3 +1,4 @@
+import { LARGE_BYTES_MIN } from '../../actors/core/timeouts.ts';
 import { pack } from '../../actors/encoding/codec.ts';
 import { COPY_BYTES_MAX, estimateBytes, isBinary } from '../../actors/encoding/plain-data.ts';
 
@@ -66,9 +67,6 @@ export const ANSWERS_BYTES_MAX = 32 * 1024 * 1024;
 
 /** The approximate maximum size of the data in one message. */
 export const MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
-
-/** A message of at least this size is sent in its own frame. */
-const LARGE_BYTES_MIN = 1024 * 1024;
 
 /** Returns the fields that mark a message as large, or an empty object if it is small. */
 export function sizeMark(bytes: number): { readonly isLarge?: true } {

@@ -1,6 +1,8 @@
 import { addressOf, type Received } from '../../../actors/core/address.ts';
 import { type Effect, send, sendEarly, sendLazily } from '../../../actors/core/effects.ts';
 import { assign, setup } from '../../../actors/xstate/library.ts';
+import { bytesOf } from '../../replication/sessions/batch.ts';
+import { sizeMark } from '../../shared/limits.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { type Ballot, compareBallots, type Pvalue, type Slot } from '../ballot.ts';
 import type { CommanderMessage, Decision, P2a } from '../messages.ts';
@@ -106,11 +108,11 @@ function askAcceptors({ context }: { context: CommanderContext }): readonly Effe
  */
 function notifyReplicas({ context }: { context: CommanderContext }): readonly Effect[] {
   const { ballot, slot, batch } = context.pvalue;
-  const remoteDecision: Decision = { type: 'decision', ballot, slot };
+  const decision: Decision = { type: 'decision', ballot, slot };
   return context.nodes.map((node) =>
     node === context.node
-      ? send<Decision>(addressOf(node, 'replica'), { type: 'decision', ballot, slot, batch })
-      : sendLazily<Decision>(addressOf(node, 'replica'), remoteDecision),
+      ? send<Decision>(addressOf(node, 'replica'), { ...decision, batch, ...sizeMark(bytesOf(batch)) })
+      : sendLazily<Decision>(addressOf(node, 'replica'), decision),
   );
 }
 

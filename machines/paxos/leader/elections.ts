@@ -31,7 +31,7 @@ const BACK_OFF_MAX = 8;
 // In the constants below, a round is the interval between two reports from the local replica (`progressMs`).
 
 /** A leader steps down after this many consecutive rounds without contact with a majority. */
-const ROUNDS_WITHOUT_QUORUM_MAX = 5;
+export const ROUNDS_WITHOUT_QUORUM_MAX = 5;
 
 /**
  * If commands are waiting and the leader decides nothing for this many rounds, its outgoing links may be down
@@ -49,6 +49,8 @@ export interface ElectionContext {
   readonly isFirstLeader: boolean;
   /** Whether acceptors track reserved ids for this role. */
   readonly reservesIds?: true;
+  /** Returns the number of rounds that the leader currently adds to its limits for a missing quorum and missing progress. */
+  readonly extraRounds?: (() => number) | undefined;
   hasLostJournal: boolean;
   /** True once the host is closing. The node still grants pre-votes, but does not lead. */
   hasResigned: boolean;
@@ -114,7 +116,7 @@ export const guards = {
   lacksQuorum: ({ context, event }: Arguments) =>
     event.type === 'applied' &&
     !hasQuorum(context, event) &&
-    context.roundsWithoutQuorum + 1 >= ROUNDS_WITHOUT_QUORUM_MAX,
+    context.roundsWithoutQuorum + 1 >= ROUNDS_WITHOUT_QUORUM_MAX + (context.extraRounds?.() ?? 0),
   isPreempted: ({ context, event }: Arguments) =>
     event.type === 'done' &&
     event.output.kind === 'preempted' &&
@@ -280,8 +282,8 @@ function peersOf(context: ElectionContext): Address[] {
   return others(context).map((node) => addressOf(node, roleOf(context.self)));
 }
 
-function isSilent({ roundsWithoutProgress }: ElectionContext): boolean {
-  const rounds = roundsWithoutProgress - ROUNDS_WITHOUT_PROGRESS_MAX;
+function isSilent({ roundsWithoutProgress, extraRounds }: ElectionContext): boolean {
+  const rounds = roundsWithoutProgress - ROUNDS_WITHOUT_PROGRESS_MAX - (extraRounds?.() ?? 0);
   return rounds >= 0 && rounds % (ROUNDS_WITHOUT_PROGRESS_MAX + SILENT_ROUNDS) < SILENT_ROUNDS;
 }
 

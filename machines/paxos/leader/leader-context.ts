@@ -5,7 +5,7 @@ import type { PaxosSettings } from '../settings.ts';
 import { type ElectionContext, type LeaderEvent, newElectionContext } from './elections.ts';
 import { type Proposals, proposalsAfter } from './proposals.ts';
 
-export interface LeaderInput {
+export interface LeaderInput extends Pick<ElectionContext, 'extraRounds'> {
   readonly node: string;
   readonly nodes: readonly string[];
   readonly settings: PaxosSettings;
@@ -59,6 +59,7 @@ export function newLeaderContext(input: LeaderInput): LeaderContext {
     ...newElectionContext(input),
     settings: input.settings,
     random: input.random,
+    extraRounds: input.extraRounds,
     self: addressOf(input.node, 'leader'),
     applied: input.applied,
     hasLostJournal: input.hasLostJournal,

@@ -82,8 +82,11 @@ const puppetWith = (received: Message[], watched: object) =>
  * Creates a node `n` with one actor, `n/puppet`, in a world where the test triggers every turn, flush and
  * timer.
  */
-export function puppetNode(settings: Partial<NodeSettings> = {}, program: Pick<Program, 'beatMs'> = {}) {
-  const clock = new VirtualClock();
+export function puppetNode(
+  settings: Partial<NodeSettings> = {},
+  program: Pick<Program, 'beatMs' | 'peerWatcher' | 'timeouts'> = {},
+  clock = new VirtualClock(),
+) {
   const turns: (() => void)[] = [];
   const commits: { readonly writes: readonly JournalWrite[]; readonly durable: () => void }[] = [];
   const frames: { readonly to: string; readonly messages: readonly string[] }[] = [];
@@ -110,6 +113,7 @@ export function puppetNode(settings: Partial<NodeSettings> = {}, program: Pick<P
     send: (to, frame) => {
       frames.push({ to, messages: unpackFrame(frame).map(({ message }) => message.type) });
     },
+    flushFrames: () => void frames.push({ to: 'network', messages: ['flush'] }),
     failed: (error) => void failures.push(error),
     warn: (error) => void warnings.push(error),
     get inspect() {

@@ -213,6 +213,10 @@ export class ThreadWorld implements World {
     this.#noteSent(destination, isSent);
   }
 
+  flushFrames(): void {
+    this.#network?.flush();
+  }
+
   #notePeerDown(peer: string): void {
     if (this.#isRunning) this.#node.notePeerDown(peer);
   }
