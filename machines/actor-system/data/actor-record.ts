@@ -15,6 +15,7 @@ import type {
 } from '../messages/operations.ts';
 import { operationFormat, WATCHER } from '../messages/operations.ts';
 import { readValue, TABLES } from './records.ts';
+import { SnapshotLog } from './snapshot-log.ts';
 
 /** The incarnation of the actors and mailbox entries that were converted from format 4, which has none. */
 export const FORMAT_4_INCARNATION = '';
@@ -27,7 +28,7 @@ export interface ActorRecord {
   /** Distinguishes this actor from earlier actors with the same id. See also {@link FORMAT_4_INCARNATION}. */
   readonly incarnation: string;
   /** Undefined until the machine has initialized. */
-  snapshot: Uint8Array | undefined;
+  snapshot: SnapshotLog | undefined;
   steps: number;
   /** The time from which the actor must be in memory (see the `due` table), or {@link ALWAYS_DUE}. */
   dueMs: number | undefined;
@@ -78,7 +79,7 @@ export function revisionOf({ incarnation, steps }: ActorRecord): Revision {
 
 /** Returns the snapshot that a read of the actor yields. */
 export function readableSnapshotOf({ snapshot, error, failedStart }: ActorRecord): Uint8Array | undefined {
-  return snapshot ?? (error && failedStart);
+  return snapshot?.bytes ?? (error && failedStart);
 }
 
 /** MessagePack never uses this byte, so no format 4 record starts with it. */
@@ -107,7 +108,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
   const { reservations, history, heldResponses, restartCauses } = record;
   const fields: PackedRecord = [
     incarnation,
-    snapshot,
+    snapshot?.field,
     steps,
     dueMs,
     error,
@@ -144,7 +145,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
     incarnation,
-    snapshot,
+    snapshot: snapshot && SnapshotLog.read(journal, key, snapshot),
     steps,
     dueMs,
     error,

@@ -11,6 +11,7 @@ export type Treatment = 'actor' | 'due' | 'summary' | 'mailbox' | 'shard' | 'dro
 
 const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   actor: 'actor',
+  snapshot: 'actor',
   due: 'due',
   watcher: 'actor',
   failedOperation: 'actor',

@@ -13,6 +13,8 @@ import type { ActorKey } from '../messages/operations.ts';
 export const TABLES = {
   /** `[machine, id]`: an `ActorRecord`. */
   actor: 'actor',
+  /** `[machine, id, version]`: a large snapshot of the actor, or a patch for the previous version. See `SnapshotLog`. */
+  snapshot: 'dat',
   /** `[time, machine, id]`: an empty value. The actor must be in memory from this time on. */
   due: 'due',
   /** `[machine, id, index]`: a watcher of the actor. */
@@ -66,6 +68,11 @@ export type Writes = JournalWrite[] | undefined;
 /** @param format Omitted for a value that is stored as it is. */
 export function put<Value>(key: JournalKey, value: Value, format?: Format<Value>): JournalWrite {
   return { key, value: packPooled(format === undefined ? value : format.encode(value)) };
+}
+
+/** Like {@link put}, for a record that is usually deleted within moments. */
+export function putBriefly<Value>(key: JournalKey, value: Value, format: Format<Value>): JournalWrite {
+  return { key, value: packPooled(format.encode(value)), isTransient: true };
 }
 
 export function remove(key: JournalKey): JournalWrite {

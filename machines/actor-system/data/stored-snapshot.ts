@@ -1,4 +1,5 @@
 import { type Summary, stateTextOf } from '../messages/summary.ts';
+import type { ActorRecord } from './actor-record.ts';
 import type { DataLoss } from './codec/data-codec.ts';
 import { DataCodec } from './codec/data-codec.ts';
 import { isEmpty, type SavedInstance, type SavedMachine } from './saved-machine.ts';
@@ -92,10 +93,10 @@ export function savedMachineOf(snapshot: Uint8Array | undefined): SavedMachine |
  * @param nowMs The entry time of a snapshot that has none.
  */
 export function summaryOfStored(
-  { snapshot, error }: { readonly snapshot: Uint8Array | undefined; readonly error: Uint8Array | undefined },
+  { snapshot, error }: Pick<ActorRecord, 'snapshot' | 'error'>,
   nowMs: number,
 ): Summary {
-  const saved = savedMachineOf(snapshot);
+  const saved = savedMachineOf(snapshot?.bytes);
   const state = stateTextOf(saved?.value);
   // The time of a failure was not stored. An earlier time would make retention remove the actor too soon.
   if (error !== undefined) return { status: 'error', state, enteredAt: Math.floor(nowMs) };

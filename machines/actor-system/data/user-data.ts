@@ -8,6 +8,7 @@ import { endEventOf } from '../api/watch.ts';
 import type { ActorKey, EndOperation, EventOperation, InputOperation } from '../messages/operations.ts';
 import { isEnd, isInvocationPath } from '../messages/operations.ts';
 import { type CodecSource, DataCodec, type DataLoss, formatPath, PackError } from './codec/data-codec.ts';
+import type { PatchWriter } from './patches/patch-writer.ts';
 
 /**
  * The size limit for a packed event or snapshot, which must fit into a journal record together with its
@@ -42,6 +43,8 @@ export interface PackOptions {
   readonly isTolerant?: boolean;
   readonly bytesMax?: number;
   readonly onLoss?: () => void;
+  /** Makes the result a patch for the previous value of this writer, if that is smaller. */
+  readonly patches?: PatchWriter | undefined;
 }
 
 export const EVENT: PackOptions = { pathOf: (path) => ['event', ...path] };
@@ -65,16 +68,19 @@ export class UserData {
    * @throws Error if a getter or a codec throws. The original error is the `cause`.
    */
   pack(actor: ActorKey, value: unknown, options: PackOptions): Uint8Array {
-    const { bytesMax = DATA_BYTES_MAX } = options;
+    const { bytesMax = DATA_BYTES_MAX, patches } = options;
+    const onLoss = (loss: DataLoss): void => this.#report(actor, loss, options);
     let bytes: Uint8Array;
     try {
-      bytes = this.#codec.pack(value, (loss) => this.#report(actor, loss, options));
+      bytes =
+        patches?.write((sink) => this.#codec.walk(value, sink, onLoss)) ?? this.#codec.pack(value, onLoss);
     } catch (error) {
       if (!(error instanceof PackError)) throw error;
       const { message } = new PackError(options.pathOf(error.path), error.reason, error.cause);
       throw new Error(message, { cause: error.cause });
     }
-    if (bytes.byteLength > bytesMax) throw new RecordTooLargeError('record', bytes.byteLength, bytesMax);
+    const size = patches?.size ?? bytes.byteLength;
+    if (size > bytesMax) throw new RecordTooLargeError('record', size, bytesMax);
     return bytes;
   }
 

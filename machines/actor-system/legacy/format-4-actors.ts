@@ -2,6 +2,7 @@ import type { RemoteActor } from '../api/remote-actor.ts';
 import { type ActorRecord, FORMAT_4_INCARNATION, newRecord } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';
 import { isEmpty, type SavedMachine } from '../data/saved-machine.ts';
+import { SnapshotLog } from '../data/snapshot-log.ts';
 import { fromStored, savedMachineOf } from '../data/stored-snapshot.ts';
 import type { Watcher } from '../messages/operations.ts';
 
@@ -14,14 +15,18 @@ const UNUSED_CHILD_NUMBER = 1_000_000_000;
  */
 export function fromFormat4(bytes: Uint8Array): ActorRecord {
   const codec = new DataCodec();
-  const record = { ...newRecord(FORMAT_4_INCARNATION), snapshot: bytes };
+  const record = { ...newRecord(FORMAT_4_INCARNATION), snapshot: new SnapshotLog(bytes) };
   try {
     const stored = fromStored(codec.unpack(bytes));
     const { dueMs, watchedBy = [] } = stored as { dueMs?: number; watchedBy?: readonly RemoteActor[] };
     const { status, error, value } = stored.snapshot as SavedMachine;
     const watchers = watchedBy.map(({ machine, id, path }): Watcher => ({ machine, id, path }));
     if (status !== 'error') return { ...record, dueMs, watchers };
-    return { ...record, snapshot: value === undefined ? undefined : bytes, error: codec.pack(error) };
+    return {
+      ...record,
+      snapshot: value === undefined ? undefined : record.snapshot,
+      error: codec.pack(error),
+    };
   } catch {
     // The executor will hit the same error and report the actor as unreadable.
     return record;
@@ -34,7 +39,8 @@ export function fromFormat4(bytes: Uint8Array): ActorRecord {
  * @returns False if the actor cannot be resumed safely. The record is then unchanged.
  */
 export function recoverFormat4Failure(record: ActorRecord): boolean {
-  const saved = record.incarnation === FORMAT_4_INCARNATION ? savedMachineOf(record.snapshot) : undefined;
+  const saved =
+    record.incarnation === FORMAT_4_INCARNATION ? savedMachineOf(record.snapshot?.bytes) : undefined;
   if (saved?.status !== 'error') return true;
   // A child would run again under another idempotency key, or its outcome would never arrive.
   if (!isEmpty(saved.children) || mayBeUninitialized(saved)) return false;

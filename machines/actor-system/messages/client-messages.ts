@@ -176,7 +176,9 @@ export type PermitGrant = {
  * A snapshot or an emitted event that a step produces for subscribers. Notifications are delivered in order.
  */
 export interface Notification {
-  readonly kind: 'snapshot' | 'emitted';
+  /** `silent`: a snapshot that observers do not see, but to which the next patch applies. */
+  readonly kind: 'snapshot' | 'emitted' | 'silent';
+  /** A snapshot may be a patch for the previous one, if the subscription accepts patches. */
   readonly data: Uint8Array;
 }
 

@@ -25,7 +25,7 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change. A leader
  * then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 2;
+export const FRAME_VERSION = 3;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;

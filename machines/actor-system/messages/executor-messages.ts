@@ -164,7 +164,10 @@ export interface Claim {
   readonly limit: number;
 }
 
-/** A notification for subscribers. Undefined data refers to the snapshot of its {@link State}. */
+/**
+ * A notification for subscribers. Undefined data refers to the snapshot of its {@link State}. The snapshots of the
+ * notifications, and then that of the state, may each be a patch for the one before.
+ */
 export interface StateNotification {
   readonly kind: 'snapshot' | 'emitted';
   readonly data: Uint8Array | undefined;

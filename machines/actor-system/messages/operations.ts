@@ -150,6 +150,8 @@ export interface SubscribeOperation extends Addressed {
   readonly subscription: number;
   /** Whether the subscriber needs no step but the last. Earlier releases ignore it and send all steps. */
   readonly skipsActive?: boolean;
+  /** False for the clients of earlier releases, which need whole snapshots. */
+  readonly acceptsPatches?: boolean;
 }
 
 export interface WatchOperation extends Addressed {
@@ -185,7 +187,7 @@ const SUBSCRIPTION = {
   ...ADDRESSED,
   subscription: PLAIN,
   skipsActive: PLAIN,
-  unused5: GAP,
+  acceptsPatches: PLAIN,
   ...TRACE_AFTER_6,
 } as const;
 const BARE = { ...ADDRESSED, unused3: GAP, ...TRACE_AFTER_4 } as const;

@@ -116,6 +116,8 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     histories,
     transaction,
     reads,
+    replies,
+    isUpgraded: backend.isUpgraded,
   });
 
   // executors/
@@ -314,7 +316,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
       reads.when(stored, () => intake.probe(operations.map(({ operation }) => operation)), accept),
     );
   });
-  /** The parts that have records in the journal. */
+  /** The parts that have records in the journal. Replies follow the directory, to whose snapshots they refer. */
   const stores: readonly ({ collect(writes: Writes): void } | undefined)[] = [
     senders,
     entries,

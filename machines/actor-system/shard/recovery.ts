@@ -5,6 +5,7 @@ import { keyOf } from '../messages/operations.ts';
 import type { ShardBackend } from './backend.ts';
 import { Sessions } from './delivery/sessions.ts';
 import { restoredOperationsIn } from './delivery/stored-operations.ts';
+import { readReplies } from './responses/snapshot-replies.ts';
 import { ActorRecords } from './storage/actor-records.ts';
 import type { Reads } from './storage/reads.ts';
 
@@ -14,7 +15,6 @@ const RECOVERED_TABLES = [
   TABLES.machine,
   TABLES.mailbox,
   TABLES.session,
-  TABLES.reply,
   TABLES.forward,
   TABLES.notice,
 ];
@@ -35,6 +35,7 @@ export function canRecover(reads: Reads, nodes: readonly string[], { fitsKey }: 
   const probe = (): void => {
     convertFormat4(journal);
     for (const table of RECOVERED_TABLES) Array.from(journal.range([table]));
+    readReplies(journal);
     for (const key of RECOVERED_KEYS) journal.get(key);
     for (const node of nodes) journal.get([TABLES.forwarded, node]);
     for (const { operation } of restoredOperationsIn(journal))

@@ -1,3 +1,8 @@
+import {
+  applyPatches,
+  isPatch,
+  PATCHED_BYTES_MIN,
+} from '../../../machines/actor-system/data/patches/patch.ts';
 import type { Change, Poll, Updates } from '../../../machines/actor-system/messages/client-messages.ts';
 import { UPDATE } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { ActorKey, Operation, Revision } from '../../../machines/actor-system/messages/operations.ts';
@@ -11,6 +16,7 @@ const UNACKNOWLEDGED = { countMax: 256, bytesMax: 1024 * 1024 };
 export interface ActorObserver {
   /** Allows the shard to omit the steps after which the actor is still active. */
   readonly skipsActive?: boolean | undefined;
+  /** An observer with this method must unsubscribe when the actor fails, because it may miss the base of a patch. */
   snapshot?(packed: Uint8Array): void;
   emitted?(packed: Uint8Array): void;
   failed?(packed: Uint8Array): void;
@@ -37,6 +43,8 @@ interface Subscription {
    * does not exist.
    */
   revision: Revision | undefined;
+  /** The last snapshot, if it is large enough for a patch to follow. */
+  snapshot: Uint8Array | undefined;
   hasSeenAnything: boolean;
   /** Whether the subscription has moved to a new stream and has not yet received an update on it. */
   isResuming: boolean;
@@ -86,6 +94,7 @@ export class Subscriptions {
       observer,
       request,
       revision: undefined,
+      snapshot: undefined,
       hasSeenAnything: false,
       isResuming: false,
     });
@@ -124,7 +133,8 @@ export class Subscriptions {
       this.#received += 1;
       this.#unacknowledged.count += 1;
       this.#unacknowledged.bytes += bytesOf(change);
-      for (const id of ids) this.#apply(id, change);
+      const whole = this.#withoutPatches(ids, change);
+      for (const id of ids) this.#apply(id, whole);
     }
     const { count, bytes } = this.#unacknowledged;
     if (count >= UNACKNOWLEDGED.countMax || bytes >= UNACKNOWLEDGED.bytesMax) this.#host.poll();
@@ -163,6 +173,29 @@ export class Subscriptions {
     this.#host.poll();
   }
 
+  /**
+   * Applies the patches of a change. The subscriptions that share a change, and that observe snapshots, have received
+   * the same previous snapshot.
+   */
+  #withoutPatches(ids: readonly number[], change: Change): Change {
+    if (change.kind !== 'current' && change.kind !== 'step') return change;
+    const readers = ids
+      .flatMap((id) => this.#subscriptions.get(id) ?? [])
+      .filter(({ observer }) => observer.snapshot);
+    if (readers.length === 0) return change;
+    let snapshot = change.kind === 'current' ? change.snapshot : readers[0]!.snapshot;
+    const notifications = (change.kind === 'step' ? change.notifications : []).map(({ kind, data }) => {
+      if (kind === 'emitted') return { kind, data };
+      snapshot = isPatch(data) ? applyPatches(snapshot!, [data]) : data;
+      return { kind, data: snapshot };
+    });
+    if (snapshot !== undefined && snapshot.byteLength < PATCHED_BYTES_MIN) snapshot = undefined;
+    // A view would keep the whole frame in memory.
+    else if (snapshot?.buffer.byteLength !== snapshot?.byteLength) snapshot = new Uint8Array(snapshot!);
+    for (const reader of readers) reader.snapshot = snapshot;
+    return change.kind === 'step' ? { ...change, notifications } : change;
+  }
+
   #apply(id: number, change: Change): void {
     const subscription = this.#subscriptions.get(id);
     if (subscription === undefined) return;
@@ -182,9 +215,9 @@ export class Subscriptions {
     }
     if (change.kind === 'current') observer()?.snapshot?.(change.snapshot);
     else if (change.kind === 'failed') observer()?.failed?.(change.error);
-    else if (change.kind === 'step')
-      for (const { kind, data } of change.notifications) observer()?.[kind]?.(data);
-    else observer()?.[change.kind]?.();
+    else if (change.kind === 'step') {
+      for (const { kind, data } of change.notifications) if (kind !== 'silent') observer()?.[kind]?.(data);
+    } else observer()?.[change.kind]?.();
   }
 }
 
@@ -193,7 +226,14 @@ function subscribeOperation(
   subscription: number,
   { skipsActive }: ActorObserver,
 ): Operation {
-  return { kind: 'subscribe', machine, id, subscription, ...(skipsActive && { skipsActive }) };
+  return {
+    kind: 'subscribe',
+    machine,
+    id,
+    subscription,
+    skipsActive: skipsActive === true,
+    acceptsPatches: true,
+  };
 }
 
 function bytesOf(change: Change): number {

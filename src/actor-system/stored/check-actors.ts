@@ -136,7 +136,7 @@ function loaderOf(
     try {
       if (machine === undefined) throw new NotExportedError(name);
       if (snapshot === undefined) return { changes: [] };
-      stored = dryRun.unpack(key, snapshot);
+      stored = dryRun.unpack(key, snapshot.bytes);
       state = (stored.snapshot as SavedMachine).value;
       return { changes: dryRun.load(key, incarnation, stored) };
     } catch (error) {

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { type AnyStateMachine, assign, createMachine, fromCallback, fromPromise, sendParent } from 'xstate';
 import { newRecord } from '../../../machines/actor-system/data/actor-record.ts';
 import { DataCodec } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import { SnapshotLog } from '../../../machines/actor-system/data/snapshot-log.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { checkActors } from '../../../src/actor-system/stored/check-actors.ts';
 import type { StoredShard } from '../../../src/actor-system/stored/stored-actors.ts';
@@ -9,7 +10,10 @@ import type { StoredShard } from '../../../src/actor-system/stored/stored-actors
 /** Checks an actor in the state `open` against a new definition of that state, and returns why it is stranded. */
 async function causesOf(open: object): Promise<string[]> {
   const order: AnyStateMachine = createMachine({ initial: 'open', states: { open, closed: {} } });
-  const record = { ...newRecord('first'), snapshot: new DataCodec().pack([null, 'open', {}, [0, 0]]) };
+  const record = {
+    ...newRecord('first'),
+    snapshot: new SnapshotLog(new DataCodec().pack([null, 'open', {}, [0, 0]])),
+  };
   const shard = { keys: () => [['order', 'a']], record: () => record, histories: () => [] };
   const report = await checkActors([shard as unknown as StoredShard], {
     codeOf: () => userCodeOf({ order }),

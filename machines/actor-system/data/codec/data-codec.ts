@@ -2,6 +2,7 @@ import type { Codec, Codecs } from './codecs.ts';
 import type { DataLoss } from './data-loss.ts';
 import { unpackLegacy } from './legacy-format.ts';
 import { FORMAT_BYTE } from './tags.ts';
+import { type TokenSink, TokenWriter } from './token-writer.ts';
 import { ValueReader } from './value-reader.ts';
 import { ValueWriter } from './value-writer.ts';
 
@@ -37,7 +38,14 @@ export class DataCodec {
    * value is nested more than 100,000 levels deep.
    */
   pack(value: unknown, onLoss?: (loss: DataLoss) => void): Uint8Array<ArrayBuffer> {
-    return new ValueWriter(this.#codecs, onLoss).write(value);
+    const writer = new TokenWriter();
+    this.walk(value, writer, onLoss);
+    return writer.finish();
+  }
+
+  /** Adds the tokens of a value to a sink. Otherwise, it behaves like {@link pack}. */
+  walk(value: unknown, sink: TokenSink, onLoss?: (loss: DataLoss) => void): void {
+    new ValueWriter(sink, this.#codecs, onLoss).write(value);
   }
 
   /**

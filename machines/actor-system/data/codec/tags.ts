@@ -59,6 +59,11 @@ export const DOM_EXCEPTION = -18;
 export const ACTOR = -19;
 /** Followed by the codec name and one child, the encoded data. */
 export const ENCODED = -20;
+/**
+ * Takes the place of a snapshot in the record of its actor, and is followed by the numbers of the first and the last
+ * record that hold the snapshot. It is not a value, so no release mistakes it for one.
+ */
+export const STORED_APART = -21;
 
 export type Token = string | number | bigint | boolean | null | undefined | Buffer;
 

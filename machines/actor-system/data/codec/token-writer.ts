@@ -1,7 +1,17 @@
 import { Buffer } from 'node:buffer';
 import { Span } from '../../../../actors/encoding/span.ts';
 import * as type from './message-pack.ts';
-import { FORMAT_BYTE, isTag, LARGE_BIGINT, NEGATIVE_ZERO, NUMBER, UTF16_STRING } from './tags.ts';
+import { ObjectNumbers } from './object-numbers.ts';
+import {
+  FORMAT_BYTE,
+  isTag,
+  LARGE_BIGINT,
+  NEGATIVE_ZERO,
+  NUMBER,
+  REFERENCE,
+  type Token,
+  UTF16_STRING,
+} from './tags.ts';
 
 /**
  * Only this many recent shapes are searched for a match. An older shape is defined again, which only costs
@@ -27,27 +37,102 @@ interface CheckableString {
 /** The buffer for the next writer. A writer takes it, because a getter or a codec may pack another value. */
 let spare: Span | undefined;
 
-/** Encodes tokens, and escapes the primitives that MessagePack cannot represent. */
-export class TokenWriter {
+/** Receives the tokens of a value, and escapes the numbers that MessagePack cannot represent. */
+export abstract class TokenSink {
+  /** Adds an object if the sink knows it already, for example as a reference. Otherwise, returns false. */
+  abstract addKnown(value: object): boolean;
+  /** Adds the tag of an object. Every object must begin with this call, so that the reader numbers it identically. */
+  abstract addObject(tag: number, value: object): void;
+  abstract addTag(tag: number): void;
+  /** Adds an integer from 0 to 2 ** 32 - 1. */
+  abstract addCount(count: number): void;
+  abstract addConstant(value: boolean | null | undefined): void;
+  abstract addString(text: string): void;
+  abstract addBinary(bytes: Uint8Array): void;
+  abstract addShape(keys: readonly string[]): void;
+  /** Adds a number that needs no escape, or a bigint of 64 bits. */
+  abstract addNumeric(number: number | bigint): void;
+
+  addNumber(number: number): void {
+    if (Object.is(number, -0)) this.addTag(NEGATIVE_ZERO);
+    else if (isTag(number)) {
+      this.addTag(NUMBER);
+      this.addTag(number);
+    } else this.addNumeric(number);
+  }
+
+  addBigInt(number: bigint): void {
+    if (BigInt.asIntN(64, number) === number) this.addNumeric(number);
+    else {
+      this.addTag(LARGE_BIGINT);
+      this.addConstant(number < 0n);
+      this.addString((number < 0n ? -number : number).toString(16));
+    }
+  }
+
+  /** Called before and after the children of the last object. */
+  enter(): void {}
+  leave(): void {}
+}
+
+/** Encodes tokens. */
+export class TokenWriter extends TokenSink {
   readonly #out: Span = spare ?? new Span(Buffer.allocUnsafeSlow(BUFFER_BYTES.initial));
   readonly #shapes: (readonly string[])[] = [];
+  readonly #numbers = new ObjectNumbers();
   #count = 0;
 
   constructor() {
+    super();
     spare = undefined;
     this.#out.end = PREFIX_BYTES;
   }
 
+  /** The size of the tokens so far. */
+  get size(): number {
+    return this.#out.end - PREFIX_BYTES;
+  }
+
   /** Returns the format byte and the tokens in a new ArrayBuffer. The writer must not be used afterwards. */
   finish(): Uint8Array<ArrayBuffer> {
-    const { bytes, view, end } = this.#out;
+    const { bytes, view } = this.#out;
     const count = this.#count;
     const start = count < 16 ? 4 : count <= 0xffff ? 2 : 0;
     view.setUint32(2, count);
     bytes[start] = FORMAT_BYTE;
     bytes[start + 1] = count < 16 ? type.FIXARRAY + count : type.ARRAY_16 + (count <= 0xffff ? 0 : 1);
+    return this.finishPart(start);
+  }
+
+  /** Like {@link finish}, but returns only the tokens. */
+  finishPart(start: number = PREFIX_BYTES): Uint8Array<ArrayBuffer> {
+    const { bytes, view, end } = this.#out;
     if (bytes.length <= BUFFER_BYTES.keptMax) spare = this.#out;
     return new Uint8Array(new Uint8Array(view.buffer, start, end - start));
+  }
+
+  /** Adds any token. Returns the number of encoded tokens, which is 2 for a string that needs an escape. */
+  addToken(token: Token): number {
+    const count = this.#count;
+    if (typeof token === 'string') this.addString(token);
+    else if (isTag(token)) this.addTag(token);
+    else if (typeof token === 'number' || typeof token === 'bigint') this.addNumeric(token);
+    else if (typeof token === 'object' && token !== null) this.addBinary(token);
+    else this.addConstant(token);
+    return this.#count - count;
+  }
+
+  addKnown(value: object): boolean {
+    const number = this.#numbers.find(value);
+    if (number < 0) return false;
+    this.addTag(REFERENCE);
+    this.addCount(number);
+    return true;
+  }
+
+  addObject(tag: number, value: object): void {
+    this.#numbers.add(value);
+    this.addTag(tag);
   }
 
   addTag(tag: number): void {
@@ -55,7 +140,6 @@ export class TokenWriter {
     out.bytes[out.end++] = tag;
   }
 
-  /** Adds an integer from 0 to 2 ** 32 - 1. */
   addCount(count: number): void {
     const out = this.#begin(TOKEN_BYTES_MAX);
     if (count <= type.FIXINT_MAX) out.bytes[out.end++] = count;
@@ -70,26 +154,14 @@ export class TokenWriter {
     } else out.bytes[out.end++] = value === null ? type.NIL : value ? type.TRUE : type.FALSE;
   }
 
-  addNumber(number: number): void {
-    if (Object.is(number, -0)) this.addTag(NEGATIVE_ZERO);
-    else if (number >>> 0 === number) this.addCount(number);
-    else if (isTag(number)) {
-      this.addTag(NUMBER);
-      this.addTag(number);
-    } else writeSigned(this.#begin(TOKEN_BYTES_MAX), number);
-  }
-
-  addBigInt(number: bigint): void {
-    if (BigInt.asIntN(64, number) === number) {
+  addNumeric(number: number | bigint): void {
+    if (typeof number === 'bigint') {
       const out = this.#begin(TOKEN_BYTES_MAX);
       out.bytes[out.end] = type.INT_64;
       out.view.setBigInt64(out.end + 1, number);
       out.end += 9;
-    } else {
-      this.addTag(LARGE_BIGINT);
-      this.addConstant(number < 0n);
-      this.addString((number < 0n ? -number : number).toString(16));
-    }
+    } else if (number >>> 0 === number) this.addCount(number);
+    else writeSigned(this.#begin(TOKEN_BYTES_MAX), number);
   }
 
   addString(text: string): void {
@@ -192,7 +264,7 @@ function stringHeaderBytes(size: number): number {
   return size < 32 ? 1 : size <= 0xff ? 2 : size <= 0xffff ? 3 : 5;
 }
 
-function areSameKeys(keys: readonly string[], otherKeys: readonly string[]): boolean {
+export function areSameKeys(keys: readonly string[], otherKeys: readonly string[]): boolean {
   if (keys.length !== otherKeys.length) return false;
   for (let index = 0; index < keys.length; index++) if (keys[index] !== otherKeys[index]) return false;
   return true;

@@ -163,6 +163,8 @@ export class ValueReader {
         this.hasReferences = true;
         return referenceTo(machine!, id!, path);
       }
+      case tags.STORED_APART:
+        throw new RangeError('a record of the snapshot is missing or corrupt; restore it from a backup');
       default:
         throw new RangeError(
           `the packed data has the unknown tag ${tag}; a later version may have written it`,

@@ -8,9 +8,8 @@ import { DATE, describeInstance, isExactly } from './classes.ts';
 import type { Codec } from './codecs.ts';
 import { type DataLoss, PackError } from './data-loss.ts';
 import { partsOfError } from './error-parts.ts';
-import { ObjectNumbers } from './object-numbers.ts';
 import * as tags from './tags.ts';
-import { TokenWriter } from './token-writer.ts';
+import type { TokenSink } from './token-writer.ts';
 import { isChildInError, pathOf, type WalkFrame, wasChildIgnored } from './walk-frame.ts';
 
 /**
@@ -33,8 +32,7 @@ const TO_JSON_CALLS_MAX = 32;
 export class ValueWriter {
   readonly #codecs: ReadonlyMap<string, Codec>;
   readonly #onLoss: ((loss: DataLoss) => void) | undefined;
-  readonly #tokens = new TokenWriter();
-  readonly #numbers = new ObjectNumbers();
+  readonly #tokens: TokenSink;
   #frame: WalkFrame | undefined;
   /**
    * The instances whose codec output is currently being written. The reader cannot resolve a reference to
@@ -46,16 +44,20 @@ export class ValueWriter {
   #deepLosses: Set<string> | undefined;
   #isReporting = false;
 
-  constructor(codecs: ReadonlyMap<string, Codec>, onLoss: ((loss: DataLoss) => void) | undefined) {
+  constructor(
+    tokens: TokenSink,
+    codecs: ReadonlyMap<string, Codec>,
+    onLoss: ((loss: DataLoss) => void) | undefined,
+  ) {
+    this.#tokens = tokens;
     this.#codecs = codecs;
     this.#onLoss = onLoss;
   }
 
-  write(value: unknown): Uint8Array<ArrayBuffer> {
+  write(value: unknown): void {
     try {
       this.#writeValue(value);
       while (this.#frame !== undefined) this.#continue(this.#frame);
-      return this.#tokens.finish();
     } catch (cause) {
       if (this.#isReporting) throw cause;
       throw new PackError(pathOf(this.#frame), messageOf(cause), cause);
@@ -72,10 +74,15 @@ export class ValueWriter {
     }
     if (frame.kind === 'encoded') this.#encoding!.delete(source[1] as object);
     this.#frame = frame.parent;
+    this.#tokens.leave();
   }
 
   #enter(kind: WalkFrame['kind'], source: object, keys: readonly string[] | undefined, length: number): void {
-    if (length === 0) return;
+    this.#tokens.enter();
+    if (length === 0) {
+      this.#tokens.leave();
+      return;
+    }
     const parent = this.#frame;
     const depth = parent === undefined ? 1 : parent.depth + 1;
     if (depth > DEPTH_MAX) throw new RangeError(`it is nested more than ${DEPTH_MAX} levels deep`);
@@ -93,15 +100,11 @@ export class ValueWriter {
   }
 
   #writeObject(value: object, toJsonCalls: number): void {
-    const number = this.#numbers.find(value);
-    if (number >= 0) {
-      if (this.#encoding?.has(value) === true) this.#drop('a circular reference to a value that has a codec');
-      else {
-        this.#tokens.addTag(tags.REFERENCE);
-        this.#tokens.addCount(number);
-      }
+    if (this.#encoding?.has(value) === true) {
+      this.#drop('a circular reference to a value that has a codec');
       return;
     }
+    if (this.#tokens.addKnown(value)) return;
     const prototype: object | null = Object.getPrototypeOf(value);
     if (Array.isArray(value)) {
       if (isPrototypeOfBuiltIn(prototype, Array)) this.#writeArray(value);
@@ -111,19 +114,10 @@ export class ValueWriter {
     else this.#writeInstance(value, prototype, toJsonCalls);
   }
 
-  /**
-   * Writes the tag of an object. Every object must go through this method, so that the writer and the reader
-   * number objects identically.
-   */
-  #start(tag: number, value: object): void {
-    this.#numbers.add(value);
-    this.#tokens.addTag(tag);
-  }
-
   #writeFields(tag: number, value: object): void {
     const keys = Object.keys(value);
     this.#reportSymbolKeys(value);
-    this.#start(tag, value);
+    this.#tokens.addObject(tag, value);
     this.#tokens.addShape(keys);
     this.#enter('object', value, keys, keys.length);
   }
@@ -134,13 +128,13 @@ export class ValueWriter {
     const values = Object.values(array);
     const { length } = array;
     if (values.length === length && !hasHoles(array)) {
-      this.#start(tags.ARRAY, array);
+      this.#tokens.addObject(tags.ARRAY, array);
       this.#tokens.addCount(length);
       this.#enter('list', values, undefined, length);
       return;
     }
     const keys = Object.keys(array);
-    this.#start(tags.KEYED_ARRAY, array);
+    this.#tokens.addObject(tags.KEYED_ARRAY, array);
     this.#tokens.addCount(length);
     this.#tokens.addShape(keys);
     this.#enter('keyedArray', array, keys, keys.length);
@@ -163,7 +157,7 @@ export class ValueWriter {
   }
 
   #writeEncoded(value: object, name: string, encoded: unknown): void {
-    this.#start(tags.ENCODED, value);
+    this.#tokens.addObject(tags.ENCODED, value);
     this.#tokens.addString(name);
     this.#encoding ??= new Set();
     this.#encoding.add(value);
@@ -177,7 +171,7 @@ export class ValueWriter {
       return;
     }
     const parts = [address.machine, address.id, ...address.path];
-    this.#start(tags.ACTOR, value);
+    this.#tokens.addObject(tags.ACTOR, value);
     this.#tokens.addCount(parts.length);
     for (const part of parts) this.#tokens.addString(String(part));
   }
@@ -187,11 +181,11 @@ export class ValueWriter {
     if (isSubclass) this.#report(describeInstance(prototype), `an instance of ${className}`);
     this.#reportSymbolKeys(error);
     if (className === 'DOMException') {
-      this.#start(tags.DOM_EXCEPTION, error);
+      this.#tokens.addObject(tags.DOM_EXCEPTION, error);
       this.#tokens.addString(String(error.name));
       this.#tokens.addString(String(error.message));
     } else {
-      this.#start(tags.ERROR, error);
+      this.#tokens.addObject(tags.ERROR, error);
       this.#tokens.addString(className);
     }
     const keys = [...hiddenKeys, ...Object.keys(error)];
@@ -234,35 +228,35 @@ export class ValueWriter {
     const tokens = this.#tokens;
     this.#reportAddedProperties(value, builtIn);
     if (builtIn === DATE) {
-      this.#start(tags.DATE, value);
+      this.#tokens.addObject(tags.DATE, value);
       tokens.addNumber(Date.prototype.getTime.call(value));
     } else if (builtIn === Map) {
       const children: unknown[] = [];
       Map.prototype.forEach.call(value, (child, key) => children.push(key, child));
-      this.#start(tags.MAP, value);
+      this.#tokens.addObject(tags.MAP, value);
       tokens.addCount(children.length);
       this.#enter('map', children, undefined, children.length);
     } else if (builtIn === Set) {
       const children: unknown[] = [...Set.prototype.values.call(value)];
-      this.#start(tags.SET, value);
+      this.#tokens.addObject(tags.SET, value);
       tokens.addCount(children.length);
       this.#enter('list', children, undefined, children.length);
     } else if (builtIn === RegExp) {
       // The copy is built from internal slots, so its source and flags are valid even if a subclass overrides
       // them.
       const { source, flags } = new RegExp(value as RegExp);
-      this.#start(tags.REGEXP, value);
+      this.#tokens.addObject(tags.REGEXP, value);
       tokens.addString(source);
       tokens.addString(flags);
       tokens.addNumber(Number((value as RegExp).lastIndex));
     } else if (builtIn === URL) {
-      this.#start(tags.URL_OBJECT, value);
+      this.#tokens.addObject(tags.URL_OBJECT, value);
       tokens.addString(URL.prototype.toString.call(value));
     } else if (types.isBoxedPrimitive(value)) {
-      this.#start(tags.BOXED, value);
+      this.#tokens.addObject(tags.BOXED, value);
       this.#writeValue((builtIn.prototype as object).valueOf.call(value));
     } else {
-      this.#start(tags.BINARY, value);
+      this.#tokens.addObject(tags.BINARY, value);
       tokens.addString(builtIn.name);
       tokens.addBinary(bytesOf(value as Binary));
     }

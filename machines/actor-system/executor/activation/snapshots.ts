@@ -1,4 +1,6 @@
 import { NotExportedError } from '../../api/errors.ts';
+import { PATCHED_BYTES_MIN } from '../../data/patches/patch.ts';
+import { PatchWriter } from '../../data/patches/patch-writer.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../../data/stored-snapshot.ts';
 import { DATA_BYTES_MAX, type UserData } from '../../data/user-data.ts';
@@ -29,6 +31,8 @@ export class Snapshots {
   #unpacked: StoredSnapshot | undefined;
   /** The version that snapshots are saved with. */
   #version: string | undefined;
+  /** Set while the snapshot that the shard has is large enough to be patched. */
+  #patches: PatchWriter | undefined;
 
   constructor(key: ActorKey, services: SnapshotServices) {
     this.#key = key;
@@ -48,7 +52,11 @@ export class Snapshots {
 
   /** @throws Error if a codec is missing or throws. */
   unpack(bytes: Uint8Array): StoredSnapshot {
-    return this.#unpacked ?? fromStored(this.#services.data.unpack(bytes));
+    const value = this.#unpacked ?? fromStored(this.#services.data.unpack(bytes));
+    // A view would keep the whole frame in memory.
+    if (bytes.byteLength >= PATCHED_BYTES_MIN)
+      this.#patches = new PatchWriter({ bytes: new Uint8Array(bytes), value });
+    return value;
   }
 
   /** @throws Error if the actor cannot continue with its current machine. */
@@ -61,20 +69,41 @@ export class Snapshots {
     return reconcile(stored, { name, code, versions, logic, nowMs: timeMs(), beforeAdapting });
   }
 
-  /** @param isLast False for a snapshot that only callers read, and from which the actor never resumes. */
+  /**
+   * Returns the whole snapshot, or a patch for the previous result. The shard must therefore receive all results in order.
+   * @param isLast False for a snapshot that only callers read, and from which the actor never resumes.
+   */
   pack(saved: SavedInstance, isLast = true): Uint8Array {
     const { data, isDurable } = this.#services;
     const version = this.#version;
+    const patches = this.#patches;
     let hasLosses = false;
-    const bytes = data.pack(this.#key, toStored(saved, version), {
-      pathOf: snapshotPath,
-      isTolerant: !isDurable || !isLast,
-      bytesMax: isDurable ? DATA_BYTES_MAX : IN_MEMORY_BYTES_MAX,
-      onLoss: () => {
-        hasLosses = true;
+    // Whatever is packed after an error starts anew.
+    this.#patches = undefined;
+    const bytes = data.pack(
+      this.#key,
+      patches === undefined ? toStored(saved, version) : { ...saved, version },
+      {
+        pathOf: snapshotPath,
+        isTolerant: !isDurable || !isLast,
+        bytesMax: isDurable ? DATA_BYTES_MAX : IN_MEMORY_BYTES_MAX,
+        onLoss: () => {
+          hasLosses = true;
+        },
+        patches,
       },
-    });
+    );
+    if ((patches?.size ?? bytes.byteLength) >= PATCHED_BYTES_MIN) {
+      this.#patches = patches ?? new PatchWriter();
+      // Only a snapshot with a table of shapes can be patched.
+      if (patches === undefined) return this.pack(saved, isLast);
+    }
     if (isLast) this.#unpacked = hasLosses ? { ...saved, version } : undefined;
     return bytes;
+  }
+
+  /** Makes the next result of {@link pack} a whole snapshot. */
+  forgetPrevious(): void {
+    this.#patches = undefined;
   }
 }

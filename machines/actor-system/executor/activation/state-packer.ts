@@ -65,6 +65,7 @@ export class StatePacker {
   /** Packs the initial state of a machine whose entry action has thrown. A context factory that throws leaves none. */
   packFailedStart(instance: Instance | undefined): Uint8Array | undefined {
     if (instance?.snapshot.value === undefined) return undefined;
+    this.#snapshots.forgetPrevious();
     try {
       // The error is stored separately, and may be impossible to store with the snapshot.
       return this.#snapshots.pack(instance.save({ ...instance.snapshot, error: undefined }), false);

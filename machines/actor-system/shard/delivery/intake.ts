@@ -199,8 +199,7 @@ export class Intake {
     stream: Stream | undefined,
   ): void {
     const { streams, mailboxes } = this.#options;
-    const { subscription: id, skipsActive = false } = operation;
-    const subscription = stream && streams.subscribe(stream, id, uniqueName(keyOf(operation)), skipsActive);
+    const subscription = stream && streams.subscribe(stream, operation);
     if (subscription === undefined) return;
     if (actor === undefined) streams.activate(subscription, { kind: 'absent' });
     else if (actor.state === 'unreadable' && actor.stops === 0)

@@ -65,7 +65,7 @@ export class Activations {
     const load = {
       key,
       incarnation,
-      snapshot,
+      snapshot: snapshot?.bytes,
       lastChild,
       senders: sendersIn(actor),
       ...retryPartsOf(actor),

@@ -5,6 +5,7 @@ import type { ProgramContext } from '../../../../actors/core/program.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { DataCopier } from '../../data/data-copier.ts';
 import type { SavedMachine } from '../../data/saved-machine.ts';
+import type { SnapshotLog } from '../../data/snapshot-log.ts';
 import { fromStored } from '../../data/stored-snapshot.ts';
 import {
   type InspectionChannel,
@@ -45,13 +46,16 @@ export class Monitor {
     if (willRestart) this.totals.increment('restart', machine);
   }
 
-  /** Traces the state change from the snapshot `before` to the actor's current snapshot. */
-  noteState({ key, record }: ManagedActor, on: string, before: Uint8Array | undefined): void {
-    const trace = this.#tracer?.();
-    if (trace === undefined) return;
-    const [from = null, to = null] = [before, record?.snapshot].map((bytes) => this.#unpack(bytes)?.value);
-    if (JSON.stringify(from) !== JSON.stringify(to))
-      trace({ actor: addressOf(this.#node, ...key), on, before: from, after: to });
+  /** Returns the argument for {@link noteState}, or undefined if nothing is traced. */
+  tracedState({ record }: ManagedActor): unknown {
+    return this.#tracer?.() && (this.#unpack(record?.snapshot)?.value ?? null);
+  }
+
+  /** Traces the change from an earlier state of an actor to its current one. */
+  noteState(actor: ManagedActor, on: string, before: unknown = null): void {
+    const after = this.tracedState(actor);
+    if (after !== undefined && JSON.stringify(before) !== JSON.stringify(after))
+      this.#tracer!()!({ actor: addressOf(this.#node, ...actor.key), on, before, after });
   }
 
   noteStopped(actor: ManagedActor): void {
@@ -65,10 +69,10 @@ export class Monitor {
 
   *statesOf(actors: Iterable<ManagedActor>): IterableIterator<ActorState> {
     for (const { key, state, record } of actors) {
-      const bytes = record?.snapshot;
-      if (bytes === undefined || (state !== 'running' && state !== 'done')) continue;
+      const snapshot = record?.snapshot;
+      if (snapshot === undefined || (state !== 'running' && state !== 'done')) continue;
       const view = () => {
-        const saved = this.#unpack(bytes);
+        const saved = this.#unpack(snapshot);
         return saved && { value: saved.value, context: saved.context };
       };
       yield {
@@ -98,10 +102,10 @@ export class Monitor {
     });
   }
 
-  #unpack(bytes: Uint8Array | undefined): SavedMachine | undefined {
-    if (bytes === undefined) return undefined;
+  #unpack(snapshot: SnapshotLog | undefined): SavedMachine | undefined {
+    if (snapshot === undefined) return undefined;
     try {
-      return fromStored(this.#codec.unpack(bytes)).snapshot as SavedMachine;
+      return fromStored(this.#codec.unpack(snapshot.bytes)).snapshot as SavedMachine;
     } catch {
       // Inspecting an actor must never crash the node.
       return undefined;

@@ -2,10 +2,11 @@ import { UncaughtError } from '../../api/errors.ts';
 import { ALWAYS_DUE, revisionOf } from '../../data/actor-record.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
-import type { Notification } from '../../messages/client-messages.ts';
 import type { Report, StateReport } from '../../messages/executor-messages.ts';
 import { detached, type MachineOperation, machineOf } from '../../messages/operations.ts';
 import type { Permits } from '../executors/permits.ts';
+import { snapshotReplyOf } from '../responses/snapshot-replies.ts';
+import { updateSnapshot } from '../responses/step-notifications.ts';
 import type { Streams } from '../responses/streams.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -87,12 +88,12 @@ export class Reports {
     const { snapshot, dueMs: nextMs, output, notifications, type, value, claims, hasLosses = false } = state;
     const { directory, runner, watchers, permits, streams, monitor, timeMs } = this.#options;
     const record = actor.record!;
-    const before = record.snapshot;
+    const before = monitor.tracedState(actor);
     const dueMs = permits.update(actor, claims, nextMs);
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
     actor.hasLosses = hasLosses;
-    if (snapshot !== undefined) record.snapshot = new Uint8Array(snapshot);
+    const published = updateSnapshot(record, state, streams.formsFor(actor.name));
     const status = output === undefined ? 'active' : 'done';
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
     if (kind === 'loaded') {
@@ -104,31 +105,23 @@ export class Reports {
         value,
         isAdapted ? summaryOfStored(record, timeMs()).enteredAt : undefined,
       );
-      monitor.noteState(actor, type, undefined);
+      monitor.noteState(actor, type);
     } else {
       directory.setStatus(actor, status, value);
       directory.addStep(actor, type, operation);
       monitor.noteEvent(machineOf(actor.key));
       monitor.noteState(actor, type, before);
     }
-    if (kind !== 'loaded' || notifications.length > 0) {
-      record.steps += 1;
-      if (streams.isObserved(actor.name)) {
-        const copies = notifications.map(
-          ({ kind, data }): Notification => ({ kind, data: data ? new Uint8Array(data) : record.snapshot! }),
-        );
-        streams.publish(actor.name, { kind: 'step', revision: revisionOf(record), notifications: copies });
-      }
-    }
+    const isStep = kind !== 'loaded' || notifications.length > 0;
+    if (isStep) record.steps += 1;
+    if (published !== undefined && (isStep || published.patched.length > 0))
+      streams.publishStep(actor.name, revisionOf(record), published);
     if (output !== undefined) streams.publishFinal(actor.name, revisionOf(record), record.snapshot!);
     if (operation !== undefined) {
       const isAsk = operation.kind === 'ask';
       watchers.watchForRequester(actor, operation);
       endWatch(actor, operation);
-      actor.processed = runner.complete(
-        actor,
-        isAsk ? { kind: 'snapshot', snapshot: record.snapshot, error: undefined } : null,
-      ).sequence;
+      actor.processed = runner.complete(actor, isAsk ? snapshotReplyOf(actor) : null).sequence;
     }
     if (output !== undefined) {
       actor.result = new Uint8Array(output);

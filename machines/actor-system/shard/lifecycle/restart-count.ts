@@ -55,7 +55,7 @@ function expires(cause: string): boolean {
 
 function pendingCauses(record: ActorRecord): string[] {
   if (record.snapshot === undefined) return [INITIALIZATION_CAUSE, progressCause(record)];
-  const saved: SavedInstance = storedSnapshotOf(record.snapshot) ?? { snapshot: {}, timers: [] };
+  const saved: SavedInstance = storedSnapshotOf(record.snapshot.bytes) ?? { snapshot: {}, timers: [] };
   const running = new Set(
     Array.from(runningChildrenOf(saved.snapshot as SavedMachine), ({ path }) => JSON.stringify(path)),
   );

@@ -1,10 +1,11 @@
 import { requesterOf } from '../../api/responses.ts';
-import { readableSnapshotOf, revisionOf } from '../../data/actor-record.ts';
+import { revisionOf } from '../../data/actor-record.ts';
 import type { Change, Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import { detached, isEvent, isForMachine, isReadOnly, type Operation } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Notices } from '../responses/notices.ts';
+import { snapshotReplyOf } from '../responses/snapshot-replies.ts';
 import type { Streams } from '../responses/streams.ts';
 import { type LifecycleAction, type LifecycleEvent, stepLifecycle } from '../state/actor-lifecycle.ts';
 import type { Directory } from '../state/directory.ts';
@@ -127,13 +128,12 @@ export class Runner {
   }
 
   /** Returns the reply to a read, or undefined if the actor must be loaded first. */
-  read({ state, record, result }: ManagedActor): Reply | undefined {
+  read(actor: ManagedActor): Reply | undefined {
+    const { state, result } = actor;
     if (state === 'absent') return { kind: 'noActor' };
     if (state === 'unreadable') return { kind: 'failed', error: result };
     const isKnown = state === 'running' || state === 'done' || state === 'failed';
-    return isKnown
-      ? { kind: 'snapshot', snapshot: readableSnapshotOf(record!), error: record!.error }
-      : undefined;
+    return isKnown ? snapshotReplyOf(actor) : undefined;
   }
 
   #process(actor: ManagedActor): void {
@@ -195,18 +195,14 @@ export class Runner {
     if (operation.kind === 'watch') watchers.watch(actor, operation.watcher);
     if (entry.retry !== undefined) endRetry(this.#options, actor, entry.retry);
     if (entry.retry !== undefined) mailboxes.finish(entry, null);
-    else
-      mailboxes.finish(
-        entry,
-        this.read(actor) ?? { kind: 'snapshot', snapshot: actor.record?.snapshot, error: undefined },
-      );
+    else mailboxes.finish(entry, this.read(actor) ?? snapshotReplyOf(actor));
   }
 
   #firstChange({ state, record, result }: ManagedActor): Change {
     const error = state === 'unreadable' ? result : record?.error;
     if (error !== undefined) return { kind: 'failed', error };
     if (record?.snapshot === undefined) return { kind: 'absent' };
-    return { kind: 'current', revision: revisionOf(record), snapshot: record.snapshot };
+    return { kind: 'current', revision: revisionOf(record), snapshot: record.snapshot.bytes };
   }
 
   #execute(action: LifecycleAction, actor: ManagedActor): void {

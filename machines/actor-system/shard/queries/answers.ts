@@ -101,7 +101,7 @@ export function describeRecord(
   const { snapshot, error, failedOperation: failed, restartMs } = record;
   return {
     summary,
-    snapshot,
+    snapshot: snapshot?.bytes,
     error,
     failedStep: failed && {
       atMs: summary.enteredAt,

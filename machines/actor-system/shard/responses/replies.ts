@@ -1,20 +1,28 @@
 import type { Address } from '../../../../actors/core/address.ts';
-import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
-import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import { remove, type Writes } from '../../data/records.ts';
+import type { SnapshotLog } from '../../data/snapshot-log.ts';
 import type { Caller } from '../../data/stored-entry.ts';
 import {
   bytesOfReply,
   NUMBERED_REPLY,
-  REPLY,
   type Replies as RepliesMessage,
   type Reply,
 } from '../../messages/client-messages.ts';
-import { PLAIN, tupleOf } from '../../messages/format.ts';
+import { uniqueName } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import { ReplyChannel } from './reply-channel.ts';
+import {
+  canRefer,
+  readReplies,
+  replyKey,
+  replyWrite,
+  type Source,
+  type StoredReply,
+} from './snapshot-replies.ts';
 
 /** Unacknowledged replies are discarded, oldest first, when they exceed this total size or this age. */
 const BYTES_MAX = 256 * 1024 * 1024;
@@ -22,10 +30,7 @@ const AGE_MS_MAX = 3_600_000;
 const EXPIRY_INTERVAL_MS = 60_000;
 const STORED_READ_BYTES_MAX = 64 * 1024;
 
-interface RetainedReply {
-  readonly caller: Caller;
-  readonly reply: Reply;
-  readonly atMs: number;
+interface RetainedReply extends StoredReply {
   isStored: boolean;
 }
 
@@ -71,6 +76,8 @@ export class Replies {
   #nextExpiryMs = 0;
   readonly #pending = new CallerMap<true>();
   readonly #unwritten = new Set<RetainedReply>();
+  /** The replies that may refer to the snapshot of an actor, by its unique name. */
+  readonly #referrers = new Map<string, Set<RetainedReply>>();
   #discarded: Caller[] = [];
   readonly #channels = new Map<number, ReplyChannel>();
   /** The channels that may have replies to send. */
@@ -79,8 +86,8 @@ export class Replies {
   constructor(journal: JournalView, transaction: Transaction, clock: ShardClock) {
     this.#clock = clock;
     this.#transaction = transaction;
-    const stored = Array.from(journal.range([TABLES.reply]), ([key, bytes]) => readReply(key, bytes));
-    for (const retained of stored.sort((a, b) => a.atMs - b.atMs)) this.#retain(retained);
+    for (const stored of readReplies(journal).sort((a, b) => a.atMs - b.atMs))
+      this.#retain({ ...stored, isStored: true });
   }
 
   /** Records that a client is alive, and the address for its replies. */
@@ -108,9 +115,11 @@ export class Replies {
    * crash loses the reply, so a large reply need not be persisted.
    */
   resolve(caller: Caller, reply: Reply, isRepeatable = false): void {
-    const retained = { caller, reply, atMs: this.#clock.timeMs(), isStored: false };
+    const isWritten = !isRepeatable || bytesOfReply(reply) <= STORED_READ_BYTES_MAX;
+    const source = isWritten ? (reply as { readonly source?: Source } | null)?.source : undefined;
+    const retained = { caller, reply, atMs: this.#clock.timeMs(), source, isStored: false };
     this.#pending.delete(caller);
-    if (!isRepeatable || bytesOfReply(reply) <= STORED_READ_BYTES_MAX) this.#unwritten.add(retained);
+    if (isWritten) this.#unwritten.add(retained);
     this.#retain(retained);
     this.#enqueue(caller, reply);
   }
@@ -131,6 +140,22 @@ export class Replies {
     this.#count(retained.reply, -1);
     this.#unwritten.delete(retained);
     if (retained.isStored) this.#discarded.push(caller);
+    if (retained.source !== undefined) this.#dropSource(retained);
+  }
+
+  countReferrers(actor: string): number {
+    return this.#referrers.get(actor)?.size ?? 0;
+  }
+
+  /**
+   * Rewrites the replies that refer to the snapshot of an actor, because the same commit deletes its records.
+   * @param log The snapshot that the actor has now.
+   */
+  detach(actor: string, log: SnapshotLog | undefined): void {
+    for (const retained of this.#referrers.get(actor) ?? []) {
+      this.#unwritten.add(retained);
+      if (retained.source!.log !== log) this.#dropSource(retained);
+    }
   }
 
   close(session: number): void {
@@ -164,6 +189,7 @@ export class Replies {
     for (const retained of this.#unwritten) {
       retained.isStored = true;
       writes?.push(replyWrite(retained));
+      if (retained.source !== undefined && !canRefer(retained)) this.#dropSource(retained);
     }
     this.#discarded = [];
     this.#unwritten.clear();
@@ -174,12 +200,23 @@ export class Replies {
     this.#retained.add(retained);
     this.#byCaller.set(retained.caller, retained);
     this.#count(retained.reply, 1);
+    if (retained.source !== undefined) {
+      const name = uniqueName(retained.source.key);
+      this.#referrers.set(name, (this.#referrers.get(name) ?? new Set()).add(retained));
+    }
     if (retained.atMs < this.#nextExpiryMs && this.#bytes <= BYTES_MAX) return;
     this.#nextExpiryMs = retained.atMs + EXPIRY_INTERVAL_MS;
     for (const { caller, atMs } of this.#retained) {
       if (this.#bytes <= BYTES_MAX && retained.atMs - atMs <= AGE_MS_MAX) return;
       this.acknowledge(caller);
     }
+  }
+
+  #dropSource(retained: RetainedReply): void {
+    const name = uniqueName(retained.source!.key);
+    const referrers = this.#referrers.get(name);
+    if (referrers?.delete(retained) && referrers.size === 0) this.#referrers.delete(name);
+    retained.source = undefined;
   }
 
   /** Updates the total size. Reads of an unchanged actor share one snapshot, which is counted only once. */
@@ -209,19 +246,4 @@ export class Replies {
     }
     return channel;
   }
-}
-
-const STORED_REPLY = tupleOf<Pick<RetainedReply, 'reply' | 'atMs'>>({ reply: REPLY, atMs: PLAIN });
-
-function replyKey({ session, operation }: Caller): JournalKey {
-  return [TABLES.reply, session, operation];
-}
-
-function replyWrite(retained: RetainedReply): JournalWrite {
-  return put(replyKey(retained.caller), retained, STORED_REPLY);
-}
-
-function readReply([, session, operation]: JournalKey, bytes: Uint8Array): RetainedReply {
-  const { reply, atMs } = readValue(bytes, STORED_REPLY)!;
-  return { caller: { session: Number(session), operation: Number(operation) }, reply, atMs, isStored: true };
 }

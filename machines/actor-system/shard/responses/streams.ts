@@ -3,10 +3,13 @@ import type { Clock } from '../../../../actors/core/world.ts';
 import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { Queue } from '../../../shared/queue.ts';
+import type { SnapshotLog } from '../../data/snapshot-log.ts';
 import type { Change, Poll, StreamLost, Update, Updates } from '../../messages/client-messages.ts';
 import { UPDATE } from '../../messages/client-messages.ts';
 import type { Revision } from '../../messages/operations.ts';
+import { keyOf, type SubscribeOperation, uniqueName } from '../../messages/operations.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import type { StepNotifications } from './step-notifications.ts';
 
 /** A client that falls further behind than these limits loses its stream and is resynchronized. */
 const UPDATES_MAX = 10_000;
@@ -38,6 +41,7 @@ export interface Subscription {
   readonly stream: Stream;
   /** Whether the only step that the subscriber receives is the one that reaches a final state. */
   readonly skipsActive: boolean;
+  readonly acceptsPatches: boolean;
   /** False while earlier operations are still queued in the actor's mailbox. */
   isActive: boolean;
 }
@@ -97,9 +101,11 @@ export class Streams {
   /**
    * Adds an inactive subscription. Returns undefined if the stream already has a subscription with this id.
    */
-  subscribe(stream: Stream, id: number, actor: string, skipsActive: boolean): Subscription | undefined {
+  subscribe(stream: Stream, operation: SubscribeOperation): Subscription | undefined {
+    const { subscription: id, skipsActive = false, acceptsPatches = false } = operation;
+    const actor = uniqueName(keyOf(operation));
     if (stream.subscriptions.has(id)) return undefined;
-    const subscription = { id, actor, stream, skipsActive, isActive: false };
+    const subscription = { id, actor, stream, skipsActive, acceptsPatches, isActive: false };
     stream.subscriptions.set(id, subscription);
     const byActor = skipsActive ? this.#toEnd : this.#toSteps;
     byActor.set(actor, (byActor.get(actor) ?? new Set()).add(subscription));
@@ -119,17 +125,35 @@ export class Streams {
     this.#append(stream, { subscriptions: [id], change });
   }
 
+  /** Notifies all subscribers of an actor that it has failed or was stopped. */
   publish(actor: string, change: Change): void {
     this.#publishTo(this.#toSteps.get(actor), change);
-    if (change.kind !== 'step') this.#publishTo(this.#toEnd.get(actor), change);
+    this.#publishTo(this.#toEnd.get(actor), change);
+  }
+
+  /** Returns an empty list for each form in which the subscribers of an actor need its steps. */
+  formsFor(actor: string): StepNotifications | undefined {
+    if (!this.isObserved(actor)) return undefined;
+    const needsWhole = [...this.#toSteps.get(actor)!].some(({ acceptsPatches }) => !acceptsPatches);
+    return { patched: [], whole: needsWhole ? [] : undefined };
+  }
+
+  publishStep(actor: string, revision: Revision, { patched, whole }: StepNotifications): void {
+    const subscriptions = [...(this.#toSteps.get(actor) ?? [])];
+    for (const notifications of whole === undefined ? [patched] : [patched, whole])
+      this.#publishTo(
+        subscriptions.filter(({ acceptsPatches }) => acceptsPatches === (notifications === patched)),
+        { kind: 'step', revision, notifications },
+      );
   }
 
   /** Sends the final snapshot of an actor to the subscribers that have skipped its steps. */
-  publishFinal(actor: string, revision: Revision, snapshot: Uint8Array): void {
+  publishFinal(actor: string, revision: Revision, snapshot: SnapshotLog): void {
+    if (!this.#toEnd.has(actor)) return;
     this.#publishTo(this.#toEnd.get(actor), {
       kind: 'step',
       revision,
-      notifications: [{ kind: 'snapshot', data: snapshot }],
+      notifications: [{ kind: 'snapshot', data: snapshot.bytes }],
     });
   }
 

@@ -2,6 +2,8 @@ import { newRecord } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, type MachineOperation, uniqueName } from '../../messages/operations.ts';
 import { type ActorStatus, NO_STATE, type StateText } from '../../messages/summary.ts';
+import type { ShardBackend } from '../backend.ts';
+import type { Replies } from '../responses/replies.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
@@ -20,6 +22,8 @@ export interface DirectoryOptions {
   readonly histories: Histories;
   readonly transaction: Transaction;
   readonly reads: Reads;
+  readonly replies: Pick<Replies, 'countReferrers' | 'detach'>;
+  readonly isUpgraded: ShardBackend['isUpgraded'];
 }
 
 /**
@@ -168,7 +172,12 @@ export class Directory {
   }
 
   collect(writes: Writes): void {
-    if (writes !== undefined) for (const actor of this.#changed) actor.collect(writes);
+    if (writes === undefined || this.#changed.size === 0) return;
+    const { replies, isUpgraded } = this.#options;
+    const mayStoreApart = isUpgraded();
+    for (const actor of this.#changed)
+      if (actor.collect(writes, { mayStoreApart, referrers: replies.countReferrers(actor.name) }))
+        replies.detach(actor.name, actor.record?.snapshot);
     this.#changed.clear();
   }
 }

@@ -3,6 +3,7 @@ import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
 import { type ActorRecord, actorWrite, dueKey, type FoundRecord } from '../../data/actor-record.ts';
 import { put, putOrRemove, remove, TABLES } from '../../data/records.ts';
+import type { CollectOptions } from '../../data/snapshot-log.ts';
 import {
   type ActorKey,
   isEvent,
@@ -60,7 +61,7 @@ export class ManagedActor {
   /** Describes the auxiliary records that the journal holds for this actor. */
   #stored: { dueMs: number | undefined; watchers: number } & Pick<
     ActorRecord,
-    'failedOperation' | 'heldResponses'
+    'snapshot' | 'failedOperation' | 'heldResponses'
   >;
   /** The number of watchers in the journal that are still valid. */
   #currentWatchers: number;
@@ -74,8 +75,8 @@ export class ManagedActor {
     this.exists = found !== undefined;
     this.#currentWatchers = found?.storedWatchers ?? 0;
     this.summary = summary;
-    const { dueMs, failedOperation, heldResponses } = this.record ?? {};
-    this.#stored = { dueMs, watchers: this.#currentWatchers, failedOperation, heldResponses };
+    const { snapshot, dueMs, failedOperation, heldResponses } = this.record ?? {};
+    this.#stored = { snapshot, dueMs, watchers: this.#currentWatchers, failedOperation, heldResponses };
   }
 
   push(entry: Entry): void {
@@ -126,11 +127,14 @@ export class ManagedActor {
     return true;
   }
 
-  /** Adds the writes that bring the journal up to date. */
-  collect(writes: JournalWrite[]): void {
+  /** Adds the writes that bring the journal up to date. Returns whether records of a snapshot may have been deleted. */
+  collect(writes: JournalWrite[], options: CollectOptions): boolean {
     const { key, record } = this;
-    const { dueMs, watchers = [], failedOperation, heldResponses } = record ?? {};
+    const { snapshot, dueMs, watchers = [], failedOperation, heldResponses } = record ?? {};
     const stored = this.#stored;
+    const replaced = stored.snapshot === snapshot ? undefined : stored.snapshot;
+    replaced?.delete(key, writes);
+    const isCompacted = snapshot?.collect(key, writes, options) === true;
     writes.push(record === undefined ? remove([TABLES.actor, ...key]) : actorWrite(key, record));
     if (dueMs !== stored.dueMs) {
       if (stored.dueMs !== undefined) writes.push(remove(dueKey({ dueMs: stored.dueMs, key })));
@@ -150,7 +154,8 @@ export class ManagedActor {
       if (heldResponses?.[index] !== stored.heldResponses?.[index])
         writes.push(putOrRemove([TABLES.heldResponse, ...key, index], heldResponses?.[index], OPERATION));
     this.#currentWatchers = watchers.length;
-    this.#stored = { dueMs, watchers: watchers.length, failedOperation, heldResponses };
+    this.#stored = { snapshot, dueMs, watchers: watchers.length, failedOperation, heldResponses };
+    return isCompacted || replaced !== undefined;
   }
 
   #indexOf({ machine, id, path: [address], isLink }: Watcher): number {

@@ -1,10 +1,13 @@
 import { expect } from 'chai';
 import type { Clock } from '../../../../actors/core/world.ts';
+import { SnapshotLog } from '../../../../machines/actor-system/data/snapshot-log.ts';
 import type { Updates } from '../../../../machines/actor-system/messages/client-messages.ts';
 import { UPDATE } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { uniqueName } from '../../../../machines/actor-system/messages/operations.ts';
 import { Streams } from '../../../../machines/actor-system/shard/responses/streams.ts';
 import { Transaction } from '../../../../machines/actor-system/shard/storage/transaction.ts';
 
+const NAME = uniqueName(['m', 'a']);
 const BYTES = Uint8Array.of(1);
 const REVISION = { incarnation: '', steps: 1 };
 
@@ -14,7 +17,16 @@ function subscribed() {
   const streams = new Streams(transaction, { now: () => 0 } as Clock);
   const stream = streams.open(1, 1, 'clients/1')!;
   for (const id of [1, 2])
-    streams.activate(streams.subscribe(stream, id, 'a', id === 2)!, { kind: 'absent' });
+    streams.activate(
+      streams.subscribe(stream, {
+        kind: 'subscribe',
+        machine: 'm',
+        id: 'a',
+        subscription: id,
+        skipsActive: id === 2,
+      })!,
+      { kind: 'absent' },
+    );
   const takeReceivers = () => {
     streams.send();
     return transaction
@@ -29,29 +41,25 @@ function subscribed() {
 describe('a subscription that skips active states', () => {
   it('receives the final snapshot instead of the steps', () => {
     const { streams, takeReceivers } = subscribed();
-    streams.publish('a', {
-      kind: 'step',
-      revision: REVISION,
-      notifications: [{ kind: 'snapshot', data: BYTES }],
-    });
+    streams.publishStep(NAME, REVISION, streams.formsFor(NAME)!);
     expect(takeReceivers()).to.deep.equal([1]);
-    streams.publishFinal('a', REVISION, BYTES);
+    streams.publishFinal(NAME, REVISION, new SnapshotLog(BYTES));
     expect(takeReceivers()).to.deep.equal([2]);
   });
 
   it('receives failures and stops', () => {
     const { streams, takeReceivers } = subscribed();
-    streams.publish('a', { kind: 'failed', error: BYTES });
-    streams.publish('a', { kind: 'stopped' });
+    streams.publish(NAME, { kind: 'failed', error: BYTES });
+    streams.publish(NAME, { kind: 'stopped' });
     expect(takeReceivers()).to.deep.equal([1, 2, 1, 2]);
   });
 
   it('does not make the executor collect notifications, and ends when it unsubscribes', () => {
     const { streams, takeReceivers } = subscribed();
     streams.unsubscribe(1, 1);
-    expect(streams.isObserved('a')).to.equal(false);
+    expect(streams.isObserved(NAME)).to.equal(false);
     streams.unsubscribe(1, 2);
-    streams.publishFinal('a', REVISION, BYTES);
+    streams.publishFinal(NAME, REVISION, new SnapshotLog(BYTES));
     expect(takeReceivers()).to.deep.equal([]);
   });
 });

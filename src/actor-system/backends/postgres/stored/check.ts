@@ -1,5 +1,7 @@
+import type { JournalKey } from '../../../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../../../actors/storage/memory-journal.ts';
 import { ACTORS } from '../../../../../machines/actor-system/backends/replicated.ts';
+import { actorKeyIn, readActor } from '../../../../../machines/actor-system/data/actor-record.ts';
 import type { StoredRecord } from '../../../../../machines/actor-system/data/backup-pages.ts';
 import { readValue, TABLES } from '../../../../../machines/actor-system/data/records.ts';
 import { GROUP_COUNT } from '../../../../../machines/actor-system/messages/summary.ts';
@@ -7,6 +9,8 @@ import { type ActorsReport, type CheckActorsOptions, checkParts } from '../../..
 import { StoredShard } from '../../../stored/stored-actors.ts';
 import type { PostgresSettings } from '../options.ts';
 import { Snapshot } from './snapshot.ts';
+
+const NO_RECORDS = new MemoryJournal();
 
 /** Like `checkActors`, for a snapshot of a schema whose system may be running. */
 export async function checkSchema(
@@ -21,15 +25,29 @@ export async function checkSchema(
   return await checkParts(partsOf(snapshot), total, options);
 }
 
-/** Yields each page of actors with the versions that its shard has run. A dry run needs no other records. */
+/** Yields some actors at a time, with the versions that their shard has run. A dry run needs no other records. */
 async function* partsOf(snapshot: Snapshot): AsyncGenerator<StoredShard> {
   for (let shard = 0; shard < snapshot.shards; shard++) {
-    const machines: StoredRecord[] = [];
-    for await (const page of snapshot.records(shard, TABLES.machine)) machines.push(...page);
-    for await (const actors of snapshot.records(shard, TABLES.actor)) {
+    const read = async (...prefix: JournalKey): Promise<StoredRecord[]> => {
+      const pages: StoredRecord[][] = [];
+      for await (const page of snapshot.records(shard, ...prefix)) pages.push(page);
+      return pages.flat();
+    };
+    const machines = await read(TABLES.machine);
+    const partOf = (records: readonly StoredRecord[]): StoredShard => {
       const journal = new MemoryJournal();
-      for (const [key, value] of [...machines, ...actors]) journal.disk.write({ key, value });
-      yield new StoredShard(ACTORS, journal);
+      for (const [key, value] of [...machines, ...records]) journal.disk.write({ key, value });
+      return new StoredShard(ACTORS, journal);
+    };
+    for await (const actors of snapshot.records(shard, TABLES.actor)) {
+      const small: StoredRecord[] = [];
+      for (const actor of actors) {
+        const key = actorKeyIn(actor[0]);
+        const log = readActor(NO_RECORDS, key, actor[1])?.record.snapshot;
+        if (log?.isStored(log.version)) yield partOf([actor, ...(await read(TABLES.snapshot, ...key))]);
+        else small.push(actor);
+      }
+      yield partOf(small);
     }
   }
 }

@@ -1,4 +1,5 @@
 import { boundsBelow, keyOf } from '../../../../../actors/encoding/key-bytes.ts';
+import type { JournalKey } from '../../../../../actors/storage/journal.ts';
 import { PAGE, type StoredRecord } from '../../../../../machines/actor-system/data/backup-pages.ts';
 import type { InboxRow } from '../database.ts';
 import type { PostgresSettings } from '../options.ts';
@@ -29,9 +30,9 @@ export class Snapshot implements AsyncDisposable {
     }
   }
 
-  /** Yields the records of a shard in key order: all of them, or those of one table. */
-  async *records(shard: number, table?: string): AsyncGenerator<StoredRecord[]> {
-    const { start, end } = boundsBelow(table === undefined ? [] : [table]);
+  /** Yields the records of a shard in key order: all of them, or those whose keys extend a prefix. */
+  async *records(shard: number, ...prefix: JournalKey): AsyncGenerator<StoredRecord[]> {
+    const { start, end } = boundsBelow(prefix);
     const select = `SELECT key AS position, value, length(value) AS size FROM ${this.#transaction.schema}.records
       WHERE key > $1 AND key < $2 AND shard = $3`;
     for await (const rows of this.#pages<{ position: Buffer; value: Buffer }>(select, start, end, shard))

@@ -96,8 +96,8 @@ export function contextIn(key: ActorKey, record: Uint8Array | undefined): unknow
   return savedIn(new ActorRecords(journal).actor(key)?.record.snapshot)?.context;
 }
 
-function savedIn(snapshot: Uint8Array | undefined): SavedMachine | undefined {
-  return snapshot && (fromStored(codec.unpack(snapshot)).snapshot as SavedMachine);
+function savedIn(snapshot: ActorRecord['snapshot']): SavedMachine | undefined {
+  return snapshot && (fromStored(codec.unpack(snapshot.bytes)).snapshot as SavedMachine);
 }
 
 function replicatedIn(store: JournalView): JournalView {

@@ -1,0 +1,105 @@
+import { Buffer } from 'node:buffer';
+
+/** A sequence of items that two lists share. It starts at `from` in the previous list, and at `to` in the next. */
+export interface Run {
+  readonly from: number;
+  readonly to: number;
+  readonly length: number;
+}
+
+/**
+ * Finds runs that two lists of tokens or bytes have in common, in the order of both lists. It takes linear time, so it
+ * may miss some, and it does not find a run that has moved past others.
+ *
+ * @param lengths Decreasing lengths. Runs of each length are sought only between the longer ones, because in an array of
+ * similar elements a short run may pair up the wrong elements.
+ */
+export function commonRuns(
+  previous: ArrayLike<unknown>,
+  next: ArrayLike<unknown>,
+  lengths: readonly number[],
+): Run[] {
+  const runs: Run[] = [];
+
+  /** Returns the number of equal items from two positions on, up to `limit`. */
+  function countEqual(from: number, to: number, limit: number, direction: 1 | -1): number {
+    let count = 0;
+    for (let offset = 0; count < limit; count++, offset += direction) {
+      const [one, other] = [previous[from + offset], next[to + offset]];
+      if (one !== other && !isEquivalent(one, other)) break;
+    }
+    return count;
+  }
+
+  /** Returns where the `length` items at `to` occur between `first` and `last`, as near as possible to `expected`. */
+  function find(to: number, length: number, first: number, expected: number, last: number): number {
+    // The item that has ruled out one position probably rules out the next one too.
+    let telling = 0;
+    const isAt = (from: number): boolean => {
+      if (from < first || from > last || countEqual(from + telling, to + telling, 1, 1) === 0) return false;
+      telling = countEqual(from, to, length, 1);
+      return telling === length;
+    };
+    for (let distance = 0; expected - distance >= first || expected + distance <= last; distance++) {
+      if (isAt(expected + distance)) return expected + distance;
+      if (distance > 0 && isAt(expected - distance)) return expected - distance;
+    }
+    return -1;
+  }
+
+  /** Returns a run of `length` items. Doubling the search distance keeps the cost proportional to the edit. */
+  function findNear(
+    from: number,
+    fromEnd: number,
+    to: number,
+    toEnd: number,
+    length: number,
+  ): Run | undefined {
+    const [fromRoom, toRoom] = [fromEnd - from - length, toEnd - to - length];
+    if (fromRoom < 0 || toRoom < 0) return undefined;
+    for (let distance = 1; ; distance *= 2) {
+      const last = from + Math.min(2 * distance, fromRoom);
+      for (const skipped of distance < toRoom ? [distance] : [toRoom, toRoom >> 1]) {
+        const found = find(to + skipped, length, from, Math.min(from + skipped, last), last);
+        if (found >= 0) return { from: found, to: to + skipped, length };
+      }
+      if (distance >= toRoom && 2 * distance >= fromRoom) return undefined;
+    }
+  }
+
+  function search(
+    fromStart: number,
+    fromLimit: number,
+    toStart: number,
+    toLimit: number,
+    level: number,
+  ): void {
+    let [from, to] = [fromStart, toStart];
+    const advance = (length: number): void => {
+      if (length > 0) runs.push({ from, to, length });
+      from += length;
+      to += length;
+    };
+    advance(countEqual(from, to, Math.min(fromLimit - from, toLimit - to), 1));
+    const tail = countEqual(fromLimit - 1, toLimit - 1, Math.min(fromLimit - from, toLimit - to), -1);
+    const [fromEnd, toEnd] = [fromLimit - tail, toLimit - tail];
+    while (level < lengths.length && from < fromEnd && to < toEnd) {
+      const run = findNear(from, fromEnd, to, toEnd, lengths[level]!);
+      search(from, run?.from ?? fromEnd, to, run?.to ?? toEnd, level + 1);
+      if (run === undefined) break;
+      ({ from, to } = run);
+      advance(countEqual(from, to, Math.min(fromEnd - from, toEnd - to), 1));
+    }
+    [from, to] = [fromEnd, toEnd];
+    advance(tail);
+  }
+
+  search(0, previous.length, 0, next.length, 0);
+  return runs;
+}
+
+/** Compares the tokens for which `===` is too strict. */
+function isEquivalent(one: unknown, other: unknown): boolean {
+  if (typeof one === 'number') return Number.isNaN(one) && Number.isNaN(other);
+  return one instanceof Buffer && other instanceof Buffer && one.equals(other);
+}

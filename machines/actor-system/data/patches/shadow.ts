@@ -1,0 +1,86 @@
+import { OBJECT, type Token } from '../codec/tags.ts';
+import type { TokenWriter } from '../codec/token-writer.ts';
+import { TableShape } from './shape-table.ts';
+
+/** A part of a recorded snapshot. A {@link Shadow} stands for all the tokens of its object. */
+export type Item = Token | TableShape | Shadow;
+
+/** What a `TokenRecorder` remembers about an object. */
+export class Shadow {
+  /** Undefined once a later shadow has replaced this one. */
+  source: object | undefined;
+  /** The last snapshot that contained the object, and its number there. */
+  snapshot = 0;
+  number = 0;
+  /**
+   * The tag, the shape or the length, and the children of a small object that consists only of plain objects, arrays and
+   * primitives. Undefined for any other object.
+   */
+  items: readonly Item[] | undefined;
+  /** The approximate cost of encoding the items. */
+  weight = 0;
+
+  constructor(source: object) {
+    this.source = source;
+  }
+
+  /**
+   * Returns whether the object would produce the same tokens again, and has no part that this snapshot already contains.
+   * It may return false in any doubtful case, because the object is then simply recorded anew.
+   */
+  isUnchanged(snapshot: number): boolean {
+    const { source, items } = this;
+    if (source === undefined || items === undefined || this.snapshot === snapshot) return false;
+    const isPlain =
+      items[0] === OBJECT ? hasFields(source, items, snapshot) : hasElements(source, items, snapshot);
+    return isPlain && Object.getOwnPropertySymbols(source).length === 0;
+  }
+
+  /** Adds an unchanged object and its parts to a snapshot. Returns the number for the next object. */
+  keep(snapshot: number, number: number): number {
+    this.snapshot = snapshot;
+    this.number = number;
+    let next = number + 1;
+    for (const item of this.items!) {
+      if (typeof item !== 'object') continue;
+      if (item instanceof TableShape) item.isUsed = true;
+      else if (item !== null) next = (item as Shadow).keep(snapshot, next);
+    }
+    return next;
+  }
+}
+
+function hasFields(source: object, items: readonly Item[], snapshot: number): boolean {
+  const { keys, isDropped } = items[1] as TableShape;
+  if (isDropped || Object.getPrototypeOf(source) !== Object.prototype) return false;
+  let index = 0;
+  // Unlike `Object.keys`, this loop allocates nothing, and V8 reads the values by their position.
+  for (const key in source) {
+    if (key !== keys[index] || !isSame((source as Record<string, unknown>)[key], items[2 + index], snapshot))
+      return false;
+    index += 1;
+  }
+  return index === keys.length;
+}
+
+function hasElements(source: object, items: readonly Item[], snapshot: number): boolean {
+  const array = source as readonly unknown[];
+  if (Object.getPrototypeOf(array) !== Array.prototype || array.length !== items[1]) return false;
+  for (let index = 0; index < array.length; index++)
+    if (!(index in array) || !isSame(array[index], items[2 + index], snapshot)) return false;
+  return Object.values(array).length === array.length;
+}
+
+function isSame(value: unknown, item: Item, snapshot: number): boolean {
+  if (typeof item !== 'object' || item === null) return value === item && (item !== 0 || Object.is(value, 0));
+  return value === (item as Shadow).source && (item as Shadow).isUnchanged(snapshot);
+}
+
+/** Encodes an item, and returns the number of its encoded tokens. */
+export function writeItem(writer: TokenWriter, item: Item): number {
+  if (item instanceof TableShape) return writer.addToken(item.number);
+  if (!(item instanceof Shadow)) return writer.addToken(item);
+  let count = 0;
+  for (const child of item.items!) count += writeItem(writer, child);
+  return count;
+}

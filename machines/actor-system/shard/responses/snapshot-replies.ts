@@ -1,0 +1,92 @@
+import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
+import { type ActorRecord, readableSnapshotOf } from '../../data/actor-record.ts';
+import { PATCHED_BYTES_MIN } from '../../data/patches/patch.ts';
+import { putBriefly, readValue, TABLES } from '../../data/records.ts';
+import { readRecords, type SnapshotLog, versionIn } from '../../data/snapshot-log.ts';
+import type { Caller } from '../../data/stored-entry.ts';
+import { REPLY, type Reply, type SnapshotReply } from '../../messages/client-messages.ts';
+import { PLAIN, tupleOf } from '../../messages/format.ts';
+import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+
+/** The version of a large snapshot that a reply holds. */
+export interface Source {
+  readonly key: ActorKey;
+  readonly version: number;
+  /** Undefined for a reply that was read from the journal. */
+  readonly log?: SnapshotLog;
+}
+
+/** A reply that its client has not acknowledged. */
+export interface StoredReply {
+  readonly caller: Caller;
+  readonly reply: Reply;
+  readonly atMs: number;
+  source?: Source | undefined;
+}
+
+/** A record that refers to a snapshot has the reply `forgotten`, which is right for a release that ignores the rest. */
+interface ReplyRecord extends Pick<StoredReply, 'reply' | 'atMs'> {
+  readonly key?: ActorKey;
+  readonly version?: number;
+}
+
+const REPLY_RECORD = tupleOf<ReplyRecord>({ reply: REPLY, atMs: PLAIN, key: PLAIN, version: PLAIN });
+const FORGOTTEN: Reply = { kind: 'forgotten' };
+
+/** Returns the reply to an `ask` or a read of an actor. */
+export function snapshotReplyOf({
+  key,
+  record,
+}: {
+  readonly key: ActorKey;
+  readonly record: ActorRecord | undefined;
+}): SnapshotReply & { readonly source?: Source } {
+  const { snapshot: log, error } = record ?? {};
+  const snapshot = record && readableSnapshotOf(record);
+  if (log === undefined || log.byteLength < PATCHED_BYTES_MIN || error !== undefined)
+    return { kind: 'snapshot', snapshot, error };
+  return { kind: 'snapshot', snapshot, error, source: { key, version: log.version, log } };
+}
+
+export function replyKey({ session, operation }: Caller): JournalKey {
+  return [TABLES.reply, session, operation];
+}
+
+/** Returns whether the records of the actor have the snapshot of a reply, so that the reply need not repeat it. */
+export function canRefer({ source }: StoredReply): boolean {
+  return source?.log?.isStored(source.version) === true;
+}
+
+export function replyWrite(stored: StoredReply): JournalWrite {
+  const { caller, reply, atMs, source } = stored;
+  const record = canRefer(stored)
+    ? { reply: FORGOTTEN, atMs, key: source!.key, version: source!.version }
+    : { reply, atMs };
+  return putBriefly(replyKey(caller), record, REPLY_RECORD);
+}
+
+export function readReplies(journal: JournalView): StoredReply[] {
+  const records = new Map<string, Map<number, Uint8Array>>();
+  const snapshots = new Map<string, Uint8Array | undefined>();
+  const snapshotOf = (key: ActorKey, version: number): Uint8Array | undefined => {
+    const name = uniqueName(key);
+    const versionName = `${version} ${name}`;
+    if (!records.has(name)) records.set(name, readRecords(journal, key));
+    if (!snapshots.has(versionName)) snapshots.set(versionName, versionIn(records.get(name)!, version));
+    return snapshots.get(versionName);
+  };
+  const stored = Array.from(journal.range([TABLES.reply]), ([[, session, operation], bytes]) => ({
+    caller: { session: Number(session), operation: Number(operation) },
+    ...readValue(bytes, REPLY_RECORD)!,
+  }));
+  return stored.map(({ caller, reply, atMs, key, version }): StoredReply => {
+    const snapshot = key && snapshotOf(key, version!);
+    if (snapshot === undefined) return { caller, reply, atMs };
+    return {
+      caller,
+      reply: { kind: 'snapshot', snapshot, error: undefined },
+      atMs,
+      source: { key: key!, version: version! },
+    };
+  });
+}
