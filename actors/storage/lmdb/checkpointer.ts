@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { WriteCursor } from '../../encoding/packed-writes.ts';
+import { Span } from '../../encoding/span.ts';
 import { freshSeed, nextTurn } from '../../platform/real-time.ts';
 import { DiskFullError } from '../../support/errors.ts';
 import { diskErrorOf, freeBytesOf } from '../disk/disk-errors.ts';
@@ -14,7 +15,7 @@ import {
   WriteAheadLog,
 } from '../wal/write-ahead-log.ts';
 import type { Environment } from './environment.ts';
-import { joinRuns } from './packed-transaction.ts';
+import { bytesOf } from './packed-transaction.ts';
 import { releaseBytes } from './release-bytes.ts';
 
 /** Two segments, so that one accepts new entries while the other is checkpointed. */
@@ -120,10 +121,8 @@ export class Checkpointer {
       if (dead !== 'all') {
         const entries = this.log.readExtent(start, sequence + 1);
         if (entries.length !== last - sequence) throw damagedLog(this.#folder, 'is missing an entry');
-        const positions = new Set(dead);
-        const runs = entries.flatMap((entry) => runsWithout(positions, entry));
         // In a single run, only the last write to each key reaches LMDB.
-        const run = joinRuns(runs);
+        const run = joinWithout(entries, dead);
         this.#commit([run], { sequence: last, logged });
         releaseBytes(run);
       }
@@ -177,19 +176,26 @@ export class Checkpointer {
   }
 }
 
-/** Returns the writes of a log entry, omitting those at the given file positions. */
-function runsWithout(positions: ReadonlySet<number>, { position, runs }: LogEntry): readonly Uint8Array[] {
-  if (positions.size === 0) return runs;
-  const run = runs[0]!;
-  const write = new WriteCursor(run);
-  const parts: Uint8Array[] = [];
-  let from = 0;
-  for (let start = 0; start < run.length; start = write.record.end) {
-    write.moveTo(start);
-    if (!positions.has(position + HEADER_BYTES + start)) continue;
-    if (start > from) parts.push(run.subarray(from, start));
-    from = write.record.end;
+/** Copies the writes of an extent's entries into one run, omitting those at the given file positions. */
+function joinWithout(entries: readonly LogEntry[], dead: readonly number[]): Uint8Array<ArrayBuffer> {
+  const omitted = Uint32Array.from(dead).sort();
+  // Bypass the buffer pool, because the caller releases this buffer.
+  const bytes = Buffer.allocUnsafeSlow(bytesOf(entries.flatMap(({ runs }) => runs)));
+  const joined = new Span(bytes);
+  const kept = new Span();
+  let end = 0;
+  let next = 0;
+  for (const { position, runs } of entries) {
+    const run = runs[0]!;
+    const write = new WriteCursor(run);
+    const first = position + HEADER_BYTES;
+    let from = 0;
+    for (; next < omitted.length && omitted[next]! < first + run.length; next++) {
+      const start = omitted[next]! - first;
+      end = kept.pointAt(write.key, from, start).copyTo(joined, end);
+      from = write.moveTo(start).record.end;
+    }
+    end = kept.pointAt(write.key, from, run.length).copyTo(joined, end);
   }
-  if (from < run.length) parts.push(run.subarray(from));
-  return parts;
+  return bytes.subarray(0, end);
 }

@@ -18,17 +18,6 @@ export function bytesOf(runs: readonly Uint8Array[]): number {
   return bytes;
 }
 
-/** Copies runs into one run that has its own buffer. `Buffer.concat` may return a part of Node's shared pool. */
-export function joinRuns(runs: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const joined = Buffer.allocUnsafeSlow(bytesOf(runs));
-  let position = 0;
-  for (const run of runs) {
-    joined.set(run, position);
-    position += run.byteLength;
-  }
-  return joined;
-}
-
 /**
  * Encodes a transaction for transfer to the disk thread. Runs that are already packed are passed through.
  * @throws the same errors as {@link packRun}.

@@ -1,8 +1,10 @@
 import { keyBytes } from '../../encoding/key-bytes.ts';
 import { WriteCursor } from '../../encoding/packed-writes.ts';
+import { Span } from '../../encoding/span.ts';
 import type { JournalKey } from '../journal.ts';
 import { bytesOf } from '../lmdb/packed-transaction.ts';
 import type { LogMark } from './log-mark.ts';
+import { ExtentRecords, type LogLocation, TransientRecords } from './transient-records.ts';
 import { entryBytesOf, HEADER_BYTES, type LogEntry, SEGMENT_BYTES, segmentsFor } from './write-ahead-log.ts';
 
 /**
@@ -21,22 +23,8 @@ interface Extent {
   next: number;
   /** The sequence number of the last entry. */
   last: number;
-  /** The keys of the extent's transient records. */
-  readonly keys: string[];
-  /**
-   * The total size of the transient records that are not yet replaced, and the positions of the replaced
-   * ones.
-   */
-  liveBytes: number;
-  readonly dead: number[];
+  readonly transient: ExtentRecords;
   hasOtherWrites: boolean;
-}
-
-/** The location of a transient record's write in the log. */
-export interface LogLocation {
-  readonly sequence: number;
-  readonly position: number;
-  readonly bytes: number;
 }
 
 /** The oldest extents of a log, to be applied to LMDB. */
@@ -66,8 +54,7 @@ export class LogSegments {
   /** Oldest first. */
   readonly #extents: Extent[] = [];
   #open: Extent | undefined;
-  /** Transient records by their key bytes, decoded as Latin-1. */
-  readonly #transient = new Map<string, LogLocation & { readonly extent: Extent }>();
+  readonly #transient = new TransientRecords();
   #sequence: number;
 
   constructor(mark: Pick<LogMark, 'sequence' | 'bytes'>) {
@@ -109,7 +96,7 @@ export class LogSegments {
 
   /** Returns the location of a key's last write if that is a transient record that may not be in LMDB yet. */
   locationOf(key: JournalKey): LogLocation | undefined {
-    return this.#transient.size === 0 ? undefined : this.#transient.get(keyBytes(key).toString('latin1'));
+    return this.#transient.isEmpty ? undefined : this.#transient.get(new Span(keyBytes(key)));
   }
 
   /**
@@ -131,8 +118,8 @@ export class LogSegments {
   checkpoint(count = this.#extents.length): Checkpoint {
     if (count >= this.#extents.length) this.#open = undefined;
     const extents = this.#extents.slice(0, count).map((extent) => {
-      const { start, last, dead } = extent;
-      return { start, last, dead: isDead(extent) ? ('all' as const) : [...dead] };
+      const { start, last, transient } = extent;
+      return { start, last, dead: isDead(extent) ? ('all' as const) : [...transient.dead] };
     });
     return { extents, logged: this.#sequence };
   }
@@ -146,25 +133,14 @@ export class LogSegments {
     while (this.#extents[0] !== undefined && this.#extents[0].last <= sequence) {
       const extent = this.#extents.shift()!;
       this.#isFree.fill(true, extent.start / SEGMENT_BYTES, extent.end / SEGMENT_BYTES);
-      if (extent.liveBytes === 0) continue;
-      for (const key of extent.keys)
-        if (this.#transient.get(key)?.extent === extent) this.#transient.delete(key);
+      this.#transient.release(extent.transient);
     }
   }
 
   #begin(start: number, bytes: number): Extent {
     const end = start + segmentsFor(bytes) * SEGMENT_BYTES;
     this.#isFree.fill(false, start / SEGMENT_BYTES, end / SEGMENT_BYTES);
-    this.#open = {
-      start,
-      end,
-      next: start,
-      last: 0,
-      keys: [],
-      liveBytes: 0,
-      dead: [],
-      hasOtherWrites: false,
-    };
+    this.#open = { start, end, next: start, last: 0, transient: new ExtentRecords(), hasOtherWrites: false };
     this.#extents.push(this.#open);
     return this.#open;
   }
@@ -172,31 +148,16 @@ export class LogSegments {
   #addWrites(extent: Extent, run: Uint8Array, position: number): void {
     const write = new WriteCursor(run);
     for (let start = 0; start < run.length; start = write.record.end) {
-      const { isTransient } = write.moveTo(start);
-      if (!isTransient) extent.hasOtherWrites = true;
-      if (!isTransient && this.#transient.size === 0) continue;
-      const key = write.key.bytes.toString('latin1', write.key.start, write.key.end);
-      if (write.operation === 'clear') this.#replaceBelow(key);
-      else this.#replace(key);
-      if (!isTransient) continue;
-      const bytes = write.record.end - start;
-      this.#transient.set(key, { sequence: extent.last, position: position + start, bytes, extent });
-      extent.keys.push(key);
-      extent.liveBytes += bytes;
+      const { isTransient, key, record } = write.moveTo(start);
+      if (isTransient) {
+        const location = { sequence: extent.last, position: position + start, bytes: record.end - start };
+        this.#transient.put(key, extent.transient, location);
+        continue;
+      }
+      extent.hasOtherWrites = true;
+      if (write.operation === 'clear') this.#transient.replaceBelow(key);
+      else this.#transient.replace(key);
     }
-  }
-
-  #replace(key: string): void {
-    const location = this.#transient.get(key);
-    if (location === undefined) return;
-    this.#transient.delete(key);
-    location.extent.liveBytes -= location.bytes;
-    location.extent.dead.push(location.position);
-  }
-
-  #replaceBelow(prefix: string): void {
-    for (const key of this.#transient.keys())
-      if (key !== prefix && key.startsWith(prefix)) this.#replace(key);
   }
 
   /** Returns how many of the oldest extents are full and not worth keeping. */
@@ -208,7 +169,7 @@ export class LogSegments {
       // Also keep this extent if the next one is worth keeping, because deletions are probably about to empty
       // this one.
       if (
-        extent.liveBytes > 0 &&
+        extent.transient.liveBytes > 0 &&
         this.#extents.slice(count, count + 2).some((candidate) => isWorthKeeping([candidate]))
       )
         break;
@@ -234,11 +195,13 @@ export class LogSegments {
   }
 }
 
-function isDead({ liveBytes, hasOtherWrites }: Extent): boolean {
-  return liveBytes === 0 && !hasOtherWrites;
+function isDead({ transient, hasOtherWrites }: Extent): boolean {
+  return transient.liveBytes === 0 && !hasOtherWrites;
 }
 
 /** Returns whether more than a third of the extents' content may still be deleted before it reaches LMDB. */
 function isWorthKeeping(extents: readonly Extent[]): boolean {
-  return extents.reduce((sum, { start, next, liveBytes }) => sum + 3 * liveBytes - (next - start), 0) > 0;
+  return (
+    extents.reduce((sum, { start, next, transient }) => sum + 3 * transient.liveBytes - (next - start), 0) > 0
+  );
 }
