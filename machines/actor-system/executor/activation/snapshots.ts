@@ -6,6 +6,7 @@ import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../../d
 import { DATA_BYTES_MAX, type UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import { machineOf } from '../../messages/operations.ts';
+import { detached } from '../instance/save-actor.ts';
 import { type Reconciled, type ReconcileOptions, reconcile } from '../reconcile/reconcile.ts';
 
 /**
@@ -98,7 +99,7 @@ export class Snapshots {
       // Only a snapshot with a table of shapes can be patched.
       if (patches === undefined) return this.pack(saved, isLast);
     }
-    if (isLast) this.#unpacked = hasLosses ? { ...saved, version } : undefined;
+    if (isLast) this.#unpacked = hasLosses ? { ...detached(saved), version } : undefined;
     return bytes;
   }
 

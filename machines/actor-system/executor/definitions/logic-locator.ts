@@ -1,7 +1,7 @@
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { isObject, isObjectLiteral } from '../../../../actors/support/realms.ts';
 import { ChildLostError } from '../../api/errors.ts';
-import { isRunning, type SavedMachine } from '../../data/saved-machine.ts';
+import type { SavedMachine } from '../../data/saved-machine.ts';
 import { machineOf } from './logic-kinds.ts';
 import { signatureOf } from './signatures.ts';
 
@@ -28,23 +28,14 @@ export class LogicLocator {
     this.#module = module;
   }
 
-  /**
-   * Replaces the logic in a saved machine with its location, in place. Returns the id of a child whose logic could
-   * not be located, if the child needs it: to continue, or for the methods of a machine's snapshot.
-   */
-  toLocations({ children = {} }: SavedMachine): string | undefined {
-    let unnamed: string | undefined;
-    for (const [id, child] of Object.entries(children)) {
-      if (isLogic(child.src)) child.src = this.locationOf(child.src);
-      if (this.isUnnamed(child.src) && (isRunning(child) || 'entered' in child.snapshot)) unnamed = id;
-      unnamed = this.toLocations(child.snapshot) ?? unnamed;
-    }
-    return unnamed;
+  /** Returns the `src` with which a child is saved: the name of its logic, or else the location. */
+  toLocation(src: unknown): unknown {
+    return isLogic(src) ? this.locationOf(src) : src;
   }
 
   /**
-   * Reverses {@link toLocations}. A child whose logic is not found fails when it starts, and its parent receives
-   * the error.
+   * Replaces the locations in a saved machine with their logic. A child whose logic is not found fails when it
+   * starts, and its parent receives the error.
    */
   toLogic(saved: SavedMachine): SavedMachine {
     const { children } = saved;

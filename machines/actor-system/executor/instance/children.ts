@@ -1,6 +1,8 @@
 import type { AnyActorRef, AnyStateMachine, AnyStateNode } from 'xstate';
 import { hasFinalStatus, isActor, logicOf, parentOf, stopActor } from '../../../../actors/xstate/actors.ts';
+import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { objectsIn } from '../../api/references.ts';
+import { isEmpty } from '../../data/saved-machine.ts';
 import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
 
 /*
@@ -11,16 +13,34 @@ import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
 
 // As the value of a `WeakMap`, a set of children would keep the whole actor alive until a full garbage collection.
 const CHILDREN = Symbol('children');
+const LISTING = Symbol('listing');
 const STOPPED = Symbol('stopped');
 const NONE: ReadonlySet<AnyActorRef> = new Set();
 
-type Member = AnyActorRef & { [CHILDREN]?: Set<AnyActorRef>; [STOPPED]?: true };
+type Listed = Readonly<Record<string, AnyActorRef | undefined>>;
+
+/** The children of an actor, divided by whether its snapshot lists them. */
+export interface Listing {
+  readonly listed: Listed;
+  /** The keys of `listed`, which are slow to enumerate in a large object. */
+  readonly keys: readonly string[];
+  readonly unlisted: readonly AnyActorRef[];
+}
+
+export const NO_CHILDREN: Listing = { listed: {}, keys: [], unlisted: [] };
+
+type Member = AnyActorRef & {
+  [CHILDREN]?: Set<AnyActorRef>;
+  [LISTING]?: Listing | undefined;
+  [STOPPED]?: true;
+};
 
 /** Adds a child to the tree. */
 export function adopt(child: AnyActorRef): void {
   const parent = parentOf(child) as Member;
   parent[CHILDREN] ??= new Set();
   parent[CHILDREN].add(child);
+  parent[LISTING] = undefined;
 }
 
 /** Returns the children of an actor, whether or not its snapshot lists them. */
@@ -29,15 +49,28 @@ export function childrenOf(actor: AnyActorRef): ReadonlySet<AnyActorRef> {
 }
 
 /** Returns the children that a snapshot lists. XState lists an invocation without an implementation as undefined. */
-export function listedIn(snapshot: object): Readonly<Record<string, AnyActorRef | undefined>> {
-  return isMachineSnapshot(snapshot) ? snapshot.children : {};
+export function listedIn(snapshot: object): Listed {
+  return isMachineSnapshot(snapshot) ? snapshot.children : NO_CHILDREN.listed;
+}
+
+/** Returns the same listing until the actor gains or loses a child, in the tree or in its snapshot. */
+export function listingOf(actor: Member, snapshot: object = actor.getSnapshot()): Listing {
+  const listed = listedIn(snapshot);
+  if (childrenOf(actor).size === 0 && isEmpty(listed)) return NO_CHILDREN;
+  if (actor[LISTING]?.listed !== listed) {
+    const keys = Object.keys(listed);
+    const unlisted = new Set(childrenOf(actor));
+    for (const key of keys) unlisted.delete(listed[key]!);
+    actor[LISTING] = { listed, keys, unlisted: [...unlisted] };
+  }
+  return actor[LISTING];
 }
 
 /** Yields the descendants of an actor, parents first. */
 export function* descendantsOf(actor: AnyActorRef): Iterable<AnyActorRef> {
   for (const child of childrenOf(actor)) {
     yield child;
-    yield* descendantsOf(child);
+    if (childrenOf(child).size > 0) yield* descendantsOf(child);
   }
 }
 
@@ -70,7 +103,7 @@ export function stopDescendantsOf(ancestor: AnyActorRef): void {
 }
 
 /**
- * Removes the children from the tree that have ended, and to which nothing refers any longer.
+ * Removes the children from the tree that have ended, and to which nothing refers any longer. Returns them.
  *
  * @param isAwaited Returns whether the parent has yet to process the outcome of a child.
  * @param holders Returns the values outside the snapshots that may refer to children.
@@ -79,28 +112,42 @@ export function forgetUnreachable(
   root: AnyActorRef,
   isAwaited: (child: AnyActorRef) => boolean,
   holders: () => unknown[],
-): void {
+): ReadonlySet<AnyActorRef> {
   const unreached = new Set<AnyActorRef>();
-  const pending = [root];
-  for (const actor of [root, ...descendantsOf(root)]) {
-    const listed =
-      childrenOf(actor).size === 0 ? NONE : new Set(Object.values(listedIn(actor.getSnapshot())));
-    for (const child of childrenOf(actor))
-      if (unreached.has(actor) || !(listed.has(child) || !hasEnded(child) || isAwaited(child)))
-        unreached.add(child);
-      else pending.push(child);
-  }
+  const collect = (parent: AnyActorRef): void => {
+    for (const child of listingOf(parent).unlisted)
+      if (hasEnded(child) && !isAwaited(child))
+        for (const actor of [child, ...descendantsOf(child)]) unreached.add(actor);
+    for (const child of childrenOf(parent)) if (childrenOf(child).size > 0) collect(child);
+  };
+  collect(root);
+  if (unreached.size === 0) return NONE;
+  const pending: unknown[] = [];
   const reach = (actor: AnyActorRef): void => {
     if (!unreached.delete(actor)) return;
-    pending.push(actor);
+    pending.push(actor.getSnapshot());
     reach(parentOf(actor)!);
   };
-  const search = (value: unknown): void => {
-    if (unreached.size > 0) for (const object of objectsIn(value)) if (isActor(object)) reach(object);
+  const addSnapshots = (actor: AnyActorRef): void => {
+    const snapshot = actor.getSnapshot();
+    // XState's own parts of a snapshot refer only to the listed children, which are already reached.
+    if (isMachine(logicOf(actor))) pending.push(snapshot.context, snapshot.output, snapshot.error);
+    else pending.push(snapshot);
+    for (const child of childrenOf(actor)) if (!unreached.has(child)) addSnapshots(child);
   };
-  search(unreached.size > 0 && holders());
-  for (const actor of pending) search(actor.getSnapshot());
+  addSnapshots(root);
+  pending.push(holders());
+  while (pending.length > 0 && unreached.size > 0)
+    for (const object of objectsIn(pending.splice(0))) if (isActor(object)) reach(object);
   for (const child of unreached) (parentOf(child) as Member)[CHILDREN]!.delete(child);
+  for (const parent of new Set(Array.from(unreached, parentOf)) as Set<Member>) {
+    const listing = parent[LISTING];
+    parent[LISTING] = listing && {
+      ...listing,
+      unlisted: listing.unlisted.filter((child) => !unreached.has(child)),
+    };
+  }
+  return unreached;
 }
 
 /**

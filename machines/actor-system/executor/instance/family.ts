@@ -118,6 +118,8 @@ export class Family implements ActorHost {
   readonly #hooks = new ActorHooks(this);
   /** Created on demand, because most actors have no children. */
   #childTable: ChildTable | undefined;
+  /** Undefined after a child was created, which may have renamed a sibling. */
+  #numbered: Map<AnyActorRef, readonly [ChildPath, number]> | undefined;
   #listeners: Set<Listener> | undefined;
   #held: { readonly child: AnyActorRef; readonly start: AnyActorRef['start'] }[] | undefined;
   /** The children that are being resumed, with their stored snapshots. Their parents have already seen these. */
@@ -157,6 +159,16 @@ export class Family implements ActorHost {
   /** Whether the actor can change only in response to an event or a timer. */
   get isIdle(): boolean {
     return !someRunning(this.addresses.root!, (child) => !isIdle(child));
+  }
+
+  /** The path and the number of each descendant, parents first. */
+  get numbered(): NonNullable<SavedInstance['children']> {
+    if (this.#numbered === undefined) {
+      this.#numbered = new Map();
+      for (const child of descendantsOf(this.addresses.root!))
+        this.#numbered.set(child, [this.addresses.pathOf(child), this.numberOf(child)]);
+    }
+    return [...this.#numbered.values()];
   }
 
   numberOf(child: AnyActorRef): number {
@@ -201,11 +213,12 @@ export class Family implements ActorHost {
       this.#resuming = undefined;
     }
     if (childrenOf(root).size === 0) return;
-    forgetUnreachable(
+    const forgotten = forgetUnreachable(
       root,
       (child) => this.#children.isAwaited(child),
       () => [holders(), this.#queuedInStep],
     );
+    for (const child of forgotten) this.#numbered?.delete(child);
     if (this.#numbersLazily) for (const child of descendantsOf(root)) this.numberOf(child);
   }
 
@@ -264,6 +277,7 @@ export class Family implements ActorHost {
 
   created(child: AnyActorRef): void {
     adopt(child);
+    this.#numbered = undefined;
     const { id, sessionId } = child;
     const logic = logicOf(child);
     if (isMachine(logic)) gateMachine(logic);

@@ -4,10 +4,10 @@ import type { ChildAlias, SavedInstance, SavedMachine, SavedTimer } from '../../
 import type { ActorKey } from '../../messages/operations.ts';
 import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
-import { childrenOf, descendantsOf } from './children.ts';
+import { childrenOf } from './children.ts';
 import type { Family } from './family.ts';
 import type { Restored } from './restore.ts';
-import { type KnownChildren, saveActor } from './save-actor.ts';
+import { type KnownChildren, type LastSave, saveActor } from './save-actor.ts';
 import { type SavedEntries, StateEntries } from './state-entries.ts';
 
 export interface InstanceSaverOptions {
@@ -31,7 +31,9 @@ export class InstanceSaver implements KnownChildren {
   readonly #rootEntries: StateEntries;
   /** Created on demand, because most actors have no children. */
   #childEntries: WeakMap<AnyActorRef, StateEntries> | undefined;
-  #unsaved: Unsaved | undefined;
+  /** Undefined unless the root has children. */
+  #lastSave: LastSave | undefined;
+  #unsaved: { readonly kind: Unsaved['kind']; readonly actor: AnyActorRef } | undefined;
 
   constructor(options: InstanceSaverOptions, family: Family) {
     this.#options = options;
@@ -43,7 +45,8 @@ export class InstanceSaver implements KnownChildren {
   get unsaved(): Unsaved | undefined {
     // A promise or a callback adds its listeners again when it restarts.
     const listener = this.#family.listeners.find(({ isLost }) => isLost || this.#family.isIdle);
-    return this.#unsaved ?? (listener && { kind: 'listener', name: this.#nameOf(listener.target) });
+    const unsaved = this.#unsaved ?? (listener && { kind: 'listener' as const, actor: listener.target });
+    return unsaved && { kind: unsaved.kind, name: this.#nameOf(unsaved.actor) };
   }
 
   restore({ actor, entry }: Restored): void {
@@ -56,16 +59,10 @@ export class InstanceSaver implements KnownChildren {
     const { addresses, numbers } = this.#family;
     const root = addresses.root!;
     this.#unsaved = undefined;
-    const machine = saveActor(root, this, snapshot);
+    this.#lastSave = childrenOf(root).size === 0 ? undefined : (this.#lastSave ?? {});
+    const machine = saveActor(root, this, this.#lastSave ?? {}, snapshot);
     const saved = { snapshot: machine, timers, lastChild: numbers.last, lastTimer };
-    const unnamed = this.#options.logic.toLocations(machine);
-    if (unnamed !== undefined) this.#unsaved = { kind: 'unnamedLogic', name: this.#nameOf(root, unnamed) };
-    if (childrenOf(root).size === 0) return saved;
-    const children = Array.from(
-      descendantsOf(root),
-      (child) => [addresses.pathOf(child), this.numberOf(child)] as const,
-    );
-    return Object.assign(saved, { children });
+    return this.#lastSave === undefined ? saved : Object.assign(saved, { children: this.#family.numbered });
   }
 
   noteEntry(actor: AnyActorRef, state: AnyStateNode, context: unknown): void {
@@ -88,12 +85,16 @@ export class InstanceSaver implements KnownChildren {
     return this.#family.unsettledState(child);
   }
 
-  noteHidden(child: AnyActorRef): void {
-    this.#unsaved = { kind: 'hiddenActors', name: this.#nameOf(child) };
+  get logic(): LogicLocator {
+    return this.#options.logic;
   }
 
-  #nameOf(actor: AnyActorRef, ...below: string[]): string {
-    return [...this.#options.key, ...this.#family.addresses.pathOf(actor), ...below].join('/');
+  noteUnsaved(kind: 'unnamedLogic' | 'hiddenActors', actor: AnyActorRef): void {
+    if (this.#unsaved?.kind !== 'unnamedLogic') this.#unsaved = { kind, actor };
+  }
+
+  #nameOf(actor: AnyActorRef): string {
+    return [...this.#options.key, ...this.#family.addresses.pathOf(actor)].join('/');
   }
 
   #entriesOf(actor: AnyActorRef, machine: AnyStateMachine): StateEntries {

@@ -225,7 +225,10 @@ export class Instance {
     else start();
   }
 
-  /** Returns the state needed to resume the actor. The result shares objects with the running machine. */
+  /**
+   * Returns the state needed to resume the actor. The result shares objects with the running machine, and a save
+   * after a later step updates its children in place. To keep it for longer, copy it with `detached`.
+   */
   save(snapshot: AnyMachineSnapshot = this.snapshot): SavedInstance {
     return this.#saver.save(snapshot, this.#timers?.save() ?? [], this.#timers?.last ?? this.#lastTimer);
   }

@@ -163,6 +163,24 @@ describe('children across evictions and restarts', () => {
       expect((await t.context()).notes).to.deep.equal(['first', 'second']);
     });
 
+  it('rolls back the children of an actor if a step cannot be packed', async () => {
+    const unreadable = {
+      get value(): never {
+        throw new Error('unreadable');
+      },
+    };
+    const machine = setup({ actors: { counter } }).createMachine({
+      // Packing loses the function, so the restart uses the saved state instead of the packed one.
+      context: { callback: ignore },
+      entry: spawnChild('counter', { id: 'child' }),
+      on: { go: { actions: [forwardTo('child'), assign(() => ({ unreadable })) as never] } },
+    });
+    await using t = await run(machine, { supervision: { restartsMax: 1 }, onActorFailed: ignore });
+    await t.actor.send({ type: 'go' });
+    await t.system.advance(1000);
+    expect((await t.actor.ask({ type: 'look' })).children.child!.getSnapshot().context).to.equal(0);
+  });
+
   it('remembers history states if the id of the machine contains a dot', async () => {
     const machine = createMachine({
       id: 'shop.order',
