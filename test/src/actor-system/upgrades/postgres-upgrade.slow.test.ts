@@ -1,11 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { connectActorSystem, createActorSystem, restoreBackup } from 'synod';
+import { keyOf } from '../../../../actors/encoding/key-bytes.ts';
+import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
 import { openSchema } from '../../../../src/actor-system/backends/postgres/sql/open-schema.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT, rejectionOf, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
+import { conversationOf } from './large-actor-machines.ts';
 
 type Machines = typeof import('./large-actor-machines.ts');
 
@@ -56,9 +59,25 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     await open();
   });
 
-  it('takes place when a process starts to run actors', async () => {
-    await using system = await createActorSystem<Machines>({ machines, postgres: postgres() });
+  it('takes place when a process runs actors, which writes patches once the earlier release has left', async () => {
+    await server().query(`
+      INSERT INTO synod.releases VALUES ('0123456789ab', 1, '{conversation}');
+      INSERT INTO synod.members VALUES ('earlier', '0123456789ab', false, 'infinity'), ('client', NULL, false, 'infinity')`);
+    // A short lease makes the process notice the other's exit sooner.
+    const options = { machines, postgres: { ...postgres(), leaseMs: 6000 }, onWarning() {} };
+    await using system = await createActorSystem<Machines>(options);
     expect(await version()).to.equal(2);
-    await system.start('conversation', { id: 'a', ...PATIENT });
+    const actor = await system.start('conversation', { id: 'a', ...PATIENT });
+    let count = 0;
+    const hasNewRecords = async (): Promise<boolean> => {
+      await actor.ask({ type: 'say', number: count++ }, PATIENT);
+      const { rows } = await server().query('SELECT key FROM synod.records');
+      return rows.some(({ key }) => keyOf(key)[0] === TABLES.snapshot);
+    };
+    while (count < 100) void actor.send({ type: 'say', number: count++ }, PATIENT);
+    expect(await hasNewRecords()).to.equal(false);
+    await server().query(`DELETE FROM synod.members WHERE id = 'earlier'`);
+    await until(hasNewRecords);
+    expect((await actor.getSnapshot(PATIENT)).context).to.deep.equal(conversationOf(count));
   });
 });

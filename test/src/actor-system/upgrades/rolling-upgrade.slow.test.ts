@@ -1,6 +1,8 @@
 import { expect } from 'chai';
 import { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host.ts';
+import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { ACTORS, replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
+import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import type { ProgramRunOptions } from '../../../../machines/replication/primary/program-run.ts';
 import { programRoleOf } from '../../../../machines/replication/primary/replicated-program.ts';
 import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
@@ -16,17 +18,19 @@ import * as machines from './large-actor-machines.ts';
 
 const ROLE = programRoleOf(ACTORS);
 const NODES = ['0', '1', '2'];
+/** The number of messages that makes a conversation large enough for patches. */
+const LARGE_COUNT = 50;
 const MODULE = moduleBeside('./large-actor-machines', import.meta.url).href;
 
 /** Opens a system in virtual time. The nodes in `earlier` act like a release with data format 7 when they start. */
 async function open(protocol: ProtocolName, earlier: Set<string>) {
-  let isUpgraded = (): boolean => false;
+  let leader: { readonly isUpgraded: () => boolean; readonly journal: JournalView };
   const instrument: Instrument = (opened) => {
     const isEarlier = earlier.has(opened.node);
     const options: ProgramRunOptions = Reflect.get(opened.inputs, ROLE);
     const program: ProgramRunOptions['program'] = (context, actual) => {
-      isUpgraded = isEarlier ? () => false : actual;
-      return options.program(context, isUpgraded);
+      leader = { isUpgraded: isEarlier ? () => false : actual, journal: context.journal };
+      return options.program(context, leader.isUpgraded);
     };
     Reflect.set(opened.inputs, ROLE, { ...options, program });
     if (isEarlier)
@@ -52,16 +56,19 @@ async function open(protocol: ProtocolName, earlier: Set<string>) {
   );
   const actor = await run(system.start('conversation', { id: 'a' }));
   let count = 0;
+  while (count < LARGE_COUNT) void actor.send({ type: 'say', number: count++ });
   return {
     host,
     cluster,
     run,
-    /** Lets a second pass and calls the actor, so that a leader runs it. Returns what that leader's shard is told. */
+    /** Calls the actor after a second, and returns whether the leader considers the upgrade complete. */
     async isUpgraded(): Promise<boolean> {
       await host.run(host.clock.now() + 1000);
       const { context } = await run(actor.ask({ type: 'say', number: count++ }));
       expect(context).to.deep.equal(machines.conversationOf(count));
-      return isUpgraded();
+      const hasNewRecords = [...leader.journal.range([TABLES.snapshot])].length > 0;
+      expect(hasNewRecords).to.equal(leader.isUpgraded());
+      return leader.isUpgraded();
     },
     async upgrade(node: number): Promise<void> {
       await run(cluster.crash(node));
