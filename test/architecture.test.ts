@@ -41,7 +41,10 @@ const LAYERS = [
     'machines/actor-system/executor/',
     'module/ definitions/ reconcile/ instance/ monitoring/ activation/',
   ),
-  ...within('machines/actor-system/', 'executor/executor.ts executor/worker.ts backup/ backends/ index.ts'),
+  ...within(
+    'machines/actor-system/',
+    'executor/task-queues.ts executor/executor.ts executor/worker.ts backup/ backends/ index.ts',
+  ),
   'machines/legacy-names.ts',
   'machines/index.ts',
   'src/errors.ts',

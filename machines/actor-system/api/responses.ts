@@ -36,8 +36,8 @@ export const AN_EVENT: Rule = {
 };
 
 /**
- * Resolves the `fromRequest` invocation that sent an event. To reply in a later step, keep the event in the
- * context. Does nothing if the event is not a request, or if the invocation has ended or has a reply already.
+ * Resolves the `actor.request` call or the `fromRequest` invocation that sent an event. To reply in a later step, keep the event in the
+ * context. Does nothing if the event is not a request, or if the request has ended or has a reply already.
  *
  * The reply is stored together with the step, and is not sent if the step throws.
  *
@@ -49,7 +49,7 @@ export function reply(request: EventObject, value?: unknown): void {
 }
 
 /**
- * Rejects the `fromRequest` invocation that sent an event, without failing the receiver. Otherwise, it behaves
+ * Rejects the `actor.request` call or the `fromRequest` invocation that sent an event, without failing the receiver. Otherwise, it behaves
  * like {@link reply}.
  *
  * @example
@@ -75,7 +75,7 @@ export function isResponse(operation: Operation): boolean {
 
 /** Returns the invocation that sent an operation, if the operation is a request. */
 export function requesterOf(operation: Operation): Watcher | undefined {
-  return operation.kind === 'post' ? operation.requester : undefined;
+  return operation.kind === 'post' || operation.kind === 'ask' ? operation.requester : undefined;
 }
 
 /** Returns the operation that rejects a request, or undefined if the operation is not a request. */

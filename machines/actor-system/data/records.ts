@@ -65,13 +65,15 @@ export const TABLES = {
  */
 export type Writes = JournalWrite[] | undefined;
 
+export type Put = JournalWrite & { readonly value: Uint8Array };
+
 /** @param format Omitted for a value that is stored as it is. */
 export function put<Value>(key: JournalKey, value: Value, format?: Format<Value>): JournalWrite {
   return { key, value: packPooled(format === undefined ? value : format.encode(value)) };
 }
 
 /** Like {@link put}, for a record that is usually deleted within moments. */
-export function putBriefly<Value>(key: JournalKey, value: Value, format: Format<Value>): JournalWrite {
+export function putBriefly<Value>(key: JournalKey, value: Value, format: Format<Value>): Put {
   return { key, value: packPooled(format.encode(value)), isTransient: true };
 }
 

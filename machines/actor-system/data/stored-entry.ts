@@ -1,15 +1,7 @@
-import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { mapOf, PLAIN, tupleOf } from '../messages/format.ts';
-import type { MachineOperation, Operation } from '../messages/operations.ts';
+import type { Caller, MachineOperation, Operation } from '../messages/operations.ts';
 import { OPERATION, operationFormat } from '../messages/operations.ts';
-import { put, readValue, TABLES } from './records.ts';
-
-/** Identifies a client operation that is waiting for a reply. */
-export interface Caller {
-  readonly session: number;
-  /** The number of the operation in its session. */
-  readonly operation: number;
-}
+import { type Put, putBriefly, readValue, TABLES } from './records.ts';
 
 /** What a retry must remember until it has succeeded. */
 export interface Retry {
@@ -50,11 +42,11 @@ const STORED_ENTRY = tupleOf<StoredEntry>({
   childFloor: PLAIN,
 });
 
-export function entryWrite(sequence: number, entry: StoredEntry): JournalWrite {
+export function entryWrite(sequence: number, entry: StoredEntry): Put {
   const { operation, caller, incarnation, afterTimersMs, retry, childFloor } = entry;
   const isShort = (afterTimersMs ?? retry ?? childFloor) === undefined;
   const fields = { operation, caller, incarnation, ...(!isShort && { afterTimersMs, retry, childFloor }) };
-  return put([TABLES.mailbox, sequence], fields, STORED_ENTRY);
+  return putBriefly([TABLES.mailbox, sequence], fields, STORED_ENTRY);
 }
 
 export function readEntry(bytes: Uint8Array): StoredEntry {

@@ -3,7 +3,6 @@ import { type Chart, chartOf } from '../../../actors/core/inspection/chart.ts';
 import type { WorkerContext, WorkerProgram } from '../../../actors/core/worker.ts';
 import type { Alarm, Cancel } from '../../../actors/core/world.ts';
 import type { SynodError } from '../../../actors/support/errors.ts';
-import { Queue } from '../../shared/queue.ts';
 import { UncaughtError } from '../api/errors.ts';
 import { rejectionOf, requesterOf } from '../api/responses.ts';
 import { UserData } from '../data/user-data.ts';
@@ -26,6 +25,7 @@ import { Successors } from './instance/successors.ts';
 import { checkMigrations } from './module/check-migrations.ts';
 import type { UserCode } from './module/machines-module.ts';
 import { ExecutorTracing } from './monitoring/tracing/executor-tracing.ts';
+import { type QueuedTask, type TaskQueue, TaskQueues } from './task-queues.ts';
 
 /**
  * The time slice. When it is used up, the executor posts its reports and yields so that promises and timers
@@ -44,9 +44,7 @@ export interface ExecutorSettings {
   readonly inspection?: InspectionChannel | undefined;
 }
 
-type QueuedTask = Exclude<Task, { readonly kind: 'release' }>;
-
-/** The saved progress of the task at the head of the queue while it waits for the journal. */
+/** The saved progress of a task while it waits for the journal. */
 interface Suspended {
   readonly delivery: Delivery;
   /**
@@ -79,10 +77,9 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly #stopAnnouncing: Cancel | undefined;
   readonly #machines = new Map<string, MachineEntry>();
   readonly #activations = new Map<number, Activation>();
-  readonly #tasks = new Queue<QueuedTask>();
-  #suspended: Suspended | undefined;
+  #queues = new TaskQueues<Suspended>();
   /** Activations whose promises are held back until the journal is durable up to `sequence`. */
-  readonly #held = new Queue<{ readonly activation: Activation; readonly sequence: number }>();
+  #held: { readonly activation: Activation; readonly sequence: number }[] = [];
   #reports: Report[] = [];
   /**
    * Buffers the events sent during a step. They must reach the shard together with the step's result, or they
@@ -93,7 +90,8 @@ export class Executor implements WorkerProgram, ActivationHost {
   /** Whether the shard has stopped the epoch, and no longer reads its reports. */
   #isFenced = false;
   #durable = 0;
-  /** The highest sequence number that the shard was asked to make durable. */
+  /** The highest sequence numbers that a task has waited for, and that the shard was asked to make durable. */
+  #needed = 0;
   #requested = 0;
   /** After a `settle` or `drain` task, the actors whose promises have been running ever since. */
   #busy: Set<Activation> | undefined;
@@ -147,10 +145,11 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (frame.epoch > this.#epoch || frame.kind === 'stop') this.#beginEpoch(frame.epoch);
     this.#isFenced = frame.kind === 'stop';
     if (frame.kind === 'stop' || this.#phase === 'drained') return;
+    if (frame.durable > this.#durable) this.#queues.noteDurable(frame.durable);
     this.#durable = frame.durable;
     for (const task of frame.tasks) {
       if (task.kind === 'release') this.#release(task.count, task.partitions);
-      else this.#tasks.push(task);
+      else this.#queues.push(task);
       if (task.kind === 'drain')
         this.#cancelLimits.push(this.clock.after(task.withinMs, () => this.#endDrain()));
     }
@@ -227,28 +226,31 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#isScheduled = true;
     const untilMs = clock.now() + SLICE_MS;
     this.#startHeld();
-    let isWaiting = false;
-    let tasksLeft = SLICE_TASKS_MAX;
-    while (this.#tasks.length > 0 && !isWaiting && tasksLeft-- > 0 && clock.now() < untilMs) {
-      const task = this.#tasks.at(0)!;
-      isWaiting = !this.#runTask(task);
-      if (isWaiting) continue;
-      this.#tasks.shift();
-      this.#suspended = undefined;
+    for (let left = SLICE_TASKS_MAX; left > 0 && this.#queues.hasReady && clock.now() < untilMs; left--) {
+      const queue = this.#queues.next();
+      const task = queue.tasks.at(0)!;
+      if (!this.#runTask(task, queue)) {
+        this.#queues.wait(queue, (task as DeliverTask).sequence);
+        continue;
+      }
+      this.#queues.finish(queue);
       if (this.#busy !== undefined) this.#updateBusy(this.#activationOf(task));
     }
     this.#checkBusy();
     this.#post();
     this.#isScheduled = false;
-    if (this.#tasks.length > 0 && !isWaiting) this.#schedule();
+    if (this.#queues.hasReady) this.#schedule();
   }
 
   #post(): void {
+    if (this.#needed > this.#requested) this.#reports.push({ kind: 'waiting', sequence: this.#needed });
+    this.#requested = this.#needed;
     if (this.#reports.length === 0) return;
     const totals = this.totals.take();
     if (totals.length > 0) this.#reports.push({ kind: 'totals', totals });
-    if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports: this.#reports }));
+    const reports = this.#reports;
     this.#reports = [];
+    if (!this.#isFenced) this.#context.post(packReports({ epoch: this.#epoch, reports }));
   }
 
   #activationOf(task: Task): Activation | undefined {
@@ -256,7 +258,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   /** Runs a task. Returns false if the task has to wait for the journal. */
-  #runTask(task: QueuedTask): boolean {
+  #runTask(task: QueuedTask, queue: TaskQueue<Suspended>): boolean {
     if (task.kind === 'describe') {
       // The executor serves a new leader, so the last drain was not for its own host.
       this.#hasCleanups = false;
@@ -289,11 +291,12 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (activation === undefined) return true;
     if (task.kind === 'deliver') {
       activation.setChildFloor(task.childFloor ?? 0);
-      if (task.afterTimersMs !== undefined && !this.#fireOverdue(activation, task.afterTimersMs, task))
-        return false;
+      const { afterTimersMs } = task;
+      const hasTimers = afterTimersMs !== undefined && queue.progress === undefined;
+      if (hasTimers && !this.#fireOverdue(activation, afterTimersMs, task)) return false;
       if (activation.isOver) return true;
-      return this.#inStep(activation, sequence, this.#suspended?.sent ?? [], () =>
-        this.#deliver(activation, task),
+      return this.#inStep(activation, sequence, queue.progress?.sent ?? [], () =>
+        this.#deliver(activation, task, queue),
       );
     }
     if (task.kind === 'permit') {
@@ -337,7 +340,6 @@ export class Executor implements WorkerProgram, ActivationHost {
    * journal, because only the stored entry fixes this order.
    */
   #fireOverdue(activation: Activation, beforeMs: number, { sequence, isObserved }: DeliverTask): boolean {
-    if (this.#suspended !== undefined) return true;
     for (const timer of activation.timersDueBefore(beforeMs)) {
       if (!this.#isDurableUpTo(sequence)) return false;
       if (activation.isOver) break;
@@ -349,17 +351,21 @@ export class Executor implements WorkerProgram, ActivationHost {
     return true;
   }
 
-  #deliver(activation: Activation, { sequence, operation, origin, isObserved }: DeliverTask): boolean {
-    if (this.#suspended?.sent !== undefined) {
+  #deliver(
+    activation: Activation,
+    { sequence, operation, origin, isObserved }: DeliverTask,
+    queue: TaskQueue<Suspended>,
+  ): boolean {
+    if (queue.progress?.sent !== undefined) {
       if (!this.#isDurableUpTo(sequence)) return false;
       activation.startHeld(true);
       activation.finishStep();
       return true;
     }
-    const delivery = this.#suspended?.delivery ?? activation.unpack(operation, origin);
+    const delivery = queue.progress?.delivery ?? activation.unpack(operation, origin);
     const isEarly = sequence > this.#durable;
     if (isEarly && !activation.isPure(delivery)) {
-      this.#suspended = { delivery };
+      queue.progress = { delivery };
       return this.#isDurableUpTo(sequence);
     }
     const mode = isEarly ? 'early' : origin === 'format4' ? 'format4' : 'normal';
@@ -369,7 +375,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       this.#sentInStep!.push({ kind: 'sent', operation: rejectionOf(operation, 'unhandled')! });
     const { held } = activation;
     if (held === 'others') {
-      this.#suspended = { delivery, sent: this.#sentInStep! };
+      queue.progress = { delivery, sent: this.#sentInStep! };
       activation.suspendStep();
       return this.#isDurableUpTo(sequence);
     }
@@ -384,16 +390,17 @@ export class Executor implements WorkerProgram, ActivationHost {
    */
   #isDurableUpTo(sequence: number): boolean {
     if (sequence <= this.#durable) return true;
-    if (sequence > this.#requested) this.report({ kind: 'waiting', sequence });
-    this.#requested = Math.max(this.#requested, sequence);
+    this.#needed = Math.max(this.#needed, sequence);
     return false;
   }
 
   #startHeld(): void {
-    while (this.#held.length > 0 && this.#held.at(0)!.sequence <= this.#durable) {
-      const { activation } = this.#held.shift()!;
-      this.#context.runAs(activation.number, NO_ENTRY, () => activation.startHeld(false));
-    }
+    if (this.#held.length === 0) return;
+    const held = this.#held;
+    this.#held = held.filter(({ sequence }) => sequence > this.#durable);
+    for (const { activation, sequence } of held)
+      if (sequence <= this.#durable)
+        this.#context.runAs(activation.number, NO_ENTRY, () => activation.startHeld(false));
   }
 
   /**
@@ -404,6 +411,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#stopAll();
     this.#reports = [];
     this.#epoch = epoch;
+    this.#needed = 0;
     this.#requested = 0;
     this.#phase = 'serving';
   }
@@ -412,8 +420,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   #updateBusy(activation: Activation | undefined): boolean {
     if (activation === undefined || !this.#busy!.has(activation)) return false;
     // A suspended task may hold the result of a promise.
-    const isSuspended =
-      this.#suspended !== undefined && this.#activationOf(this.#tasks.at(0)!) === activation;
+    const isSuspended = this.#queues.progressOf(activation.number) !== undefined;
     if (isSuspended || activation.hasRunningPromises) return true;
     this.#busy!.delete(activation);
     if (this.#phase === 'draining') this.#shutDown([activation]);
@@ -437,9 +444,8 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   #stopAll(): void {
-    this.#tasks.takeAll();
-    this.#held.takeAll();
-    this.#suspended = undefined;
+    this.#queues = new TaskQueues();
+    this.#held = [];
     this.#busy = undefined;
     for (const cancel of this.#cancelLimits.splice(0)) cancel();
     this.#shutDown([...this.#activations.values()]);
@@ -449,8 +455,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   #release(count: number, partitions: readonly number[]): void {
     const released = new Set(partitions);
     const isReleased = (key: ActorKey): boolean => released.has(placeAmong(key, count));
-    for (const task of this.#tasks.takeAll())
-      if (task.kind !== 'load' || !isReleased(task.load.key)) this.#tasks.push(task);
+    this.#queues.drop((task) => task.kind === 'load' && isReleased(task.load.key));
     const activations = [...this.#activations.values()].filter(({ key }) => isReleased(key));
     this.#shutDown(activations);
     this.report({ kind: 'released', partitions });

@@ -63,6 +63,7 @@ export type Rejection =
   | 'full'
   | 'tooLong'
   | 'forgotten'
+  | 'unhandled'
   | RetryRejection;
 
 /**
@@ -84,25 +85,35 @@ export interface SnapshotReply {
   readonly error: Uint8Array | undefined;
 }
 
+/** The packed `Response` that a machine has given to a request. */
+export interface ResponseReply {
+  readonly kind: 'response';
+  readonly data: Uint8Array;
+}
+
 /** The outcome of an operation whose result was `pending`. */
 export type Reply =
   | null
   | SnapshotReply
+  | ResponseReply
   | { readonly kind: Rejection; readonly error?: Uint8Array | undefined };
 
 type Bytes = Uint8Array | undefined;
 type ReplyData =
   | null
   | readonly ['snapshot', snapshot: Bytes, error: Bytes]
+  | readonly ['response', data: Uint8Array]
   | readonly [Rejection, error?: Bytes];
 
 export const REPLY: Format<Reply> = formatOf<Reply, ReplyData>(
   (reply) => {
     if (reply?.kind === 'snapshot') return [reply.kind, reply.snapshot, reply.error];
+    if (reply?.kind === 'response') return [reply.kind, reply.data];
     return reply && ('error' in reply ? [reply.kind, reply.error] : [reply.kind]);
   },
   (data) => {
     if (data?.[0] === 'snapshot') return { kind: data[0], snapshot: data[1], error: data[2] };
+    if (data?.[0] === 'response') return { kind: data[0], data: data[1] };
     return data && (data.length > 1 ? { kind: data[0], error: data[1] } : { kind: data[0] });
   },
 );
@@ -319,6 +330,7 @@ const TRANSIT_MS_PER_MIB = 100;
 
 /** Returns the approximate size of a reply in bytes. */
 export function bytesOfReply(reply: Reply): number {
+  if (reply?.kind === 'response') return REPLY_OVERHEAD_BYTES + reply.data.byteLength;
   const snapshot = reply?.kind === 'snapshot' ? reply.snapshot : undefined;
   return REPLY_OVERHEAD_BYTES + (snapshot?.byteLength ?? 0) + (reply?.error?.byteLength ?? 0);
 }

@@ -111,7 +111,7 @@ export interface MachineHistory {
   readonly history: VersionHistory;
 }
 
-/** A unit of work for an executor. Tasks run in order. */
+/** A unit of work for an executor. See `TaskQueues` for their order. */
 export type Task =
   | (ActorTask & { readonly kind: 'load'; readonly load: Load })
   | DeliverTask

@@ -14,6 +14,13 @@ export interface Revision {
 
 export const REVISION: Format<Revision> = tupleOf({ incarnation: PLAIN, steps: PLAIN });
 
+/** Identifies a client operation that is waiting for a reply. */
+export interface Caller {
+  readonly session: number;
+  /** The number of the operation in its session. */
+  readonly operation: number;
+}
+
 /** The ids that lead from an actor to one of its descendants; empty for the actor itself. */
 export type ChildPath = readonly string[];
 
@@ -25,6 +32,24 @@ const INVOCATION = 'synod.invocation:';
  */
 export function invocationPath(child: number, incarnation: string): ChildPath {
   return [`${INVOCATION}${child}@${incarnation}`];
+}
+
+const CALLER = `${INVOCATION}caller.`;
+
+/**
+ * Returns the path at which the caller of `actor.request` receives its response. The path belongs to the actor that
+ * was called, whose shard has the caller's session.
+ */
+export function callerPath({ session, operation }: Caller): ChildPath {
+  return [`${CALLER}${session}.${operation}`];
+}
+
+/** Returns the caller that an operation responds to, if it is addressed to a {@link callerPath}. */
+export function callerOf(operation: Operation): Caller | undefined {
+  const address = isEvent(operation) ? operation.path[0] : undefined;
+  if (!address?.startsWith(CALLER)) return undefined;
+  const [session, number] = address.slice(CALLER.length).split('.');
+  return { session: Number(session), operation: Number(number) };
 }
 
 export function isInvocationPath(path: ChildPath): boolean {
@@ -92,6 +117,11 @@ export interface EventOperation extends Addressed {
   readonly requester?: Watcher | undefined;
   /** A repeated request is dropped if its requester is a watcher already. */
   readonly isRepeated?: true | undefined;
+  /**
+   * Makes the caller of an `ask` receive the machine's response instead of the snapshot. Earlier releases ignore it. The
+   * shard adds a `requester` when it passes the operation to an executor.
+   */
+  readonly wantsResponse?: true | undefined;
 }
 
 /** The reason why an invocation receives neither a reply nor an output. */
@@ -180,7 +210,13 @@ const FOR_PATH = { ...ADDRESSED, data: PLAIN, path: PLAIN } as const;
 // The trace has the same position in every operation, where earlier releases ignore it.
 const TRACE_AFTER_6 = { unused6: GAP, trace: TRACE_CONTEXT } as const;
 const TRACE_AFTER_4 = { unused4: GAP, unused5: GAP, ...TRACE_AFTER_6 } as const;
-const EVENT = { ...FOR_PATH, requester: WATCHER, isRepeated: PLAIN, trace: TRACE_CONTEXT } as const;
+const EVENT = {
+  ...FOR_PATH,
+  requester: WATCHER,
+  isRepeated: PLAIN,
+  trace: TRACE_CONTEXT,
+  wantsResponse: PLAIN,
+} as const;
 const END = { ...FOR_PATH, watched: PLAIN, reason: PLAIN, trace: TRACE_CONTEXT, request: PLAIN } as const;
 const FROM_CHILD = { ...FOR_PATH, parties: PARTIES, ...TRACE_AFTER_6 } as const;
 const SUBSCRIPTION = {

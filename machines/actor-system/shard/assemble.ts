@@ -148,7 +148,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   /** Operations that actors have sent. The shard routes them before it commits. */
   const outgoing = new Queue<Operation>();
   const monitor = new Monitor({ node, tracer, inspection });
-  const watchers = new Watchers(directory, outgoing);
+  const watchers = new Watchers(directory, replies, outgoing);
   const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable, reads });
   const activations = new Activations({ executors, permits, replies, streams, clock });
   const { loads } = activations;
@@ -251,7 +251,17 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     fitsKey,
     nonce,
   });
-  const senders = new Senders({ intake, replies, streams, notices, transaction, nodes, reads, random });
+  const senders = new Senders({
+    intake,
+    entries,
+    replies,
+    streams,
+    notices,
+    transaction,
+    nodes,
+    reads,
+    random,
+  });
   const outbox = new Outbox({ nodes, origin, journal, transaction, clock });
 
   // timers/
@@ -267,7 +277,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     reads,
   });
   const eviction = isDurable
-    ? new Eviction({ directory, runner, permits, wakeUps, records, transaction, clock, settings })
+    ? new Eviction({ directory, loads, runner, permits, wakeUps, records, transaction, clock, settings })
     : undefined;
   startRetention(
     { directory, index, runner, intake, reads, transaction, clock, isDurable },
@@ -337,6 +347,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     clock,
     transaction,
     entries,
+    mailboxes,
     directory,
     replies,
     streams,

@@ -5,7 +5,7 @@ import { keyOf } from '../messages/operations.ts';
 import type { ShardBackend } from './backend.ts';
 import { Sessions } from './delivery/sessions.ts';
 import { restoredOperationsIn } from './delivery/stored-operations.ts';
-import { readReplies } from './responses/snapshot-replies.ts';
+import { readReplies } from './responses/stored-replies.ts';
 import { ActorRecords } from './storage/actor-records.ts';
 import type { Reads } from './storage/reads.ts';
 

@@ -20,6 +20,8 @@ import type { Reads } from './storage/reads.ts';
  * How long a commit waits for the results of its operations, so that operations and results share one flush.
  */
 const RESULTS_WAIT_MS = 2;
+/** A mailbox entry stays tentative for between one and two times this long. Its executor is blocked or far behind then. */
+const TENTATIVE_MS = 10;
 /** Further messages are dropped while this many wait for records. Their senders repeat them. */
 const WAITING_MAX = 10_000;
 
@@ -43,6 +45,7 @@ export class Shard {
   #committed: number;
   /** Set while a commit is waiting for executor results. */
   #cancelWait: Cancel | undefined;
+  #isConfirmationScheduled = false;
   /** Set once the host closes. */
   #drain: Drain | undefined;
 
@@ -130,11 +133,13 @@ export class Shard {
     }
     activations.resume(this.#advance);
     this.#route();
+    this.#parts.intake.endTurn();
     inquiries.advance();
     if (isServing) permits.grant(this.#load);
     if (isServing) eviction?.check();
     this.#reads.load();
     const hasSentTasks = executors.send();
+    this.#limitTentative();
     const mayWait = backend.isDurable && transaction.urgency === 'required' && isServing;
     const { resultsWaitMs = RESULTS_WAIT_MS } = settings;
     if (mayWait && hasSentTasks) this.#cancelWait ??= clock.after(resultsWaitMs, () => transaction.hurry());
@@ -250,19 +255,36 @@ export class Shard {
     }
   }
 
+  /** Ensures that no entry stays tentative for long, or while something waits for all changes so far. */
+  #limitTentative(): void {
+    const { entries, mailboxes, transaction, clock } = this.#parts;
+    if (transaction.isAwaited || !this.isServing) mailboxes.confirm();
+    const { last } = entries;
+    if (entries.confirmed === last || this.#isConfirmationScheduled) return;
+    this.#isConfirmationScheduled = true;
+    clock.after(this.#options.settings.resultsWaitMs ?? TENTATIVE_MS, () => {
+      this.#isConfirmationScheduled = false;
+      mailboxes.confirm(last);
+    });
+  }
+
   #commit(): Effect[] {
-    const { transaction, entries, replies, streams, notices, executors, outbox, stores } = this.#parts;
+    const { transaction, entries, senders, replies, streams, notices, executors, outbox, stores } =
+      this.#parts;
     const { backend } = this.#options;
     this.#cancelWait?.();
     this.#cancelWait = undefined;
-    for (const sender of [replies, streams, notices, outbox]) sender.send();
+    for (const sender of [senders, replies, streams, notices, outbox]) sender.send();
     if (backend.isDurable && transaction.urgency === 'optional') return transaction.commit([]);
     const writes: JournalWrite[] = [];
     for (const store of stores) store?.collect(backend.isDurable ? writes : undefined);
-    const { last } = entries;
-    if (backend.isDurable && last > this.#committed)
-      transaction.afterDurable(() => executors.noteDurable(last));
-    this.#committed = last;
+    const { confirmed } = entries;
+    if (backend.isDurable && confirmed > this.#committed)
+      transaction.afterDurable(() => {
+        entries.noteDurable(confirmed);
+        executors.noteDurable(confirmed);
+      });
+    this.#committed = confirmed;
     return transaction.commit(writes);
   }
 
@@ -276,11 +298,14 @@ export class Shard {
       reports,
       deploys,
       intake,
+      mailboxes,
       machines,
       balancer,
     } = this.#parts;
     switch (report.kind) {
       case 'sent':
+        // The operation may follow an input that the same code has produced.
+        mailboxes.confirm();
         watchers.send(report.operation);
         return;
       case 'unsent':
@@ -291,7 +316,9 @@ export class Shard {
         return;
       case 'waiting':
         link.awaited = report.sequence;
-        if (report.sequence > executors.durable) transaction.hurry();
+        if (report.sequence <= executors.durable) return;
+        mailboxes.confirm();
+        transaction.hurry();
         return;
       case 'warning':
         transaction.warn(new SynodError(report.code, report.message));

@@ -209,14 +209,16 @@ export class SessionTable {
   /**
    * Returns the records of the sessions that changed since the last call. The record of a closed session is
    * undefined.
+   * @param withheld For some sessions, the number of latest operations to leave to a later call.
    */
-  takeDirty(): [session: number, record: Uint8Array | undefined][] {
+  takeDirty(withheld?: ReadonlyMap<number, number>): [session: number, record: Uint8Array | undefined][] {
     const taken = Array.from(this.#dirty, (number): [number, Uint8Array | undefined] => {
       const session = this.#sessions.get(number);
-      return [number, session === undefined ? undefined : encodeSession(session)];
+      return [number, session && encodeSession(withoutLatest(session, withheld?.get(number) ?? 0))];
     });
     this.#dirty.clear();
     this.#dirtyBytes = 0;
+    for (const number of withheld?.keys() ?? []) this.#touch(number);
     return taken;
   }
 
@@ -275,6 +277,13 @@ export function resultOf(session: Session, number: number): unknown {
  * The disk format is [last, discarded, used, results], followed by the error messages if any operation
  * failed. See `ListedResults`.
  */
+
+function withoutLatest(session: Session, count: number): Session {
+  if (count === 0) return session;
+  const last = session.last - count;
+  const discarded = Math.min(session.discarded, last);
+  return { ...session, last, discarded, results: session.results.slice(0, last - discarded) };
+}
 
 function encodeSession(session: Session): Uint8Array<ArrayBuffer> {
   const isTooLarge = session.resultBytes > SESSION_RESULT_BYTES_MAX;

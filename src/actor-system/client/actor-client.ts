@@ -196,8 +196,12 @@ export class ActorClient implements Outgoing {
     const { session } = this.#connectionOf(keyOf(operation));
     let abort: (() => void) | undefined;
     const replied = new Promise<Reply>((resolve, reject) => {
-      session.submit(traced(operation), timeoutMs, { resolve, reject });
-      if (signal !== undefined) abort = () => reject(abortErrorOf(operation));
+      const submission = session.submit(traced(operation), timeoutMs, { resolve, reject });
+      if (signal === undefined) return;
+      abort = () => {
+        reject(abortErrorOf(operation));
+        session.abandon(submission);
+      };
     });
     if (signal === undefined || abort === undefined) return replied;
     signal.addEventListener('abort', abort);
@@ -224,7 +228,7 @@ export class ActorClient implements Outgoing {
 
   /** Returns the error for a reply that is a rejection, or undefined for any other reply. */
   errorOf(operation: Operation, reply: Reply): Error | undefined {
-    if (reply === null || reply.kind === 'snapshot') return undefined;
+    if (reply === null || reply.kind === 'snapshot' || reply.kind === 'response') return undefined;
     return rejectionError(operation, reply.kind, this.unpack(reply.error));
   }
 

@@ -1,4 +1,5 @@
 import { BadOptionError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
+import { UnhandledRequestError } from '../../../machines/actor-system/api/actor-errors.ts';
 import type { Rejection } from '../../../machines/actor-system/messages/client-messages.ts';
 import { type ActorKey, keyOf, type Operation } from '../../../machines/actor-system/messages/operations.ts';
 import {
@@ -37,6 +38,8 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'ended':
     case 'stopped':
       return new ActorEndedError(actor, rejection === 'stopped');
+    case 'unhandled':
+      return new UnhandledRequestError(actor);
     case 'full':
       return new MailboxFullError(actor);
     case 'failed':

@@ -46,7 +46,7 @@ export interface Outcome {
 export interface Submission extends Outcome {
   readonly operation: Operation;
   readonly timeoutMs: number;
-  readonly deadlineMs: number;
+  deadlineMs: number;
   /** The number of times the operation has been sent. */
   sends: number;
   hasReply: boolean;
@@ -124,6 +124,12 @@ export class ShardSession implements GatewayUser {
     const submission = { operation, timeoutMs, deadlineMs, resolve, reject, sends: 0, hasReply: false };
     this.#enqueue(submission);
     return submission;
+  }
+
+  /** Stops waiting for the reply to an operation, which may never come. The operation is still sent. */
+  abandon(submission: Submission): void {
+    submission.deadlineMs = 0;
+    this.#nextDeadlineMs = 0;
   }
 
   /**
@@ -338,8 +344,12 @@ export class ShardSession implements GatewayUser {
     };
     for (const submission of this.#queue.toArray())
       if (rejectIfOverdue(submission, false)) submission.hasReply = true;
-    for (const [number, submission] of this.#awaiting)
-      if (rejectIfOverdue(submission, true)) this.#awaiting.delete(number);
+    for (const [number, submission] of this.#awaiting) {
+      if (!rejectIfOverdue(submission, true)) continue;
+      this.#awaiting.delete(number);
+      // Lets the shard forget a request that has no response.
+      this.#received.push(number);
+    }
   }
 
   /**

@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import type { AnyStateMachine, EventObject } from 'xstate';
 import type { Cancel } from '../../../actors/core/world.ts';
-import { ClosedError, isSynodError } from '../../../actors/support/errors.ts';
+import { ClosedError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import {
   callback,
@@ -16,8 +16,13 @@ import {
 } from '../../../actors/support/options.ts';
 import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
+import type { Response } from '../../../machines/actor-system/api/responses.ts';
 import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
-import type { ActorKey, Operation } from '../../../machines/actor-system/messages/operations.ts';
+import type {
+  ActorKey,
+  EventOperation,
+  Operation,
+} from '../../../machines/actor-system/messages/operations.ts';
 import { GivenUpError } from '../../errors.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { type CallLimits, limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
@@ -172,6 +177,34 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
   async ask(event: EventFromLogic<Machine>, options?: WaitOptions): Promise<SnapshotFrom<Machine>> {
     const operation = this.#operationOf('ask', event);
     return this.#snapshotFromReply(operation, await this.#client.submit(operation, limitsOf(options)));
+  }
+
+  /**
+   * Sends an event and resolves with the value that the machine passes to `reply(event, value)`, in that step or in a
+   * later one. Rejects with the error that it passes to `replyWithError`, and for the same reasons as {@link ask}. Unlike
+   * `ask`, it does not transfer the snapshot.
+   *
+   * @typeParam Value The type of the reply. It is not checked against the machine.
+   * @throws UnhandledRequestError if the machine has no transition for the event in its current state.
+   * @throws ActorEndedError if the actor reaches a final state or is deleted before it replies.
+   * @throws ActorFailedError if the event makes the machine throw, or the actor fails permanently before it replies.
+   * @throws TimeoutError if there is no reply within `timeoutMs`. The event may have been processed.
+   *
+   * @example
+   * // In the machine: on: { getTotal: { actions: ({ context, event }) => reply(event, context.total) } }
+   * const total = await cart.request<number>({ type: 'getTotal' });
+   */
+  async request<Value = unknown>(event: EventFromLogic<Machine>, options?: WaitOptions): Promise<Value> {
+    const operation: Operation = { ...this.#operationOf('ask', event), wantsResponse: true };
+    const reply = this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
+    if (reply?.kind !== 'response')
+      throw new SynodError(
+        'SYNOD_UNSUPPORTED',
+        `${this.#name} has processed the event, but runs on an earlier release of Synod, which cannot deliver the reply. Finish the upgrade before you use \`request\``,
+      );
+    const { kind, value } = this.#client.data.unpack(reply.data) as Response;
+    if (kind === 'reply') return value as Value;
+    throw value;
   }
 
   /**
@@ -358,7 +391,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     return describeActor(this.#key);
   }
 
-  #operationOf(kind: 'send' | 'ask', event: unknown): Operation {
+  #operationOf(kind: 'send' | 'ask', event: unknown): EventOperation {
     checkOption(EVENT, event, 'event');
     return {
       kind,

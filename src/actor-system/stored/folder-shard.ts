@@ -85,7 +85,7 @@ export class FolderShard implements InquiredShard {
           summary: this.#isIndexed ? this.#records.summary(key) : this.#derivedSummary(record, onMissingTime),
           isStranded: this.#records.strandedIn(key) !== undefined,
           mailboxDepth:
-            new MailboxEntries(journal).recovered.get(uniqueName(key))?.sequences.length ??
+            new MailboxEntries(journal).unloaded.get(uniqueName(key))?.sequences.length ??
             mailboxDepthInFormat4(journal, key),
           nowMs,
         });

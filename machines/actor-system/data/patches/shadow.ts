@@ -19,6 +19,8 @@ export class Shadow {
   items: readonly Item[] | undefined;
   /** The approximate cost of encoding the items. */
   weight = 0;
+  /** Where the shadow last was among the items of a snapshot. */
+  position = 0;
 
   constructor(source: object) {
     this.source = source;

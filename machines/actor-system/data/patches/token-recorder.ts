@@ -24,6 +24,9 @@ export class TokenRecorder extends TokenSink {
   #snapshot = 1;
   #objects = 0;
   #items: Item[] = [];
+  /** The previous items, and the position at which the next object probably is. That is faster than a lookup. */
+  #previous: readonly Item[] = [];
+  #expected = 0;
   #rootKeys: readonly string[] | undefined;
   /** The positions of the object numbers, which depend on the size of the table. */
   #references: number[] = [];
@@ -48,11 +51,14 @@ export class TokenRecorder extends TokenSink {
     this.#items = [];
     this.#references = [];
     this.#rootKeys = undefined;
+    this.#previous = items;
     return head.concat(table.tokens(), items);
   }
 
   addKnown(value: object): boolean {
-    const shadow = this.#shadows.get(value);
+    const expected = this.#previous[this.#expected];
+    const shadow =
+      expected instanceof Shadow && expected.source === value ? expected : this.#shadows.get(value);
     if (shadow === undefined) return false;
     if (shadow.snapshot === this.#snapshot) {
       this.#references.push(this.#items.push(REFERENCE, shadow.number) - 1);
@@ -60,7 +66,8 @@ export class TokenRecorder extends TokenSink {
     }
     if (!shadow.isUnchanged(this.#snapshot)) return false;
     this.#objects = shadow.keep(this.#snapshot, this.#objects);
-    this.#items.push(shadow);
+    this.#expected = shadow.position + 1;
+    shadow.position = this.#items.push(shadow) - 1;
     return true;
   }
 
@@ -93,6 +100,7 @@ export class TokenRecorder extends TokenSink {
       if (weight > WEIGHT_MAX || isTag(item)) return;
     }
     shadow.weight = weight;
+    shadow.position = start;
     shadow.items = items.splice(start, items.length - start, shadow);
   }
 

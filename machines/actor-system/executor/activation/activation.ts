@@ -140,7 +140,7 @@ export class Activation implements InstanceOptions {
    * @throws Error if a codec is missing or throws.
    */
   unpack(operation: MachineOperation, origin: Origin): Delivery {
-    return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.#host.data);
+    return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.#host);
   }
 
   /**

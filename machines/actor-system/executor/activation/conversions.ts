@@ -4,6 +4,7 @@ import type { EventObject } from 'xstate';
 import { BadOptionError, isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
 import { type Command, isCommand } from '../../api/commands.ts';
 import { DataLossError } from '../../api/errors.ts';
+import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { REPLY_TO, RESPONSE, type Response } from '../../api/responses.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { describeThrown } from '../../api/thrown.ts';
@@ -16,6 +17,7 @@ import {
   type InputOperation,
   isInput,
   isInvocationPath,
+  keyOf,
   type MachineOperation,
   partiesOf,
 } from '../../messages/operations.ts';
@@ -32,14 +34,24 @@ const TYPE_LENGTH_MAX = 1000;
  * Returns the unpacked input or event of an operation.
  * @throws Error if a codec is missing or throws.
  */
-export function deliveryOf(operation: MachineOperation, data: UserData): Delivery {
+export function deliveryOf(
+  operation: MachineOperation,
+  host: Outgoing & { readonly data: UserData },
+): Delivery {
+  const { data } = host;
   if (operation.kind === 'start') return { input: data.unpack(operation.data) };
   const { path } = operation;
   if (operation.kind === 'timer') return { path, timer: operation.timer };
   // An in-memory actor's input that could not be packed is skipped.
   if (operation.data === undefined && isInput(operation)) return { path, timer: NO_TIMER };
   const parties = isInput(operation) ? partiesOf(operation) : undefined;
-  return { path, event: data.eventOf(operation), child: parties?.sender, receiver: parties?.receiver };
+  let event = data.eventOf(operation);
+  if (operation.kind === 'ask' && operation.requester !== undefined) {
+    const replyTo = new RemoteActor(...keyOf(operation), operation.requester.path, host);
+    // A codec may have frozen the event.
+    event = Object.assign(Object.isExtensible(event) ? event : { ...event }, { [REPLY_TO]: replyTo });
+  }
+  return { path, event, child: parties?.sender, receiver: parties?.receiver };
 }
 
 /**

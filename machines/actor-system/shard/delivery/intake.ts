@@ -1,7 +1,8 @@
-import type { Caller } from '../../data/stored-entry.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
-import type { SubscribeOperation } from '../../messages/operations.ts';
+import type { Caller, SubscribeOperation } from '../../messages/operations.ts';
 import {
+  type ActorKey,
+  callerOf,
   type EndOperation,
   type EventOperation,
   type InputOperation,
@@ -27,6 +28,9 @@ import type { ManagedActor } from '../state/managed-actor.ts';
  */
 const LOADING_BYTES_MAX = 32 * 1024 * 1024;
 
+/** A crowded shard loads this many actors per turn for the operations of other actors, and postpones the rest. */
+const CROWDED_LOADS_MAX = 16;
+
 /** A retry waits this long for a supervised restart. After a longer wait, its caller would no longer expect an effect. */
 const RESTART_WAIT_MS_MAX = 5000;
 
@@ -51,6 +55,7 @@ export interface IntakeOptions {
 export class Intake {
   readonly #options: IntakeOptions;
   #incarnations = 0;
+  #crowdedLoads = 0;
 
   constructor(options: IntakeOptions) {
     this.#options = options;
@@ -59,7 +64,7 @@ export class Intake {
   /** Makes the reads with which operations are accepted. See `Reads`. */
   probe(operations: readonly Operation[]): void {
     const { directory, fitsKey } = this.#options;
-    // Probing an actor reads its whole recovered mailbox, so a probe for each operation would take quadratic time.
+    // Probing an actor reads its whole unloaded mailbox, so a probe for each operation would take quadratic time.
     const keys = operations.flatMap((operation) =>
       operation.kind === 'unsubscribe' ? [] : [keyOf(operation)],
     );
@@ -84,18 +89,23 @@ export class Intake {
       streams.unsubscribe(caller!.session, operation.subscription);
       return null;
     }
+    const requester = caller === undefined ? callerOf(operation) : undefined;
+    if (requester !== undefined) {
+      this.#options.replies.respond(requester, operation as EventOperation | EndOperation);
+      return null;
+    }
     const key = keyOf(operation);
     const fits = this.#options.fitsKey(key);
     if (operation.kind === 'start' && !fits) return 'tooLong';
+    if (caller === undefined && fits && this.#postpone(key, operation)) return null;
     const actor = fits ? directory.find(key) : undefined;
     if (actor !== undefined) runner.classify(actor);
     if (operation.kind === 'start' && actor?.exists !== true) {
-      const incarnation = `${this.#options.nonce}.${(++this.#incarnations).toString(36)}`;
       return this.#enqueue(
         actor ?? directory.create(key),
         operation,
         activations.loads.bytes > LOADING_BYTES_MAX ? caller : this.#callerIfInMemory(caller),
-        incarnation,
+        this.#nextIncarnation(),
       );
     }
     const result = this.#decide(operation, actor, caller, openStream);
@@ -115,8 +125,34 @@ export class Intake {
     const actor = activations.actorOf(activation) ?? directory.find(keyOf(operation));
     if (actor === undefined) return;
     if (actor.record?.incarnation === incarnation && actor.stops === 0)
-      mailboxes.store(actor, operation).producer = activation;
+      mailboxes.offer(actor, operation).producer = activation;
     runner.advance(actor);
+  }
+
+  endTurn(): void {
+    this.#crowdedLoads = 0;
+  }
+
+  /**
+   * Keeps a burst of starts or events from loading all their actors at once. Their senders cannot be slowed down, because
+   * one step may have sent them all. Returns false if the operation must be accepted as usual.
+   */
+  #postpone(key: ActorKey, operation: Operation): boolean {
+    const { directory, mailboxes, activations, timeMs } = this.#options;
+    const { loads } = activations;
+    if (!(loads.isFull || directory.isFull) || directory.inMemory(key) !== undefined) return false;
+    const { kind } = operation;
+    if (kind === 'stop' || directory.isBeingStopped(key)) return false;
+    if (loads.bytes <= LOADING_BYTES_MAX && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
+    const exists = directory.has(key);
+    if (kind !== 'start' && exists)
+      mailboxes.postpone(operation, { afterTimersMs: isEvent(operation) ? timeMs() : undefined });
+    if (kind === 'start' && !exists) mailboxes.postpone(operation, { incarnation: this.#nextIncarnation() });
+    return kind === 'start' || exists;
+  }
+
+  #nextIncarnation(): string {
+    return `${this.#options.nonce}.${(++this.#incarnations).toString(36)}`;
   }
 
   #decide(
@@ -190,7 +226,7 @@ export class Intake {
     // An actor that is not loaded yet may turn out to be unreadable or done, so the reply has to wait.
     const isUnknown = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
     const needsReply = kind === 'ask' || isUnknown || (!isDurable && state !== 'backingOff');
-    return this.#enqueue(actor, operation, needsReply ? waiting : undefined);
+    return this.#enqueue(actor, operation, needsReply ? waiting : undefined, undefined, caller !== undefined);
   }
 
   #subscribe(
@@ -217,9 +253,14 @@ export class Intake {
     operation: Operation,
     caller: Caller | undefined,
     incarnation?: string,
+    isResent = false,
   ): Result {
     const afterTimersMs = isEvent(operation) ? this.#afterTimersMs(actor) : undefined;
-    this.#options.mailboxes.store(actor, operation, { caller, incarnation, afterTimersMs });
+    this.#options.mailboxes[isResent ? 'offer' : 'store'](actor, operation, {
+      caller,
+      incarnation,
+      afterTimersMs,
+    });
     this.#options.runner.advance(actor);
     return caller === undefined ? null : 'pending';
   }

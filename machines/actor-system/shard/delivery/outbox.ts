@@ -2,7 +2,7 @@ import { addressOf } from '../../../../actors/core/address.ts';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { Queue } from '../../../shared/queue.ts';
-import { put, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import { put, putBriefly, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { type Forward, type Forwarded, SHARD } from '../../messages/client-messages.ts';
 import { bytesOf, OPERATION, type Operation } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
@@ -120,7 +120,7 @@ export class Outbox {
         writes?.push(remove([TABLES.forward, node, number]));
       for (let number = Math.max(acknowledged, stored.last) + 1; number <= last; number++)
         writes?.push(
-          put([TABLES.forward, node, number], operations.at(number - acknowledged - 1)!, OPERATION),
+          putBriefly([TABLES.forward, node, number], operations.at(number - acknowledged - 1)!, OPERATION),
         );
       if (stored.after !== acknowledged) writes?.push(put([TABLES.forwarded, node], acknowledged));
       destination.stored = { after: acknowledged, last };

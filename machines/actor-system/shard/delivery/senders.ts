@@ -1,3 +1,4 @@
+import type { Address } from '../../../../actors/core/address.ts';
 import { nodeOf, type Received } from '../../../../actors/core/address.ts';
 import type { Random } from '../../../../actors/core/world.ts';
 import type { Writes } from '../../data/records.ts';
@@ -9,11 +10,13 @@ import type {
   OpenSession,
   Poll,
   Submit,
+  Submitted,
 } from '../../messages/client-messages.ts';
 import { isReadOnly, OPERATION } from '../../messages/operations.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Streams } from '../responses/streams.ts';
+import type { MailboxEntries } from '../state/mailbox-entries.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { Intake } from './intake.ts';
@@ -21,6 +24,7 @@ import { peerSessionOf, Sessions } from './sessions.ts';
 
 export interface SendersOptions {
   readonly intake: Intake;
+  readonly entries: MailboxEntries;
   readonly replies: Replies;
   readonly streams: Streams;
   readonly notices: Notices;
@@ -28,6 +32,13 @@ export interface SendersOptions {
   readonly nodes: readonly string[];
   readonly reads: Reads;
   readonly random: Random;
+}
+
+/** The results of one message that have not been sent. The last ones may belong to tentative entries. */
+interface Unsent extends Omit<Submitted, 'type'> {
+  readonly to: Address;
+  /** The sequence number of the last entry when the message was applied. */
+  readonly sequence: number;
 }
 
 /**
@@ -40,6 +51,7 @@ export class Senders {
   readonly #shards: Sessions;
   /** The session of each peer shard, and the run of the peer that is using it. */
   readonly #peers = new Map<string, { readonly session: number; readonly run: number }>();
+  #unsent: Unsent[] = [];
   /** Set while a backup has paused the operations of other shards. */
   #heldForwards: Received<Forward>[] | undefined;
 
@@ -64,6 +76,7 @@ export class Senders {
     const { replies, streams, transaction } = this.#options;
     this.#options.notices.acknowledge(notices);
     if (session === undefined) return;
+    this.#options.entries.confirm();
     this.#clients.close(session);
     replies.close(session);
     streams.close(session);
@@ -71,13 +84,19 @@ export class Senders {
   }
 
   submit(message: Received<Submit>): void {
-    const { transaction, replies, streams } = this.#options;
+    const { transaction, intake, entries, replies, streams } = this.#options;
     const { session, first, acknowledged, stream, received, awaiting, from } = message;
     const operations = message.operations.map(OPERATION.decode);
     const openStream = () => streams.open(session, stream, from);
-    const applied = this.#clients.apply(session, { first, acknowledged, operations }, (operation, number) =>
-      this.#options.intake.accept(operation, { session, operation: number }, openStream),
-    );
+    let tentative = 0;
+    const applied = this.#clients.apply(session, { first, acknowledged, operations }, (operation, number) => {
+      const { last } = entries;
+      const result = intake.accept(operation, { session, operation: number }, openStream);
+      // A session is stored up to some operation, so any other outcome confirms the operations before it.
+      if (entries.last > last && entries.confirmed < entries.last) tentative += 1;
+      else if (entries.confirm()) transaction.require();
+      return result;
+    });
     if (applied.kind === 'expired') {
       transaction.send<FromShard>(from, { type: 'sessionExpired', session, first });
       return;
@@ -90,9 +109,29 @@ export class Senders {
     } else if (operations.length > 0) {
       // Require a commit even for duplicates, because reads in the same message rely on it to confirm that
       // this node is still the leader.
-      if (!operations.every(isReadOnly)) transaction.require();
-      transaction.send<FromShard>(from, { type: 'submitted', session, first, results: applied.results });
+      if (tentative < operations.length && !operations.every(isReadOnly)) transaction.require();
+      if (applied.hasDuplicates && entries.confirm()) transaction.require();
+      this.#unsent.push({ to: from, session, first, results: applied.results, sequence: entries.last });
     }
+  }
+
+  /** Adds the results that no tentative entry affects to the transaction's messages. */
+  send(): void {
+    const { entries, transaction } = this.#options;
+    this.#unsent = this.#unsent.flatMap((unsent) => {
+      const { to, session, first, results, sequence } = unsent;
+      const count = results.length - Math.max(0, sequence - entries.confirmed);
+      if (count <= 0) return [unsent];
+      transaction.send<Submitted>(to, {
+        type: 'submitted',
+        session,
+        first,
+        results: results.slice(0, count),
+      });
+      return count === results.length
+        ? []
+        : [{ ...unsent, first: first + count, results: results.slice(count) }];
+    });
   }
 
   poll(message: Received<Poll>): void {
@@ -144,8 +183,12 @@ export class Senders {
     transaction.send<Forwarded>(from, { type: 'forwarded', run, upTo: first + operations.length - 1 });
   }
 
+  /** Call it after {@link send}, which leaves only the results of tentative entries. */
   collect(writes: Writes): void {
-    this.#clients.collect(writes);
+    const withheld = new Map<number, number>();
+    for (const { session, results } of this.#unsent)
+      withheld.set(session, (withheld.get(session) ?? 0) + results.length);
+    this.#clients.collect(writes, withheld);
     this.#shards.collect(writes);
   }
 }

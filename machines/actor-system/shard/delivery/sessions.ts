@@ -11,7 +11,7 @@ import type { Numbered, Result } from '../../messages/client-messages.ts';
 import type { Operation } from '../../messages/operations.ts';
 
 export type Applied =
-  | { readonly kind: 'results'; readonly results: readonly Result[] }
+  | { readonly kind: 'results'; readonly results: readonly Result[]; readonly hasDuplicates: boolean }
   | { readonly kind: 'gap'; readonly expected: number }
   | { readonly kind: 'expired' };
 
@@ -69,16 +69,18 @@ export class Sessions {
     this.#table.skipTo(session, acknowledged);
     this.#table.acknowledge(session, acknowledged);
     if (operations.length > 0 && first > session.last + 1) return { kind: 'gap', expected: session.last + 1 };
+    const hasDuplicates = first <= session.last;
     const results = operations.map((operation, index) => {
       if (first + index > session.last) this.#table.keep(session, accept(operation, first + index));
       const result = resultOf(session, first + index);
       return result === DISCARDED ? 'forgotten' : (result as Result);
     });
-    return { kind: 'results', results };
+    return { kind: 'results', results, hasDuplicates };
   }
 
-  collect(writes: Writes): void {
-    const dirty = this.#table.takeDirty();
+  /** @param withheld See {@link SessionTable.takeDirty}. */
+  collect(writes: Writes, withheld?: ReadonlyMap<number, number>): void {
+    const dirty = this.#table.takeDirty(withheld);
     if (writes === undefined || dirty.length === 0) return;
     for (const [number, value] of dirty) writes.push({ key: [TABLES.session, this.#name, number], value });
     writes.push(put([TABLES.sessionCounters, this.#name], this.#table.counters));

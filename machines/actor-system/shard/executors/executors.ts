@@ -12,8 +12,9 @@ export interface ExecutorLink {
   /** Fences off the executor's earlier work. See {@link TaskFrame}. */
   readonly epoch: number;
   tasks: Task[];
-  /** The sequence number that the executor is waiting for, or 0 if it is not waiting. */
+  /** The highest sequence number that the executor has waited for, and the last that it was told is durable. */
   awaited: number;
+  notified: number;
   /** Whether to keep the tasks back. */
   isPaused: boolean;
 }
@@ -78,7 +79,7 @@ export class Executors {
   }
 
   connect(worker: ExecutorLink['worker'], epoch: number): ExecutorLink {
-    const link: ExecutorLink = { worker, epoch, tasks: [], awaited: 0, isPaused: false };
+    const link: ExecutorLink = { worker, epoch, tasks: [], awaited: 0, notified: 0, isPaused: false };
     worker.listen({
       receive: (frame) => {
         const { epoch: frameEpoch, reports } = unpackReports(frame);
@@ -90,6 +91,7 @@ export class Executors {
         this.#defer(() => {
           link.tasks = [];
           link.awaited = 0;
+          link.notified = 0;
           this.#listener.ended(end, link);
         }),
     });
@@ -144,10 +146,9 @@ export class Executors {
 
   /** Like {@link send}, for one executor, even if its link is paused. */
   sendTo(link: ExecutorLink): boolean {
-    const { tasks, awaited } = link;
-    const isAwaited = awaited > 0 && awaited <= this.#durable;
-    if (tasks.length === 0 && !isAwaited) return false;
-    if (isAwaited) link.awaited = 0;
+    const { tasks, awaited, notified } = link;
+    if (tasks.length === 0 && notified >= Math.min(awaited, this.#durable)) return false;
+    link.notified = this.#durable;
     link.tasks = [];
     for (const { items } of partsBySize(tasks, sizeOf))
       link.worker.post(packTasks({ kind: 'tasks', epoch: link.epoch, durable: this.#durable, tasks: items }));

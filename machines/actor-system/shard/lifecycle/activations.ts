@@ -2,7 +2,15 @@ import { FORMAT_4_INCARNATION } from '../../data/actor-record.ts';
 import type { Task } from '../../messages/executor-messages.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { EventOperation } from '../../messages/operations.ts';
-import { isForMachine, isInput, type Operation, partiesOf } from '../../messages/operations.ts';
+import {
+  type Caller,
+  callerPath,
+  isForMachine,
+  isInput,
+  type MachineOperation,
+  type Operation,
+  partiesOf,
+} from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Permits } from '../executors/permits.ts';
@@ -111,7 +119,7 @@ export class Activations {
       if (!isForMachine(operation)) continue;
       const origin =
         producer === activation ? 'live' : incarnation === FORMAT_4_INCARNATION ? 'format4' : 'stored';
-      const sent = origin === 'live' ? withoutData(operation) : operation;
+      const sent = origin === 'live' ? withoutData(operation) : withRequester(operation, entry.caller);
       const task: Task = {
         kind: 'deliver',
         activation,
@@ -128,8 +136,8 @@ export class Activations {
   }
 
   /**
-   * Pauses the actor and returns true if the entry replies with a snapshot and its caller has too many
-   * earlier replies outstanding.
+   * Pauses the actor and returns true if the reply to the entry may be as large as the snapshot, and its
+   * caller has too many earlier replies outstanding.
    */
   mustWait(actor: ManagedActor, { operation: { kind }, caller, retry }: Entry): boolean {
     if ((kind !== 'ask' && kind !== 'read') || caller === undefined || retry !== undefined) return false;
@@ -163,6 +171,14 @@ export function isRepeatedRequest(
   operation: Operation,
 ): operation is EventOperation & { readonly isRepeated: true } {
   return operation.kind === 'post' && operation.isRepeated === true;
+}
+
+function withRequester(operation: MachineOperation, caller: Caller | undefined): MachineOperation {
+  if (operation.kind !== 'ask' || !operation.wantsResponse || caller === undefined) return operation;
+  return {
+    ...operation,
+    requester: { machine: operation.machine, id: operation.id, path: callerPath(caller) },
+  };
 }
 
 function withoutData<Op extends Operation>(operation: Op): Op {

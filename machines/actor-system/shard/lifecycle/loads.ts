@@ -26,6 +26,10 @@ export class Loads {
     this.#bytesByPartition = executors.partitions.map(() => 0);
   }
 
+  get count(): number {
+    return this.#loads.size;
+  }
+
   get bytes(): number {
     return this.#bytes;
   }

@@ -26,14 +26,10 @@ export class Mailboxes {
   }
 
   /** Appends an entry that does not need a commit of its own. */
-  append(
-    actor: ManagedActor,
-    operation: Operation,
-    { caller, incarnation, afterTimersMs }: Partial<StoredEntry> = {},
-  ): Entry {
-    const entry = this.#options.entries.create(operation, actor.record, caller, incarnation, afterTimersMs);
-    actor.push(entry);
-    if (caller !== undefined) this.#options.replies.expect(caller);
+  append(actor: ManagedActor, operation: Operation, details?: Partial<StoredEntry>): Entry {
+    this.confirm();
+    const entry = this.#create(actor, operation, details);
+    this.#options.entries.confirm();
     return entry;
   }
 
@@ -43,8 +39,32 @@ export class Mailboxes {
     return this.append(actor, detached(operation), details);
   }
 
+  /**
+   * Like {@link store}, but the entry is tentative if its actor can process it at once. Use it only if the operation
+   * recurs after a crash has lost it.
+   */
+  offer(actor: ManagedActor, operation: Operation, details?: Partial<StoredEntry>): Entry {
+    const isTentative = this.#options.isDurable && actor.state === 'running' && actor.stops === 0;
+    return isTentative
+      ? this.#create(actor, detached(operation), details)
+      : this.store(actor, operation, details);
+  }
+
+  /** Stores an entry for an actor that is not in memory, and leaves it to `WakeUps` to load that actor. */
+  postpone(operation: Operation, { incarnation, afterTimersMs }: Partial<StoredEntry>): void {
+    const { entries } = this.#options;
+    entries.postpone(entries.create(operation, undefined, undefined, incarnation, afterTimersMs));
+    this.confirm();
+  }
+
+  /** Requires a commit with the tentative entries up to a sequence number, or with all of them. */
+  confirm(upTo?: number): void {
+    if (this.#options.entries.confirm(upTo)) this.#options.transaction.require();
+  }
+
   /** Marks an entry to be rewritten. */
   update(entry: Entry): void {
+    this.confirm(entry.sequence);
     this.#options.entries.update(entry);
   }
 
@@ -52,6 +72,7 @@ export class Mailboxes {
   finish(entry: Entry, reply: Reply): void {
     const { entries, replies, transaction } = this.#options;
     const isRepeatable = isReadOnly(entry.operation) && entry.retry === undefined;
+    this.confirm(entry.sequence);
     entries.delete(entry);
     if (entry.caller !== undefined) replies.resolve(entry.caller, reply, isRepeatable);
     if (!isRepeatable) transaction.require();
@@ -66,11 +87,11 @@ export class Mailboxes {
   }
 
   acknowledge(entry: Entry): void {
-    const { replies, entries, transaction } = this.#options;
+    const { replies, transaction } = this.#options;
     if (entry.caller === undefined) return;
     replies.resolve(entry.caller, null);
     entry.caller = undefined;
-    entries.update(entry);
+    this.update(entry);
     transaction.require();
   }
 
@@ -121,5 +142,16 @@ export class Mailboxes {
     actor.parked = undefined;
     actor.exists = exists;
     return true;
+  }
+
+  #create(
+    actor: ManagedActor,
+    operation: Operation,
+    { caller, incarnation, afterTimersMs }: Partial<StoredEntry> = {},
+  ): Entry {
+    const entry = this.#options.entries.create(operation, actor.record, caller, incarnation, afterTimersMs);
+    actor.push(entry);
+    if (caller !== undefined) this.#options.replies.expect(caller);
+    return entry;
   }
 }

@@ -5,8 +5,8 @@ import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import type { Report, StateReport } from '../../messages/executor-messages.ts';
 import { detached, type MachineOperation, machineOf } from '../../messages/operations.ts';
 import type { Permits } from '../executors/permits.ts';
-import { snapshotReplyOf } from '../responses/snapshot-replies.ts';
 import { updateSnapshot } from '../responses/step-notifications.ts';
+import { snapshotReplyOf } from '../responses/stored-replies.ts';
 import type { Streams } from '../responses/streams.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -118,7 +118,7 @@ export class Reports {
       streams.publishStep(actor.name, revisionOf(record), published);
     if (output !== undefined) streams.publishFinal(actor.name, revisionOf(record), record.snapshot!);
     if (operation !== undefined) {
-      const isAsk = operation.kind === 'ask';
+      const isAsk = operation.kind === 'ask' && !operation.wantsResponse;
       watchers.watchForRequester(actor, operation);
       endWatch(actor, operation);
       actor.processed = runner.complete(actor, isAsk ? snapshotReplyOf(actor) : null).sequence;

@@ -5,7 +5,7 @@ import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import { detached, isEvent, isForMachine, isReadOnly, type Operation } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Notices } from '../responses/notices.ts';
-import { snapshotReplyOf } from '../responses/snapshot-replies.ts';
+import { snapshotReplyOf } from '../responses/stored-replies.ts';
 import type { Streams } from '../responses/streams.ts';
 import { type LifecycleAction, type LifecycleEvent, stepLifecycle } from '../state/actor-lifecycle.ts';
 import type { Directory } from '../state/directory.ts';

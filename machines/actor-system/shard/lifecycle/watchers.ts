@@ -4,6 +4,7 @@ import { DataCodec } from '../../data/codec/data-codec.ts';
 import {
   type ActorKey,
   type ChildPath,
+  callerPath,
   detached,
   type EndOperation,
   isEnd,
@@ -16,6 +17,7 @@ import {
   withTrace,
 } from '../../messages/operations.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
+import type { Replies } from '../responses/replies.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 
@@ -26,10 +28,12 @@ import type { ManagedActor } from '../state/managed-actor.ts';
  */
 export class Watchers {
   readonly #directory: Directory;
+  readonly #replies: Replies;
   readonly #outgoing: Queue<Operation>;
 
   /** @param outgoing Receives the operations for other actors. The shard routes them before it commits. */
-  constructor(directory: Directory, outgoing: Queue<Operation>) {
+  constructor(directory: Directory, replies: Replies, outgoing: Queue<Operation>) {
+    this.#replies = replies;
     this.#directory = directory;
     this.#outgoing = outgoing;
   }
@@ -54,12 +58,17 @@ export class Watchers {
     if (rejection !== undefined) this.#outgoing.push(rejection);
   }
 
-  /** Makes the sender of a processed request a watcher, because the reply may follow in a later step. */
+  /** Makes the sender of a processed request wait, because the reply may follow in a later step. */
   watchForRequester(actor: ManagedActor, operation: Operation): void {
+    const entry = actor.mailbox.at(0)!;
+    if (operation.kind === 'ask' && operation.wantsResponse && entry.caller !== undefined) {
+      this.#replies.awaitResponse(entry.caller, actor.key);
+      entry.caller = undefined;
+    }
     const requester = requesterOf(operation);
     if (requester === undefined) return;
     // A retried request was rejected when it first failed.
-    actor.record!.watchers.push(actor.mailbox.at(0)!.retry === undefined ? requester : asNotified(requester));
+    actor.record!.watchers.push(entry.retry === undefined ? requester : asNotified(requester));
     this.#directory.noteChanged(actor);
   }
 
@@ -117,6 +126,7 @@ export class Watchers {
   }
 
   announceEnd(actor: ManagedActor): void {
+    for (const caller of this.#callersOf(actor)) this.#notifyOfEnd(actor, caller);
     const { watchers } = actor.record!;
     if (watchers.length === 0) return;
     for (const watcher of actor.takeWatchers()) {
@@ -127,7 +137,13 @@ export class Watchers {
   }
 
   announceRemoval(actor: ManagedActor): void {
-    for (const watcher of actor.takeWatchers()) this.#notify(actor.key, watcher, 'done', undefined);
+    for (const watcher of [...this.#callersOf(actor), ...actor.takeWatchers()])
+      this.#notify(actor.key, watcher, 'done', undefined);
+  }
+
+  /** Returns the clients that wait for a response. Their notifications follow the responses that the actor has sent. */
+  #callersOf({ key, name }: ManagedActor): Watcher[] {
+    return this.#replies.callersOf(name).map((caller) => ({ ...namesOf(key), path: callerPath(caller) }));
   }
 
   /** Updates the watchers of the actor that has sent an operation, if the operation begins or ends a wait. */

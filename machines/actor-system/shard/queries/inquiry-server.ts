@@ -47,7 +47,7 @@ interface Waiting {
   /** The sequence number of the last operation that was accepted before the inquiry. */
   readonly after: number;
   readonly cancelTimeout: Cancel;
-  /** The actors that may still have such operations. Undefined until all recovered mailboxes are loaded. */
+  /** The actors that may still have such operations. Undefined until all unloaded mailboxes are loaded. */
   busy?: ManagedActor[];
 }
 
@@ -112,7 +112,7 @@ export class InquiryServer {
     const { inquiry, after } = waiting;
     if (this.#lacksIndex(inquiry)) return false;
     if (after === 0) return true;
-    if (directory.recovered.size > 0) return false;
+    if (directory.unloaded.size > 0) return false;
     const isBehind = (actor: ManagedActor | undefined): boolean =>
       actor !== undefined && runner.busy.has(actor) && actor.mailbox.at(0)!.sequence <= after;
     if (inquiry.kind === 'describe' || inquiry.kind === 'history')

@@ -30,7 +30,7 @@ export class Meter {
     let mailboxDepthMax = 0;
     for (const { mailbox, parked } of directory.all)
       mailboxDepthMax = Math.max(mailboxDepthMax, mailbox.length + (parked?.length ?? 0));
-    for (const { sequences } of entries.recovered.values())
+    for (const { sequences } of entries.unloaded.values())
       mailboxDepthMax = Math.max(mailboxDepthMax, sequences.length);
     return {
       epoch: this.#epoch,

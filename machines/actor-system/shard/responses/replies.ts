@@ -2,27 +2,37 @@ import type { Address } from '../../../../actors/core/address.ts';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
+import { responseOf } from '../../api/responses.ts';
 import { remove, type Writes } from '../../data/records.ts';
 import type { SnapshotLog } from '../../data/snapshot-log.ts';
-import type { Caller } from '../../data/stored-entry.ts';
 import {
   bytesOfReply,
   NUMBERED_REPLY,
   type Replies as RepliesMessage,
   type Reply,
 } from '../../messages/client-messages.ts';
-import { uniqueName } from '../../messages/operations.ts';
+import type { Caller } from '../../messages/operations.ts';
+import {
+  type ActorKey,
+  type EndOperation,
+  type EventOperation,
+  isEnd,
+  keyOf,
+  type NoResponse,
+  uniqueName,
+} from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import { ReplyChannel } from './reply-channel.ts';
 import {
   canRefer,
+  FORGOTTEN,
   readReplies,
   replyKey,
   replyWrite,
   type Source,
   type StoredReply,
-} from './snapshot-replies.ts';
+} from './stored-replies.ts';
 
 /** Unacknowledged replies are discarded, oldest first, when they exceed this total size or this age. */
 const BYTES_MAX = 256 * 1024 * 1024;
@@ -58,6 +68,26 @@ class CallerMap<Value> {
   }
 }
 
+/** Groups replies by the unique name of an actor. */
+class RepliesByActor {
+  readonly #groups = new Map<string, Set<RetainedReply>>();
+
+  of(actor: string): ReadonlySet<RetainedReply> | undefined {
+    return this.#groups.get(actor);
+  }
+
+  add(key: ActorKey, retained: RetainedReply): void {
+    const name = uniqueName(key);
+    this.#groups.set(name, (this.#groups.get(name) ?? new Set()).add(retained));
+  }
+
+  delete(key: ActorKey, retained: RetainedReply): void {
+    const name = uniqueName(key);
+    const group = this.#groups.get(name);
+    if (group?.delete(retained) && group.size === 0) this.#groups.delete(name);
+  }
+}
+
 /**
  * Stores and sends the outcomes that are not known when an operation is accepted, such as the snapshot after
  * an `ask`. Each reply is stored until the client acknowledges it, so that a retry receives the same reply.
@@ -76,8 +106,10 @@ export class Replies {
   #nextExpiryMs = 0;
   readonly #pending = new CallerMap<true>();
   readonly #unwritten = new Set<RetainedReply>();
-  /** The replies that may refer to the snapshot of an actor, by its unique name. */
-  readonly #referrers = new Map<string, Set<RetainedReply>>();
+  /** The replies that may refer to the snapshot of an actor. */
+  readonly #referrers = new RepliesByActor();
+  /** The requests that wait for the response of an actor. */
+  readonly #requests = new RepliesByActor();
   #discarded: Caller[] = [];
   readonly #channels = new Map<number, ReplyChannel>();
   /** The channels that may have replies to send. */
@@ -86,8 +118,10 @@ export class Replies {
   constructor(journal: JournalView, transaction: Transaction, clock: ShardClock) {
     this.#clock = clock;
     this.#transaction = transaction;
-    for (const stored of readReplies(journal).sort((a, b) => a.atMs - b.atMs))
-      this.#retain({ ...stored, isStored: true });
+    const stored = readReplies(journal);
+    // The journal does not record when a client has last asked for a response.
+    for (const request of stored) if (request.responder !== undefined) request.atMs = clock.timeMs();
+    for (const reply of stored.sort((a, b) => a.atMs - b.atMs)) this.#retain({ ...reply, isStored: true });
   }
 
   /** Records that a client is alive, and the address for its replies. */
@@ -124,11 +158,45 @@ export class Replies {
     this.#enqueue(caller, reply);
   }
 
+  /** Keeps a request open after its actor has processed it, for as long as its client keeps asking for the response. */
+  awaitResponse(caller: Caller, responder: ActorKey): void {
+    const retained = { caller, reply: FORGOTTEN, atMs: this.#clock.timeMs(), responder, isStored: false };
+    this.#pending.delete(caller);
+    this.#channels.get(caller.session)?.release(caller.operation);
+    this.#unwritten.add(retained);
+    this.#retain(retained);
+  }
+
+  /** Returns the callers whose requests wait for the response of an actor. */
+  callersOf(actor: string): Caller[] {
+    return Array.from(this.#requests.of(actor) ?? [], ({ caller }) => caller);
+  }
+
+  /** Resolves a request with its first response or rejection, and ignores later ones. */
+  respond(caller: Caller, operation: EventOperation | EndOperation): void {
+    const responder = this.#byCaller.get(caller)?.responder;
+    if (responder === undefined || uniqueName(responder) !== uniqueName(keyOf(operation))) return;
+    this.#transaction.require();
+    if (!isEnd(operation)) {
+      this.resolve(caller, { kind: 'response', data: operation.data });
+      return;
+    }
+    const { kind } = responseOf(operation, undefined);
+    if (kind === 'failed') this.resolve(caller, { kind, error: operation.data });
+    else this.resolve(caller, { kind: kind === 'done' ? 'ended' : (kind as NoResponse) });
+  }
+
   /** Resends a reply, unless the operation is still pending. */
   resend(caller: Caller): void {
     if (this.#pending.get(caller)) return;
     const retained = this.#byCaller.get(caller);
-    this.#enqueue(caller, retained === undefined ? { kind: 'forgotten' } : retained.reply);
+    if (retained?.responder === undefined) {
+      this.#enqueue(caller, retained === undefined ? FORGOTTEN : retained.reply);
+      return;
+    }
+    retained.atMs = this.#clock.timeMs();
+    this.#retained.delete(retained);
+    this.#retained.add(retained);
   }
 
   acknowledge(caller: Caller): void {
@@ -141,10 +209,11 @@ export class Replies {
     this.#unwritten.delete(retained);
     if (retained.isStored) this.#discarded.push(caller);
     if (retained.source !== undefined) this.#dropSource(retained);
+    if (retained.responder !== undefined) this.#requests.delete(retained.responder, retained);
   }
 
   countReferrers(actor: string): number {
-    return this.#referrers.get(actor)?.size ?? 0;
+    return this.#referrers.of(actor)?.size ?? 0;
   }
 
   /**
@@ -152,7 +221,7 @@ export class Replies {
    * @param log The snapshot that the actor has now.
    */
   detach(actor: string, log: SnapshotLog | undefined): void {
-    for (const retained of this.#referrers.get(actor) ?? []) {
+    for (const retained of this.#referrers.of(actor) ?? []) {
       this.#unwritten.add(retained);
       if (retained.source!.log !== log) this.#dropSource(retained);
     }
@@ -200,28 +269,26 @@ export class Replies {
     this.#retained.add(retained);
     this.#byCaller.set(retained.caller, retained);
     this.#count(retained.reply, 1);
-    if (retained.source !== undefined) {
-      const name = uniqueName(retained.source.key);
-      this.#referrers.set(name, (this.#referrers.get(name) ?? new Set()).add(retained));
-    }
+    if (retained.source !== undefined) this.#referrers.add(retained.source.key, retained);
+    if (retained.responder !== undefined) this.#requests.add(retained.responder, retained);
     if (retained.atMs < this.#nextExpiryMs && this.#bytes <= BYTES_MAX) return;
     this.#nextExpiryMs = retained.atMs + EXPIRY_INTERVAL_MS;
-    for (const { caller, atMs } of this.#retained) {
-      if (this.#bytes <= BYTES_MAX && retained.atMs - atMs <= AGE_MS_MAX) return;
-      this.acknowledge(caller);
+    for (const { caller, atMs, responder } of this.#retained) {
+      const isExpired = retained.atMs - atMs > AGE_MS_MAX;
+      if (this.#bytes <= BYTES_MAX && !isExpired) return;
+      if (isExpired || responder === undefined) this.acknowledge(caller);
     }
   }
 
   #dropSource(retained: RetainedReply): void {
-    const name = uniqueName(retained.source!.key);
-    const referrers = this.#referrers.get(name);
-    if (referrers?.delete(retained) && referrers.size === 0) this.#referrers.delete(name);
+    this.#referrers.delete(retained.source!.key, retained);
     retained.source = undefined;
   }
 
   /** Updates the total size. Reads of an unchanged actor share one snapshot, which is counted only once. */
   #count(reply: Reply, change: 1 | -1): void {
-    const data = reply?.kind === 'snapshot' ? reply.snapshot : reply?.error;
+    const data =
+      reply?.kind === 'response' ? undefined : reply?.kind === 'snapshot' ? reply.snapshot : reply?.error;
     this.#bytes += change * bytesOfReply(reply);
     if (data === undefined) return;
     const before = this.#referenceCounts.get(data) ?? 0;

@@ -61,12 +61,18 @@ export class ReplyChannel {
     return true;
   }
 
+  /** Ends a reservation. */
+  release(operation: number): void {
+    this.#backlogBytes -= this.#reserved.get(operation) ?? 0;
+    this.#reserved.delete(operation);
+  }
+
   /** Queues a reply, unless it is already queued or may still be in flight. */
   push(operation: number, reply: Reply, nowMs: number): void {
     if ((this.#inFlight.get(operation)?.untilMs ?? nowMs) > nowMs || this.#unsent.has(operation)) return;
     this.remove(operation);
-    this.#backlogBytes += bytesOfReply(reply) - (this.#reserved.get(operation) ?? 0);
-    this.#reserved.delete(operation);
+    this.release(operation);
+    this.#backlogBytes += bytesOfReply(reply);
     this.#unsent.set(operation, reply);
   }
 

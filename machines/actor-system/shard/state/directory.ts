@@ -10,7 +10,7 @@ import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
 import type { Histories } from './histories.ts';
 import type { IndexRepair } from './index-repair.ts';
-import type { MailboxEntries, RecoveredMailbox } from './mailbox-entries.ts';
+import type { MailboxEntries, UnloadedMailbox } from './mailbox-entries.ts';
 import { ManagedActor } from './managed-actor.ts';
 
 export interface DirectoryOptions {
@@ -31,6 +31,8 @@ export interface DirectoryOptions {
  * its entry in the index and its history all change through this class.
  */
 export class Directory {
+  /** The number of actors beyond which some must be evicted. See `Eviction`. */
+  capacity: number = Number.POSITIVE_INFINITY;
   readonly #options: DirectoryOptions;
   /** Ordered by when each actor entered memory. */
   readonly #actors = new Map<string, ManagedActor>();
@@ -46,13 +48,17 @@ export class Directory {
     return this.#actors.size;
   }
 
+  get isFull(): boolean {
+    return this.#actors.size > this.capacity;
+  }
+
   get all(): IterableIterator<ManagedActor> {
     return this.#actors.values();
   }
 
-  /** The recovered mailboxes that have not been loaded yet. */
-  get recovered(): ReadonlyMap<string, RecoveredMailbox> {
-    return this.#options.entries.recovered;
+  /** The mailboxes whose actors are waiting to be loaded. */
+  get unloaded(): ReadonlyMap<string, UnloadedMailbox> {
+    return this.#options.entries.unloaded;
   }
 
   inMemory(key: ActorKey): ManagedActor | undefined {
@@ -65,14 +71,14 @@ export class Directory {
     const name = uniqueName(key);
     if (this.#actors.has(name)) return;
     records?.probe(key);
-    entries.probe(entries.recovered.get(name)?.sequences ?? []);
+    entries.probe(entries.unloaded.get(name)?.sequences ?? []);
   }
 
   /** Returns whether an id has an actor or stored mail, without bringing it into memory. Needs the reads of {@link probe}. */
   has(key: ActorKey): boolean {
     const { records, entries } = this.#options;
     const name = uniqueName(key);
-    return this.#actors.get(name)?.exists ?? (entries.recovered.has(name) || records?.has(key) === true);
+    return this.#actors.get(name)?.exists ?? (entries.unloaded.has(name) || records?.has(key) === true);
   }
 
   /** Returns whether {@link find} may be called in this turn. If not, the actor's records are loaded. */
@@ -89,13 +95,13 @@ export class Directory {
     const cached = this.#actors.get(name);
     if (cached !== undefined) return cached;
     const found = this.#options.records?.actor(key);
-    const recovered = this.#options.entries.recovered.get(name);
-    if (found === undefined && recovered === undefined) return undefined;
+    const unloaded = this.#options.entries.unloaded.get(name);
+    if (found === undefined && unloaded === undefined) return undefined;
     const actor = new ManagedActor(key, found, this.#options.repair.summaryOf(key, found?.record));
     this.#actors.set(name, actor);
-    this.#options.entries.recovered.delete(name);
-    if (recovered !== undefined)
-      for (const entry of this.#options.entries.readRecovered(recovered)) actor.push(entry);
+    this.#options.entries.unloaded.delete(name);
+    if (unloaded !== undefined)
+      for (const entry of this.#options.entries.readUnloaded(unloaded)) actor.push(entry);
     actor.parked = this.#parked.get(name);
     this.#parked.delete(name);
     return actor;
@@ -112,7 +118,7 @@ export class Directory {
   isBeingStopped(key: ActorKey): boolean {
     const cached = this.inMemory(key);
     if (cached !== undefined) return !cached.exists;
-    return this.#options.entries.recovered.get(uniqueName(key))?.isStopped === true;
+    return this.#options.entries.unloaded.get(uniqueName(key))?.isStopped === true;
   }
 
   /** Returns the number of operations that an actor has not processed, without loading its mailbox. */
@@ -121,7 +127,7 @@ export class Directory {
     const actor = this.#actors.get(name);
     if (actor !== undefined) return actor.mailbox.length + (actor.parked?.length ?? 0);
     return (
-      (this.#options.entries.recovered.get(name)?.sequences.length ?? 0) +
+      (this.#options.entries.unloaded.get(name)?.sequences.length ?? 0) +
       (this.#parked.get(name)?.length ?? 0)
     );
   }

@@ -2,7 +2,8 @@ import type { WorkerEnd } from '../../../../actors/core/worker.ts';
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { remove, TABLES, type Writes } from '../../data/records.ts';
-import { type Caller, entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry.ts';
+import { entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry.ts';
+import type { Caller } from '../../messages/operations.ts';
 import { type ActorKey, keyOf, type Operation, uniqueName } from '../../messages/operations.ts';
 import type { Subscription } from '../responses/streams.ts';
 import type { ShardJournal } from '../storage/reads.ts';
@@ -33,8 +34,8 @@ export interface ShardRun {
 /** No actor starts this many children per millisecond, so the numbers of a run stay below the floor of the next. */
 const CHILDREN_PER_MS = 1000;
 
-/** The entries that an actor had in the journal at startup. Their operations are read on demand. */
-export interface RecoveredMailbox {
+/** The entries of an actor that is not in memory. Their operations are read on demand. */
+export interface UnloadedMailbox {
   readonly key: ActorKey;
   readonly sequences: number[];
   /** Whether the last `start` or `stop` in the mailbox is a `stop`. */
@@ -44,15 +45,24 @@ export interface RecoveredMailbox {
 /**
  * Assigns sequence numbers to the entries of all mailboxes, and persists the entries that are still
  * unprocessed at commit time.
+ *
+ * A commit leaves out the *tentative* entries, which follow the last confirmed one. Nothing that is stored or sent may
+ * depend on them, so a crash loses them as if they had not arrived. If an executor processes such an entry in time, the
+ * entry is never written.
  */
 export class MailboxEntries {
-  /** The mailboxes found at startup by the unique name of their actor, until that actor enters memory. */
-  readonly recovered = new Map<string, RecoveredMailbox>();
+  /** The mailboxes that were found at startup or postponed, by the unique name of their actor, until it enters memory. */
+  readonly unloaded = new Map<string, UnloadedMailbox>();
   readonly #journal: ShardJournal;
   readonly #run: ShardRun | undefined;
   readonly #unwritten = new Set<Entry>();
+  /** The records of the postponed entries that the journal does not have yet, by sequence number. */
+  readonly #packed = new Map<number, Uint8Array>();
   #processed: number[] = [];
   #last = 0;
+  #confirmed: number;
+  /** The last entry that a commit has included. */
+  #collected: number;
   #size = 0;
 
   /** @param expect Called with each caller that is waiting for a stored entry. */
@@ -61,35 +71,47 @@ export class MailboxEntries {
     this.#run = run;
     for (const [[, sequence], bytes] of journal.range([TABLES.mailbox])) {
       const { operation, caller } = readEntry(bytes);
-      const { kind } = operation;
-      const key = keyOf(operation);
-      const mailbox = this.recovered.get(uniqueName(key)) ?? { key, sequences: [], isStopped: false };
-      this.recovered.set(uniqueName(key), mailbox);
       this.#last = Number(sequence);
       this.#size += 1;
-      mailbox.sequences.push(this.#last);
-      if (kind === 'start' || kind === 'stop') mailbox.isStopped = kind === 'stop';
+      this.#addUnloaded(operation, this.#last);
       if (caller !== undefined) expect?.(caller);
     }
+    this.#confirmed = this.#last;
+    this.#collected = this.#last;
   }
 
-  /** Reads entries that were found at startup. */
-  readRecovered({ sequences }: RecoveredMailbox): Entry[] {
+  /** Reads the entries of a mailbox whose actor enters memory. */
+  readUnloaded({ sequences }: UnloadedMailbox): Entry[] {
     return this.read(sequences, this.#journal.settled);
   }
 
-  /** Reads entries that are on disk. The default view has all of them, but may block. */
+  /** Reads entries that are not in memory. The default view has all of them, but may block. */
   read(sequences: readonly number[], journal: JournalView = this.#journal): Entry[] {
-    return sequences.map((sequence) => ({
-      sequence,
-      ...readEntry(journal.get([TABLES.mailbox, sequence])!),
-      isStored: true,
-    }));
+    return sequences.map((sequence) => {
+      const bytes = this.#packed.get(sequence) ?? journal.get([TABLES.mailbox, sequence])!;
+      const entry = { sequence, ...readEntry(bytes), isStored: sequence <= this.#collected };
+      this.#packed.delete(sequence);
+      if (!entry.isStored) this.#unwritten.add(entry);
+      return entry;
+    });
   }
 
   /** Makes the reads of {@link read}. See `Reads`. */
   probe(sequences: readonly number[]): void {
-    for (const sequence of sequences) this.#journal.get([TABLES.mailbox, sequence]);
+    for (const sequence of sequences)
+      if (!this.#packed.has(sequence)) this.#journal.get([TABLES.mailbox, sequence]);
+  }
+
+  /** The sequence number of the last entry that is not tentative. */
+  get confirmed(): number {
+    return this.#confirmed;
+  }
+
+  /** Makes the next commit include the entries up to a sequence number. Returns whether any was tentative. */
+  confirm(upTo: number = this.#last): boolean {
+    if (upTo <= this.#confirmed) return false;
+    this.#confirmed = upTo;
+    return true;
   }
 
   /** The highest sequence number so far. */
@@ -102,7 +124,10 @@ export class MailboxEntries {
     return this.#size;
   }
 
-  /** @param record The record of the receiving actor, if it has one. */
+  /**
+   * Returns a new entry, which is tentative.
+   * @param record The record of the receiving actor, if it has one.
+   */
   create(
     operation: Operation,
     record: Pick<ActorRecord, 'incarnation'> | undefined,
@@ -123,6 +148,20 @@ export class MailboxEntries {
     return entry;
   }
 
+  /** Moves a new entry into the mailbox of an actor that is not in memory. */
+  postpone(entry: Entry): void {
+    this.#unwritten.delete(entry);
+    this.#packed.set(entry.sequence, entryWrite(entry.sequence, entry).value);
+    this.#addUnloaded(entry.operation, entry.sequence);
+  }
+
+  noteDurable(upTo: number): void {
+    for (const sequence of this.#packed.keys()) {
+      if (sequence > upTo) return;
+      this.#packed.delete(sequence);
+    }
+  }
+
   /** Marks an entry to be rewritten after its caller has received a reply. */
   update(entry: Entry): void {
     this.#unwritten.add(entry);
@@ -137,10 +176,30 @@ export class MailboxEntries {
   collect(writes: Writes): void {
     for (const sequence of this.#processed) writes?.push(remove([TABLES.mailbox, sequence]));
     for (const entry of this.#unwritten) {
+      if (entry.sequence > this.#confirmed) continue;
       entry.isStored = true;
+      this.#unwritten.delete(entry);
       writes?.push(entryWrite(entry.sequence, entry));
     }
+    if (writes !== undefined)
+      for (const [sequence, value] of this.#packed)
+        if (sequence > this.#collected)
+          writes.push({ key: [TABLES.mailbox, sequence], value, isTransient: true });
     this.#processed = [];
-    this.#unwritten.clear();
+    this.#collected = this.#confirmed;
+  }
+
+  #addUnloaded(operation: Operation, sequence: number): void {
+    const key = keyOf(operation);
+    const name = uniqueName(key);
+    const mailbox = this.unloaded.get(name);
+    // An array that has grown by `push` reserves room for 16 more elements.
+    if (mailbox === undefined)
+      this.unloaded.set(name, { key, sequences: [sequence], isStopped: operation.kind === 'stop' });
+    else {
+      mailbox.sequences.push(sequence);
+      if (operation.kind === 'start' || operation.kind === 'stop')
+        mailbox.isStopped = operation.kind === 'stop';
+    }
   }
 }

@@ -29,6 +29,11 @@ export class Transaction {
     return this.#urgency;
   }
 
+  /** Whether a callback is waiting for all changes so far. */
+  get isAwaited(): boolean {
+    return this.#callbacks.length > 0;
+  }
+
   require(): void {
     if (this.#urgency === 'optional') this.#urgency = 'required';
   }

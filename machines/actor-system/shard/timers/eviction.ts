@@ -1,6 +1,7 @@
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Permits } from '../executors/permits.ts';
+import type { Loads } from '../lifecycle/loads.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { ResolvedSettings } from '../settings.ts';
 import type { Directory } from '../state/directory.ts';
@@ -15,6 +16,7 @@ const SWEEP_MS_MIN = 100;
 
 export interface EvictionOptions {
   readonly directory: Directory;
+  readonly loads: Loads;
   readonly runner: Runner;
   readonly permits: Permits;
   readonly wakeUps: WakeUps;
@@ -34,11 +36,10 @@ export class Eviction {
   #isSweepDue = false;
   /** Whether an eviction is waiting for the actors' records to become durable. */
   #isEvicting = false;
-  /** Whether the limit is exceeded but too few actors are idle. The next sweep resets this flag. */
-  #isCrowded = false;
 
   constructor(options: EvictionOptions) {
     this.#options = options;
+    options.directory.capacity = options.settings.inMemoryMax;
   }
 
   /** Schedules the next sweep and starts an eviction if one is due. Called on every turn. */
@@ -53,8 +54,8 @@ export class Eviction {
       });
     }
     if (this.#isEvicting) return;
-    const isFull = directory.size > settings.inMemoryMax && !this.#isCrowded;
-    const candidates = this.#isSweepDue ? this.#sweep() : isFull ? this.#oldest() : [];
+    let candidates = this.#isSweepDue ? this.#sweep() : [];
+    if (candidates.length === 0 && directory.isFull) candidates = this.#oldest();
     if (candidates.length === 0) return;
     this.#isEvicting = true;
     transaction.afterDurable(() => this.#evict(candidates));
@@ -63,7 +64,7 @@ export class Eviction {
   #sweep(): ManagedActor[] {
     const unused: ManagedActor[] = [];
     this.#isSweepDue = false;
-    this.#isCrowded = false;
+    this.#options.directory.capacity = this.#options.settings.inMemoryMax;
     for (const actor of this.#options.directory.all) {
       if (!actor.isUsed && !wouldChange(actor) && this.#isIdle(actor)) unused.push(actor);
       actor.isUsed = false;
@@ -72,7 +73,7 @@ export class Eviction {
   }
 
   #oldest(): ManagedActor[] {
-    const { directory, settings } = this.#options;
+    const { directory, loads, clock, settings } = this.#options;
     const excess = directory.size - settings.inMemoryMax * (1 - FREED_FRACTION);
     const oldest: ManagedActor[] = [];
     for (const isLastResort of [false, true])
@@ -82,7 +83,10 @@ export class Eviction {
         actor.isUsed = false;
         oldest.push(actor);
       }
-    this.#isCrowded = oldest.length < excess;
+    // If too few actors are idle, the next attempt waits until there are more of them, or until the next sweep.
+    const pinned = directory.size - oldest.length - loads.count;
+    directory.capacity = Math.max(settings.inMemoryMax, Math.ceil(pinned * (1 + FREED_FRACTION)));
+    if (!directory.isFull) clock.requestTurn();
     return oldest;
   }
 

@@ -132,7 +132,7 @@ export class Retention {
     const { directory, runner, intake } = this.#options;
     const actor = directory.find(key);
     if (actor === undefined) return;
-    // A recovered mailbox may hold a `retry` or a `stop`.
+    // An unloaded mailbox may hold a `retry` or a `stop`.
     if (actor.mailbox.length > 0) runner.advance(actor);
     const { status, enteredAt = nowMs } = actor.summary ?? {};
     if (status === this.#status && enteredAt + this.#keptMs <= nowMs && actor.stops === 0)

@@ -31,7 +31,7 @@ export interface WakeUpsOptions {
 }
 
 /**
- * Loads actors that have work to do without being called: recovered mailboxes, running children and due
+ * Loads actors that have work to do without being called: unloaded mailboxes, running children and due
  * timers. The due times of evicted actors are kept in the journal in time order, so a single alarm serves all
  * of them.
  */
@@ -47,6 +47,7 @@ export class WakeUps {
   /** No evicted actor is due before this position. */
   #from: DuePosition = { dueMs: 0 };
   #isDue: boolean;
+  #isMailFirst = false;
   #alarmMs = Number.POSITIVE_INFINITY;
   #cancelAlarm: Cancel | undefined;
 
@@ -71,7 +72,12 @@ export class WakeUps {
   wake(): void {
     const { directory, runner, loads, reads, clock } = this.#options;
     const hasQueued = this.#interrupted.length > 0 || this.#postponedCount > 0 || this.#unread.size > 0;
-    if (loads.isFull || reads.isLoading || !(this.#isDue || hasQueued || directory.recovered.size > 0))
+    if (
+      loads.isFull ||
+      directory.isFull ||
+      reads.isLoading ||
+      !(this.#isDue || hasQueued || directory.unloaded.size > 0)
+    )
       return;
     let count = 0;
     for (const key of this.#waiting()) {
@@ -81,7 +87,7 @@ export class WakeUps {
       }
       const actor = key && directory.find(key);
       if (actor !== undefined) runner.advance(actor);
-      if (loads.isFull) return;
+      if (loads.isFull || directory.isFull) return;
       if (++count < ACTORS_PER_TURN_MAX) continue;
       clock.requestTurn();
       return;
@@ -90,12 +96,19 @@ export class WakeUps {
 
   /** Yields the actors to wake now, and undefined for each that it postpones. */
   *#waiting(): IterableIterator<ActorKey | undefined> {
-    const { directory, executors, loads } = this.#options;
     for (const [name, key] of [...this.#unread]) {
       this.#unread.delete(name);
       yield key;
     }
-    for (const { key } of directory.recovered.values()) yield key;
+    // Mail and timers take turns, so that a backlog of one does not hold up the other.
+    this.#isMailFirst = !this.#isMailFirst;
+    if (!this.#isMailFirst) yield* this.#withTimers();
+    for (const { key } of this.#options.directory.unloaded.values()) yield key;
+    if (this.#isMailFirst) yield* this.#withTimers();
+  }
+
+  *#withTimers(): IterableIterator<ActorKey | undefined> {
+    const { executors, loads } = this.#options;
     for (const [partition, keys] of this.#postponed)
       while (keys.length > 0 && loads.hasRoomIn(partition)) {
         this.#postponedCount -= 1;

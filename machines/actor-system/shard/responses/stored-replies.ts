@@ -3,9 +3,9 @@ import { type ActorRecord, readableSnapshotOf } from '../../data/actor-record.ts
 import { PATCHED_BYTES_MIN } from '../../data/patches/patch.ts';
 import { putBriefly, readValue, TABLES } from '../../data/records.ts';
 import { readRecords, type SnapshotLog, versionIn } from '../../data/snapshot-log.ts';
-import type { Caller } from '../../data/stored-entry.ts';
 import { REPLY, type Reply, type SnapshotReply } from '../../messages/client-messages.ts';
 import { PLAIN, tupleOf } from '../../messages/format.ts';
+import type { Caller } from '../../messages/operations.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 
 /** The version of a large snapshot that a reply holds. */
@@ -20,18 +20,23 @@ export interface Source {
 export interface StoredReply {
   readonly caller: Caller;
   readonly reply: Reply;
-  readonly atMs: number;
+  atMs: number;
   source?: Source | undefined;
+  /** The actor that has processed a request, and has yet to respond. Until then, `reply` is {@link FORGOTTEN}. */
+  readonly responder?: ActorKey | undefined;
 }
 
-/** A record that refers to a snapshot has the reply `forgotten`, which is right for a release that ignores the rest. */
+/**
+ * With `key` and `version`, a record refers to a snapshot. With only `key`, it waits for the response of that actor. Its
+ * reply is then `forgotten`, which is right for a release that ignores these fields.
+ */
 interface ReplyRecord extends Pick<StoredReply, 'reply' | 'atMs'> {
   readonly key?: ActorKey;
   readonly version?: number;
 }
 
 const REPLY_RECORD = tupleOf<ReplyRecord>({ reply: REPLY, atMs: PLAIN, key: PLAIN, version: PLAIN });
-const FORGOTTEN: Reply = { kind: 'forgotten' };
+export const FORGOTTEN: Reply = { kind: 'forgotten' };
 
 /** Returns the reply to an `ask` or a read of an actor. */
 export function snapshotReplyOf({
@@ -58,10 +63,10 @@ export function canRefer({ source }: StoredReply): boolean {
 }
 
 export function replyWrite(stored: StoredReply): JournalWrite {
-  const { caller, reply, atMs, source } = stored;
+  const { caller, reply, atMs, source, responder } = stored;
   const record = canRefer(stored)
     ? { reply: FORGOTTEN, atMs, key: source!.key, version: source!.version }
-    : { reply, atMs };
+    : { reply, atMs, ...(responder && { key: responder }) };
   return putBriefly(replyKey(caller), record, REPLY_RECORD);
 }
 
@@ -80,13 +85,14 @@ export function readReplies(journal: JournalView): StoredReply[] {
     ...readValue(bytes, REPLY_RECORD)!,
   }));
   return stored.map(({ caller, reply, atMs, key, version }): StoredReply => {
-    const snapshot = key && snapshotOf(key, version!);
+    if (version === undefined) return { caller, reply, atMs, responder: key };
+    const snapshot = snapshotOf(key!, version);
     if (snapshot === undefined) return { caller, reply, atMs };
     return {
       caller,
       reply: { kind: 'snapshot', snapshot, error: undefined },
       atMs,
-      source: { key: key!, version: version! },
+      source: { key: key!, version },
     };
   });
 }

@@ -1,0 +1,100 @@
+import { Queue } from '../../shared/queue.ts';
+import type { Task } from '../messages/executor-messages.ts';
+
+export type QueuedTask = Exclude<Task, { readonly kind: 'release' }>;
+
+/** The pending tasks of one activation, or a single task that belongs to none. */
+export interface TaskQueue<Progress> {
+  readonly activation: number | undefined;
+  readonly tasks: Queue<QueuedTask>;
+  /** What the first task has done before it had to wait. */
+  progress: Progress | undefined;
+}
+
+/**
+ * The tasks of an executor. Those of one activation run in order, and activations take turns with one task each, so an
+ * actor with a backlog, or one that waits for the journal, does not hold up the others. A task that belongs to no
+ * activation runs after all earlier tasks, and before all later ones.
+ */
+export class TaskQueues<Progress> {
+  readonly #byActivation = new Map<number, TaskQueue<Progress>>();
+  readonly #ready = new Queue<TaskQueue<Progress>>();
+  #waiting: { readonly queue: TaskQueue<Progress>; readonly sequence: number }[] = [];
+  /** The first task without an activation, and all tasks that have arrived since. */
+  readonly #later = new Queue<QueuedTask>();
+
+  get hasReady(): boolean {
+    return this.#ready.length > 0 || (this.#byActivation.size === 0 && this.#later.length > 0);
+  }
+
+  progressOf(activation: number): Progress | undefined {
+    return this.#byActivation.get(activation)?.progress;
+  }
+
+  push(task: QueuedTask): void {
+    if (this.#later.length === 0 && 'activation' in task) this.#add(task);
+    else this.#later.push(task);
+  }
+
+  /** Returns the queue whose turn it is, if {@link hasReady}. End the turn with {@link finish} or {@link wait}. */
+  next(): TaskQueue<Progress> {
+    const ready = this.#ready.shift();
+    if (ready !== undefined) return ready;
+    const queue = queueOf<Progress>(undefined);
+    queue.tasks.push(this.#later.shift()!);
+    for (let task = this.#later.at(0); task !== undefined && 'activation' in task; task = this.#later.at(0)) {
+      this.#add(task);
+      this.#later.shift();
+    }
+    return queue;
+  }
+
+  /** Removes the first task of a queue. */
+  finish(queue: TaskQueue<Progress>): void {
+    queue.tasks.shift();
+    queue.progress = undefined;
+    if (queue.tasks.length > 0) this.#ready.push(queue);
+    else this.#byActivation.delete(queue.activation!);
+  }
+
+  /** Gives a queue no turn until the journal is durable up to a sequence number. */
+  wait(queue: TaskQueue<Progress>, sequence: number): void {
+    this.#waiting.push({ queue, sequence });
+  }
+
+  noteDurable(durable: number): void {
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const entry of waiting)
+      if (entry.sequence <= durable) this.#ready.push(entry.queue);
+      else this.#waiting.push(entry);
+  }
+
+  /** Removes some tasks, and lets the waiting queues check whether they still have to wait. */
+  drop(isDropped: (task: QueuedTask) => boolean): void {
+    this.noteDurable(Number.POSITIVE_INFINITY);
+    const filter = (tasks: Queue<QueuedTask>): void => {
+      for (const task of tasks.takeAll()) if (!isDropped(task)) tasks.push(task);
+    };
+    filter(this.#later);
+    for (const queue of this.#ready.takeAll()) {
+      filter(queue.tasks);
+      if (queue.tasks.length > 0) this.#ready.push(queue);
+      else this.#byActivation.delete(queue.activation!);
+    }
+  }
+
+  #add(task: Extract<QueuedTask, { readonly activation: number }>): void {
+    let queue = this.#byActivation.get(task.activation);
+    if (queue === undefined) {
+      queue = queueOf(task.activation);
+      this.#byActivation.set(task.activation, queue);
+      this.#ready.push(queue);
+    }
+    queue.tasks.push(task);
+  }
+}
+
+function queueOf<Progress>(activation: number | undefined): TaskQueue<Progress> {
+  return { activation, tasks: new Queue(), progress: undefined };
+}
