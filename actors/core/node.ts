@@ -85,6 +85,7 @@ export class Node {
   #lingers = false;
   #messages = 0;
   #frames = 0;
+  #bytes = 0;
   #responses = 0;
   #cancelWakeUp: Cancel | undefined;
   #wakeUpAtMs = Number.POSITIVE_INFINITY;
@@ -214,7 +215,8 @@ export class Node {
   }
 
   get tally(): NodeTally {
-    return { messages: this.#messages, frames: this.#frames, flushes: this.#world.journal.flushes };
+    const { flushes } = this.#world.journal;
+    return { messages: this.#messages, frames: this.#frames, flushes, bytes: this.#bytes };
   }
 
   get traffic(): NodeTraffic {
@@ -405,6 +407,9 @@ export class Node {
       const flushed = this.#releases.hold({ durable, lazy, afterwards }, mustCommit);
       // Start the flush first, because it takes longest.
       if (mustCommit) {
+        for (const write of writes)
+          this.#bytes +=
+            ('packed' in write ? write.packed : 'value' in write ? write.value : undefined)?.length ?? 0;
         this.#commit(this.#world.journal, writes, () => {
           this.#world.turnStep?.('durable');
           flushed();

@@ -9,6 +9,8 @@ export interface NodeTally {
    * them.
    */
   readonly flushes: number;
+  /** The size of the values committed to the journal, without the overhead of the storage. */
+  readonly bytes: number;
 }
 
 /** A node's traffic with clients and with nodes in other processes, since it started. */
@@ -23,11 +25,12 @@ export interface NodeTraffic {
 
 /** Adds up the counters of several nodes. */
 export function sumOfTallies(tallies: readonly NodeTally[]): NodeTally {
-  const sum = { messages: 0, frames: 0, flushes: 0 };
-  for (const { messages, frames, flushes } of tallies) {
+  const sum = { messages: 0, frames: 0, flushes: 0, bytes: 0 };
+  for (const { messages, frames, flushes, bytes } of tallies) {
     sum.messages += messages;
     sum.frames += frames;
     sum.flushes += flushes;
+    sum.bytes += bytes;
   }
   return sum;
 }

@@ -179,19 +179,19 @@ describe('ThreadHost', () => {
       expect(await bench.ask('a', { type: 'ping', text: 'one' } as never)).to.include({ text: 'one' });
     });
 
-    it("counts a node's messages, frames and journal flushes in its tally", async () => {
+    it("counts a node's messages, frames, journal flushes and written bytes in its tally", async () => {
       await using bench = new Workbench(folder());
       await bench.host.start(NODES);
-      expect(await bench.host.tally('a')).to.deep.equal({ messages: 0, frames: 0, flushes: 0 });
+      expect(await bench.host.tally('a')).to.deep.equal({ messages: 0, frames: 0, flushes: 0, bytes: 0 });
       await Promise.all(
         bench.listen('a', { type: 'forward', to: 'c/bench', text: 'x', times: 3 } as never, 3),
       );
       for (let added = 0; added < 2; added++) await bench.ask('a', { type: 'add', bytes: 10 } as never);
-      expect(await bench.host.tally('a')).to.deep.equal({ messages: 3, frames: 1, flushes: 2 });
+      expect(await bench.host.tally('a')).to.deep.equal({ messages: 3, frames: 1, flushes: 2, bytes: 40 });
       await bench.host.kill('a');
       expect(await bench.host.tally('a')).to.equal(undefined);
       await bench.host.start(['a']);
-      expect(await bench.host.tally('a')).to.deep.equal({ messages: 0, frames: 0, flushes: 0 });
+      expect(await bench.host.tally('a')).to.deep.equal({ messages: 0, frames: 0, flushes: 0, bytes: 0 });
     });
 
     it('sends a late trace listener the current state, then all records until it unsubscribes', async () => {
