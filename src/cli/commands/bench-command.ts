@@ -14,6 +14,7 @@ import {
   type ComparisonOptions,
   compareActors,
 } from '../../tools/bench/actors/comparison.ts';
+import { benchGrowth, GROWTH_OPERATIONS } from '../../tools/bench/actors/growth.ts';
 import { benchManyActors } from '../../tools/bench/actors/many-actors.ts';
 import { benchPartitions } from '../../tools/bench/actors/partitions.ts';
 import {
@@ -63,6 +64,7 @@ type BenchProtocol = (typeof BENCH_PROTOCOLS)[number];
 const LOG_OPERATIONS = [...BENCH_OPERATIONS, 'simulation'] as const;
 const ACTOR_OPERATIONS = [
   ...COMPARED_WORKLOADS,
+  ...GROWTH_OPERATIONS,
   'partitions',
   ...RATED_ACTORS,
   'many',
@@ -100,6 +102,7 @@ const OPTIONAL_OPERATIONS: readonly AnyOperation[] = [
   'failover',
   'restart',
   'simulation',
+  ...GROWTH_OPERATIONS,
   'partitions',
   'many',
   ...POSTGRES_OPERATIONS,
@@ -293,6 +296,8 @@ async function* rowsOf(
   if (protocol === 'actors') {
     const threads = nodes ?? 1;
     const [compared, rated] = [among(COMPARED_WORKLOADS), among(RATED_ACTORS)];
+    // This comes first, because memory that an earlier benchmark has freed would hide that of `resident`.
+    yield* benchGrowth(among(GROWTH_OPERATIONS), { ...planOf([]), threads });
     if (compared.length > 0)
       yield* compareActors({
         ...planOf(WORKLOADS_IN_FLIGHT, WORKLOAD_SECONDS),

@@ -1,5 +1,6 @@
 import Table from 'cli-table3';
 import { COMPARED_WORKLOADS, type ComparisonRow } from '../../tools/bench/actors/comparison.ts';
+import type { GrowthRow } from '../../tools/bench/actors/growth.ts';
 import type { ManyActorsRow } from '../../tools/bench/actors/many-actors.ts';
 import type { PartitionsRow } from '../../tools/bench/actors/partitions.ts';
 import type { PostgresRow } from '../../tools/bench/actors/postgres/postgres-bench.ts';
@@ -15,6 +16,7 @@ export type AnyRow =
   | EventualBenchRow
   | SimulationRow
   | ComparisonRow
+  | GrowthRow
   | PartitionsRow
   | PostgresRow
   | ActorRow
@@ -48,6 +50,19 @@ export function drawRows(rows: readonly AnyRow[]): string {
     );
   return [
     drawComparison(rowsOf(...COMPARED_WORKLOADS)),
+    drawTable(rowsOf('resident'), [
+      ['kB per resident actor, small context', (row) => row.smallKb.toFixed(1)],
+      ['100 kB context', (row) => grouped(row.largeKb)],
+    ]),
+    drawTable(rowsOf('append-5mb'), [
+      ['append-5mb, events', (row) => grouped(row.events)],
+      ['bytes per event', (row) => grouped(row.bytesPerEvent)],
+    ]),
+    drawTable(rowsOf('fan-in'), [
+      ['fan-in, plain XState ms', (row) => grouped(row.plainMs)],
+      ['durable ms', (row) => grouped(row.durableMs)],
+      ['durable / plain', (row) => row.plainRatio.toFixed(2)],
+    ]),
     drawTable(rowsOf('partitions'), PARTITIONS, { compact: true }),
     drawTable(rowsOf('postgres'), [
       ['workload', (row) => row.workload],

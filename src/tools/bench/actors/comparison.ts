@@ -14,7 +14,7 @@ import { openSqliteBaseline } from './sqlite-baseline.ts';
 import { type Figures, measureWorkloads, type WorkloadSubject } from './workload-subjects.ts';
 import { WORKLOADS } from './workloads.ts';
 
-export const COMPARED_WORKLOADS = ['ask', 'workflow', 'ask-100kb'] as const;
+export const COMPARED_WORKLOADS = ['ask', 'workflow', 'ask-100kb', 'request-100kb'] as const;
 export type ComparedWorkload = (typeof COMPARED_WORKLOADS)[number];
 
 const CLUSTER = { protocol: 'raft', nodes: 3 } as const;
@@ -76,7 +76,7 @@ async function compareOn(
   runtimes: ReadonlyMap<SystemName, Runtime>,
   options: ComparisonOptions,
 ): Promise<ComparisonRow[]> {
-  const levels = operation === 'ask-100kb' ? [Math.max(...options.inFlight)] : options.inFlight;
+  const levels = operation.endsWith('-100kb') ? [Math.max(...options.inFlight)] : options.inFlight;
   const subjects: NamedSubject[] = [];
   for (const [system, runtime] of runtimes) {
     options.signal.throwIfAborted();

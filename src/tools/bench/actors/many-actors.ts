@@ -125,7 +125,8 @@ async function measureRate(
   return count / ((performance.now() - startedMs) / 1000);
 }
 
-function mappedMegabytes(): number | undefined {
+/** Returns the memory of this process that consists of mapped files. Known only on Linux. */
+export function mappedMegabytes(): number | undefined {
   if (process.platform !== 'linux') return undefined;
   const [, kilobytes] = /^RssFile:\s*(\d+) kB$/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? [];
   return kilobytes === undefined ? undefined : Math.round(Number(kilobytes) / 1024);

@@ -5,7 +5,7 @@ import type { BenchOptions } from '../bench.ts';
 import type { TurnOptions } from '../turns.ts';
 
 export type WorkloadMachines = typeof import('./workload-machines.ts');
-export type CounterMachine = 'counter' | 'cart' | 'blocker';
+export type CounterMachine = 'counter' | 'cart' | 'replyingCart' | 'blocker';
 
 /** Runs the machines of the workloads. Each promise resolves only when its result is on disk. */
 export interface Runtime extends AsyncDisposable {
@@ -37,7 +37,7 @@ export const SYSTEM_SETTINGS = {
 } as const;
 
 /** A slow response is a result of the benchmark, so it must not time out. */
-const LIMITS = { timeoutMs: 120_000 };
+export const LIMITS = { timeoutMs: 120_000 };
 
 /** Adapts an actor system. Disposing of the runtime closes the system. */
 export function runtimeOf(
@@ -48,6 +48,7 @@ export function runtimeOf(
     async startCounter(machine, id) {
       // All counters accept the same event and have a count.
       const actor = await system.start(machine as 'counter', { id, ...LIMITS });
+      if (machine === 'replyingCart') return () => actor.request<number>({ type: 'increment' }, LIMITS);
       return async () => (await actor.ask({ type: 'increment' }, LIMITS)).context.count;
     },
     async runWorkflow(id, input) {

@@ -16,7 +16,7 @@ export type RatedActors = (typeof RATED_ACTORS)[number];
 
 /** Events are sent round-robin to this many actors. */
 const ACTORS = 1000;
-const WARM_UP_MS = 2000;
+const WARM_UP_MS_MAX = 2000;
 /** The batch size for actors that run in this thread. */
 const PLAIN_EVENTS = 10_000;
 
@@ -66,7 +66,7 @@ async function openSubjects(
   const subjectOf = (label: string, measure: (ms: number) => Promise<Figures>): SendSubject => ({
     operation,
     label,
-    warmUp: () => measure(WARM_UP_MS),
+    warmUp: () => measure(Math.min(WARM_UP_MS_MAX, seconds * 1000)),
     measure: () => measure(seconds * 1000),
   });
   if (operation === 'durable' || operation === 'memory') {

@@ -9,7 +9,8 @@ import type { Runtime } from './runtime.ts';
 import { blocker, cart, counter, workflow } from './workload-machines.ts';
 
 const PACKAGE = 'better-sqlite3';
-const COUNTERS = { counter, cart, blocker };
+/** A caller on the same thread reads the count from the context, and needs no reply. */
+const COUNTERS = { counter, cart, replyingCart: cart, blocker };
 
 /** The part of a better-sqlite3 database that the baseline uses. */
 interface Database {

@@ -1,11 +1,14 @@
+import { randomBytes } from 'node:crypto';
 import type { AnyEventObject, MachineContext } from 'xstate';
-import { assign, fromPromise, setup } from '../../../../actors/xstate/library.ts';
+import { assign, enqueueActions, fromPromise, setup } from '../../../../actors/xstate/library.ts';
+import { reply } from '../../../../machines/actor-system/api/responses.ts';
 import type { Statechart } from '../../../../machines/shared/statechart.ts';
 
 type Increment = { type: 'increment' };
 type Add = { type: 'add'; by: number };
 type Count = { count: number };
 type Line = { sku: string; quantity: number; note: string };
+type Conversation = Count & { messages: readonly string[] };
 type Cart = Count & { lines: readonly Line[] };
 
 /** With these sizes, a line has 100 bytes as JSON, and the context has 100 kB. */
@@ -14,6 +17,7 @@ const NOTE_LENGTH = 59;
 const BLOCK_MS = 5;
 
 export const WORKFLOW_STEPS = 3;
+export const MESSAGE_BYTES = 1000;
 
 export const counter: Statechart<Count, Increment> = setup({
   types: { context: {} as Count, events: {} as Increment },
@@ -22,27 +26,80 @@ export const counter: Statechart<Count, Increment> = setup({
   on: { increment: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
 });
 
-/** A counter with a context of 100 kB. Each event also changes one of its lines. */
-export const cart: Statechart<Cart, Increment> = setup({
-  types: { context: {} as Cart, events: {} as Increment },
-}).createMachine({
-  context: () => ({ count: 0, lines: Array.from({ length: LINES }, (_, index) => lineOf(index)) }),
-  on: {
-    increment: {
-      actions: assign(({ context }) => {
-        const lines = [...context.lines];
-        const line = lines[context.count % LINES]!;
-        lines[context.count % LINES] = { ...line, quantity: line.quantity + 1 };
-        return { count: context.count + 1, lines };
-      }),
+function replyWithCount({ context, event }: { context: Count; event: Increment }): void {
+  reply(event, context.count);
+}
+
+function cartWith(...actions: (typeof replyWithCount)[]): Statechart<Cart, Increment> {
+  return setup({ types: { context: {} as Cart, events: {} as Increment } }).createMachine({
+    context: () => ({ count: 0, lines: Array.from({ length: LINES }, (_, index) => lineOf(index)) }),
+    on: {
+      increment: {
+        actions: [
+          assign(({ context }) => {
+            const lines = [...context.lines];
+            const line = lines[context.count % LINES]!;
+            lines[context.count % LINES] = { ...line, quantity: line.quantity + 1 };
+            return { count: context.count + 1, lines };
+          }),
+          ...actions,
+        ],
+      },
     },
-  },
-});
+  });
+}
+
+/** A counter with a context of 100 kB. Each event also changes one of its lines. */
+export const cart: Statechart<Cart, Increment> = cartWith();
+export const replyingCart: Statechart<Cart, Increment> = cartWith(replyWithCount);
 
 function lineOf(index: number): Line {
   const sku = `s-${String(index).padStart(5, '0')}`;
   return { sku, quantity: 1, note: sku.padEnd(NOTE_LENGTH, ' deliver by noon') };
 }
+
+/** Holds as many messages as its input says. Each event appends one and drops the oldest, so the size is constant. */
+export const conversation: Statechart<Conversation, Increment, number> = setup({
+  types: { context: {} as Conversation, events: {} as Increment, input: {} as number },
+}).createMachine({
+  context: ({ input }) => ({ count: 0, messages: Array.from({ length: input }, newMessage) }),
+  on: {
+    increment: {
+      actions: [
+        assign(({ context }) => ({
+          count: context.count + 1,
+          messages: [...context.messages.slice(1), newMessage()],
+        })),
+        replyWithCount,
+      ],
+    },
+  },
+});
+
+/** The text is random, so that no part of it can be stored as a copy of another message. */
+function newMessage(): string {
+  return randomBytes(MESSAGE_BYTES / 2).toString('hex');
+}
+
+/** Spawns as many promises as its input says, and finishes when all have resolved. */
+export const batch: Statechart<Count, AnyEventObject, number> = setup({
+  types: { context: {} as Count, input: {} as number },
+  actors: { job: fromPromise(async () => {}) },
+}).createMachine({
+  context: ({ input }) => ({ count: input }),
+  initial: 'running',
+  states: {
+    running: {
+      entry: enqueueActions(({ context, enqueue }) => {
+        for (let number = 0; number < context.count; number++)
+          enqueue.spawnChild('job', { id: `job-${number}` });
+      }),
+      on: { 'xstate.done.actor.*': { actions: assign({ count: ({ context }) => context.count - 1 }) } },
+      always: { guard: ({ context }) => context.count === 0, target: 'finished' },
+    },
+    finished: { type: 'final' },
+  },
+});
 
 /** Nothing notifies this cell, so each wait lasts until its timeout. */
 const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));

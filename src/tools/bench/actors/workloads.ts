@@ -9,6 +9,7 @@ export const WORKLOADS = {
   ask: (runtime: Runtime): Promise<Operation> => askCounters(runtime, 'counter', 1000),
   workflow: async (runtime: Runtime): Promise<Operation> => runWorkflows(runtime),
   'ask-100kb': (runtime: Runtime): Promise<Operation> => askCounters(runtime, 'cart', 100),
+  'request-100kb': (runtime: Runtime): Promise<Operation> => askCounters(runtime, 'replyingCart', 100),
   'ask-blocking': (runtime: Runtime): Promise<Operation> => askCounters(runtime, 'blocker', 1000),
 } as const;
 

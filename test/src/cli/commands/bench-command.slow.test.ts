@@ -78,7 +78,7 @@ describe('synod bench', function () {
     for (const measured of ['medianMs', 'bestMs', 'cpuMs']) expect(row[measured]).to.be.above(0);
   });
 
-  it('compares durable and replicated actors on three workloads by default, and then measures sends', async () => {
+  it('compares durable and replicated actors on four workloads by default, and then measures sends', async () => {
     const { status, stdout } = await workplace.run([
       'bench',
       '--json',
@@ -92,12 +92,18 @@ describe('synod bench', function () {
       .split('\n')
       .map((line): Record<string, unknown> => JSON.parse(line));
     const rows = all.filter(({ system }) => system !== undefined && system !== 'sqlite');
-    expect(all.map(({ operation }) => operation)).to.include.members(['durable', 'memory', 'createActor']);
+    const [durable, memory, plain] = ['durable', 'memory', 'createActor'].map((name) =>
+      all.find(({ operation }) => operation === name),
+    );
+    for (const row of [durable, memory, plain])
+      for (const measured of ['perSecond', 'cpuUs']) expect(row?.[measured]).to.be.above(0);
+    expect(memory?.historyRatio).to.be.above(0);
     expect(rows.map(({ operation, inFlight, system }) => `${operation} ${inFlight} ${system}`)).to.deep.equal(
       [
         ...['ask 1 durable', 'ask 1 replicated', 'ask 1 key-value', 'ask 256 durable', 'ask 256 replicated'],
         ...['workflow 1 durable', 'workflow 1 replicated', 'workflow 256 durable', 'workflow 256 replicated'],
         ...['ask-100kb 256 durable', 'ask-100kb 256 replicated'],
+        ...['request-100kb 256 durable', 'request-100kb 256 replicated'],
       ],
     );
     for (const row of rows)
@@ -149,26 +155,15 @@ describe('synod bench', function () {
     });
   });
 
-  it('measures in-memory actors, plain XState actors and many durable actors', async () => {
-    const args = ['--operations', 'memory,createActor,many', '--actors', '300', '--in-flight', '8'];
-    const { status, stdout, stderr } = await workplace.run([
-      ...['bench', '--json', '--protocol', 'actors', '--seconds', '1', '--rounds', '1'],
-      ...args,
-    ]);
+  it('measures many durable actors', async () => {
+    const args = ['bench', '--json', '--protocol', 'actors', '--operations', 'many', '--actors', '300'];
+    const { status, stdout, stderr } = await workplace.run(args);
     expect([stderr, status]).to.deep.equal(['', 0]);
-    const [memory, plain, many]: Record<string, unknown>[] = stdout
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line));
-    expect(memory).to.include({ operation: 'memory', inFlight: 8 });
-    expect(plain).to.include({ operation: 'createActor' });
-    for (const row of [memory, plain])
-      for (const measured of ['perSecond', 'cpuUs']) expect(row?.[measured]).to.be.above(0);
-    expect(memory?.historyRatio).to.be.above(0);
-    expect(many?.queryMs).to.have.keys('list', 'matches', 'status', 'enteredBefore', 'idPrefix', 'count');
+    const many: Record<string, unknown> = JSON.parse(stdout);
+    expect(many.queryMs).to.have.keys('list', 'matches', 'status', 'enteredBefore', 'idPrefix', 'count');
     expect(many).to.include({ operation: 'many', actors: 300, timers: 30 });
     for (const measured of ['startedPerSecond', 'openedS', 'perSecond', 'startingMb', 'activeMb', 'mappedMb'])
-      expect(many?.[measured]).to.be.above(0);
+      expect(many[measured]).to.be.above(0);
     expect(workplace.leftBehind).to.deep.equal([]);
   });
 
@@ -178,6 +173,8 @@ describe('synod bench', function () {
       '--json',
       '--operations',
       'ycsb-b',
+      '--keys',
+      '500',
       '--in-flight',
       '2',
       '--seconds',
