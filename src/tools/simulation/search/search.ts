@@ -1,7 +1,7 @@
 import type { Random } from '../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import { Corpus } from './corpus.ts';
-import { mutate, type WholeSchedule } from './mutation.ts';
+import { mutate } from './mutation.ts';
 import type { Examined, Schedule } from './schedule.ts';
 
 export interface SearchOptions {
@@ -9,7 +9,7 @@ export interface SearchOptions {
   readonly seed: number;
   readonly stormMs: number;
   /** Runs saved by an earlier search, which are executed first. */
-  readonly kept?: readonly WholeSchedule[];
+  readonly kept?: readonly Schedule[];
 }
 
 /** The fraction of runs that use a fresh seed. */
@@ -26,7 +26,7 @@ export class Search {
   readonly corpus = new Corpus();
   readonly #random: Random;
   readonly #stormMs: number;
-  readonly #kept: WholeSchedule[];
+  readonly #kept: Schedule[];
   #started = 0;
 
   constructor({ seed, stormMs, kept = [] }: SearchOptions) {

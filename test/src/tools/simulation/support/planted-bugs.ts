@@ -29,6 +29,8 @@ export type BuggyExperiment = Omit<ExperimentOptions, 'seed'>;
 export interface PlantedBug {
   readonly what: string;
   readonly experiment: BuggyExperiment;
+  /** See {@link FIRST_SEEDS}. */
+  readonly firstSeeds?: readonly number[] | undefined;
 }
 
 const NO_FAULTS: Strengths = Object.fromEntries(FAULT_NAMES.map((fault) => [fault, 0]));
@@ -37,8 +39,37 @@ const NO_FAULTS: Strengths = Object.fromEntries(FAULT_NAMES.map((fault) => [faul
  * Faults and settings that expose a bug sooner. A bug that needs one kind of fault is found faster without
  * the others.
  */
-const TUNING: Readonly<Record<string, Pick<BuggyExperiment, 'faults' | 'settings' | 'stormMs'>>> = {
-  'a leader serves reads without a round of heartbeats': { faults: { ...NO_FAULTS, partition: 3, cut: 2 } },
+const TUNING: Readonly<Record<string, Pick<BuggyExperiment, 'faults' | 'settings' | 'stormMs' | 'nodes'>>> = {
+  'a leader serves reads without a round of heartbeats': {
+    faults: { ...NO_FAULTS, partition: 3 },
+    settings: { electionTimeoutMs: 45, electionSpreadMs: 20, leaseMs: 30 },
+  },
+  // Needs two elections while a former leader keeps its conflicting entries, and no snapshot that replaces them.
+  'a follower appends entries without checking the previous term': {
+    faults: { ...NO_FAULTS, partition: 3 },
+    settings: {
+      electionTimeoutMs: 30,
+      electionSpreadMs: 20,
+      heartbeatMs: 10,
+      leaseMs: 15,
+      retryMs: 20,
+      logKeptBytes: 1_000_000,
+      logBytesMax: 4_000_000,
+    },
+  },
+  // A fetch must overtake a decision. A cluster that starts small has more joins.
+  'a follower sends its store before earlier groups have ended': {
+    faults: { ...NO_FAULTS, members: 1, reordering: 1 },
+    settings: { pageBytesMax: 100_000 },
+    nodes: 2,
+  },
+  // A commit must overtake a page, and a short storm makes it less likely that a later commit repairs the key.
+  'a joining node overwrites a newer value with an older one': {
+    faults: { ...NO_FAULTS, members: 1, reordering: 1, delay: 20 },
+    settings: { pageBytesMax: 1, retryMs: 120 },
+    nodes: 2,
+    stormMs: 500,
+  },
   'the lease of a leader outlasts the election timeout': {
     faults: { ...NO_FAULTS, partition: 3 },
     // The planted lease lasts as long as the quorum timeout, so a long one leaves more time for a stale read.
@@ -52,6 +83,17 @@ const TUNING: Readonly<Record<string, Pick<BuggyExperiment, 'faults' | 'settings
   },
   // With a short write-behind delay, the applied state and the state on disk rarely differ.
   'a log is compacted before its entries are applied on disk': { settings: { writeBehindMs: 800 } },
+};
+
+/**
+ * Seeds that a search runs first, for bugs that few seeds expose even with {@link TUNING}. If a change of the
+ * protocol makes them miss the bug, the search only takes longer.
+ */
+const FIRST_SEEDS: Readonly<Record<string, readonly number[]>> = {
+  // Needs one client that only reads from the isolated leader, and another that writes to its successor.
+  'a leader serves reads without a round of heartbeats': [5044, 5047, 5093],
+  'a follower appends entries without checking the previous term': [5002, 5006],
+  'a joining node overwrites a newer value with an older one': [5016, 5017],
 };
 
 /** The faults and settings that each rare bug needs. The rest is drawn at random. */
@@ -91,10 +133,12 @@ export const PLANTED_BUGS: Readonly<Record<SimulatedProtocolName, readonly Plant
   eventual: plantedBugsOf('eventual', mapValues(EVENTUAL_BUGS, forEventual)),
   '2pc': TWO_PHASE_BUGS.map(({ what, presume, instrument, faults = {}, settings }) => ({
     what: `${what} (presume ${presume})`,
+    firstSeeds: FIRST_SEEDS[what],
     experiment: {
       protocol: SIMULATED_PROTOCOLS['2pc'],
       faults,
-      settings: { ...settings, presume },
+      ...TUNING[what],
+      settings: { ...settings, ...TUNING[what]?.settings, presume },
       instruments: [instrument],
     },
   })),
@@ -144,6 +188,7 @@ function plantedBugsOf(
 ): PlantedBug[] {
   return Object.entries(bugs).map(([what, instrument]) => ({
     what,
+    firstSeeds: FIRST_SEEDS[what],
     experiment: {
       protocol: SIMULATED_PROTOCOLS[name],
       nodes: NODES[what] ?? 3,

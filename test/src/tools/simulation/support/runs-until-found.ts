@@ -18,6 +18,8 @@ export interface BugSearch {
   /** With `random`, every run uses a fresh seed. */
   readonly way: 'random' | 'guided';
   readonly seed: number;
+  /** The seeds of the first runs of a guided search. */
+  readonly firstSeeds?: readonly number[] | undefined;
   readonly runsMax: number;
 }
 
@@ -30,9 +32,7 @@ export default async function searchForBug(search: BugSearch): Promise<Found> {
   const bug = [...PLANTED_BUGS[protocol], ...RARE_BUGS[protocol]].find((known) => known.what === what);
   if (bug === undefined) throw new TypeError(`unknown planted bug "${what}" for ${protocol}`);
   const common: Common = { stormMs: STORM_MS, ...bug.experiment };
-  return way === 'random'
-    ? searchRandomly(common, seed, runsMax)
-    : searchGuided(common, protocol, seed, runsMax);
+  return way === 'random' ? searchRandomly(common, seed, runsMax) : searchGuided(common, search);
 }
 
 async function searchRandomly(common: Common, seed: number, runsMax: number): Promise<Found> {
@@ -46,16 +46,18 @@ async function searchRandomly(common: Common, seed: number, runsMax: number): Pr
 
 async function searchGuided(
   common: Common,
-  protocol: SimulatedProtocolName,
-  seed: number,
-  runsMax: number,
+  { protocol, seed, firstSeeds = [], runsMax }: BugSearch,
 ): Promise<Found> {
   const { stormMs = STORM_MS, nodes, faults = {} } = common;
   // Kept runs bring their own faults, so they are of no use for a bug that needs specific faults.
   const allowsAnyFaults = Object.keys(faults).length === 0;
   const known = allowsAnyFaults ? readKeptRuns(keptRunsOf(protocol), protocol) : [];
   const kept = known.filter((run) => nodes === undefined || run.nodes === nodes);
-  const search = new Search({ seed, stormMs, kept });
+  const search = new Search({
+    seed,
+    stormMs,
+    kept: [...firstSeeds.map((first) => ({ seed: first })), ...kept],
+  });
   let runs = 0;
   let found: Found;
   await runSearch({

@@ -20,8 +20,11 @@ export function seekPlantedBugs(protocol: SimulatedProtocolName): void {
   });
 }
 
-async function seek(protocol: SimulatedProtocolName, { what, experiment }: PlantedBug): Promise<void> {
-  const found = await searchForBug({ protocol, what, way: 'guided', seed: 1, runsMax: RUNS_MAX });
+async function seek(
+  protocol: SimulatedProtocolName,
+  { what, experiment, firstSeeds }: PlantedBug,
+): Promise<void> {
+  const found = await searchForBug({ protocol, what, way: 'guided', seed: 1, firstSeeds, runsMax: RUNS_MAX });
   expect(found, `in ${RUNS_MAX} runs`).to.not.equal(undefined);
   // A TypeError would mean that the code which plants the bug is itself broken.
   expect(found!.failure.stack).to.not.match(/^TypeError/);
