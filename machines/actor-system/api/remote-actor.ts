@@ -104,8 +104,14 @@ export class RemoteActor<Target = unknown, Event extends EventObject = EventOf<T
 }
 
 /** The references that are in use, by address. */
-const references = new WeakMap<Outgoing, Map<string, WeakRef<RemoteActor>>>();
-const finalizers = new FinalizationRegistry<() => void>((finalize) => finalize());
+class References {
+  readonly byAddress = new Map<string, WeakRef<RemoteActor>>();
+  readonly finalizers = new FinalizationRegistry<string>((address) => {
+    if (this.byAddress.get(address)?.deref() === undefined) this.byAddress.delete(address);
+  });
+}
+
+const references = new WeakMap<Outgoing, References>();
 
 /**
  * Returns the same object for the same address, so that machines can compare references with `===` and keep
@@ -118,20 +124,13 @@ export function referenceTo(
   outgoing = current,
 ): RemoteActor {
   if (outgoing === undefined) return new RemoteActor(machine, id, path);
-  const byAddress = references.get(outgoing) ?? new Map<string, WeakRef<RemoteActor>>();
-  references.set(outgoing, byAddress);
+  if (!references.has(outgoing)) references.set(outgoing, new References());
+  const { byAddress, finalizers } = references.get(outgoing)!;
   const address = JSON.stringify([machine, id, path]);
   const existing = byAddress.get(address)?.deref();
   if (existing !== undefined) return existing;
   const reference = new RemoteActor(machine, id, path, outgoing);
   byAddress.set(address, new WeakRef(reference));
-  finalizers.register(reference, createFinalizer(byAddress, address));
+  finalizers.register(reference, address);
   return reference;
-}
-
-/** Creates the finalizer. It is a separate function so that its closure cannot keep the reference alive. */
-function createFinalizer(byAddress: Map<string, WeakRef<RemoteActor>>, address: string): () => void {
-  return () => {
-    if (byAddress.get(address)?.deref() === undefined) byAddress.delete(address);
-  };
 }

@@ -12,11 +12,11 @@ import { ADAPTING, NO_ENTRY, type Report, type Task } from '../messages/executor
 import { type InspectionChannel, InspectionSender } from '../messages/inspection-channel.ts';
 import { Totals } from '../messages/measurements.ts';
 import type { ActorKey, ChildPath } from '../messages/operations.ts';
-import { machineOf, withTrace } from '../messages/operations.ts';
+import { machineOf } from '../messages/operations.ts';
 import { placeAmong } from '../messages/placement.ts';
-import type { TraceContext } from '../messages/trace-context.ts';
 import { Activation, type ActivationHost, type MachineEntry } from './activation/activation.ts';
 import { checkActorKey, reportOfSent } from './activation/conversions.ts';
+import { SentReports, traced } from './activation/sent-reports.ts';
 import { DeployedVersions } from './definitions/deployed-versions.ts';
 import { LogicLocator } from './definitions/logic-locator.ts';
 import { PureEvents } from './definitions/pure-events.ts';
@@ -50,7 +50,7 @@ interface Suspended {
   /**
    * The events that the step has sent. Set once the step has run and only the start of its children remains.
    */
-  readonly sent?: readonly Report[];
+  readonly sent?: SentReports;
 }
 
 /**
@@ -85,7 +85,7 @@ export class Executor implements WorkerProgram, ActivationHost {
    * Buffers the events sent during a step. They must reach the shard together with the step's result, or they
    * could be sent twice.
    */
-  #sentInStep: Report[] | undefined;
+  #sentInStep: SentReports | undefined;
   #epoch = 0;
   /** Whether the shard has stopped the epoch, and no longer reads its reports. */
   #isFenced = false;
@@ -196,7 +196,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (typeof event?.type !== 'string')
       throw new TypeError(`an event for ${to.join('/')} must be an object with a \`type\``);
     const report = reportOfSent(this, to, event, path);
-    if (this.#sentInStep !== undefined) this.#sentInStep.push(report);
+    if (this.#sentInStep !== undefined) this.#sentInStep.add(report);
     // Between steps, an invocation stops only because its actor is unloaded. It resumes later and needs its watch.
     else if (report.operation.kind !== 'unwatch') this.report(traced(report, this.tracing.active));
   }
@@ -282,7 +282,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       const activation = new Activation(number, load, this);
       this.#activations.set(number, activation);
       if (load.retry !== undefined) this.totals.increment('operator', machineOf(load.key));
-      return this.#inStep(activation, NO_ENTRY, [], () => {
+      return this.#inStep(activation, NO_ENTRY, undefined, () => {
         activation.load(load, previous);
         return true;
       });
@@ -295,7 +295,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       const hasTimers = afterTimersMs !== undefined && queue.progress === undefined;
       if (hasTimers && !this.#fireOverdue(activation, afterTimersMs, task)) return false;
       if (activation.isOver) return true;
-      return this.#inStep(activation, sequence, queue.progress?.sent ?? [], () =>
+      return this.#inStep(activation, sequence, queue.progress?.sent, () =>
         this.#deliver(activation, task, queue),
       );
     }
@@ -313,10 +313,15 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   /** Runs user code on behalf of an activation. If the code throws, only that actor fails. */
-  #inStep(activation: Activation, sequence: number, sent: readonly Report[], run: () => boolean): boolean {
-    const sentReports = [...sent];
+  #inStep(
+    activation: Activation,
+    sequence: number,
+    earlier: SentReports | undefined,
+    run: () => boolean,
+  ): boolean {
+    const sent = earlier ?? new SentReports(activation);
     const firstReport = this.#reports.length;
-    this.#sentInStep = sentReports;
+    this.#sentInStep = sent;
     const isComplete = this.#context.runAs(activation.number, sequence, () => {
       try {
         return run();
@@ -330,7 +335,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (!isComplete || (activation.isOver && !activation.hasFinished)) return isComplete;
     // The last events of an actor must arrive before the notification that it has finished.
     const results = activation.hasFinished ? this.#reports.splice(firstReport) : undefined;
-    for (const report of sentReports) this.#reports.push(traced(report, activation.stepTrace));
+    for (const report of sent.take()) this.#reports.push(report);
     if (results !== undefined) for (const report of results) this.#reports.push(report);
     return true;
   }
@@ -343,7 +348,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const timer of activation.timersDueBefore(beforeMs)) {
       if (!this.#isDurableUpTo(sequence)) return false;
       if (activation.isOver) break;
-      this.#inStep(activation, NO_ENTRY, [], () => {
+      this.#inStep(activation, NO_ENTRY, undefined, () => {
         activation.fire(timer, isObserved);
         return true;
       });
@@ -371,8 +376,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     const mode = isEarly ? 'early' : origin === 'format4' ? 'format4' : 'normal';
     const isUnhandled = requesterOf(operation) !== undefined && activation.ignores(delivery);
     if (!activation.step(delivery, mode, isObserved, operation.trace)) return true;
-    if (isUnhandled)
-      this.#sentInStep!.push({ kind: 'sent', operation: rejectionOf(operation, 'unhandled')! });
+    if (isUnhandled) this.#sentInStep!.add({ kind: 'sent', operation: rejectionOf(operation, 'unhandled')! });
     const { held } = activation;
     if (held === 'others') {
       queue.progress = { delivery, sent: this.#sentInStep! };
@@ -467,10 +471,4 @@ export class Executor implements WorkerProgram, ActivationHost {
     for (const activation of activations)
       this.#context.runAs(activation.number, NO_ENTRY, () => activation.shutDown());
   }
-}
-
-function traced(report: Report, trace: TraceContext | undefined): Report {
-  return trace !== undefined && report.kind === 'sent'
-    ? { kind: 'sent', operation: withTrace(report.operation, trace) }
-    : report;
 }

@@ -99,6 +99,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       arrived: { ...OF_ACTOR, incarnation: PLAIN, operation: operationFormat() },
       sent: { operation: OPERATION },
       unsent: { operation: OPERATION },
+      sentMany: { frame: PLAIN },
       waiting: { sequence: PLAIN },
       warning: { code: PLAIN, message: PLAIN },
       machines: { machines: listOf(MACHINE_SUMMARY) },

@@ -236,6 +236,8 @@ export type Report =
       readonly operation: InputOperation;
     })
   | SentReport
+  /** Many {@link SentReport}s of one step, as a frame of their own. They need much less memory in this form. */
+  | { readonly kind: 'sentMany'; readonly frame: Uint8Array }
   /** The executor is waiting for the journal to become durable up to this sequence number. */
   | { readonly kind: 'waiting'; readonly sequence: number }
   | { readonly kind: 'warning'; readonly code: `SYNOD_${string}`; readonly message: string }

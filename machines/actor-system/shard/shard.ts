@@ -7,6 +7,7 @@ import type { Cancel } from '../../../actors/core/world.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import type { Counted, ToShard } from '../messages/client-messages.ts';
+import { unpackReports } from '../messages/executor-frames.ts';
 import type { Report } from '../messages/executor-messages.ts';
 import { type ActorKey, keyOf, OPERATION, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
@@ -307,6 +308,9 @@ export class Shard {
         // The operation may follow an input that the same code has produced.
         mailboxes.confirm();
         watchers.send(report.operation);
+        return;
+      case 'sentMany':
+        for (const sent of unpackReports(report.frame).reports) this.#handleReport(sent, link);
         return;
       case 'unsent':
         notices.deadLetter(report.operation, 'rejected');

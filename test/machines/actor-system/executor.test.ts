@@ -1,9 +1,10 @@
 import { expect } from 'chai';
 import type { WorkerContext } from '../../../actors/core/worker.ts';
+import { DataCodec } from '../../../machines/actor-system/data/codec/data-codec.ts';
 import { Executor } from '../../../machines/actor-system/executor/executor.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { packTasks, unpackReports } from '../../../machines/actor-system/messages/executor-frames.ts';
-import type { Task } from '../../../machines/actor-system/messages/executor-messages.ts';
+import type { Load, Task } from '../../../machines/actor-system/messages/executor-messages.ts';
 import * as machines from './shard-machines.ts';
 
 function contextWith(scheduled: (() => void)[], post: WorkerContext['post']): WorkerContext {
@@ -30,6 +31,62 @@ describe('Executor', () => {
     executor.receive(packTasks({ kind: 'tasks', epoch: 0, durable: 0, tasks }));
     for (const run of scheduled) run();
     expect(reportsPerFrame).to.deep.equal([64, 64, 22]);
+  });
+
+  /** Starts the lists 1 and 2. The result sends tasks, and returns the actors that have stepped, in order. */
+  function withLists() {
+    const scheduled: (() => void)[] = [];
+    const stepped: number[] = [];
+    const context = contextWith(scheduled, (frame) => {
+      for (const report of unpackReports(frame).reports)
+        if (report.kind === 'stepped') stepped.push(report.activation);
+    });
+    const executor = new Executor(context, userCodeOf(machines), { isDurable: true, strictData: false });
+    const run = (durable: number, tasks: Task[]): number[] => {
+      executor.receive(packTasks({ kind: 'tasks', epoch: 0, durable, tasks }));
+      for (const work of scheduled.splice(0)) work();
+      return stepped.splice(0);
+    };
+    for (const activation of [1, 2]) {
+      const load = {
+        key: ['list', `${activation}`],
+        incarnation: 'a',
+        lastChild: 0,
+        isObserved: false,
+      } as Load;
+      run(0, [{ kind: 'load', activation, sequence: 0, load }, delivery(activation, 0, undefined)]);
+    }
+    return run;
+  }
+
+  /** Without a type, the task starts the actor. */
+  function delivery(activation: number, sequence: number, type: string | undefined): Task {
+    const operation = {
+      machine: 'list',
+      id: `${activation}`,
+      data: new DataCodec().pack({ type }),
+      path: [],
+    };
+    const kind = type === undefined ? 'start' : 'send';
+    return {
+      kind: 'deliver',
+      activation,
+      sequence,
+      operation: { ...operation, kind },
+      origin: 'stored',
+      isObserved: false,
+    };
+  }
+
+  it('lets actors take turns, so that a backlog does not delay another actor', () => {
+    const backlog = [1, 2, 3].map((sequence) => delivery(1, sequence, 'add'));
+    expect(withLists()(4, [...backlog, delivery(2, 4, 'add')])).to.deep.equal([1, 2, 1, 1]);
+  });
+
+  it('runs other actors while one waits for the journal', () => {
+    const run = withLists();
+    expect(run(0, [delivery(1, 1, 'act'), delivery(1, 2, 'add'), delivery(2, 3, 'add')])).to.deep.equal([2]);
+    expect(run(1, [])).to.deep.equal([1, 1]);
   });
 
   it('closes its port for observers when it stops', () => {

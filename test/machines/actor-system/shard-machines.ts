@@ -97,3 +97,4 @@ export const codecs = {
 };
 
 export { bank, customer, household, starter } from './addressing-machines.ts';
+export { desk, echo, mailing } from './shard/growth-machines.ts';

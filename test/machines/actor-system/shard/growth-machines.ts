@@ -1,0 +1,62 @@
+import { assign, createMachine } from 'xstate';
+import { actorOf, startActor } from '../../../../machines/actor-system/api/addressing.ts';
+import { reply, replyWithError } from '../../../../machines/actor-system/api/responses.ts';
+
+/** Replies at once, in a later step, through another actor, or never. */
+export const desk = createMachine({
+  context: { waiting: [] as { type: string }[], count: 0 },
+  initial: 'open',
+  states: {
+    open: { on: { close: { target: 'closed', actions: ({ event }) => reply(event, 'last') } } },
+    closed: { type: 'final' },
+  },
+  on: {
+    count: {
+      actions: [
+        assign({ count: ({ context }) => context.count + 1 }),
+        ({ context, event }) => reply(event, context.count),
+      ],
+    },
+    twice: { actions: ({ event }) => [reply(event, 'first'), reply(event, 'second')] },
+    refuse: { actions: ({ event }) => replyWithError(event, new RangeError('planned')) },
+    symbol: { actions: ({ event }) => reply(event, Symbol('planned')) },
+    wait: { actions: assign({ waiting: ({ context, event }) => [...context.waiting, event] }) },
+    release: { actions: ({ context }) => context.waiting.map((request, index) => reply(request, index)) },
+    pass: { actions: ({ self, event }) => actorOf(self, 'desk', event.to).send({ ...event, type: 'twice' }) },
+    replyAndThrow: {
+      actions: ({ event }) => {
+        reply(event, 'rolled back');
+        throw new Error('planned');
+      },
+    },
+  },
+});
+
+/** Starts many lists in one step and sends each an event, or only sends the events. */
+export const mailing = createMachine({
+  on: {
+    post: {
+      actions: ({ self, event }) => {
+        for (let index = 0; index < event.count; index++) {
+          const id = `${event.prefix ?? ''}${index}`;
+          const list = event.starts ? startActor(self, 'list', { id }) : actorOf(self, 'list', id);
+          list.send({ type: 'add', item: event.item });
+        }
+      },
+    },
+  },
+});
+
+/** Sends itself an event in the same step, so that subscribers see two snapshots. */
+export const echo = createMachine({
+  context: { text: 'x'.repeat(20_000), count: 0 },
+  on: {
+    ping: {
+      actions: [
+        assign({ count: ({ context }) => context.count + 1 }),
+        ({ self }) => self.send({ type: 'pong' }),
+      ],
+    },
+    pong: { actions: assign({ count: ({ context }) => context.count + 1 }) },
+  },
+});
