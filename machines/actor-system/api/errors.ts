@@ -19,6 +19,7 @@ export class UnreadableActorError extends SynodError {
     const saved = `was saved in state ${state} by version ${version ?? 'none'} of its machine`;
     const problem =
       cause instanceof UndecodableError ||
+      cause instanceof IncompleteSnapshotError ||
       cause instanceof RefusedLoadError ||
       (cause instanceof NotExportedError && snapshot === undefined)
         ? `cannot be loaded: ${cause.message}`
@@ -37,6 +38,13 @@ function explain(cause: unknown): string {
 
 /** The reason why an actor is unreadable if an edit to its machine has a specific remedy, which the message names. */
 export class UnsafeEditError extends Error {}
+
+/** The reason why an actor is unreadable if the records of its snapshot do not fit together. */
+export class IncompleteSnapshotError extends Error {
+  constructor() {
+    super('a record of its snapshot is missing or corrupt. Restore a backup, or delete the actor');
+  }
+}
 
 /** The reason why an actor is unreadable if its machine is missing. */
 export class NotExportedError extends Error {

@@ -58,7 +58,9 @@ export class SnapshotLog {
     const reader = new TokenReader(field);
     const [, first, last] = [reader.next(), reader.next() as number, reader.next() as number];
     const records = readRecords(journal, key);
-    const log = new SnapshotLog(versionIn(records, last) ?? field);
+    // A corrupt patch must not be mistaken for a whole snapshot.
+    const mayBeIntact = first === last || isPatch(records.get(last) ?? field);
+    const log = new SnapshotLog((mayBeIntact && versionIn(records, last)) || field);
     log.version = last;
     log.#stored = { first, last, weight: weightOf([...records.values()].slice(1)) };
     log.#unwritten = [];

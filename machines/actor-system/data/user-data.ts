@@ -1,6 +1,6 @@
 import type { EventObject } from 'xstate';
 import { RecordTooLargeError } from '../../../actors/support/errors.ts';
-import { DataLossError, UndecodableError } from '../api/errors.ts';
+import { DataLossError, IncompleteSnapshotError, UndecodableError } from '../api/errors.ts';
 import { type Outgoing, withOutgoing } from '../api/remote-actor.ts';
 import { responseOf } from '../api/responses.ts';
 import { describeThrown, stackOf } from '../api/thrown.ts';
@@ -114,6 +114,7 @@ export class UserData {
       try {
         return this.#codec.unpack(bytes);
       } catch (error) {
+        if (error instanceof IncompleteSnapshotError) throw error;
         if (!isLenient) throw new UndecodableError(error);
         return new DataCodec(undefined, { isLenient }).unpack(bytes);
       }

@@ -1,3 +1,4 @@
+import { IncompleteSnapshotError } from '../../api/errors.ts';
 import { referenceTo } from '../../api/remote-actor.ts';
 import { restoreBinary } from './binaries.ts';
 import type { Codec } from './codecs.ts';
@@ -164,7 +165,7 @@ export class ValueReader {
         return referenceTo(machine!, id!, path);
       }
       case tags.STORED_APART:
-        throw new RangeError('a record of the snapshot is missing or corrupt; restore it from a backup');
+        throw new IncompleteSnapshotError();
       default:
         throw new RangeError(
           `the packed data has the unknown tag ${tag}; a later version may have written it`,
