@@ -112,6 +112,8 @@ function actors(isReplicated: boolean): Subject {
         const actor = await system.start('notebook', { id });
         await actor.send({ type: 'note', text: `${round} of ${id} `.repeat(id === '0' ? 700 : 20) });
       }
+      // The first notebook is large, so these notes are patches. A kill leaves a reply that refers to the last one.
+      for (const text of ['a', 'b', 'c']) await system.get('notebook', '0').ask({ type: 'note', text });
       if ('cluster' in system) await system.cluster.settled();
       beforeClose();
     },
@@ -132,7 +134,7 @@ function actors(isReplicated: boolean): Subject {
           await system.cluster.settled();
           await system.cluster.transferLeadership(0);
         }
-        await system.get('notebook', '1').send({ type: 'note', text: 'last' });
+        for (const id of ['0', '1']) await system.get('notebook', id).send({ type: 'note', text: 'last' });
         const snapshots = await Promise.all(ids.map((id) => system.get('notebook', id).getSnapshot()));
         return fingerprintOf(snapshots.map(({ context }) => context));
       } catch (error) {

@@ -3,6 +3,11 @@ import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { basename, join } from 'node:path';
 import { expect } from 'chai';
 import { seededRandom } from '../../actors/core/world.ts';
+import { readClusterFile } from '../../actors/storage/folder/cluster-file.ts';
+import { readRecords } from '../../machines/actor-system/data/snapshot-log.ts';
+import { readReplies, replyKey } from '../../machines/actor-system/shard/responses/stored-replies.ts';
+import { FolderCopy } from '../../src/actor-system/stored/folder-copy.ts';
+import { pick } from '../../src/tools/simulation/pick.ts';
 import { moduleBeside, nodeArguments } from '../files.ts';
 import { isLong } from '../long.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
@@ -11,8 +16,8 @@ import type { Request, Response } from './subject-process.ts';
 import type { SubjectName } from './subjects.ts';
 
 /**
- * `samples` is the number of cases without SYNOD_LONG. In a replicated system, only the files of node 0 are
- * damaged.
+ * `samples` is the number of random cases without SYNOD_LONG. Single-node actors have a further case for each kind of
+ * record of a large snapshot. In a replicated system, only the files of node 0 are damaged.
  */
 const SWEEPS: readonly { subject: SubjectName; sectorBytes: number; samples: number }[] = [
   { subject: 'journal', sectorBytes: 512, samples: 40 },
@@ -80,6 +85,28 @@ function casesIn(folder: string, sectorBytes: number): Case[] {
   });
 }
 
+/** Returns the stored values of a whole snapshot, of a patch and, after a kill, of a reply that refers to a patch. */
+async function snapshotRecordsIn(folder: string, isKilled: boolean): Promise<Buffer[]> {
+  await using copy = await FolderCopy.open(folder, readClusterFile(folder)!, 'refuse', {});
+  const { journal } = copy.nodes[0]!;
+  const [whole, ...patches] = readRecords(journal, ['notebook', '0']).values();
+  const replies = readReplies(journal).filter(({ source }) => source !== undefined);
+  expect(patches).not.to.be.empty;
+  if (isKilled) expect(replies).not.to.be.empty;
+  const values = [whole!, patches.at(-1)!].map((value) => Buffer.from(value));
+  return isKilled ? [...values, Buffer.from(journal.get(replyKey(replies[0]!.caller))!)] : values;
+}
+
+/** Returns the cases that damage a sector in which a value begins. */
+function casesAt(value: Buffer, folder: string, cases: readonly Case[], sectorBytes: number): Case[] {
+  const files = new Map(cases.map(({ file }) => [file, Buffer.alloc(0)]));
+  for (const file of files.keys()) files.set(file, readFileSync(join(folder, file)));
+  return cases.filter(({ file, position }) => {
+    const start = files.get(file)!.indexOf(value, position);
+    return start >= 0 && start < position + sectorBytes;
+  });
+}
+
 /**
  * Classifies a response. The result starts with WRONG unless the data is correct or an error code identifies
  * the corruption.
@@ -119,9 +146,12 @@ describe('corruption of one sector in a data folder', function () {
         const expected = await readCopy(() => {});
         expect(outcomeOf(expected, expected.fingerprint)).to.equal('right data');
         const all = casesIn(intact, sectorBytes);
+        const aims = subject === 'single-node actors' ? await snapshotRecordsIn(intact, isKilled) : [];
+        const aimed = aims.map((value) => casesAt(value, intact, all, sectorBytes));
+        for (const choices of aimed) expect(choices).not.to.be.empty;
         const cases = isLong
           ? all
-          : Array.from({ length: samples }, () => all[random.integer(0, all.length - 1)]!);
+          : [...Array<Case[]>(samples).fill(all), ...aimed].map((choices) => pick(random, choices));
         const counts: Record<string, number> = {};
         const wrong: string[] = [];
         for (const { file, position, damage } of cases) {
