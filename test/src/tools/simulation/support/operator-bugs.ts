@@ -120,9 +120,9 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
     'a failed actor forgets its replies',
     'A reply survives a failure',
     (original) => ({
-      collect(writes) {
+      collect(writes, options) {
         if (this.record !== undefined) this.record.heldResponses = undefined;
-        original.collect.call(this, writes);
+        return original.collect.call(this, writes, options);
       },
     }),
   ),
