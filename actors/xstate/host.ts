@@ -14,6 +14,8 @@ export interface ActorHost {
   created(child: AnyActorRef): void;
   /** Called before a child starts (`startActor`). */
   starting(child: AnyActorRef): void;
+  /** Called before an actor starts, processes an event or stops. XState changes its snapshot at no other time. */
+  running(actor: AnyActorRef): void;
   /** Called as soon as it is decided that a child stops, and possibly again when it does (`stopActor`). */
   stopping(child: AnyActorRef): void;
   /** Called when a child has finished, failed or stopped (`terminateActor`). */
@@ -115,6 +117,7 @@ function actAs<Result>(actor: Hooked, method: (event: EventObject) => Result, ev
   const hooks = hooksOf(actor);
   const outer = hooks.acting;
   hooks.acting = actor;
+  hooks.host.running(actor);
   try {
     return method.call(actor, event!);
   } finally {

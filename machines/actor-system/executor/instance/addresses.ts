@@ -6,7 +6,7 @@ import { waitingAddressOf } from '../../api/responses.ts';
 import type { ChildAlias } from '../../data/saved-machine.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import { idOf, isInvocationPath, machineOf } from '../../messages/operations.ts';
-import { childrenOf, descendantsOf, hasEnded, listedIn } from './children.ts';
+import { childrenOf, descendantsOf, hasEnded, listedIn, markChanged } from './children.ts';
 
 /** Maps an actor and its descendants to addresses that are stable across restarts. */
 export class Addresses {
@@ -36,6 +36,7 @@ export class Addresses {
   setAlias(child: AnyActorRef, alias: ChildAlias): void {
     this.#aliases ??= new WeakMap();
     this.#aliases.set(child, alias);
+    markChanged(child);
   }
 
   aliasNextChild(alias: ChildAlias): void {

@@ -2,7 +2,7 @@ import type { AnyActorRef } from 'xstate';
 import type { SavedMachine } from '../../data/saved-machine.ts';
 import { runsOnStart } from '../definitions/logic-kinds.ts';
 import type { ChildNumbers } from './child-numbers.ts';
-import { isStopped } from './children.ts';
+import { isStopped, markChanged } from './children.ts';
 import { persist } from './save-actor.ts';
 
 interface Child {
@@ -66,6 +66,7 @@ export class ChildTable {
   noteOutcome(child: AnyActorRef, outcome: 'queued' | 'delivered'): void {
     const entry = this.#entryOf(child);
     if (entry.outcome !== 'delivered') entry.outcome = outcome;
+    markChanged(child);
   }
 
   /**

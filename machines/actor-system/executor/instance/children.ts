@@ -13,6 +13,8 @@ import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
 
 // As the value of a `WeakMap`, a set of children would keep the whole actor alive until a full garbage collection.
 const CHILDREN = Symbol('children');
+const RUNNING = Symbol('running');
+const CHANGED = Symbol('changed');
 const LISTING = Symbol('listing');
 const STOPPED = Symbol('stopped');
 const NONE: ReadonlySet<AnyActorRef> = new Set();
@@ -31,6 +33,9 @@ export const NO_CHILDREN: Listing = { listed: {}, keys: [], unlisted: [] };
 
 type Member = AnyActorRef & {
   [CHILDREN]?: Set<AnyActorRef>;
+  /** The children that are not yet known to have ended. */
+  [RUNNING]?: Set<AnyActorRef>;
+  [CHANGED]?: Set<AnyActorRef> | undefined;
   [LISTING]?: Listing | undefined;
   [STOPPED]?: true;
 };
@@ -40,7 +45,26 @@ export function adopt(child: AnyActorRef): void {
   const parent = parentOf(child) as Member;
   parent[CHILDREN] ??= new Set();
   parent[CHILDREN].add(child);
+  parent[RUNNING] ??= new Set();
+  parent[RUNNING].add(child);
   parent[LISTING] = undefined;
+  markChanged(child);
+}
+
+/** Makes the next save of the instance save an actor and its ancestors again. */
+export function markChanged(actor: AnyActorRef): void {
+  const parent = parentOf(actor) as Member | undefined;
+  if (parent === undefined) return;
+  parent[CHANGED] ??= new Set();
+  parent[CHANGED].add(actor);
+  markChanged(parent);
+}
+
+/** Returns the children that were marked since the last call. */
+export function takeChanged(actor: Member): ReadonlySet<AnyActorRef> {
+  const changed = actor[CHANGED];
+  if (changed !== undefined) actor[CHANGED] = undefined;
+  return changed ?? NONE;
 }
 
 /** Returns the children of an actor, whether or not its snapshot lists them. */
@@ -75,9 +99,10 @@ export function* descendantsOf(actor: AnyActorRef): Iterable<AnyActorRef> {
 }
 
 /** Returns whether a descendant that has not ended satisfies a condition. */
-export function someRunning(actor: AnyActorRef, condition: (child: AnyActorRef) => boolean): boolean {
-  for (const child of childrenOf(actor))
-    if (!hasEnded(child) && (condition(child) || someRunning(child, condition))) return true;
+export function someRunning(actor: Member, condition: (child: AnyActorRef) => boolean): boolean {
+  for (const child of actor[RUNNING] ?? NONE)
+    if (hasEnded(child)) actor[RUNNING]!.delete(child);
+    else if (condition(child) || someRunning(child, condition)) return true;
   return false;
 }
 
@@ -139,7 +164,13 @@ export function forgetUnreachable(
   pending.push(holders());
   while (pending.length > 0 && unreached.size > 0)
     for (const object of objectsIn(pending.splice(0))) if (isActor(object)) reach(object);
-  for (const child of unreached) (parentOf(child) as Member)[CHILDREN]!.delete(child);
+  for (const child of unreached) {
+    const parent = parentOf(child) as Member;
+    parent[CHILDREN]!.delete(child);
+    parent[RUNNING]!.delete(child);
+    parent[CHANGED]?.delete(child);
+    markChanged(parent);
+  }
   for (const parent of new Set(Array.from(unreached, parentOf)) as Set<Member>) {
     const listing = parent[LISTING];
     parent[LISTING] = listing && {

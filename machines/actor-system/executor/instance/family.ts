@@ -30,6 +30,7 @@ import {
   forgetUnreachable,
   hasEnded,
   isStopped,
+  markChanged,
   markStopped,
   someRunning,
   stopDescendantsOf,
@@ -297,6 +298,10 @@ export class Family implements ActorHost {
     const snapshot = child.getSnapshot();
     if (isMachineSnapshot(snapshot)) gateMachine(snapshot.machine);
     this.#children.noteStart(child);
+  }
+
+  running(actor: AnyActorRef): void {
+    markChanged(actor);
   }
 
   stopping(child: AnyActorRef): void {

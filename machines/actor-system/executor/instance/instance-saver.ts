@@ -4,7 +4,7 @@ import type { ChildAlias, SavedInstance, SavedMachine, SavedTimer } from '../../
 import type { ActorKey } from '../../messages/operations.ts';
 import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
-import { childrenOf } from './children.ts';
+import { childrenOf, markChanged } from './children.ts';
 import type { Family } from './family.ts';
 import type { Restored } from './restore.ts';
 import { type KnownChildren, type LastSave, saveActor } from './save-actor.ts';
@@ -70,7 +70,9 @@ export class InstanceSaver implements KnownChildren {
   }
 
   entriesOf(actor: AnyActorRef, snapshot: AnyMachineSnapshot): SavedEntries {
-    return this.#entriesOf(actor, snapshot.machine).save(snapshot);
+    const entries = this.#entriesOf(actor, snapshot.machine);
+    if (entries.readsContext) markChanged(actor);
+    return entries.save(snapshot);
   }
 
   numberOf(child: AnyActorRef): number {
@@ -91,6 +93,8 @@ export class InstanceSaver implements KnownChildren {
 
   noteUnsaved(kind: 'unnamedLogic' | 'hiddenActors', actor: AnyActorRef): void {
     if (this.#unsaved?.kind !== 'unnamedLogic') this.#unsaved = { kind, actor };
+    // Each save must find it again.
+    markChanged(actor);
   }
 
   #nameOf(actor: AnyActorRef): string {

@@ -20,7 +20,16 @@ import {
 import { isMachineSnapshot, isTask } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { providedGuards } from '../module/provided-guards.ts';
-import { hasEnded, isStopped, type Listing, listingOf, NO_CHILDREN, someRunning } from './children.ts';
+import {
+  hasEnded,
+  isStopped,
+  type Listing,
+  listingOf,
+  markChanged,
+  NO_CHILDREN,
+  someRunning,
+  takeChanged,
+} from './children.ts';
 
 /** The information about an instance's children that is needed to save them. */
 export interface KnownChildren {
@@ -43,33 +52,27 @@ export interface KnownChildren {
   noteUnsaved(kind: 'unnamedLogic' | 'hiddenActors', child: AnyActorRef): void;
 }
 
-/**
- * The parts of an actor's last saved state, and what they were made from. The next save compares these sources with
- * the current ones, so no code that changes a child has to report that.
- */
+/** The children of an actor as they were last saved. */
 export interface LastSave {
-  machine?: SavedMachine;
-  snapshot?: object;
-  entries?: object;
   children?: Record<string, SavedChild>;
   listing?: Listing;
-  /** By the keys of `children`. */
-  slots?: ReadonlyMap<string, Slot> | undefined;
+  slots?: ReadonlyMap<AnyActorRef, Slot> | undefined;
 }
 
-/** A child, and its place among the saved children of its parent. */
+/** The place of a child among the saved children of its parent. */
 interface Slot extends LastSave {
-  readonly child: AnyActorRef;
   readonly key: string;
   /** The key in the snapshot of the parent, or undefined if that does not list the child. */
   readonly listedAs: string | undefined;
   entry: SavedChild | undefined;
-  alias?: ChildAlias | undefined;
 }
 
 /**
  * Persists an actor and its children like XState does, but leaves contexts untouched, because they may be
- * circular or refer to any actor. Reuses the unchanged parts of the last save, and updates its `children` in place.
+ * circular or refer to any actor.
+ *
+ * Updates the children of the last save in place, and only those that {@link markChanged} has marked. A child whose
+ * entry can change without a mark, such as a copy of mutable data, is marked again whenever it is saved.
  */
 export function saveActor(
   actor: AnyActorRef,
@@ -79,26 +82,20 @@ export function saveActor(
 ): SavedMachine {
   if (!isMachineSnapshot(snapshot)) return saveOther(actor, childInfo);
   const isWrapped = !isMachine(logicOf(actor));
+  if (isWrapped) markChanged(actor);
   const wrapper = isWrapped ? additionsOf(actor, snapshot) : undefined;
   if (isWrapped && wrapper === undefined) return saveOther(actor, childInfo);
-  const children = saveChildren(listingOf(actor, snapshot), childInfo, last);
-  const entries = childInfo.entriesOf(actor, snapshot);
-  const isUnchanged =
-    last.snapshot === snapshot && last.entries === entries && last.machine!.children === children;
-  if (isUnchanged && !isWrapped) return last.machine!;
   const { status, value, context, output, error, machine } = snapshot;
+  const children = saveChildren(actor, listingOf(actor, snapshot), childInfo, last);
   const order = orderOf(snapshot);
   const guards = providedGuards.get(machine);
-  last.machine = Object.assign(
+  return Object.assign(
     { status, value, context, output, error, children, historyValue: saveHistory(snapshot) },
-    entries,
+    childInfo.entriesOf(actor, snapshot),
     order && { order },
     guards && { providedGuards: guards },
     !isEmpty(wrapper) && { wrapper },
   ) as SavedMachine;
-  last.snapshot = snapshot;
-  last.entries = entries;
-  return last.machine;
 }
 
 /** Copies the parts of a saved state that the next save may update in place. */
@@ -124,7 +121,9 @@ export function persist(actor: AnyActorRef): SavedMachine {
 }
 
 function saveOther(actor: AnyActorRef, childInfo: KnownChildren): SavedMachine {
-  const saved = childInfo.unsettledState(actor) ?? persist(actor);
+  const unsettled = childInfo.unsettledState(actor);
+  const saved = unsettled ?? persist(actor);
+  if (unsettled === undefined && saved !== actor.getSnapshot()) markChanged(actor);
   // A task creates its children again when it restarts.
   if (isTask(actor) || hasEnded(actor)) return saved;
   const isReducer = typeof logicOf(actor)!.config === 'function';
@@ -151,25 +150,25 @@ function additionsOf(actor: AnyActorRef, snapshot: AnyMachineSnapshot): object |
 }
 
 function saveChildren(
+  actor: AnyActorRef,
   listing: Listing,
   childInfo: KnownChildren,
   last: LastSave,
 ): Record<string, SavedChild> {
-  const isNew = last.listing !== listing;
-  if (isNew) {
-    last.slots = listing === NO_CHILDREN ? undefined : slotsOf(listing, childInfo, last.slots);
-    last.listing = listing;
-    last.children = {};
+  const changed = takeChanged(actor);
+  if (last.listing === listing) {
+    for (const child of changed) {
+      const slot = last.slots?.get(child);
+      if (slot !== undefined) last.children![slot.key] = saveChild(child, slot, childInfo);
+    }
+    return last.children!;
   }
-  const children = last.children!;
-  for (const slot of last.slots?.values() ?? []) {
-    const entry = saveChild(slot, childInfo);
-    if (isNew || entry !== slot.entry) children[slot.key] = entry;
-    slot.entry = entry;
-    // A child that has ended needs its logic only for the methods of a machine's snapshot.
-    if (childInfo.logic.isUnnamed(entry.src) && (isRunning(entry) || 'entered' in entry.snapshot))
-      childInfo.noteUnsaved('unnamedLogic', slot.child);
-  }
+  const children: Record<string, SavedChild> = {};
+  last.slots = listing === NO_CHILDREN ? undefined : slotsOf(listing, childInfo, last.slots);
+  for (const [child, slot] of last.slots ?? [])
+    children[slot.key] = (!changed.has(child) && slot.entry) || saveChild(child, slot, childInfo);
+  last.listing = listing;
+  last.children = children;
   return children;
 }
 
@@ -177,46 +176,45 @@ function slotsOf(
   { listed, keys, unlisted }: Listing,
   childInfo: KnownChildren,
   earlier: LastSave['slots'],
-): Map<string, Slot> {
-  const slots = new Map<string, Slot>();
-  const add = (child: AnyActorRef, key: string, listedAs: string | undefined): void => {
-    const slot = earlier?.get(key);
-    slots.set(key, slot?.child === child ? slot : { child, key, listedAs, entry: undefined });
+): Map<AnyActorRef, Slot> {
+  const slots = new Map<AnyActorRef, Slot>();
+  const add = (child: AnyActorRef, listedAs: string | undefined): void => {
+    const slot = earlier?.get(child);
+    if (slot !== undefined && slot.listedAs === listedAs) slots.set(child, slot);
+    else {
+      const key = listedAs === undefined ? `${child.id}#${childInfo.numberOf(child)}` : String(child.id);
+      slots.set(child, { key, listedAs, entry: undefined });
+    }
   };
-  for (const listedAs of keys) {
-    const child = listed[listedAs];
-    if (child !== undefined) add(child, String(child.id), listedAs);
-  }
-  for (const child of unlisted) add(child, `${child.id}#${childInfo.numberOf(child)}`, undefined);
+  for (const listedAs of keys) if (listed[listedAs] !== undefined) add(listed[listedAs], listedAs);
+  for (const child of unlisted) add(child, undefined);
   return slots;
 }
 
-function saveChild(slot: Slot, childInfo: KnownChildren): SavedChild {
-  const { child, key, listedAs, entry: last } = slot;
+function saveChild(child: AnyActorRef, slot: Slot, childInfo: KnownChildren): SavedChild {
   const snapshot = saveActor(child, childInfo, slot);
-  const systemId = systemIdOf(child, childInfo);
+  const { systemId, syncSnapshot } = childOptionsOf(child);
   const alias = childInfo.aliasOf(child);
-  const stopped = snapshot.status === 'active' && isStopped(child) ? true : undefined;
-  const isUnchanged = last?.snapshot === snapshot && last.systemId === systemId && last.isStopped === stopped;
-  if (isUnchanged && slot.alias === alias) return last;
-  slot.alias = alias;
-  const { syncSnapshot } = childOptionsOf(child);
-  const entry: SavedChild = { snapshot, src: childInfo.logic.toLocation(child.src), systemId, syncSnapshot };
-  if (alias !== undefined) entry.alias = alias;
-  if (stopped) entry.isStopped = true;
-  if (listedAs === undefined) return { alias: { name: child.id }, ...entry, unlistedId: child.id };
-  if (listedAs !== key) entry.listedAs = listedAs;
-  return entry;
-}
-
-/** Another child may have taken over the `systemId` of one that has ended. */
-function systemIdOf(child: AnyActorRef, childInfo: KnownChildren): string | undefined {
-  const { systemId } = childOptionsOf(child);
-  if (systemId === undefined) return undefined;
-  const holder = child.system.get(systemId);
+  // Another child may take over the `systemId` of one that has ended.
+  if (systemId !== undefined) markChanged(child);
+  const holder = systemId === undefined ? undefined : child.system.get(systemId);
   const isRegistered =
     holder === child || (holder === undefined && childInfo.unsettledState(child) !== undefined);
-  return isRegistered ? systemId : undefined;
+  const entry: SavedChild = {
+    snapshot,
+    src: childInfo.logic.toLocation(child.src),
+    systemId: isRegistered ? systemId : undefined,
+    syncSnapshot,
+  };
+  if (alias !== undefined) entry.alias = alias;
+  if (snapshot.status === 'active' && isStopped(child)) entry.isStopped = true;
+  // A child that has ended needs its logic only for the methods of a machine's snapshot.
+  if (childInfo.logic.isUnnamed(entry.src) && (isRunning(entry) || 'entered' in snapshot))
+    childInfo.noteUnsaved('unnamedLogic', child);
+  const { key, listedAs } = slot;
+  if (listedAs !== undefined && listedAs !== key) entry.listedAs = listedAs;
+  slot.entry = listedAs === undefined ? { alias: { name: child.id }, ...entry, unlistedId: child.id } : entry;
+  return slot.entry;
 }
 
 /** The persisted form of history states depends on the version of XState. */

@@ -23,6 +23,11 @@ export class StateEntries {
     this.#createdMs = createdMs;
   }
 
+  /** Whether the saved form depends on the context, which an action may change in place. */
+  get readsContext(): boolean {
+    return this.#contexts !== undefined;
+  }
+
   note(state: AnyStateNode, timeMs: number, context: unknown, changed?: readonly string[]): void {
     this.#enteredMs[state.order] = timeMs;
     this.#saved = undefined;

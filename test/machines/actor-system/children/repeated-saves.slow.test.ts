@@ -26,7 +26,7 @@ const SEEDS = isLong ? 1000 : 20;
 const STEPS = 8;
 const codec = new DataCodec();
 
-/** Creates a machine anew. A step is the type of an event, or the number of the asynchronous code to run. */
+/** Creates a new machine. A step is the type of an event, or the number of the asynchronous code to run. */
 type Create = (world: OutsideWorld) => AnyStateMachine;
 type Step = string | number;
 
@@ -101,7 +101,7 @@ describe('an actor that is saved after every step has the same state as one that
     getPersistedSnapshot: (snapshot) => snapshot,
   };
   const spawnKept = assign({
-    kept: ({ spawn }) => spawn('child' as never, { id: 'child', systemId: 'system' } as never),
+    kept: ({ spawn }) => spawn('child' as never, { id: 'child' } as never),
   });
   const parentOf = (child: AnyActorLogic, actions: Readonly<Record<string, unknown>>): AnyStateMachine =>
     setup({ actors: { child, inert } }).createMachine({
@@ -125,14 +125,26 @@ describe('an actor that is saved after every step has the same state as one that
   });
 
   it('if another child takes over the `systemId` of a promise whose outcome is queued', async () => {
-    const create: Create = (world) =>
-      parentOf(
-        fromPromise(() => new Promise((resolve) => world.waiting.set('promise', () => resolve(0)))),
-        {
-          take: spawnChild('inert', { systemId: 'system' }),
-        },
-      );
-    await expectSameStates(create, [0, 'take']);
+    const create: Create = (world) => {
+      const job = fromPromise(() => new Promise((resolve) => world.waiting.set('job', () => resolve(0))));
+      const actions = {
+        run: [spawnChild(job, { id: 'first', systemId: 'system' })],
+        take: spawnChild('inert', { id: 'second', systemId: 'system' }),
+      };
+      return parentOf(inert, actions);
+    };
+    await expectSameStates(create, ['run', 0, 'wait', 'take']);
+  });
+
+  it('if the outcome of a promise is delivered in a later step', async () => {
+    await expectSameStates(
+      () =>
+        parentOf(
+          fromPromise(async () => 1),
+          {},
+        ),
+      ['wait', 'wait', 0],
+    );
   });
 
   it('if a child forgets a child of its own without a new snapshot', async () => {
