@@ -1,7 +1,7 @@
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { threadId } from 'node:worker_threads';
-import { idempotencyKey } from 'synod/actor';
+import { idempotencyKey, reply } from 'synod/actor';
 import { assign, type EventObject, emit, fromCallback, fromPromise, raise, setup, spawnChild } from 'xstate';
 import { stepWallClock } from './step-wall-clock.ts';
 
@@ -78,7 +78,7 @@ export const ledger = setup({
       | { type: 'add' | 'announce' | 'throwValue'; value: unknown }
       | { type: 'forward'; to: { send(event: EventObject): void }; event: EventObject }
       | ({ type: 'misbehave' } & Misbehaviour)
-      | { type: 'addThread' | 'finish' },
+      | { type: 'addThread' | 'count' | 'finish' },
     emitted: {} as { type: 'announced'; value: unknown },
     output: {} as unknown[],
   },
@@ -90,6 +90,7 @@ export const ledger = setup({
     add: { actions: assign({ entries: ({ context, event }) => [...context.entries, event.value] }) },
     addThread: { actions: assign({ entries: ({ context }) => [...context.entries, threadId] }) },
     announce: { actions: emit(({ event }) => ({ type: 'announced', value: event.value })) },
+    count: { actions: ({ context, event }) => reply(event, context.entries.length) },
     forward: { actions: ({ event }) => event.to.send(event.event) },
     misbehave: {
       actions: [

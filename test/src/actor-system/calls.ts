@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'chai';
 import { createActor } from 'xstate';
 import { shipment } from './acceptance-machines.ts';
@@ -17,6 +18,23 @@ export function defineCalls({ harness, newPath }: ModeSuite): void {
     expect(snapshots.map(({ context }) => context.entries)).to.deep.equal(
       numbers(50).map((n) => numbers(n + 1)),
     );
+  });
+
+  it('keeps the requests, asks and subscriptions of a growing actor in step', async () => {
+    const ledger = await start('growing');
+    const texts = numbers(12).map((number) => `${number} `.repeat(500));
+    let published: unknown;
+    const subscription = ledger.subscribe(({ context }) => (published = context.entries));
+    const rounds = await Promise.all(
+      texts.map((value) =>
+        Promise.all([ledger.ask({ type: 'add', value }), ledger.request({ type: 'count' })]),
+      ),
+    );
+    expect(rounds.map(([{ context }, count]) => [context.entries, count])).to.deep.equal(
+      numbers(12).map((number) => [texts.slice(0, number + 1), number + 1]),
+    );
+    await until(() => isDeepStrictEqual(published, texts));
+    subscription.unsubscribe();
   });
 
   it('preserves the order of sends and reads that are not awaited', async () => {
