@@ -157,20 +157,21 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
              * Waits for the run number. Once it arrives, this node has applied all writes from previous runs.
              */
             beginning: { always: { guard: 'hasBegun', target: 'running' } },
-            running: {
-              entry: 'start',
-              initial: 'upgrading',
-              states: {
-                /** A member may run a release that cannot read this version of the program's journal. */
-                upgrading: {
-                  entry: 'askVersions',
-                  always: { guard: 'isUpgraded', target: 'upgraded' },
-                  after: { retryMs: { target: 'upgrading', reenter: true } },
-                  on: { versionReport: { actions: 'handle' } },
-                },
-                upgraded: {},
-              },
+            running: { entry: 'start' },
+          },
+        },
+        members: {
+          initial: 'unasked',
+          states: {
+            unasked: { always: { guard: 'hasBegun', target: 'upgrading' } },
+            /** A member may run a release that cannot read this version of the program's journal. */
+            upgrading: {
+              entry: 'askVersions',
+              always: { guard: 'isUpgraded', target: 'upgraded' },
+              after: { retryMs: { target: 'upgrading', reenter: true } },
+              on: { versionReport: { actions: 'handle' } },
             },
+            upgraded: {},
           },
         },
         workers: {
