@@ -3,8 +3,12 @@ import { unpack } from 'msgpackr';
 import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
 import { applyPatches, isPatch } from '../../../../machines/actor-system/data/patches/patch.ts';
 import { PatchWriter } from '../../../../machines/actor-system/data/patches/patch-writer.ts';
+import {
+  codecs,
+  edit,
+  initialContext,
+} from '../../../../src/tools/simulation/protocols/actors/growth/random-edits.ts';
 import { isLong } from '../../../long.ts';
-import { codecs, edit, initialContext } from './random-edits.ts';
 
 const codec = new DataCodec(codecs);
 

@@ -1,8 +1,10 @@
+import type { ActorRecord } from '../../../../../machines/actor-system/data/actor-record.ts';
 import { readTable, TABLES } from '../../../../../machines/actor-system/data/records.ts';
 import { INIT } from '../../../../../machines/actor-system/messages/child-events.ts';
 import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages/history.ts';
 import { idOf, machineOf } from '../../../../../machines/actor-system/messages/operations.ts';
 import { GROUP_COUNT } from '../../../../../machines/actor-system/messages/summary.ts';
+import { readReplies } from '../../../../../machines/actor-system/shard/responses/stored-replies.ts';
 import { idOfMember, newGroup } from '../../../../../machines/actor-system/shard/state/index-records.ts';
 import { END, START, type TicketContext, WORK } from '../../protocols/actors/operator/ticket-machine.ts';
 import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
@@ -102,6 +104,7 @@ const removedActorsLeaveNothing: ActorInvariant<StoredShard> = {
     const numbers = (list: readonly unknown[] = []) => list.map((_, index) => [index]);
     const suffixes: Record<string, (actor: StoredActor) => readonly (readonly number[])[]> = {
       [TABLES.summary]: () => [[]],
+      [TABLES.snapshot]: ({ record }) => Array.from(storedVersionsOf(record), (version) => [version]),
       [TABLES.history]: ({ record: { history } }) =>
         history === undefined ? [] : Array.from(chunksOf(history), ([first]) => [first]),
       [TABLES.failedOperation]: ({ record }) => (record.failedOperation === undefined ? [] : [[]]),
@@ -117,10 +120,24 @@ const removedActorsLeaveNothing: ActorInvariant<StoredShard> = {
   },
 };
 
+function* storedVersionsOf({ snapshot }: ActorRecord): Iterable<number> {
+  for (let version = snapshot?.version ?? 0; snapshot?.isStored(version); version--) yield version;
+}
+
+const storedRepliesAreComplete: ActorInvariant<StoredShard> = {
+  name: 'Stored replies are complete',
+  *violations({ journal }) {
+    for (const { caller, reply, responder } of readReplies(journal))
+      if (reply?.kind === 'forgotten' && responder === undefined)
+        yield `the reply to operation ${caller.operation} of session ${caller.session} refers to a missing snapshot`;
+  },
+};
+
 /** These invariants hold for the content of a disk at any time. */
 export const STORED_INVARIANTS: readonly ActorInvariant<StoredShard>[] = [
   theIndexMatchesTheActors,
   countsMatchTheActors,
   historiesMatchTheEvents,
   removedActorsLeaveNothing,
+  storedRepliesAreComplete,
 ];

@@ -15,6 +15,7 @@ import { AddressingWorkload } from './addressing/addressing-workload.ts';
 import { ChainWorkload } from './chains/chain-workload.ts';
 import { DeployWorkload } from './deploys/deploy-workload.ts';
 import { Rollout } from './deploys/rollout.ts';
+import { GrowthWorkload } from './growth/growth-workload.ts';
 import { OperatorWorkload } from './operator/operator-workload.ts';
 import { Mover } from './partitions/mover.ts';
 import { ProbeWorkload } from './partitions/probe-workload.ts';
@@ -84,6 +85,7 @@ const OPTIONAL = {
   operator: OperatorWorkload,
   chains: ChainWorkload,
   restores: RestoreWorkload,
+  growth: GrowthWorkload,
   probes: ProbeWorkload,
   inbox: InboxWorkload,
 };
@@ -91,7 +93,7 @@ const OPTIONAL = {
 type OptionalWorkloads = { [Name in keyof typeof OPTIONAL]?: InstanceType<(typeof OPTIONAL)[Name]> };
 
 /** Like the history, these workloads are checked when the system is first idle, and again after the restarts. */
-const CHECKED_WITH_HISTORY = ['addressing', 'retries', 'deploys', 'inbox'] as const;
+const CHECKED_WITH_HISTORY = ['addressing', 'retries', 'deploys', 'inbox', 'growth'] as const;
 /** These workloads are checked each time the system is idle. */
 const CHECKED_AT_REST = ['operator', 'chains', 'restores'] as const;
 
@@ -125,7 +127,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (rollout !== undefined) watchForConfig(this.host, this.violations);
     this.#random = derivedRandom(seed, 'system');
     const length =
-      settings.retention || settings.restores
+      settings.retention || settings.restores || settings.growth
         ? 0
         : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
     this.#actors = Array.from({ length }, (_, index) => `actor-${index}`);
@@ -239,6 +241,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#lateSender = this.violations.watch(this.#connectLate());
     for (const name of ['addressing', 'retries', 'operator', 'chains'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
+    if (settings.growth) this.#runInBackground(this.#add('growth').run([...clients.values()]));
     if (settings.deploys) await this.#add('deploys').start();
     if (this.#postgres !== undefined) this.#workOn(this.#postgres);
     await pause(clock, PROLOGUE_MS);
@@ -381,7 +384,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   /** Adds the only sender after the last restore, because a client does not survive one. */
   async #runRestores(): Promise<void> {
-    await this.#add('restores').run();
+    await (this.world.settings.growth ? this.#add('growth').runWithRestore() : this.#add('restores').run());
     this.#addSender(OWNER, this.world.owner);
   }
 

@@ -14,6 +14,7 @@ import {
   type RetentionSettings,
 } from '../../../../../machines/actor-system/shard/settings.ts';
 import { BadOptionError } from '../../../../errors.ts';
+import { pick } from '../../pick.ts';
 import type { Limits } from './recorder/history.ts';
 
 const MODES = ['durable', 'raft', 'paxos', 'postgres'] as const;
@@ -26,6 +27,9 @@ const NO_WORKLOADS = {
   chains: false,
   restores: false,
 };
+/** With these settings, every call takes effect exactly once, so a workload can predict each snapshot. */
+const PREDICTABLE = { mailboxMax: 10_000, restartsMax: 1000, backOffMs: 0, liveRestores: false };
+const LAGS_MS = [0, 2, 5, 15];
 
 /** The settings of an actor system experiment. */
 export interface ActorExperimentSettings extends Limits {
@@ -61,6 +65,13 @@ export interface ActorExperimentSettings extends Limits {
   readonly chains: boolean;
   /** Whether a backup is restored. That workload runs alone, because a restore would undo the calls of the others. */
   readonly restores: boolean;
+  /**
+   * Whether large actors are edited, receive requests and start many actors. No seed draws this workload. It runs alone,
+   * and with `restores` it replaces the usual workload of that setting.
+   */
+  readonly growth: boolean;
+  /** The longest delay before an executor receives a frame. Only `growth` draws one, and partitions ignore it. */
+  readonly lagMs: number;
   /** The number of shards. This and the following settings apply only to `postgres`. */
   readonly shards: number;
   readonly leaseMs: number;
@@ -94,6 +105,8 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   partitions: PARTITIONS_RULE,
   chains: flag,
   restores: flag,
+  growth: flag,
+  lagMs: milliseconds(0, 15),
   shards: whole(1, 64),
   leaseMs: milliseconds(100, 5000),
   notifications: flag,
@@ -127,6 +140,8 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     partitions: sometimes(0.3, random.integer(1, 4), random.integer(5, 32)),
     chains: later.next() < 0.4,
     restores: later.next() < 0.15,
+    growth: false,
+    lagMs: 0,
     shards: later.integer(1, 4),
     leaseMs: later.integer(300, 700),
     notifications: later.next() < 0.8,
@@ -181,6 +196,10 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
     isRequested ?? (drawn.partitioned && !given.restores && isReplicated(given.mode ?? drawn.mode));
   const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
   const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
+  if (settings.growth) {
+    const { lagMs = pick(random, LAGS_MS), restores = settings.restores } = given;
+    return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, lagMs, restores };
+  }
   const hasChosen = given.addressing || given.retries || given.deploys || given.chains;
   if (given.restores ?? (settings.restores && !(hasChosen || given.operator || given.retention)))
     return { ...settings, ...NO_WORKLOADS, restores: true };

@@ -8,7 +8,7 @@ import {
   startActor,
 } from '../../../../../../machines/actor-system/index.ts';
 
-interface TellerRequest {
+export interface TellerRequest {
   readonly type: 'request';
   readonly id: string;
   readonly replyAfterMs: number;

@@ -3,6 +3,7 @@ import type { Envelope } from '../../../../../../actors/core/address.ts';
 import { pause } from '../../../../../../actors/core/world.ts';
 import { type LifeEvent, SimulatedHost } from '../../../../../../actors/hosts/simulated/index.ts';
 import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
+import type { Codecs } from '../../../../../../machines/actor-system/data/codec/codecs.ts';
 import { machinesOf } from '../../../../../../machines/actor-system/executor/module/machines-module.ts';
 import { actorSettings } from '../../../../../../machines/actor-system/shard/settings.ts';
 import type { NodeGroup, NodeGroupOptions } from '../../../../../cluster/node-group.ts';
@@ -17,6 +18,8 @@ import {
 import { WatchedWorld } from '../../watched-world.ts';
 import * as lastRelease from '../deploys/release-3.ts';
 import type { NodeCode } from '../deploys/rollout.ts';
+import { document, GROWTH_MACHINES_URL } from '../growth/growth-machines.ts';
+import { codecs } from '../growth/random-edits.ts';
 import type { LeaseWatch } from '../partitions/lease-watch.ts';
 import { groupBy } from '../recorder/evidence.ts';
 import { History, type Observed } from '../recorder/history.ts';
@@ -24,16 +27,26 @@ import type { ActorClient } from '../recorder/sender.ts';
 import { link, RECOVERY_MACHINES_URL, wallet } from '../recovery-machines.ts';
 import { type ActorExperimentSettings, isReplicated, retentionOf } from '../settings.ts';
 import { MACHINES_URL } from '../simulated-machines.ts';
+import { laggingExecutors } from './lagging-executors.ts';
 import { SenderLink } from './sender-link.ts';
 import { shortenPages } from './short-pages.ts';
 import { type StoredActor, type StoredShard, storedShardOn } from './stored-shard.ts';
 
-export const MACHINES: Record<string, AnyStateMachine> = machinesOf({ ...lastRelease, link, wallet });
+/** The machines and codecs of all workloads. */
+export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; readonly codecs: Codecs } = {
+  machines: machinesOf({ ...lastRelease, link, wallet, document }),
+  codecs,
+};
+
+function machinesUrlOf({ growth, chains, restores }: ActorExperimentSettings): string {
+  if (growth) return GROWTH_MACHINES_URL;
+  return chains || restores ? RECOVERY_MACHINES_URL : MACHINES_URL;
+}
 
 /** Returns the program options that all kinds of systems share. */
 export function programOptions(
   settings: ActorExperimentSettings,
-  code: NodeCode = { machines: settings.chains || settings.restores ? RECOVERY_MACHINES_URL : MACHINES_URL },
+  code: NodeCode = { machines: machinesUrlOf(settings) },
 ): ReturnType<typeof actorSettings> & NodeCode {
   const { restartsMax, backOffMs, idleMs, inMemoryMax, mailboxMax, eventsMax } = settings;
   const supervision = { restartsMax, backOffMs };
@@ -105,6 +118,7 @@ export abstract class ActorWorld extends WatchedWorld {
     super();
     const all = leases === undefined ? instruments : [...instruments, leases.instrument];
     const program = instrumentedProgram(programOf, all, { isComplete: true });
+    const { lagMs } = settings;
     this.leases = leases;
     this.#seed = seed;
     this.#isReplicated = isReplicated(settings.mode);
@@ -115,6 +129,7 @@ export abstract class ActorWorld extends WatchedWorld {
       nodes,
       program: program.reference,
       damaged: 'refuse',
+      ...(lagMs > 0 && { loadWorker: laggingExecutors(lagMs, derivedRandom(seed, 'lag')) }),
       ...(leases && { loadWorker: leases.loadWorker }),
       onLife: (event, error) => this.#onLifecycleEvent(event, error),
     });
@@ -142,6 +157,13 @@ export abstract class ActorWorld extends WatchedWorld {
   /** Returns each replica's snapshot of an actor, or an empty array if the system is not replicated. */
   async readReplicas(_actor: string): Promise<Observed[]> {
     return [];
+  }
+
+  /** Returns what the disks of one node, or of all nodes, hold. */
+  storedOn(node?: string): StoredShard[] {
+    return (node === undefined ? this.nodes : [node]).flatMap(
+      (name) => storedShardOn(this.host, name, this.#isReplicated, this.settings.eventsMax) ?? [],
+    );
   }
 
   /** Returns the actors on disk: one list for each replica, or a single list for all shards. */
@@ -192,13 +214,6 @@ export abstract class ActorWorld extends WatchedWorld {
   protected abstract openOwner(): Promise<void>;
 
   protected abstract closeOwner(): Promise<void>;
-
-  /** Returns what the disks of one node, or of all nodes, hold. */
-  protected storedOn(node?: string): StoredShard[] {
-    return (node === undefined ? this.nodes : [node]).flatMap(
-      (name) => storedShardOn(this.host, name, this.#isReplicated, this.settings.eventsMax) ?? [],
-    );
-  }
 
   protected noteCrash(node: string): void {
     this.leases?.noteCrash(node);

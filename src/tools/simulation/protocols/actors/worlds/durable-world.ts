@@ -20,7 +20,7 @@ import {
   BACKUP_TOOL,
   BACKUP_WAIT_MS,
   type Backup,
-  MACHINES,
+  CLIENT_CODE,
   OWNER,
   programOptions,
 } from './actor-world.ts';
@@ -70,7 +70,7 @@ export class DurableWorld extends ActorWorld {
       name,
       clientId: name,
       nodes: this.nodes,
-      machines: MACHINES,
+      ...CLIENT_CODE,
       calls: new CallScope(),
       ...this.history.listener(name),
     });
@@ -91,7 +91,7 @@ export class DurableWorld extends ActorWorld {
   protected async openOwner(): Promise<void> {
     const { onWarning } = this.groupOptions;
     this.#owner = await ActorSystem.open(this.group, {
-      machines: MACHINES,
+      ...CLIENT_CODE,
       clientId: OWNER,
       onWarning,
       ...this.history.listener(OWNER),

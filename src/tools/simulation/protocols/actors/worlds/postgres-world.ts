@@ -29,7 +29,7 @@ import { callError } from '../recorder/history.ts';
 import type { RecorderModule } from '../recorder/recorder-machine.ts';
 import type { ActorClient } from '../recorder/sender.ts';
 import type { ActorExperimentSettings } from '../settings.ts';
-import { ActorWorld, type Backup, MACHINES, OWNER, programOptions } from './actor-world.ts';
+import { ActorWorld, type Backup, CLIENT_CODE, OWNER, programOptions } from './actor-world.ts';
 import { type StoredShard, storedShardIn } from './stored-shard.ts';
 
 const ABSENCE_MS_MAX = 300;
@@ -156,7 +156,7 @@ export class PostgresWorld extends ActorWorld {
       name: SYSTEM_NAME,
       clientId: name,
       nodes: gateway.nodes,
-      machines: MACHINES,
+      ...CLIENT_CODE,
       calls: new CallScope(),
       mayRewind: true,
       ...this.history.listener(name),
@@ -217,7 +217,7 @@ export class PostgresWorld extends ActorWorld {
   }
 
   /** Returns the shards that the node's member owns, or all shards if no node is given. */
-  protected override storedOn(node?: string): StoredShard[] {
+  override storedOn(node?: string): StoredShard[] {
     const { shards, records } = this.server.durable;
     return records
       .filter((_, shard) => node === undefined || shards[shard]!.owner === this.#members.get(node)?.id)
@@ -235,7 +235,7 @@ export class PostgresWorld extends ActorWorld {
 
   protected async openOwner(): Promise<void> {
     this.#owner = await ActorSystem.open(this.group, {
-      machines: MACHINES,
+      ...CLIENT_CODE,
       clientId: OWNER,
       ...this.history.listener(OWNER),
     });
@@ -273,7 +273,7 @@ export class PostgresWorld extends ActorWorld {
           threads,
           release: {
             id: releaseIdOf(`release-${this.#rollout?.releaseOf(node) ?? 1}`),
-            machines: Object.keys(MACHINES),
+            machines: Object.keys(CLIENT_CODE.machines),
           },
         }
       : undefined;

@@ -28,7 +28,7 @@ import {
   BACKUP_TOOL,
   BACKUP_WAIT_MS,
   type Backup,
-  MACHINES,
+  CLIENT_CODE,
   OWNER,
   programOptions,
 } from './actor-world.ts';
@@ -131,7 +131,7 @@ export class ReplicatedWorld extends ActorWorld {
     await client.open();
     return connectActors<RecorderModule>(client, {
       application: ACTORS,
-      machines: MACHINES,
+      ...CLIENT_CODE,
       clientId: name,
       ...this.history.listener(name),
     });
@@ -161,7 +161,7 @@ export class ReplicatedWorld extends ActorWorld {
     const client = await this.group.client({ timeoutMs: LONG_TIMEOUT_MS });
     this.#ownerClient = client;
     this.#owner = await ReplicatedActorSystem.open(new ReplicatedBackend(this.group, client), {
-      machines: MACHINES,
+      ...CLIENT_CODE,
       clientId: OWNER,
       ...this.history.listener(OWNER),
     });

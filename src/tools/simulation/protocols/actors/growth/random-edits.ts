@@ -1,4 +1,7 @@
-import { type Random, seededRandom } from '../../../../actors/core/world.ts';
+import { Buffer } from 'node:buffer';
+import { type Random, seededRandom } from '../../../../../../actors/core/world.ts';
+import type { Codecs } from '../../../../../../machines/actor-system/data/codec/codecs.ts';
+import { pick } from '../../../pick.ts';
 
 /** A class that has a codec, and whose instances are changed in place. */
 export class Amount {
@@ -8,7 +11,7 @@ export class Amount {
   }
 }
 
-export const codecs = {
+export const codecs: Codecs = {
   amount: {
     test: (value: unknown) => value instanceof Amount,
     encode: ({ cents }: Amount) => ({ cents }),
@@ -16,7 +19,7 @@ export const codecs = {
   },
 };
 
-type Fields = Record<string, unknown>;
+export type Fields = Record<string, unknown>;
 type Container = Fields | unknown[] | Map<unknown, unknown> | Set<unknown>;
 
 const PRIMITIVES = [
@@ -38,8 +41,6 @@ const PRIMITIVES = [
 const TEXTS = ['', 'a', 'é', '\ud800', '\ufeffa', 'shapes', 'word '.repeat(20), 'é😀'.repeat(150)];
 const KEYS = ['a', 'b', 'c', 'shapes', 'constructor', '\udc00', '7'];
 
-const pick = <Item>(random: Random, items: readonly Item[]): Item =>
-  items[random.integer(0, items.length - 1)]!;
 const keyOf = (random: Random): string =>
   random.integer(0, 1) ? pick(random, KEYS) : `k${random.integer(0, 60)}`;
 
@@ -61,7 +62,7 @@ function randomValue(random: Random, depth: number): unknown {
     () => new Set(items()),
     () => items().map((item, id) => ({ id, role: 'user', item })),
   ];
-  return pick(random, depth > 0 && random.integer(0, 3) > 0 ? containers : leaves)();
+  return pick<() => unknown>(random, depth > 0 && random.integer(0, 3) > 0 ? containers : leaves)();
 }
 
 /** Returns a context of a few kB. */
