@@ -296,7 +296,7 @@ async function* rowsOf(
   if (protocol === 'actors') {
     const threads = nodes ?? 1;
     const [compared, rated] = [among(COMPARED_WORKLOADS), among(RATED_ACTORS)];
-    // This comes first, because memory that an earlier benchmark has freed would hide that of `resident`.
+    // This comes first, because memory that an earlier benchmark has freed would hide that of `footprint`.
     yield* benchGrowth(among(GROWTH_OPERATIONS), { ...planOf([]), threads });
     if (compared.length > 0)
       yield* compareActors({

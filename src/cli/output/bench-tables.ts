@@ -50,8 +50,8 @@ export function drawRows(rows: readonly AnyRow[]): string {
     );
   return [
     drawComparison(rowsOf(...COMPARED_WORKLOADS)),
-    drawTable(rowsOf('resident'), [
-      ['kB per resident actor, small context', (row) => row.smallKb.toFixed(1)],
+    drawTable(rowsOf('footprint'), [
+      ['kB per actor in memory, small context', (row) => row.smallKb.toFixed(1)],
       ['100 kB context', (row) => grouped(row.largeKb)],
     ]),
     drawTable(rowsOf('append-5mb'), [

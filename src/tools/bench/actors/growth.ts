@@ -9,17 +9,17 @@ import { mappedMegabytes } from './many-actors.ts';
 import { type ActorBenchOptions, LIMITS, SYSTEM_SETTINGS, type WorkloadMachines } from './runtime.ts';
 import { batch, MESSAGE_BYTES } from './workload-machines.ts';
 
-export const GROWTH_OPERATIONS = ['resident', 'append-5mb', 'fan-in'] as const;
+export const GROWTH_OPERATIONS = ['footprint', 'append-5mb', 'fan-in'] as const;
 type GrowthOperation = (typeof GROWTH_OPERATIONS)[number];
 
-/** The number of resident actors of each machine, of messages in the conversation, and of promises. */
-const SIZES = { counter: 50_000, cart: 500, messages: 5000, promises: 1000 };
+/** The number of actors of each machine in `footprint`, of messages in the conversation, and of promises. */
+const SIZES = { counter: 10_000, cart: 250, messages: 5000, promises: 1000 };
 type Sizes = Readonly<typeof SIZES>;
-const STARTS_IN_FLIGHT = 16;
+const STARTS_IN_FLIGHT = 64;
 
 interface Figures {
-  /** The memory of the process for each resident actor, with a small context and with one of 100 kB. */
-  readonly resident: { readonly smallKb: number; readonly largeKb: number };
+  /** The memory of the process for each actor in memory, with a small context and with one of 100 kB. */
+  readonly footprint: { readonly smallKb: number; readonly largeKb: number };
   /** The bytes written to the journal, averaged over the `events` from one whole snapshot to the next. */
   readonly 'append-5mb': { readonly events: number; readonly bytesPerEvent: number };
   readonly 'fan-in': { readonly plainMs: number; readonly durableMs: number; readonly plainRatio: number };
@@ -41,7 +41,7 @@ export async function* benchGrowth(
   options: Options,
   sizes: Sizes = SIZES,
 ): AsyncGenerator<GrowthRow> {
-  const measures = { resident: measureResident, 'append-5mb': measureAppends, 'fan-in': measureFanIn };
+  const measures = { footprint: measureFootprint, 'append-5mb': measureAppends, 'fan-in': measureFanIn };
   for (const operation of GROWTH_OPERATIONS.filter((name) => operations.includes(name))) {
     options.progress(operation, 0);
     await using system = await createActorSystem<WorkloadMachines>({
@@ -55,11 +55,11 @@ export async function* benchGrowth(
   }
 }
 
-async function measureResident(
+async function measureFootprint(
   system: System,
   { signal }: Options,
   sizes: Sizes,
-): Promise<Figures['resident']> {
+): Promise<Figures['footprint']> {
   let next = 0;
   const kilobytesAfterAdding = async (machine: 'counter' | 'cart'): Promise<number> => {
     await repeat(sizes[machine], STARTS_IN_FLIGHT, async () => {
