@@ -5,6 +5,17 @@ import { TableShape } from './shape-table.ts';
 /** A part of a recorded snapshot. A {@link Shadow} stands for all the tokens of its object. */
 export type Item = Token | TableShape | Shadow;
 
+const FIXED = new WeakSet<object>();
+
+/**
+ * Declares that an object's own properties never change, and that a snapshot refers to it only once. Later snapshots
+ * then check only the objects within it that are not fixed. Use it for Synod's own objects, never for those of users.
+ */
+export function fixed<Value extends object>(value: Value): Value {
+  FIXED.add(value);
+  return value;
+}
+
 /** What a `TokenRecorder` remembers about an object. */
 export class Shadow {
   /** Undefined once a later shadow has replaced this one. */
@@ -21,9 +32,14 @@ export class Shadow {
   weight = 0;
   /** Where the shadow last was among the items of a snapshot. */
   position = 0;
+  /** `checked`: the source is fixed, and its items have proved to be exact. `constant`: so have all objects within it. */
+  trust: 'none' | 'fixed' | 'checked' | 'constant' = 'none';
+  /** The number of objects within the source, including itself. */
+  objects = 1;
 
   constructor(source: object) {
     this.source = source;
+    if (FIXED.has(source)) this.trust = 'fixed';
   }
 
   /**
@@ -33,20 +49,32 @@ export class Shadow {
   isUnchanged(snapshot: number): boolean {
     const { source, items } = this;
     if (source === undefined || items === undefined || this.snapshot === snapshot) return false;
+    if (this.trust === 'constant') return true;
+    if (this.trust === 'checked')
+      return items.every((item) => !(item instanceof Shadow) || item.isUnchanged(snapshot));
     const isPlain =
       items[0] === OBJECT ? hasFields(source, items, snapshot) : hasElements(source, items, snapshot);
-    return isPlain && Object.getOwnPropertySymbols(source).length === 0;
+    if (!isPlain || Object.getOwnPropertySymbols(source).length > 0) return false;
+    if (this.trust === 'fixed') {
+      if (items[1] instanceof TableShape) items[1].isPermanent = true;
+      this.trust = items.every((item) => !(item instanceof Shadow) || item.trust === 'constant')
+        ? 'constant'
+        : 'checked';
+    }
+    return true;
   }
 
   /** Adds an unchanged object and its parts to a snapshot. Returns the number for the next object. */
   keep(snapshot: number, number: number): number {
     this.snapshot = snapshot;
     this.number = number;
+    if (this.trust === 'constant') return number + this.objects;
+    const items = this.items!;
+    if (items[0] === OBJECT) (items[1] as TableShape).isUsed = true;
     let next = number + 1;
-    for (const item of this.items!) {
-      if (typeof item !== 'object') continue;
-      if (item instanceof TableShape) item.isUsed = true;
-      else if (item !== null) next = (item as Shadow).keep(snapshot, next);
+    for (let index = 2; next < number + this.objects; index++) {
+      const item = items[index];
+      if (item instanceof Shadow) next = item.keep(snapshot, next);
     }
     return next;
   }

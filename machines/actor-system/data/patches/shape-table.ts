@@ -7,6 +7,8 @@ export class TableShape {
   number = 0;
   isUsed = false;
   isDropped = false;
+  /** Set for the shapes of Synod's own objects, whose use is not tracked. */
+  isPermanent = false;
   /** The shape that followed this one last time, and probably does so again. */
   successor: TableShape | undefined;
 
@@ -55,7 +57,7 @@ export class ShapeTable {
   settle(): void {
     const slots = this.#slots;
     for (const [name, shape] of this.#byName) {
-      if (shape.isUsed) continue;
+      if (shape.isUsed || shape.isPermanent) continue;
       this.#byName.delete(name);
       if (shape.number > 0) slots[shape.number - 1] = undefined;
       shape.isDropped = true;

@@ -97,9 +97,10 @@ export class TokenRecorder extends TokenSink {
       const item = items[index];
       weight += item instanceof Shadow ? item.weight : 1;
       if (typeof item === 'string') weight += Math.floor(item.length / CHARACTERS_PER_TOKEN);
-      if (weight > WEIGHT_MAX || isTag(item)) return;
+      if ((weight > WEIGHT_MAX && shadow.trust === 'none') || isTag(item)) return;
     }
     shadow.weight = weight;
+    shadow.objects = this.#objects - shadow.number;
     shadow.position = start;
     shadow.items = items.splice(start, items.length - start, shadow);
   }

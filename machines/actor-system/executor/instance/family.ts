@@ -7,6 +7,7 @@ import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
 import { isLastResult } from '../../api/retry/attempt.ts';
 import { hasReferences } from '../../data/codec/data-codec.ts';
+import { fixed } from '../../data/patches/shadow.ts';
 import { isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
 import {
   endingOf,
@@ -121,6 +122,7 @@ export class Family implements ActorHost {
   #childTable: ChildTable | undefined;
   /** Undefined after a child was created, which may have renamed a sibling. */
   #numbered: Map<AnyActorRef, readonly [ChildPath, number]> | undefined;
+  #numberedList: SavedInstance['children'];
   #listeners: Set<Listener> | undefined;
   #held: { readonly child: AnyActorRef; readonly start: AnyActorRef['start'] }[] | undefined;
   /** The children that are being resumed, with their stored snapshots. Their parents have already seen these. */
@@ -167,9 +169,13 @@ export class Family implements ActorHost {
     if (this.#numbered === undefined) {
       this.#numbered = new Map();
       for (const child of descendantsOf(this.addresses.root!))
-        this.#numbered.set(child, [this.addresses.pathOf(child), this.numberOf(child)]);
+        this.#numbered.set(child, fixed([fixed(this.addresses.pathOf(child)), this.numberOf(child)]));
+      this.#numberedList = undefined;
     }
-    return [...this.#numbered.values()];
+    // Children are only ever removed from an existing map.
+    if (this.#numberedList?.length !== this.#numbered.size)
+      this.#numberedList = fixed([...this.#numbered.values()]);
+    return this.#numberedList;
   }
 
   numberOf(child: AnyActorRef): number {

@@ -8,6 +8,7 @@ import {
 } from '../../../../actors/xstate/actors.ts';
 import { enteredStatesOf, isMachine, statesOf } from '../../../../actors/xstate/machines.ts';
 import { objectsIn } from '../../api/references.ts';
+import { fixed } from '../../data/patches/shadow.ts';
 import {
   type ChildAlias,
   isEmpty,
@@ -17,7 +18,7 @@ import {
   type SavedMachine,
   type VersionLabel,
 } from '../../data/saved-machine.ts';
-import { isMachineSnapshot, isTask } from '../definitions/logic-kinds.ts';
+import { isMachineSnapshot, isPromise, isTask } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { providedGuards } from '../module/provided-guards.ts';
 import {
@@ -125,7 +126,8 @@ function saveOther(actor: AnyActorRef, childInfo: KnownChildren): SavedMachine {
   const saved = unsettled ?? persist(actor);
   if (unsettled === undefined && saved !== actor.getSnapshot()) markChanged(actor);
   // A task creates its children again when it restarts.
-  if (isTask(actor) || hasEnded(actor)) return saved;
+  if (isTask(actor)) return isPromise(actor) ? fixed(Object.assign({}, saved)) : saved;
+  if (hasEnded(actor)) return saved;
   const isReducer = typeof logicOf(actor)!.config === 'function';
   // XState restores only some of the references that it persists.
   const hasReferences = !isReducer && [...objectsIn(saved)].some(isPersistedReference);
@@ -213,7 +215,9 @@ function saveChild(child: AnyActorRef, slot: Slot, childInfo: KnownChildren): Sa
     childInfo.noteUnsaved('unnamedLogic', child);
   const { key, listedAs } = slot;
   if (listedAs !== undefined && listedAs !== key) entry.listedAs = listedAs;
-  slot.entry = listedAs === undefined ? { alias: { name: child.id }, ...entry, unlistedId: child.id } : entry;
+  slot.entry = fixed(
+    listedAs === undefined ? { alias: { name: child.id }, ...entry, unlistedId: child.id } : entry,
+  );
   return slot.entry;
 }
 

@@ -3,6 +3,7 @@ import { unpack } from 'msgpackr';
 import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
 import { applyPatches, isPatch } from '../../../../machines/actor-system/data/patches/patch.ts';
 import { PatchWriter } from '../../../../machines/actor-system/data/patches/patch-writer.ts';
+import { fixed } from '../../../../machines/actor-system/data/patches/shadow.ts';
 import {
   codecs,
   edit,
@@ -123,6 +124,34 @@ describe('PatchWriter', () => {
       expectToHold(applyPatches(base, [patch]), context);
       expect(reported).to.deep.equal(expected);
     });
+
+  it('reads a fixed object only until it has proved exact, but still checks the objects and losses within it', () => {
+    let reads = 0;
+    const constant = fixed({
+      list: fixed([1]),
+      get counted() {
+        return ++reads && 1;
+      },
+    });
+    const output = { count: 0 };
+    const context = {
+      constant,
+      entries: [fixed({ output }), fixed({ input: () => {} })],
+      output: [output],
+      text: 'x'.repeat(5000),
+    };
+    const writer = new PatchWriter();
+    let bytes: Uint8Array = write(writer, context);
+    let losses = 0;
+    for (const count of [0, 0, 0, 1, 1, 1, 2]) {
+      output.count = count;
+      bytes = applyPatches(bytes, [writer.write((sink) => codec.walk({ context }, sink, () => losses++))]);
+      const stored = (codec.unpack(bytes) as { context: typeof context }).context;
+      expect(stored.entries[0]).to.have.property('output', stored.output[0]);
+      expect(stored.output).to.deep.equal([{ count }]);
+    }
+    expect({ reads, losses }).to.deep.equal({ reads: 2, losses: 7 });
+  });
 
   it('does not keep a deleted key in the snapshot', () => {
     const context = { ...large(), emails: { 'ada@example.com': 1 } as object };
