@@ -101,9 +101,11 @@ function hasElements(source: object, items: readonly Item[], snapshot: number): 
   return Object.values(array).length === array.length;
 }
 
+/** Unlike `===` and `typeof`, `Object.is` does not fetch an identical string from memory. */
 function isSame(value: unknown, item: Item, snapshot: number): boolean {
-  if (typeof item !== 'object' || item === null) return value === item && (item !== 0 || Object.is(value, 0));
-  return value === (item as Shadow).source && (item as Shadow).isUnchanged(snapshot);
+  return (
+    Object.is(value, item) || (item instanceof Shadow && value === item.source && item.isUnchanged(snapshot))
+  );
 }
 
 /** Encodes an item, and returns the number of its encoded tokens. */
