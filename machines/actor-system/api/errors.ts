@@ -99,7 +99,7 @@ const SYMPTOMS: Readonly<Record<WorkerEnd['reason'], { readonly what: string; re
   exited: { what: 'terminated its thread', remedy: 'Look for a call to process.exit' },
   outOfMemory: {
     what: 'ran out of memory',
-    remedy: 'Look for data that grows without bound, or raise memoryMbMax',
+    remedy: 'Look for data that grows without bound, raise memoryMbMax, or lower inMemoryMax',
   },
 };
 

@@ -274,6 +274,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     records,
     clock,
     isDurable,
+    inMemoryMax: settings.inMemoryMax,
     reads,
   });
   const eviction = isDurable

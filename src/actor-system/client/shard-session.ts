@@ -33,6 +33,9 @@ const WINDOW = { countMax: 8192, bytesMax: 16 * 1024 * 1024 };
  */
 const UNACKNOWLEDGED_BYTES_MAX = 1024 * 1024;
 
+const NO_REPLY =
+  'the event is processed once, but the actor has not replied. Check that the machine calls `reply`, or increase timeoutMs';
+
 /** Callbacks for the outcome of an operation. Any call after the first must be ignored. */
 export interface Outcome {
   resolve(reply: Reply): void;
@@ -337,7 +340,8 @@ export class ShardSession implements GatewayUser {
         return false;
       }
       if (submission.hasReply) return true;
-      const error = new TimeoutError(describeOperation(operation), timeoutMs);
+      const advice = isAccepted && operation.kind === 'ask' && operation.wantsResponse ? NO_REPLY : undefined;
+      const error = new TimeoutError(describeOperation(operation), timeoutMs, advice);
       const blamedMs = isAccepted ? Math.min(timeoutMs, RECOVERY_MS) : timeoutMs;
       submission.reject(replacement ?? outages.explain(error, blamedMs, [node]));
       return true;

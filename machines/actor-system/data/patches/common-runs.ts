@@ -1,4 +1,4 @@
-import { Buffer } from 'node:buffer';
+import { isEquivalent } from './shadow.ts';
 
 /** A sequence of items that two lists share. It starts at `from` in the previous list, and at `to` in the next. */
 export interface Run {
@@ -8,7 +8,7 @@ export interface Run {
 }
 
 /**
- * Finds runs that two lists of tokens or bytes have in common, in the order of both lists. It takes linear time, so it
+ * Finds runs that two lists of items or bytes have in common, in the order of both lists. It takes linear time, so it
  * may miss some, and it does not find a run that has moved past others.
  *
  * @param lengths Decreasing lengths. Runs of each length are sought only between the longer ones, because in an array of
@@ -96,10 +96,4 @@ export function commonRuns(
 
   search(0, previous.length, 0, next.length, 0);
   return runs;
-}
-
-/** Compares the tokens for which `===` is too strict. */
-function isEquivalent(one: unknown, other: unknown): boolean {
-  if (typeof one === 'number') return Number.isNaN(one) && Number.isNaN(other);
-  return one instanceof Buffer && other instanceof Buffer && one.equals(other);
 }

@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import { OBJECT, type Token } from '../codec/tags.ts';
 import type { TokenWriter } from '../codec/token-writer.ts';
 import { TableShape } from './shape-table.ts';
@@ -44,7 +45,7 @@ export class Shadow {
 
   /**
    * Returns whether the object would produce the same tokens again, and has no part that this snapshot already contains.
-   * It may return false in any doubtful case, because the object is then simply recorded anew.
+   * It may return false in any doubtful case, because the object is then simply recorded again.
    */
   isUnchanged(snapshot: number): boolean {
     const { source, items } = this;
@@ -106,6 +107,16 @@ function isSame(value: unknown, item: Item, snapshot: number): boolean {
   return (
     Object.is(value, item) || (item instanceof Shadow && value === item.source && item.isUnchanged(snapshot))
   );
+}
+
+/** Returns whether two items that are not identical have the same tokens, as a copy of an object does. */
+export function isEquivalent(one: unknown, other: unknown): boolean {
+  if (typeof one !== 'object') return Number.isNaN(one) && Number.isNaN(other);
+  if (one instanceof Buffer) return other instanceof Buffer && one.equals(other);
+  if (!(one instanceof Shadow && other instanceof Shadow)) return false;
+  const others = other.items!;
+  // The second item is the shape or the length.
+  return one.items!.every((item, index) => item === others[index] || isEquivalent(item, others[index]));
 }
 
 /** Encodes an item, and returns the number of its encoded tokens. */

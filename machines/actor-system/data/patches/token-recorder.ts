@@ -10,7 +10,7 @@ import type { ShapeTable } from './shape-table.ts';
  */
 export const SHAPES = 'shapes';
 
-/** A shadow is encoded anew if any part of it changes, so it holds at most this many tokens, or a few kB of text. */
+/** A shadow is encoded again if any part of it changes, so it holds at most this many tokens, or a few kB of text. */
 const WEIGHT_MAX = 256;
 const CHARACTERS_PER_TOKEN = 16;
 

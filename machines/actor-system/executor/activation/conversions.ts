@@ -24,6 +24,7 @@ import {
 import type { Delivery, Input } from '../instance/family.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
+const REPLY: PackOptions = { pathOf: ([, ...path]) => ['reply', ...path] };
 
 /** No timer has this number. */
 const NO_TIMER = 0;
@@ -101,7 +102,7 @@ export function reportOfSent(sender: Sender, to: ActorKey, event: EventObject, p
   });
   if (isCommand(event)) return { kind: 'sent', operation: operationOfCommand(data, to, event) };
   try {
-    return report('sent', data.pack(to, event, EVENT));
+    return report('sent', data.pack(to, event, event.type === RESPONSE ? REPLY : EVENT));
   } catch (cause) {
     const problem = `cannot be sent (${describeThrown(cause)})`;
     const error = isSynodError(cause) ? cause : new DataLossError(to.join('/'), 'an event', problem);

@@ -79,7 +79,7 @@ export class Snapshots {
     const version = this.#version;
     const patches = this.#patches;
     let hasLosses = false;
-    // Whatever is packed after an error starts anew.
+    // A writer must not be used again after an error.
     this.#patches = undefined;
     const bytes = data.pack(
       this.#key,

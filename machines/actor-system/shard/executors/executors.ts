@@ -12,7 +12,7 @@ export interface ExecutorLink {
   /** Fences off the executor's earlier work. See {@link TaskFrame}. */
   readonly epoch: number;
   tasks: Task[];
-  /** The highest sequence number that the executor has waited for, and the last that it was told is durable. */
+  /** The highest sequence number that the executor has waited for, and the last durable one that it has received. */
   awaited: number;
   notified: number;
   /** Whether to keep the tasks back. */

@@ -40,7 +40,7 @@ export class Mailboxes {
   }
 
   /**
-   * Like {@link store}, but the entry is tentative if its actor can process it at once. Use it only if the operation
+   * Like {@link store}, but the entry is tentative if its actor can process it immediately. Use it only if the operation
    * recurs after a crash has lost it.
    */
   offer(actor: ManagedActor, operation: Operation, details?: Partial<StoredEntry>): Entry {

@@ -18,6 +18,11 @@ const ACTORS_PER_TURN_MAX = 1000;
 /** The number of actors whose records are requested from the journal together. */
 const UNREAD_MAX = 256;
 
+/** A backlog of more mailboxes than this waits while actors that cannot be evicted fill the memory. */
+const BACKLOG_MIN = 16;
+/** How often such a backlog looks for actors to evict, and after how long without room it doubles its limit. */
+const BACKLOG = { checkMs: 100, stallMs: 10_000 };
+
 export interface WakeUpsOptions {
   readonly directory: Directory;
   readonly runner: Runner;
@@ -28,6 +33,7 @@ export interface WakeUpsOptions {
   readonly reads: Reads;
   readonly clock: ShardClock;
   readonly isDurable: boolean;
+  readonly inMemoryMax: number;
 }
 
 /**
@@ -48,12 +54,17 @@ export class WakeUps {
   #from: DuePosition = { dueMs: 0 };
   #isDue: boolean;
   #isMailFirst = false;
+  /** The number of actors in memory beyond which a backlog of mail waits, and since when it has been waiting. */
+  #backlogLimit: number;
+  #stalledMs: number | undefined;
+  #isCheckScheduled = false;
   #alarmMs = Number.POSITIVE_INFINITY;
   #cancelAlarm: Cancel | undefined;
 
   constructor(options: WakeUpsOptions) {
     this.#options = options;
     this.#isDue = options.isDurable;
+    this.#backlogLimit = options.inMemoryMax;
   }
 
   noteEvicted(dueMs: number): void {
@@ -71,6 +82,7 @@ export class WakeUps {
    */
   wake(): void {
     const { directory, runner, loads, reads, clock } = this.#options;
+    if (directory.unloaded.size === 0) this.#stalledMs = undefined;
     const hasQueued = this.#interrupted.length > 0 || this.#postponedCount > 0 || this.#unread.size > 0;
     if (
       loads.isFull ||
@@ -103,8 +115,35 @@ export class WakeUps {
     // Mail and timers take turns, so that a backlog of one does not hold up the other.
     this.#isMailFirst = !this.#isMailFirst;
     if (!this.#isMailFirst) yield* this.#withTimers();
-    for (const { key } of this.#options.directory.unloaded.values()) yield key;
+    for (const { key } of this.#options.directory.unloaded.values()) {
+      if (!this.#hasRoomForMail()) break;
+      yield key;
+    }
     if (this.#isMailFirst) yield* this.#withTimers();
+  }
+
+  /**
+   * Actors with running promises usually become idle soon, so a backlog waits for them. But they may also run forever,
+   * or wait for an actor in the backlog.
+   */
+  #hasRoomForMail(): boolean {
+    const { directory, clock, isDurable, inMemoryMax } = this.#options;
+    if (directory.size < inMemoryMax) this.#backlogLimit = inMemoryMax;
+    if (clock.now() - (this.#stalledMs ?? clock.now()) >= BACKLOG.stallMs)
+      this.#backlogLimit = 2 * directory.size;
+    if (!isDurable || directory.size <= this.#backlogLimit || directory.unloaded.size <= BACKLOG_MIN) {
+      this.#stalledMs = undefined;
+      return true;
+    }
+    this.#stalledMs ??= clock.now();
+    if (this.#isCheckScheduled) return false;
+    this.#isCheckScheduled = true;
+    clock.after(BACKLOG.checkMs, () => {
+      this.#isCheckScheduled = false;
+      // Makes the eviction try again, which happens after the wake-ups of this turn.
+      directory.capacity = inMemoryMax;
+    });
+    return false;
   }
 
   *#withTimers(): IterableIterator<ActorKey | undefined> {

@@ -56,6 +56,7 @@ describe('PatchWriter', () => {
     numbers: range(2000).map((number) => number / 3),
     byKey: Object.fromEntries(range(2000).map((id) => [`key-${id}`, id])),
     map: new Map(range(2000).map((id) => [id, message(id)])),
+    dated: range(500).map((id) => ({ at: new Date(id), path: [] })),
     text: range(5000).join(' '),
     samples: new Float64Array(range(5000)),
   });
@@ -75,8 +76,10 @@ describe('PatchWriter', () => {
       map.set(900, message(-1)).set(-1, message(-1)).delete(0),
     'adding an object with new keys before all others': (context) =>
       Object.assign(context, { draft: { to: 'x' } }),
-    'appending to a text': (context) => Object.assign(context, { text: `${context.text} more` }),
+    'appending to a string': (context) => Object.assign(context, { text: `${context.text} more` }),
     'changing a typed array': ({ samples }) => samples.fill(-1, 100, 101).fill(-1, 4000, 4001),
+    'copying small objects that lie between other values': ({ dated }) =>
+      dated.map((entry) => Object.assign(entry, { path: [] })),
     'replacing everything with a copy': (context) => Object.assign(context, structuredClone(context)),
   };
   for (const [title, change] of Object.entries(EDITS))

@@ -152,8 +152,32 @@ describe('a step that addresses many actors', () => {
       for (const { context } of snapshots) expect(context.items).to.deep.equal([0, 1, 2]);
     });
 
+  async function startWorkers(world: ShardWorld, item: string): Promise<() => Promise<number>> {
+    const mailing = await world.until(world.system.start('mailing', { id: 'm' }));
+    await world.until(mailing.ask({ type: 'post', machine: 'worker', count: 200, starts: true, item }));
+    const matches = item === 'forever' ? 'listening' : 'done';
+    return async () => (await world.until(world.system.count({ machine: 'worker', matches }))).total;
+  }
+
+  it('waits for room while busy actors fill the memory', async () => {
+    await using world = await ShardWorld.start({ inMemoryMax: 30 });
+    const countDone = await startWorkers(world, 'briefly');
+    for (const _ of range(25)) {
+      expect(await world.until(inMemory(world))).to.be.below(50);
+      await world.pass(1000);
+    }
+    expect(await countDone()).to.equal(200);
+  });
+
+  it('does not wait forever for actors that never become idle', async () => {
+    await using world = await ShardWorld.start({ inMemoryMax: 30 });
+    const countListening = await startWorkers(world, 'forever');
+    await world.pass(35_000);
+    expect(await countListening()).to.equal(200);
+  });
+
   for (const isDurable of [true, false])
-    it(`lets a caller reach the last of them at once, in ${isDurable ? 'a durable' : 'an in-memory'} system`, async () => {
+    it(`lets a caller reach the last of them immediately, in ${isDurable ? 'a durable' : 'an in-memory'} system`, async () => {
       await using world = await ShardWorld.start({ isDurable });
       const mailing = await world.until(world.system.start('mailing', { id: 'm' }));
       await world.until(mailing.ask({ type: 'post', count: 1500, starts: true, item: 0 }));

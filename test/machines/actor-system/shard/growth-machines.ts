@@ -1,8 +1,8 @@
-import { assign, createMachine } from 'xstate';
+import { assign, createMachine, fromCallback } from 'xstate';
 import { actorOf, startActor } from '../../../../machines/actor-system/api/addressing.ts';
 import { reply, replyWithError } from '../../../../machines/actor-system/api/responses.ts';
 
-/** Replies at once, in a later step, through another actor, or never. */
+/** Replies immediately, in a later step, through another actor, or never. */
 export const desk = createMachine({
   context: { waiting: [] as { type: string }[], count: 0 },
   initial: 'open',
@@ -38,12 +38,29 @@ export const mailing = createMachine({
     post: {
       actions: ({ self, event }) => {
         for (let index = 0; index < event.count; index++) {
-          const id = `${event.prefix ?? ''}${index}`;
-          const list = event.starts ? startActor(self, 'list', { id }) : actorOf(self, 'list', id);
+          const id = String(index);
+          const list = event.starts
+            ? startActor(self, event.machine ?? 'list', { id })
+            : actorOf(self, 'list', id);
           list.send({ type: 'add', item: event.item });
         }
       },
     },
+  },
+});
+
+/** Has a callback, which keeps the actor in memory, for 3 s or forever. */
+export const worker = createMachine({
+  initial: 'waiting',
+  states: {
+    waiting: {
+      on: {
+        add: [{ guard: ({ event }) => event.item === 'forever', target: 'listening' }, { target: 'working' }],
+      },
+    },
+    working: { invoke: { src: fromCallback(() => {}) }, after: { 3000: 'done' } },
+    listening: { invoke: { src: fromCallback(() => {}) } },
+    done: { type: 'final' },
   },
 });
 

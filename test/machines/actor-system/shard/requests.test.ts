@@ -104,6 +104,17 @@ describe('actor.request', () => {
     expect(world.recordsIn('reply')).to.equal(0);
   });
 
+  it('names the missing reply in a timeout, and the reply in a warning', async () => {
+    const warnings: Error[] = [];
+    await using test = await withDesk({ onWarning: (warning) => warnings.push(warning) });
+    const calls = ['wait', 'symbol'].map((type) =>
+      rejectionOf(test.desk.request({ type }, { timeoutMs: 500 })),
+    );
+    const [timeout] = await test.world.until(Promise.all(calls));
+    expect(timeout!.message).to.contain('has not replied');
+    expect(warnings[0]!.message).to.contain('reply is a symbol');
+  });
+
   it('says that the event was processed if an earlier release has treated it as an ask', async () => {
     await using test = await withDesk();
     test.world.drops = ({ message }) => {
