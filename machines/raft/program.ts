@@ -69,7 +69,7 @@ export const program: LoadProgram = async (world, options) => {
     timeouts: new Timeouts({
       clock,
       delays: { server: ['electionTimeoutMs', 'quorumTimeoutMs', 'retryMs'], primary: ['retryMs'] },
-      peers: () => members()?.members ?? nodes,
+      peers: current,
     }),
     members,
     start: [

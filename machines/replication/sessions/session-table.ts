@@ -273,17 +273,17 @@ export function resultOf(session: Session, number: number): unknown {
   return session.results[number - session.discarded - 1];
 }
 
-/*
- * The disk format is [last, discarded, used, results], followed by the error messages if any operation
- * failed. See `ListedResults`.
- */
-
 function withoutLatest(session: Session, count: number): Session {
   if (count === 0) return session;
   const last = session.last - count;
   const discarded = Math.min(session.discarded, last);
   return { ...session, last, discarded, results: session.results.slice(0, last - discarded) };
 }
+
+/*
+ * The disk format is [last, discarded, used, results], followed by the error messages if any operation
+ * failed. See `ListedResults`.
+ */
 
 function encodeSession(session: Session): Uint8Array<ArrayBuffer> {
   const isTooLarge = session.resultBytes > SESSION_RESULT_BYTES_MAX;
