@@ -97,4 +97,4 @@ export const codecs = {
 };
 
 export { bank, customer, household, starter } from './addressing-machines.ts';
-export { desk, echo, mailing, worker } from './shard/growth-machines.ts';
+export { alarm, desk, echo, mailing, worker } from './shard/growth-machines.ts';

@@ -108,13 +108,13 @@ export class WakeUps {
 
   /** Yields the actors to wake now, and undefined for each that it postpones. */
   *#waiting(): IterableIterator<ActorKey | undefined> {
+    // Mail and timers take turns, so that a backlog of one does not hold up the other.
+    this.#isMailFirst = !this.#isMailFirst;
+    if (!this.#isMailFirst) yield* this.#withTimers();
     for (const [name, key] of [...this.#unread]) {
       this.#unread.delete(name);
       yield key;
     }
-    // Mail and timers take turns, so that a backlog of one does not hold up the other.
-    this.#isMailFirst = !this.#isMailFirst;
-    if (!this.#isMailFirst) yield* this.#withTimers();
     for (const { key } of this.#options.directory.unloaded.values()) {
       if (!this.#hasRoomForMail()) break;
       yield key;
@@ -175,7 +175,11 @@ export class WakeUps {
     if (!this.#isDue) return;
     const nowMs = clock.timeMs();
     for (const due of reads.scan(records.due(this.#from))) {
-      if (due === undefined) return;
+      if (due === undefined) {
+        // Timers get the next turn, because a load for mail would displace the records that they are waiting for.
+        this.#isMailFirst = true;
+        return;
+      }
       const { dueMs, key } = due;
       this.#from = due;
       if (dueMs > nowMs) {

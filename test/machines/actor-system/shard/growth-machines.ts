@@ -77,3 +77,9 @@ export const echo = createMachine({
     pong: { actions: assign({ count: ({ context }) => context.count + 1 }) },
   },
 });
+
+/** Finishes after 5 s, and can leave memory until then. */
+export const alarm = createMachine({
+  initial: 'set',
+  states: { set: { after: { 5000: 'rung' } }, rung: { type: 'final' } },
+});

@@ -82,6 +82,17 @@ describe('a shard whose journal loads records on demand', () => {
     expect(world.recordsIn(TABLES.forward)).to.equal(1);
   });
 
+  it('fires the timer of an evicted actor while a backlog of starts is waiting', async () => {
+    await using world = await ShardWorld.start({ ...onDemand(), inMemoryMax: 20 });
+    const { system } = world;
+    const mailing = await world.until(system.start('mailing', { id: 'm' }));
+    await world.until(system.start('alarm', { id: 'a' }));
+    await world.pass(4900);
+    await world.until(mailing.ask({ type: 'post', count: 1000, starts: true, item: 0 }));
+    while (world.recordsIn(TABLES.due) > 0) await world.pass(20);
+    expect(world.recordsIn(TABLES.actor)).to.be.below(800);
+  });
+
   it('rebuilds a missing index, and lists more actors than one load of a range has', async () => {
     const { world } = await withColdLists(1100);
     await using _ = world;
