@@ -48,7 +48,11 @@ export const bursts = fromMachine(
     on: {
       count: {
         actions: [
-          assign({ count: ({ context }) => context.count + 1 }),
+          // The whole padding changes, or subscribers would receive only a small patch.
+          assign(({ context: { count, bytes = 0 } }) => ({
+            count: count + 1,
+            padding: 'yz'[count % 2]!.repeat(bytes),
+          })),
           emit({ type: 'counted' }),
           'countOn',
         ],

@@ -8,8 +8,8 @@ import type * as Machines from './machines.ts';
 
 const machines = moduleBeside('./machines', import.meta.url);
 const SOON = { timeoutMs: 200 };
-/** An event that does not fit in a journal of {@link TINY}. */
-const LARGE = { type: 'add', padding: new Uint8Array(900_000) } as const;
+/** Appends text to the count, so that the snapshot does not fit in a journal of {@link TINY}. */
+const LARGE = { type: 'add', by: 'x'.repeat(900_000) as never } as const;
 const TINY = { journalBytesMax: 500_000, restartsMax: 0, threads: 1, onWarning: () => {} };
 
 /** Checks that a call times out, and returns the codes of the chain of its causes. */

@@ -70,7 +70,8 @@ for (const [title, layout, nodes] of CLOSES)
       expect(world.aborts.get(id)! - startMs).to.be.closeTo(GRACE_MS / 2, 50);
       await world.restart(nodes);
       expect(await world.outputsOf('single', [id])).to.deep.equal(['complete']);
-      expect(world.starts.get(id)).to.have.length(2);
+      // The job may start once more, when its partition moves back to the restarted node.
+      expect(world.starts.get(id)).to.have.length.within(2, layout.partitions === undefined ? 2 : 3);
     });
 
     it('does not wait for callbacks, delays or back-offs', async () => {
