@@ -50,6 +50,11 @@ export function monotonicMs(): number {
 /** Returns the wall-clock time in milliseconds since 1970. */
 export const timeMs: () => number = wallClockMs;
 
+/** Returns the time as user code sees it, which may have replaced `Date`. */
+export function currentDateMs(): number {
+  return Date.now();
+}
+
 /** Returns a thread's idle and active event loop time, and the CPU time of the whole process, all in ms. */
 export function usageOf(thread: Worker): {
   readonly idle: number;

@@ -3,6 +3,7 @@
  * 'synod/actor'`.
  */
 export { actorOf, referenceOf, type StartActorOptions, startActor } from './api/addressing.ts';
+export { type CronDelay, type CronOptions, cron } from './api/cron.ts';
 export { idempotencyKey } from './api/gated-machine.ts';
 export type { Implementations, Provide, ProvideContext, Provided } from './api/provide.ts';
 export type { RemoteActor } from './api/remote-actor.ts';

@@ -4,6 +4,7 @@ import { checkXStateOf, createActor } from '../../../actors/xstate/library.ts';
 import { watchCreations, watchEntries } from '../../../actors/xstate/machines.ts';
 import type { Outgoing, RemoteActor } from './remote-actor.ts';
 import type { AttemptHost } from './retry/attempt-host.ts';
+import type { Schedule } from './schedule.ts';
 
 /** Connects the XState actors of one actor to its system. */
 export interface EventGate {
@@ -21,6 +22,8 @@ export interface EventGate {
   referenceTo(machine: string, id: string): RemoteActor;
   /** See {@link idempotencyKey}. */
   childKey(child: AnyActorRef): string;
+  /** Returns the time until the next occurrence of a schedule. */
+  untilOccurrence(nextMs: Schedule['nextMs']): number;
   /** Runs the attempts of `withRetry`. */
   readonly attempts: AttemptHost;
 }

@@ -27,6 +27,8 @@ export interface SavedInstance {
   readonly lastChild?: number;
   /** The number of the most recently started timer. */
   readonly lastTimer?: number;
+  /** The latest due time of a timer that has fired. Absent until the actor uses a schedule. */
+  readonly firedMs?: number;
   /** The trace in which each timer and child was started, by its number. Absent if none has a trace. */
   readonly traces?: Readonly<
     Record<'timers' | 'children', readonly (readonly [number, Encoded<TraceContext>])[]>

@@ -72,6 +72,8 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly alarm: Alarm;
   readonly timeMs: () => number;
   readonly clock: WorkerContext['clock'];
+  /** When the first frame of the current epoch has arrived. */
+  deployedMs: number | undefined;
   readonly #context: WorkerContext;
   readonly #config: unknown;
   readonly #stopAnnouncing: Cancel | undefined;
@@ -143,6 +145,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (this.#isStopped || frame.epoch < this.#epoch || (frame.epoch === this.#epoch && this.#isFenced))
       return;
     if (frame.epoch > this.#epoch || frame.kind === 'stop') this.#beginEpoch(frame.epoch);
+    this.deployedMs ??= this.timeMs();
     this.#isFenced = frame.kind === 'stop';
     if (frame.kind === 'stop' || this.#phase === 'drained') return;
     if (frame.durable > this.#durable) this.#queues.noteDurable(frame.durable);
@@ -415,6 +418,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#stopAll();
     this.#reports = [];
     this.#epoch = epoch;
+    this.deployedMs = undefined;
     this.#needed = 0;
     this.#requested = 0;
     this.#phase = 'serving';

@@ -15,7 +15,8 @@ import { type Reconciled, type ReconcileOptions, reconcile } from '../reconcile/
  */
 const IN_MEMORY_BYTES_MAX = 60 * 1024 * 1024;
 
-export interface SnapshotServices extends Pick<ReconcileOptions, 'code' | 'logic' | 'versions'> {
+export interface SnapshotServices
+  extends Pick<ReconcileOptions, 'code' | 'logic' | 'versions' | 'deployedMs'> {
   readonly data: UserData;
   readonly isDurable: boolean;
   readonly timeMs: () => number;
@@ -63,11 +64,11 @@ export class Snapshots {
   /** @throws Error if the actor cannot continue with its current machine. */
   reconcile(stored: StoredSnapshot, beforeAdapting?: () => void): Reconciled {
     const [name] = this.#key;
-    const { code, versions, logic, timeMs } = this.#services;
+    const { code, versions, logic, timeMs, deployedMs } = this.#services;
     const machine = code.machines.get(name);
     if (machine === undefined) throw new NotExportedError(name);
     if (versions.ageOf(name, stored.version, machine.version) === 'newer') this.#version = stored.version;
-    return reconcile(stored, { name, code, versions, logic, nowMs: timeMs(), beforeAdapting });
+    return reconcile(stored, { name, code, versions, logic, nowMs: timeMs(), deployedMs, beforeAdapting });
   }
 
   /**

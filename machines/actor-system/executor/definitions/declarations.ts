@@ -1,5 +1,6 @@
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import { statesOf } from '../../../../actors/xstate/machines.ts';
+import { scheduleOf } from '../../api/schedule.ts';
 import { providedLogicOf } from '../module/provided-children.ts';
 import { machineOf } from './logic-kinds.ts';
 import { kindOf, type LogicKind, profileOf, signatureOf } from './signatures.ts';
@@ -12,8 +13,8 @@ export interface DeclaredDelay {
   /** The key in `after`. */
   readonly key: string;
   /**
-   * The milliseconds as text, or `f` and the signature of the function that computes them and of the machine's
-   * version. A rollback keeps the snapshot's own version, so that one does not identify the code.
+   * The milliseconds as text, `c` and the name of a schedule, or `f` and the signature of the function that computes them
+   * and of the machine's version. A rollback keeps the snapshot's own version, so that one does not identify the code.
    */
   readonly duration: string;
   /** The profile of the delay's transitions. */
@@ -176,13 +177,18 @@ function encode(state: AnyStateNode, isDone: boolean): string {
 
 function encodeDelay(state: AnyStateNode, key: string): EncodedDelay {
   const transitions = state.after.filter(({ delay }) => String(delay) === key);
-  const duration = durationOf(state, key);
   return [
     key,
-    typeof duration === 'function' ? `f${signatureOf([duration, state.machine.version])}` : String(duration),
+    encodeDuration(durationOf(state, key), state.machine),
     profileOf(partsOf(transitions)),
     transitions.slice(0, 1).some(alwaysExits) ? 1 : 0,
   ];
+}
+
+function encodeDuration(duration: unknown, { version }: AnyStateMachine): string {
+  if (typeof duration !== 'function') return String(duration);
+  const schedule = scheduleOf(duration);
+  return schedule === undefined ? `f${signatureOf([duration, version])}` : `c${schedule.name}`;
 }
 
 function encodeInvocation(state: AnyStateNode, index: number): EncodedInvocation {

@@ -2,6 +2,8 @@ import type { AnyActorRef, AnyStateNode } from 'xstate';
 import { parentOf } from '../../../../actors/xstate/actors.ts';
 import type { EventGate } from '../../api/gated-machine.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../../api/remote-actor.ts';
+import type { Schedule } from '../../api/schedule.ts';
+import type { SavedInstance } from '../../data/saved-machine.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
 import { invocationPath } from '../../messages/operations.ts';
 import { staticPathOf } from './children.ts';
@@ -11,6 +13,8 @@ import type { InstanceSaver } from './instance-saver.ts';
 
 /** Serves the calls that the machines of an instance make to their system, such as `actorOf` and `idempotencyKey`. */
 export class InstanceGate implements EventGate {
+  /** See {@link SavedInstance.firedMs}. */
+  firedMs: number | undefined;
   readonly #options: FamilyOptions & InstanceAttemptsOptions;
   readonly #family: Family;
   readonly #saver: InstanceSaver;
@@ -42,6 +46,17 @@ export class InstanceGate implements EventGate {
 
   noteEntry(actor: AnyActorRef, state: AnyStateNode, context: unknown): void {
     this.#saver.noteEntry(actor, state, context);
+  }
+
+  untilOccurrence(nextMs: Schedule['nextMs']): number {
+    const nowMs = this.#options.timeMs();
+    this.firedMs ??= 0;
+    // The clock may have been set back, or the actor may have moved to a host whose clock is behind.
+    return nextMs(Math.max(nowMs, this.firedMs)) - nowMs;
+  }
+
+  noteFired(dueMs: number): void {
+    if (this.firedMs !== undefined) this.firedMs = Math.max(this.firedMs, dueMs);
   }
 
   addressOf(actor: AnyActorRef): RemoteActor {

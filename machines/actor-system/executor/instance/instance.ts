@@ -72,6 +72,7 @@ export class Instance {
     this.#family = family;
     this.#saver = new InstanceSaver(options, family);
     this.#gate = new InstanceGate(options, family, this.#saver);
+    this.#gate.firedMs = saved?.firedMs;
     this.#root = createGated(this.#gate, machine, {
       id: idOf(key),
       ...start,
@@ -206,6 +207,7 @@ export class Instance {
       const timer = this.#timers?.find(input.timer);
       if (timer === undefined || hasEnded(this.#root)) return false;
       this.#family.numbers.beginStep(timerCause(input.timer));
+      this.#gate.noteFired(timer.dueMs);
       this.#step(mode, timer.fire);
       return true;
     }
@@ -230,7 +232,13 @@ export class Instance {
    * after a later step updates its children in place. To keep it for longer, copy it with `detached`.
    */
   save(snapshot: AnyMachineSnapshot = this.snapshot): SavedInstance {
-    return this.#saver.save(snapshot, this.#timers?.save() ?? [], this.#timers?.last ?? this.#lastTimer);
+    const saved = this.#saver.save(
+      snapshot,
+      this.#timers?.save() ?? [],
+      this.#timers?.last ?? this.#lastTimer,
+    );
+    const { firedMs } = this.#gate;
+    return firedMs === undefined ? saved : Object.assign(saved, { firedMs });
   }
 
   /**

@@ -1,5 +1,6 @@
 import type { AnyStateNode } from 'xstate';
 import { UnsafeEditError } from '../../api/errors.ts';
+import { scheduleOf } from '../../api/schedule.ts';
 import type { SavedTimer } from '../../data/saved-machine.ts';
 import { durationOf } from '../definitions/declarations.ts';
 import { type NewDelay, type OldDelay, pairDelays } from './delay-pairs.ts';
@@ -109,7 +110,12 @@ class MachineDelays {
 
   /** Returns the duration of a delay, or the reason why it is unknown. */
   #msOf({ state, key }: NewDelay, context: unknown): number | Failure {
-    const result = asOf(this.#enteredMsOf(state), () => evaluate(durationOf(state, key), context));
+    const [duration, enteredMs] = [durationOf(state, key), this.#enteredMsOf(state)];
+    const schedule = scheduleOf(duration);
+    // The occurrences of a new schedule that precede its deploy were never due.
+    if (schedule !== undefined)
+      return schedule.nextMs(Math.max(enteredMs, this.#plan.deployedMs)) - enteredMs;
+    const result = asOf(enteredMs, () => evaluate(duration, context));
     if ('problem' in result) return result;
     const { value } = result;
     if (typeof value === 'number' && !Number.isNaN(value)) return Math.max(0, value);

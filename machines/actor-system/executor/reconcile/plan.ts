@@ -40,6 +40,8 @@ export interface Comparison {
 /** Collects the decisions about an actor and its descendants. */
 export class Plan {
   readonly nowMs: number;
+  /** Since when the current code has been serving the actor's shard. */
+  readonly deployedMs: number;
   readonly changes: string[] = [];
   readonly lostDelays: string[] = [];
   readonly catchUps: CatchUp[] = [];
@@ -50,8 +52,9 @@ export class Plan {
   /** Whether an earlier release saved a running machine without its entry times and declarations. */
   isLegacy = false;
 
-  constructor(stored: SavedInstance, nowMs: number) {
+  constructor(stored: SavedInstance, nowMs: number, deployedMs: number = nowMs) {
     this.nowMs = nowMs;
+    this.deployedMs = deployedMs;
     this.stored = stored;
     this.timers = stored.timers;
     this.lastTimer = stored.timers.reduce(

@@ -36,6 +36,8 @@ export interface ReconcileOptions {
   /** Decides whether a snapshot is older than its machine, and so needs the migration. */
   readonly versions: DeployedVersions;
   readonly nowMs: number;
+  /** See {@link Plan.deployedMs}. Defaults to `nowMs`. */
+  readonly deployedMs?: number | undefined;
   /** Called before any of the user's code runs to adapt a machine. It may throw to prevent that. */
   readonly beforeAdapting?: (() => void) | undefined;
 }
@@ -65,7 +67,7 @@ interface Subject extends Pick<Comparison, 'machine' | 'path' | 'past' | 'saved'
  * @throws Error if the actor cannot continue. The error is the `cause` for an `UnreadableActorError`.
  */
 export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Reconciled {
-  const { name, code, versions, nowMs } = options;
+  const { name, code, versions, nowMs, deployedMs } = options;
   const machine = code.machines.get(name);
   if (machine === undefined) throw new NotExportedError(name);
   const { version } = stored;
@@ -73,7 +75,7 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
   const isNewVersion = version !== machine.version;
   const migrate =
     versions.ageOf(name, version, machine.version) === 'older' ? code.migrations.get(name) : undefined;
-  const plan = new Plan(stored, nowMs);
+  const plan = new Plan(stored, nowMs, deployedMs);
   const snapshot = reconcileMachine(
     { machine, path: [], past, saved: past, isNewVersion, migrate, version },
     plan,
