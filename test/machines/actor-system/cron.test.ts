@@ -5,6 +5,7 @@ import { type CronDelay, cron } from 'synod/actor';
 import { createTestSystem } from 'synod/testing';
 import { assign, createActor, SimulatedClock, setup } from 'xstate';
 import { scheduleOf } from '../../../machines/actor-system/api/schedule.ts';
+import { DeployedActor } from './reconcile/deployed-actor.ts';
 
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
 const BERLIN = { timeZone: 'Europe/Berlin' };
@@ -104,6 +105,33 @@ describe('cron', () => {
       await system.advance(DAY);
       expect(await system.runs()).to.deep.equal([expected]);
     });
+
+  it('fires once after downtime, even if the version has changed meanwhile', async () => {
+    const actor = new DeployedActor().start({ main: jobOn(cron('0 * * * *')) }).stop();
+    await actor.pass(5.5 * HOUR);
+    actor.deploy({ main: jobOn(cron('0 * * * *'), { version: '2' }) });
+    await actor.pass(MINUTE);
+    expect(actor.snapshot.context.runs).to.have.length(1);
+  });
+
+  it('does not skip an occurrence between a deploy and the load of an actor', async () => {
+    const actor = new DeployedActor().start({ main: jobOn(cron('0 9 * * *')) }).stop();
+    await actor.pass(2 * HOUR + MINUTE);
+    actor.deploy({ main: jobOn(cron('0 2 * * *')) }, 2 * HOUR - MINUTE);
+    await actor.pass();
+    expect(actor.snapshot.context.runs).to.have.length(1);
+  });
+
+  it('does not repeat an occurrence on a host whose clock is behind', async () => {
+    const module = { main: jobOn(cron('0 * * * *'), { workMs: 1000 }) };
+    const actor = new DeployedActor().start(module);
+    await actor.pass(HOUR);
+    actor.stop().clockLagMs = MINUTE;
+    actor.deploy(module);
+    await actor.pass(10 * MINUTE);
+    expect(actor.snapshot.value).to.equal('waiting');
+    expect(actor.snapshot.context.runs).to.have.length(1);
+  });
 
   it('does not repeat an occurrence under createActor if the timer fires early', () => {
     const { now } = Date;

@@ -56,7 +56,7 @@ export class InstanceGate implements EventGate {
   }
 
   noteFired(dueMs: number): void {
-    if (this.firedMs !== undefined) this.firedMs = Math.max(this.firedMs, dueMs);
+    if (this.firedMs !== undefined) this.firedMs = Math.max(this.firedMs, Math.ceil(dueMs));
   }
 
   addressOf(actor: AnyActorRef): RemoteActor {

@@ -35,6 +35,8 @@ const codec = new DataCodec();
 export class DeployedActor {
   readonly clock = new VirtualClock();
   readonly calls: Call[] = [];
+  /** How far the time that the actor reads is behind that of its alarms. */
+  clockLagMs = 0;
   #instance: Instance | undefined;
   #version: string | undefined;
   #stored: Uint8Array | undefined;
@@ -108,7 +110,7 @@ export class DeployedActor {
   }
 
   /** @throws Error if the actor cannot continue, in which case it stays stopped. */
-  deploy(module: Module): Reconciled {
+  deploy(module: Module, deployedMs?: number): Reconciled {
     this.stop();
     const code = userCodeOf(module);
     const options = {
@@ -120,6 +122,7 @@ export class DeployedActor {
     const reconciled = reconcile(fromStored(codec.unpack(this.#stored!)), {
       ...options,
       nowMs: this.clock.now(),
+      deployedMs,
     });
     this.#open(module, reconciled);
     return reconciled;
@@ -136,7 +139,7 @@ export class DeployedActor {
         logic: new LogicLocator(module),
         outgoing: { sent: () => {} },
         alarm: (atMs, run) => clock.after(Math.max(0, atMs - clock.now()), run),
-        timeMs: () => clock.now(),
+        timeMs: () => clock.now() - this.clockLagMs,
         arrived: (input) => void mailbox.push(input),
         observed: () => {},
         failed: () => {},

@@ -30,6 +30,7 @@ import { checkUnhandledEvents } from './recorder/unhandled-events.ts';
 import { Workload } from './recorder/workload.ts';
 import { RestoreWorkload } from './restores/restore-workload.ts';
 import { RetryWorkload } from './retries/retry-workload.ts';
+import { ScheduleWorkload } from './schedules/schedule-workload.ts';
 import { type ActorExperimentSettings, settingsOf } from './settings.ts';
 import { openRun } from './simulated-machines.ts';
 import { type ActorWorld, OWNER } from './worlds/actor-world.ts';
@@ -86,6 +87,7 @@ const OPTIONAL = {
   chains: ChainWorkload,
   restores: RestoreWorkload,
   growth: GrowthWorkload,
+  schedules: ScheduleWorkload,
   probes: ProbeWorkload,
   inbox: InboxWorkload,
 };
@@ -93,7 +95,7 @@ const OPTIONAL = {
 type OptionalWorkloads = { [Name in keyof typeof OPTIONAL]?: InstanceType<(typeof OPTIONAL)[Name]> };
 
 /** Like the history, these workloads are checked when the system is first idle, and again after the restarts. */
-const CHECKED_WITH_HISTORY = ['addressing', 'retries', 'deploys', 'inbox', 'growth'] as const;
+const CHECKED_WITH_HISTORY = ['addressing', 'retries', 'deploys', 'inbox', 'growth', 'schedules'] as const;
 /** These workloads are checked each time the system is idle. */
 const CHECKED_AT_REST = ['operator', 'chains', 'restores'] as const;
 
@@ -217,6 +219,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const { clock } = this.host;
     this.#run = openRun(this.options.seed, {
       clock,
+      timeMs: () => this.host.timeMs,
       record: (effect) => {
         history.effects.push({ ...effect, atMs: clock.now() });
         if (effect.kind === 'action') leases?.noteAction(effect.entry);
@@ -239,7 +242,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     await this.#workload.startActors(this.#owner);
     for (const sender of this.#senders) this.#startSender(sender);
     this.#lateSender = this.violations.watch(this.#connectLate());
-    for (const name of ['addressing', 'retries', 'operator', 'chains'] as const)
+    for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
     if (settings.growth) this.#runInBackground(this.#add('growth').run([...clients.values()]));
     if (settings.deploys) await this.#add('deploys').start();

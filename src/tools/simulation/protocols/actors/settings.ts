@@ -70,6 +70,8 @@ export interface ActorExperimentSettings extends Limits {
    * and with `restores` it replaces the usual workload of that setting.
    */
   readonly growth: boolean;
+  /** Whether further actors follow a cron schedule. No seed draws this workload, and it replaces the drawn ones. */
+  readonly schedules: boolean;
   /** The longest delay before an executor receives a frame. Only `growth` draws one, and partitions ignore it. */
   readonly lagMs: number;
   /** The number of shards. This and the following settings apply only to `postgres`. */
@@ -106,6 +108,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   chains: flag,
   restores: flag,
   growth: flag,
+  schedules: flag,
   lagMs: milliseconds(0, 15),
   shards: whole(1, 64),
   leaseMs: milliseconds(100, 5000),
@@ -141,6 +144,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     chains: later.next() < 0.4,
     restores: later.next() < 0.15,
     growth: false,
+    schedules: false,
     lagMs: 0,
     shards: later.integer(1, 4),
     leaseMs: later.integer(300, 700),
@@ -196,6 +200,7 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
     isRequested ?? (drawn.partitioned && !given.restores && isReplicated(given.mode ?? drawn.mode));
   const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
   const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
+  if (settings.schedules) return { ...settings, ...NO_WORKLOADS, growth: false };
   if (settings.growth) {
     const { lagMs = pick(random, LAGS_MS), restores = settings.restores } = given;
     return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, lagMs, restores };

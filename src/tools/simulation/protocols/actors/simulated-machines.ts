@@ -31,6 +31,8 @@ export const codecs: Readonly<Record<string, Codec>> = { stackRemover };
 /** The environments of the machines in one experiment. */
 interface Environments {
   readonly clock: Clock;
+  /** Returns the wall-clock time. */
+  readonly timeMs: () => number;
   readonly record: (effect: SideEffect) => void;
   readonly pay: PaymentService;
   readonly tickets: () => TicketEnvironment;

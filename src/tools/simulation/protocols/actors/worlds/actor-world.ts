@@ -25,6 +25,7 @@ import { groupBy } from '../recorder/evidence.ts';
 import { History, type Observed } from '../recorder/history.ts';
 import type { ActorClient } from '../recorder/sender.ts';
 import { link, RECOVERY_MACHINES_URL, wallet } from '../recovery-machines.ts';
+import { SCHEDULE_MACHINES_URL, ticker } from '../schedules/schedule-machines.ts';
 import { type ActorExperimentSettings, isReplicated, retentionOf } from '../settings.ts';
 import { MACHINES_URL } from '../simulated-machines.ts';
 import { laggingExecutors } from './lagging-executors.ts';
@@ -34,11 +35,12 @@ import { type StoredActor, type StoredShard, storedShardOn } from './stored-shar
 
 /** The machines and codecs of all workloads. */
 export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; readonly codecs: Codecs } = {
-  machines: machinesOf({ ...lastRelease, link, wallet, document }),
+  machines: machinesOf({ ...lastRelease, link, wallet, document, ticker }),
   codecs,
 };
 
-function machinesUrlOf({ growth, chains, restores }: ActorExperimentSettings): string {
+function machinesUrlOf({ growth, schedules, chains, restores }: ActorExperimentSettings): string {
+  if (schedules) return SCHEDULE_MACHINES_URL;
   if (growth) return GROWTH_MACHINES_URL;
   return chains || restores ? RECOVERY_MACHINES_URL : MACHINES_URL;
 }

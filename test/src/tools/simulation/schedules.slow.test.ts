@@ -1,0 +1,35 @@
+import { expect } from 'chai';
+import type { InstanceGate } from '../../../../machines/actor-system/executor/instance/instance-gate.ts';
+import { experiment } from '../../../../src/tools/simulation/experiment.ts';
+import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
+import { isLong } from '../../../long.ts';
+import { patch } from './support/actor-bugs.ts';
+import { prototypeOf } from './support/growth-bugs.ts';
+
+const SYSTEMS = [{ mode: 'durable' }, { mode: 'raft', partitioned: false }, { mode: 'postgres' }];
+const SEEDS = isLong ? 300 : SYSTEMS.length;
+
+const run = (seed: number) =>
+  experiment({
+    protocol: actors,
+    seed,
+    settings: { schedules: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] },
+  });
+
+describe('the simulation of schedules', () => {
+  for (let seed = 1; seed <= SEEDS; seed++) it(`violates no invariant with seed ${seed}`, () => run(seed));
+
+  it('finds the planted bug: an occurrence shortly before the entry of a state counts', async () => {
+    const gate = await prototypeOf<InstanceGate>('executor/instance/instance-gate', 'InstanceGate');
+    const { untilOccurrence } = gate;
+    using _planted = patch(gate, {
+      untilOccurrence(this: InstanceGate, nextMs) {
+        return untilOccurrence.call(this, (afterMs) => nextMs(afterMs - 500));
+      },
+    });
+    expect(await run(1).catch((error: unknown) => error)).to.have.property(
+      'invariant',
+      'A schedule fires once per occurrence',
+    );
+  });
+});
