@@ -129,6 +129,16 @@ export function interceptActions(
   scope.actionExecutor = (action) => executeAction(action, actionExecutor);
 }
 
+/** Calls `observe` before the listeners of an actor that has not started. Unlike theirs, its errors reach the emitter. */
+export function observeEmits(actor: AnyActorRef, observe: (event: EventObject) => void): void {
+  const scope = (actor as PrivateActor)._actorScope;
+  const { emit } = scope;
+  scope.emit = (event: EventObject) => {
+    observe(event);
+    emit(event);
+  };
+}
+
 /**
  * Makes a restored machine that has not started take a targetless transition with these actions. As with an initial
  * transition, XState defers all side effects until the actor starts.

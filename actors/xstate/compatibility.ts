@@ -47,6 +47,8 @@ const MEMBERS = {
     'actionExecutor',
     // Starts restored children in their original order.
     'defer',
+    // Reveals each emitted event to a host, which can reject it.
+    'emit',
   ],
   system: [
     // Reveals new children and the sender of each event, at less cost than `inspect`.

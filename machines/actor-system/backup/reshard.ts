@@ -4,6 +4,7 @@ import { BadOptionError } from '../../../actors/support/errors.ts';
 import { actorKeyIn, readDueKey } from '../data/actor-record.ts';
 import type { StoredRecord } from '../data/backup-pages.ts';
 import { KEPT_TABLES } from '../data/backup-tables.ts';
+import { readOffsetFloor } from '../data/event-log.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
 import { entryWrite, readEntry } from '../data/stored-entry.ts';
 import type { Notice } from '../messages/dead-letters.ts';
@@ -95,7 +96,9 @@ export class Reshard {
     this.#addNotices();
     const machines = mergeMachines(sources.map(readMachineRecords));
     const indexes = sources.map(readProgress);
+    const offsetFloor = Math.max(...sources.map(readOffsetFloor));
     for (const { writes, index } of this.#targets) {
+      if (offsetFloor > 0) writes.push(put([TABLES.offsetFloor], offsetFloor));
       for (const [machine, record] of machines) writes.push(machineWrite(machine, record));
       for (const write of index.finish(indexes, sourceRun, this.#run)) writes.push(write);
     }

@@ -14,6 +14,7 @@ import type {
   Watcher,
 } from '../messages/operations.ts';
 import { operationFormat, WATCHER } from '../messages/operations.ts';
+import { type EventLog, readLog } from './event-log.ts';
 import { readValue, TABLES } from './records.ts';
 import { SnapshotLog } from './snapshot-log.ts';
 
@@ -57,6 +58,8 @@ export interface ActorRecord {
   /** The operation that made the actor fail permanently, if any. `retry` repeats it. */
   failedOperation?: MachineOperation | undefined;
   heldResponses?: readonly (EventOperation | EndOperation)[] | undefined;
+  /** Undefined until the actor has emitted an event under the `emitted` option. */
+  emitted?: EventLog | undefined;
 }
 
 export function newRecord(incarnation: string): ActorRecord {
@@ -85,7 +88,7 @@ export function readableSnapshotOf({ snapshot, error, failedStart }: ActorRecord
 /** MessagePack never uses this byte, so no format 4 record starts with it. */
 const FORMAT_5 = 0xc1;
 
-type PackedRecord = readonly [
+type PackedRecord = [
   incarnation: string,
   snapshot: Uint8Array | undefined,
   steps: number,
@@ -101,7 +104,11 @@ type PackedRecord = readonly [
   heldResponses?: number,
   restartCauses?: readonly string[] | undefined,
   failedStart?: Uint8Array | undefined,
+  hasEmitted?: boolean,
 ];
+
+const ERROR = 4;
+const HAS_EMITTED = 14;
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
@@ -122,6 +129,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
     restartCauses,
     error && record.failedStart,
   ];
+  if (record.emitted !== undefined) fields[HAS_EMITTED] = true;
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
   value[0] = FORMAT_5;
@@ -141,7 +149,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     Array.from({ length }, (_, index) => readValue(journal.get([table, ...key, index]), format)!);
   const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, ...later] =
     readValue<PackedRecord>(bytes.subarray(1))!;
-  const [reservations, history, held, restartCauses, failedStart] = later;
+  const [reservations, history, held, restartCauses, failedStart, hasEmitted] = later;
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
     incarnation,
@@ -158,6 +166,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
   if (restartCauses) record.restartCauses = restartCauses;
   if (history) record.history = { end: history[0], chunks: history[1], tail: [...STEPS.decode(history[2])] };
   if (failedStart) record.failedStart = failedStart;
+  if (hasEmitted) record.emitted = readLog(journal, key);
   if (held)
     record.heldResponses = list(TABLES.heldResponse, held, operationFormat<EventOperation | EndOperation>());
   if (error)
@@ -166,6 +175,17 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
       operationFormat<MachineOperation>(),
     );
   return { record, storedWatchers: count };
+}
+
+/** Reads the parts of an actor that the readers of its emitted events need, without its snapshot. */
+export function readOutline(
+  journal: JournalView,
+  key: ActorKey,
+): Pick<ActorRecord, 'error' | 'emitted'> | undefined {
+  const bytes = journal.get([TABLES.actor, ...key]);
+  if (bytes === undefined) return undefined;
+  const fields = bytes[0] === FORMAT_5 ? readValue<PackedRecord>(bytes.subarray(1)) : undefined;
+  return { error: fields?.[ERROR], emitted: fields?.[HAS_EMITTED] ? readLog(journal, key) : undefined };
 }
 
 /** Returns the actor in the key of a table that is keyed by actor. */

@@ -25,6 +25,12 @@ export const TABLES = {
   heldResponse: 'rsp',
   /** `[machine, id, number]`: a chunk of the actor's `History`. */
   history: 'log',
+  /** `[machine, id, offset]`: an event that the actor has emitted, or at offset 0 the head of its `EventLog`. */
+  emitted: 'out',
+  /** `[machine, id, last]`: the first offset of a range of the previous table that is still to be deleted. */
+  discarded: 'rip',
+  /** `[]`: an offset above those of all deleted logs. */
+  offsetFloor: 'offsetFloor',
   /** `[machine, id]`: the actor's `Summary`. */
   summary: 'is',
   /** `[group]`: the machine, status, state and number of the actors in a group. */

@@ -16,6 +16,7 @@ import { machineOf } from '../messages/operations.ts';
 import { placeAmong } from '../messages/placement.ts';
 import { Activation, type ActivationHost, type MachineEntry } from './activation/activation.ts';
 import { checkActorKey, reportOfSent } from './activation/conversions.ts';
+import { HeldEmits } from './activation/held-emits.ts';
 import { SentReports, traced } from './activation/sent-reports.ts';
 import { DeployedVersions } from './definitions/deployed-versions.ts';
 import { LogicLocator } from './definitions/logic-locator.ts';
@@ -67,6 +68,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly successors: Successors = new Successors();
   readonly totals: Totals = new Totals();
   readonly tracing: ExecutorTracing;
+  readonly heldEmits: HeldEmits;
   readonly inspection: InspectionSender | undefined;
   readonly isDurable: boolean;
   readonly alarm: Alarm;
@@ -118,6 +120,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.alarm = context.alarm;
     this.timeMs = context.timeMs;
     this.clock = context.clock;
+    this.heldEmits = new HeldEmits(context.clock, (report) => this.report(report));
     this.tracing = new ExecutorTracing(context);
     this.inspection = inspection && new InspectionSender(inspection);
     this.#stopAnnouncing = this.inspection?.onAttached(() => {
@@ -187,6 +190,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   report(report: Report): void {
+    this.heldEmits.release();
     this.#reports.push(report);
     this.#schedule();
   }
@@ -416,6 +420,7 @@ export class Executor implements WorkerProgram, ActivationHost {
    */
   #beginEpoch(epoch: number): void {
     this.#stopAll();
+    this.heldEmits.release();
     this.#reports = [];
     this.#epoch = epoch;
     this.deployedMs = undefined;

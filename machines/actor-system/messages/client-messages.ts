@@ -2,6 +2,7 @@ import { addressOf } from '../../../actors/core/address.ts';
 import { CLIENTS } from '../../../actors/core/host.ts';
 import type { BackupRequest, BackupResponse } from './backup-messages.ts';
 import type { Notice } from './dead-letters.ts';
+import type { EventsRead, ReadEvents, ReadsLost } from './emitted-events.ts';
 import { type Encoded, type Format, formatOf, listOf, PLAIN, tupleOf, variantsOf } from './format.ts';
 import type { Inquire, Inquired } from './inquiries.ts';
 import { type ActorKey, type Operation, REVISION, type Revision } from './operations.ts';
@@ -304,6 +305,7 @@ export type ToShard =
   | Poll
   | List
   | Inquire
+  | ReadEvents
   | Count
   | BackupRequest
   | Forward
@@ -322,6 +324,8 @@ export type FromShard =
   | Polled
   | Listed
   | Inquired
+  | EventsRead
+  | ReadsLost
   | Counted
   | BackupResponse;
 

@@ -1,4 +1,5 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
+import { PACKED_EMIT } from './emitted-events.ts';
 import {
   type Claim,
   type Load,
@@ -93,6 +94,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       skipped: OF_ACTOR,
       stopped: OF_ACTOR,
       pinned: OF_ACTOR,
+      emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT) },
       threw: FAILURE,
       failed: FAILURE,
       unreadable: { ...OF_ACTOR, error: PLAIN },

@@ -1,4 +1,5 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
+import type { EmitBatch, Recording } from './emitted-events.ts';
 import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
 import type { ActorKey, InputOperation, MachineOperation, Operation } from './operations.ts';
@@ -50,6 +51,8 @@ export interface Load {
   readonly previous: number | undefined;
   readonly isObserved: boolean;
   readonly refusal?: Refusal | undefined;
+  /** Set if the system keeps emitted events. */
+  readonly recording?: Recording;
   /** Set if the actor had failed permanently. */
   readonly retry?: Retry;
   /** The trace of the retry. */
@@ -228,6 +231,8 @@ export type Report =
   | (ForActivation & { readonly kind: 'skipped' | 'stopped' })
   /** The actor has acquired something between steps that an eviction would lose. */
   | (ForActivation & { readonly kind: 'pinned' })
+  /** The events of a step directly precede its {@link StateReport}, so one transaction stores both. */
+  | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   | FailureReport
   | (ForActivation & { readonly kind: 'unreadable'; readonly error: Uint8Array })
   | (ForActivation & {

@@ -17,6 +17,7 @@ import { Deploys } from './lifecycle/deploys.ts';
 import { ExecutorCrashes } from './lifecycle/executor-crashes.ts';
 import { Mailboxes } from './lifecycle/mailboxes.ts';
 import { Monitor } from './lifecycle/monitor.ts';
+import { recordingsOf } from './lifecycle/recordings.ts';
 import { Reports } from './lifecycle/reports.ts';
 import { Runner } from './lifecycle/runner.ts';
 import { StrandedActors } from './lifecycle/stranded-actors.ts';
@@ -24,6 +25,8 @@ import { Supervisor } from './lifecycle/supervisor.ts';
 import { Watchers } from './lifecycle/watchers.ts';
 import { Answers } from './queries/answers.ts';
 import { BackupServer } from './queries/backup-server.ts';
+import { EventPages } from './queries/event-pages.ts';
+import { EventServer } from './queries/event-server.ts';
 import { InquiryServer } from './queries/inquiry-server.ts';
 import { Lists } from './queries/lists.ts';
 import { Meter } from './queries/meter.ts';
@@ -33,6 +36,7 @@ import { Streams } from './responses/streams.ts';
 import type { ShardSettings } from './settings.ts';
 import { ActorIndex } from './state/actor-index.ts';
 import { Directory } from './state/directory.ts';
+import { EventLogs } from './state/event-logs.ts';
 import { Histories } from './state/histories.ts';
 import { IndexRepair } from './state/index-repair.ts';
 import { MailboxEntries } from './state/mailbox-entries.ts';
@@ -108,7 +112,10 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     timeMs,
   });
   const histories = new Histories({ history, isDurable }, timeMs);
+  const eventsMax = settings.emitted === false ? undefined : settings.emitted.eventsMax;
+  const logs = new EventLogs({ journal, transaction, clock, eventsMax, isDurable, nonce });
   const directory = new Directory({
+    logs,
     records: isDurable ? records : undefined,
     entries,
     index,
@@ -126,6 +133,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     const probe = (): void => {
       for (const report of pending) {
         if (report.kind === 'arrived') directory.probe(keyOf(report.operation));
+        if (report.kind === 'emitted') logs.probe(activations.actorOf(report.activation));
         const actor = report.kind === 'unreadable' ? activations.actorOf(report.activation) : undefined;
         if (actor !== undefined) stranded.probe(actor);
       }
@@ -150,7 +158,8 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   const monitor = new Monitor({ node, tracer, inspection });
   const watchers = new Watchers(directory, replies, outgoing);
   const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable, reads });
-  const activations = new Activations({ executors, permits, replies, streams, clock });
+  const recordingFor = recordingsOf(settings, nonce);
+  const activations = new Activations({ executors, permits, replies, streams, clock, recordingFor });
   const { loads } = activations;
   const runner = new Runner({
     directory,
@@ -312,6 +321,9 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     isDurable,
     reads,
   });
+  const pages = new EventPages({ directory, records, journal, eventsMax, isDurable, fitsKey });
+  const events = new EventServer({ pages, reads, transaction, clock, inbox: backend.inbox });
+  logs.onChange = (name) => events.noteChange(name);
   const backups = new BackupServer({ nodes, snapshot, senders, transaction, clock, nonce });
 
   const stored = new StoredOperations(transaction, (operation) => intake.accept(operation));
@@ -334,6 +346,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     directory,
     index,
     histories,
+    logs,
     repair,
     replies,
     notices,
@@ -368,6 +381,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     wakeUps,
     repair,
     inquiries,
+    events,
     machines,
     backups,
     eviction,

@@ -17,12 +17,14 @@ const RECOVERED_TABLES = [
   TABLES.session,
   TABLES.forward,
   TABLES.notice,
+  TABLES.discarded,
 ];
 const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.indexed],
   [TABLES.reported],
   [TABLES.permitEpoch],
   [TABLES.partitions],
+  [TABLES.offsetFloor],
   [TABLES.sessionCounters, 'client'],
   [TABLES.sessionCounters, 'shard'],
 ];

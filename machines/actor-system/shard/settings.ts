@@ -5,6 +5,7 @@ import {
   optionsOf,
   type Rule,
   type Rules,
+  required,
   whole,
   withDefaults,
 } from '../../../actors/support/options.ts';
@@ -27,6 +28,12 @@ export interface HistorySettings {
   readonly eventsMax: number;
   /** Whether to keep whole events instead of only their types. Defaults to false, because events may hold secrets. */
   readonly payloads: boolean;
+}
+
+/** What each actor keeps of the events that it and its children emit. */
+export interface EmittedSettings {
+  /** The number of most recent events, up to 100,000. */
+  readonly eventsMax: number;
 }
 
 /** How long actors are kept after they have ended. Both default to `Infinity`. */
@@ -60,6 +67,8 @@ export interface ActorSettings {
   readonly strictData?: boolean;
   /** What `actor.history()` keeps, or false to keep nothing. Defaults to the types of the last 50 events. */
   readonly history?: Partial<HistorySettings> | boolean;
+  /** Keeps emitted events for `actor.events()`. By default, none are kept. */
+  readonly emitted?: EmittedSettings | false;
   /** Removes finished and failed actors after some time. By default, they are kept until they are stopped. */
   readonly retention?: Partial<RetentionSettings>;
 }
@@ -80,6 +89,7 @@ export interface ShardSettings extends ResolvedSettings {
 }
 
 const HISTORY_OPTIONS = optionsOf<HistorySettings>({ eventsMax: whole(1, 10_000), payloads: flag });
+const EMITTED_OPTIONS = optionsOf<EmittedSettings>({ eventsMax: required(whole(1, 100_000)) });
 const RETENTION_MS = milliseconds(0, Number.POSITIVE_INFINITY);
 
 export const ACTOR_RULES: Rules<ActorSettings> = {
@@ -94,6 +104,11 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
     expected: `false, or ${HISTORY_OPTIONS.expected}`,
     accepts: (value) => flag.accepts(value) || HISTORY_OPTIONS.accepts(value),
     checkInside: (value, name) => flag.accepts(value) || HISTORY_OPTIONS.checkInside!(value, name),
+  },
+  emitted: {
+    expected: `false, or ${EMITTED_OPTIONS.expected}`,
+    accepts: (value) => value === false || EMITTED_OPTIONS.accepts(value),
+    checkInside: (value, name) => flag.accepts(value) || EMITTED_OPTIONS.checkInside!(value, name),
   },
   retention: optionsOf<RetentionSettings>({ doneMs: RETENTION_MS, failedMs: RETENTION_MS }),
 };
@@ -114,6 +129,7 @@ export function actorSettings({
   closeGraceMs = 2000,
   strictData = false,
   history = true,
+  emitted = false,
   retention,
 }: ActorSettings): ResolvedSettings {
   return {
@@ -125,6 +141,7 @@ export function actorSettings({
     closeGraceMs,
     strictData,
     history: history !== false && withDefaults(HISTORY, history === true ? undefined : history),
+    emitted,
     retention: withDefaults(RETENTION, retention),
   };
 }

@@ -49,6 +49,7 @@ const WORK = [
   'forward',
   'list',
   'inquire',
+  'readEvents',
   'permitDemand',
   'permitGrant',
   'backupRequest',

@@ -136,6 +136,7 @@ export class Shard {
     this.#route();
     this.#parts.intake.endTurn();
     inquiries.advance();
+    this.#parts.events.advance();
     if (isServing) permits.grant(this.#load);
     if (isServing) eviction?.check();
     this.#reads.load();
@@ -221,6 +222,9 @@ export class Shard {
         return;
       case 'inquire':
         inquiries.inquire(message);
+        return;
+      case 'readEvents':
+        this.#parts.events.handle(message);
         return;
       case 'backupRequest':
         backups.handle(message);

@@ -12,6 +12,7 @@ import { EVENT, type PackOptions, UserData } from '../../../machines/actor-syste
 import { activeTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
 import { type Reply, SYSTEM_NAME } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { DeadLetterReason, Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
+import type { EventCursor } from '../../../machines/actor-system/messages/emitted-events.ts';
 import {
   type ActorKey,
   type ChildPath,
@@ -26,6 +27,7 @@ import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';
 import type { CallLimits } from './call-limits.ts';
 import { ActorFailedError } from './errors.ts';
+import { EventReads, type PendingPage } from './event-reads.ts';
 import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
 import { ShardConnection } from './shard-connection.ts';
 import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
@@ -84,6 +86,7 @@ export class ActorClient implements Outgoing {
   readonly connections: readonly ShardConnection[];
   readonly data: UserData;
   readonly #machines: Machines;
+  readonly #eventReads: EventReads;
   readonly #isStrict: boolean;
   readonly #writeInTransaction: WriteInTransaction | undefined;
   readonly #onActorFailed: ActorFailedHandler;
@@ -109,6 +112,7 @@ export class ActorClient implements Outgoing {
     );
     this.gateway = gateway;
     this.#machines = options.machines;
+    this.#eventReads = new EventReads(gateway, name);
     this.#isStrict = strictData;
     this.#writeInTransaction = options.writeInTransaction;
     this.data = new UserData({ codecs, strictData, outgoing: this, warn });
@@ -131,7 +135,7 @@ export class ActorClient implements Outgoing {
       receive: (message, node) => this.connections[nodes.indexOf(node)]?.receive(message, node),
     };
     if (name !== SYSTEM_NAME) gateway.join(SYSTEM_NAME, broadcasts);
-    gateway.join(name, ...this.connections, ...others);
+    gateway.join(name, ...this.connections, this.#eventReads, ...others);
   }
 
   /**
@@ -240,6 +244,11 @@ export class ActorClient implements Outgoing {
     return this.#connectionOf(key).subscribe(key, observer);
   }
 
+  /** Requests the next page of an actor's emitted events. See {@link EventReads.read}. */
+  readEvents(key: ActorKey, cursor: EventCursor): PendingPage {
+    return this.#eventReads.read(this.#connectionOf(key), key, cursor);
+  }
+
   /** Returns the error for a wait for an actor's snapshot that has timed out. */
   waitError(key: ActorKey, what: string, timeoutMs: number): Error {
     const advice = 'the actor is not affected. Increase timeoutMs to wait longer';
@@ -272,6 +281,7 @@ export class ActorClient implements Outgoing {
   }
 
   close(): void {
+    this.#eventReads.close();
     for (const connection of this.connections) connection.close();
   }
 

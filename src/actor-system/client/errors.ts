@@ -20,6 +20,17 @@ export class MailboxFullError extends SynodError {
   }
 }
 
+/** The events that follow a reader's offset are not kept, so its stream cannot continue without a gap. */
+export class EventsGoneError extends SynodError {
+  constructor(actor: string, after: number) {
+    super(
+      'SYNOD_EVENTS_GONE',
+      `${actor} does not have the events after offset ${after}: newer events have displaced them, or the offset is from ` +
+        'before a deletion or a restore. Read the snapshot and call events() without `after`, or raise emitted.eventsMax',
+    );
+  }
+}
+
 /** A method of a snapshot needs a state that the caller's version of the machine does not have. */
 export class StateUnknownError extends SynodError {
   constructor(method: string, value: unknown) {

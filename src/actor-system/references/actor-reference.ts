@@ -43,6 +43,7 @@ import type {
 import type { ActorReader } from '../operating/actor-reader.ts';
 import { retryActor } from '../operating/retry.ts';
 import type { ActorDescription, HistoryEntry, RetryActorOptions } from '../operating/types.ts';
+import { type EventsOptions, type StreamedEvent, type StreamedFrom, streamEvents } from './event-stream.ts';
 
 const ROOT: readonly string[] = [];
 
@@ -273,8 +274,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * the type is `*`. The handler runs in the async context of this call, and an error that it throws becomes
    * a warning.
    *
-   * Emitted events are not stored. If some may have been missed, for example during a failover,
-   * `options.resync` is called.
+   * If events may have been missed, for example during a failover, `options.resync` is called. Use {@link events} to
+   * miss none, and to receive the events of children too.
    */
   override on<Type extends EmittedFrom<Machine>['type'] | '*'>(
     type: Type,
@@ -294,6 +295,25 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
       resync: () => call(() => options?.resync?.()),
     });
     return { unsubscribe };
+  }
+
+  /**
+   * Yields the events that the actor and its promises, callbacks and children emit: first the stored ones that follow
+   * `after`, and then each new one. Ends when the actor has reached a final state. The stream continues across crashes
+   * and moves, and never skips or repeats an offset. It needs the `emitted` option of the system.
+   *
+   * @throws EventsGoneError if the next event is no longer kept.
+   * @throws NoSuchActorError if the actor does not exist.
+   * @throws ActorEndedError if the actor is deleted.
+   * @throws ActorFailedError after the last event, if the actor has failed permanently.
+   * @throws GivenUpError if the signal is aborted.
+   * @throws ClosedError if the system closes.
+   *
+   * @example
+   * for await (const { offset, event } of chat.events({ after: lastOffset, signal })) send(offset, event);
+   */
+  events(options?: EventsOptions): AsyncGenerator<StreamedEvent<StreamedFrom<Machine>>, void> {
+    return streamEvents(this.#client, this.#key, options);
   }
 
   /**

@@ -97,7 +97,11 @@ export class Attempt {
 
   #call(): void {
     const { create, policy, host, scope, input, number } = this.#options;
-    const { self, system, emit } = scope;
+    const { self, system } = scope;
+    // The events of an attempt that has timed out would otherwise mix with those of the next one.
+    const emit = (event: EventObject): void => {
+      if (!this.#hasEnded) scope.emit(event);
+    };
     const controller = new AbortController();
     this.#controller = controller;
     announceAction(scope, { type: ATTEMPT_STARTED, params: { attempt: number } });

@@ -24,15 +24,17 @@ import {
 import type { TraceContext } from '../../messages/trace-context.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { PureEvents } from '../definitions/pure-events.ts';
+import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, StepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
 import type { Successors } from '../instance/successors.ts';
 import { ActivationMonitor, type MonitorHost } from '../monitoring/activation-monitor.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
+import type { HeldEmits } from './held-emits.ts';
 import { prepareLoad, releaseAbandonedWatches } from './loading.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
-import { StatePacker } from './state-packer.ts';
+import { EMITTED, StatePacker } from './state-packer.ts';
 
 /** A machine that the user's module exports. */
 export interface MachineEntry {
@@ -45,6 +47,7 @@ export interface MachineEntry {
 /** The services that an executor provides to its activations. */
 export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices {
   readonly successors: Successors;
+  readonly heldEmits: HeldEmits;
   readonly alarm: Alarm;
   machineNamed(name: string): MachineEntry | undefined;
   /** Runs code that strands the actor, instead of failing it, if the code hangs or crashes the thread. */
@@ -61,6 +64,7 @@ export class Activation implements InstanceOptions {
   readonly number: number;
   readonly key: ActorKey;
   readonly incarnation: string;
+  readonly recorder: EmitRecorder | undefined;
   readonly #host: ActivationHost;
   readonly #entry: MachineEntry | undefined;
   readonly #monitor: ActivationMonitor;
@@ -76,7 +80,7 @@ export class Activation implements InstanceOptions {
   #hasFinished = false;
   #wasEvicted = false;
 
-  constructor(number: number, { key, incarnation }: Load, host: ActivationHost) {
+  constructor(number: number, { key, incarnation, recording }: Load, host: ActivationHost) {
     this.number = number;
     this.key = key;
     this.incarnation = incarnation;
@@ -85,6 +89,13 @@ export class Activation implements InstanceOptions {
     this.#snapshots = new Snapshots(key, host);
     this.#packer = new StatePacker(key, this.#snapshots, host.data);
     this.#monitor = new ActivationMonitor(this, host);
+    this.recorder =
+      recording &&
+      new EmitRecorder(recording, {
+        pack: (event) => host.data.pack(key, event, EMITTED),
+        emittedBetweenSteps: (isUrgent) =>
+          host.heldEmits.hold(number, this.recorder!, isUrgent ? 0 : recording.batchMs),
+      });
   }
 
   /** Undefined before the actor has started, and after it has left memory. */
@@ -239,6 +250,7 @@ export class Activation implements InstanceOptions {
     this.#instance = undefined;
     this.#packer.reset();
     this.#isOver = true;
+    this.recorder?.stop();
     this.#monitor.close(() => {
       try {
         this.#host.tracing.run(undefined, () => instance?.stop());
@@ -449,6 +461,8 @@ export class Activation implements InstanceOptions {
     this.#monitor.end(value);
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();
+    const emitted = this.recorder?.takeOfStep();
+    if (emitted !== undefined) this.#host.report({ kind: 'emitted', activation: this.number, ...emitted });
     this.#host.report({ kind, activation: this.number, state });
     this.#instance?.postQueued();
   }

@@ -9,7 +9,7 @@ import type { Instance } from '../instance/instance.ts';
 
 import type { Snapshots } from './snapshots.ts';
 
-const EMITTED: PackOptions = { ...EVENT, isTolerant: true };
+export const EMITTED: PackOptions = { ...EVENT, isTolerant: true };
 const NO_NOTIFICATIONS: readonly StateNotification[] = [];
 
 type Observation = { readonly snapshot: AnyMachineSnapshot } | { readonly emitted: EventObject };

@@ -36,6 +36,7 @@ import {
   someRunning,
   stopDescendantsOf,
 } from './children.ts';
+import type { EmitRecorder } from './emit-recorder.ts';
 import { completeActors, endAgain, type Restored, startInOrder } from './restore.ts';
 
 /** An event or a due timer for one of the machines of an instance. */
@@ -79,6 +80,8 @@ export interface FamilyOptions {
    */
   readonly incarnation: string;
   readonly outgoing: Outgoing;
+  /** Undefined unless the system keeps emitted events. */
+  readonly recorder?: EmitRecorder | undefined;
   /**
    * Called with an input that occurs between steps. The instance ignores the input until it is passed to
    * `deliver`.
@@ -280,10 +283,12 @@ export class Family implements ActorHost {
     this.addresses.root = root;
     setIds(root, { sessionId: this.#sessionIdOf(0) });
     this.#hooks.attach(root);
+    this.#options.recorder?.attach(root, this);
   }
 
   created(child: AnyActorRef): void {
     adopt(child);
+    this.#options.recorder?.attach(child, this);
     this.#numbered = undefined;
     const { id, sessionId } = child;
     const logic = logicOf(child);

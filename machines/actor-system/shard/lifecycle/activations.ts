@@ -20,6 +20,7 @@ import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { LoadHazards } from './load-hazards.ts';
 import { Loads } from './loads.ts';
+import type { RecordingFor } from './recordings.ts';
 import { retryPartsOf } from './retries.ts';
 
 const RESUME_INTERVAL_MS = 100;
@@ -30,6 +31,7 @@ export interface ActivationsOptions {
   readonly replies: Replies;
   readonly streams: Streams;
   readonly clock: ShardClock;
+  readonly recordingFor: RecordingFor | undefined;
 }
 
 /** Loads actors on executors, passes them their mailbox entries, and unloads them. */
@@ -58,7 +60,7 @@ export class Activations {
   }
 
   activate(actor: ManagedActor): void {
-    const { executors, streams } = this.#options;
+    const { executors, streams, recordingFor } = this.#options;
     const { key, name, activation: previous, processed } = actor;
     const { incarnation, snapshot, lastChild } = actor.record!;
     const activation = executors.nextActivation();
@@ -80,6 +82,7 @@ export class Activations {
       previous,
       isObserved,
       ...(refusal && { refusal }),
+      ...(recordingFor && { recording: recordingFor(actor) }),
     };
     // Loading resumes the actor's children, so the entries that started them must be durable first.
     executors.assign(key, { kind: 'load', activation, sequence: processed, load });

@@ -43,7 +43,10 @@ export class Reports {
   handle(report: ActorReport): void {
     const { activations, runner, watchers, transaction } = this.#options;
     const actor = activations.actorOf(report.activation);
-    if (report.kind === 'stopped' && actor?.state === 'stopping') {
+    if (report.kind === 'emitted') {
+      if (actor?.state === 'loading' || actor?.state === 'running')
+        this.#options.directory.addEmitted(actor, report);
+    } else if (report.kind === 'stopped' && actor?.state === 'stopping') {
       transaction.hurry();
       runner.change(actor, 'stopped');
       runner.advance(actor);

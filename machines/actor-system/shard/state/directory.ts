@@ -1,5 +1,6 @@
 import { newRecord } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
+import type { EmitBatch } from '../../messages/emitted-events.ts';
 import { type ActorKey, type MachineOperation, uniqueName } from '../../messages/operations.ts';
 import { type ActorStatus, NO_STATE, type StateText } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
@@ -8,6 +9,7 @@ import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { ActorIndex } from './actor-index.ts';
+import type { EventLogs } from './event-logs.ts';
 import type { Histories } from './histories.ts';
 import type { IndexRepair } from './index-repair.ts';
 import type { MailboxEntries, UnloadedMailbox } from './mailbox-entries.ts';
@@ -20,6 +22,7 @@ export interface DirectoryOptions {
   readonly index: ActorIndex;
   readonly repair: IndexRepair;
   readonly histories: Histories;
+  readonly logs: EventLogs;
   readonly transaction: Transaction;
   readonly reads: Reads;
   readonly replies: Pick<Replies, 'countReferrers' | 'detach'>;
@@ -147,6 +150,7 @@ export class Directory {
     enteredAt?: number,
   ): void {
     this.#options.index.update(actor, status, state, enteredAt);
+    if (status !== 'active') this.#options.logs.onChange(actor.name);
   }
 
   /** See {@link Histories.add}. */
@@ -154,9 +158,16 @@ export class Directory {
     this.#options.histories.add(actor, type, operation, error);
   }
 
+  /** Appends emitted events. The actor's record changes only with its first event. */
+  addEmitted(actor: ManagedActor, batch: EmitBatch): void {
+    if (actor.record!.emitted === undefined) this.noteChanged(actor);
+    this.#options.logs.append(actor, batch);
+  }
+
   /** Deletes all that is stored about an actor, except for its mailbox. */
   erase(actor: ManagedActor): void {
     this.#options.histories.clear(actor);
+    this.#options.logs.clear(actor);
     this.#options.index.remove(actor);
     actor.record = undefined;
     actor.result = undefined;

@@ -45,5 +45,5 @@ function isRead(sent: Message): boolean {
   const message = sent as ToShard;
   if (message.type === 'submit')
     return message.operations.every((operation) => isReadOnly(OPERATION.decode(operation)));
-  return message.type === 'poll' || message.type === 'inquire' || message.type === 'count';
+  return ['poll', 'inquire', 'readEvents', 'count'].includes(message.type);
 }

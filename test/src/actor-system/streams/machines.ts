@@ -1,0 +1,79 @@
+import { assign, emit, fromCallback, fromPromise, setup } from 'xstate';
+import { withRetry } from '../../../../machines/actor-system/index.ts';
+
+export type Token = { type: 'token'; text: unknown };
+
+/** One execution of the promise, which the test drives. */
+export interface Execution {
+  emit(...texts: unknown[]): void;
+  resolve(text: string): void;
+  reject(error: Error): void;
+}
+
+export const executions: Execution[] = [];
+
+const answer = fromPromise<string, unknown, Token>(
+  ({ emit }) =>
+    new Promise((resolve, reject) => {
+      const emitAll = (...texts: unknown[]): void => {
+        for (const text of texts) emit({ type: 'token', text });
+      };
+      executions.push({ emit: emitAll, resolve, reject });
+    }),
+);
+
+const greeter = fromCallback<{ type: string }, unknown, { type: 'hello' }>(({ emit }) =>
+  emit({ type: 'hello' }),
+);
+
+const writer = setup({
+  types: { emitted: {} as { type: 'writing' } },
+  actors: { greeter },
+}).createMachine({ entry: emit({ type: 'writing' }), invoke: { id: 'greeter', src: 'greeter' } });
+
+const ON_DONE = { target: 'idle', actions: 'append' } as const;
+
+export const chat = setup({
+  types: {
+    context: {} as { messages: string[] },
+    input: {} as string[] | undefined,
+    events: {} as { type: 'answer' | 'retried' | 'write' | 'note' | 'throw' | 'cancel' | 'end' },
+    emitted: {} as { type: 'noted' },
+  },
+  actors: { answer, retried: withRetry(answer, { timeoutMs: 60_000 }), writer },
+  actions: {
+    append: assign({
+      messages: ({ context, event }) => [
+        ...context.messages,
+        (event as unknown as { output: string }).output,
+      ],
+    }),
+  },
+}).createMachine({
+  context: ({ input = [] }) => ({ messages: input }),
+  initial: 'idle',
+  on: {
+    answer: '.answering',
+    retried: '.retrying',
+    write: '.writing',
+    cancel: '.idle',
+    note: { actions: emit({ type: 'noted' }) },
+    throw: { target: '.throwing', actions: emit({ type: 'noted' }) },
+    end: { target: '.ended', actions: emit({ type: 'noted' }) },
+  },
+  states: {
+    idle: {},
+    answering: { invoke: { id: 'answer', src: 'answer', onDone: ON_DONE } },
+    retrying: { invoke: { id: 'retried', src: 'retried', onDone: ON_DONE } },
+    writing: { invoke: { id: 'writer', src: 'writer' } },
+    // The callback throws after the transition has emitted its event.
+    throwing: {
+      invoke: {
+        src: fromCallback(() => {
+          throw new Error('broken');
+        }),
+      },
+    },
+    ended: { type: 'final' },
+  },
+});
