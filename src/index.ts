@@ -73,6 +73,7 @@ export type {
 } from './actor-system/backends/replicated/start-replicated.ts';
 export * from './actor-system/client/errors.ts';
 export type {
+  ActorRequestOptions,
   SendOptions,
   SnapshotObserver,
   SnapshotOptions,

@@ -5,6 +5,7 @@ import { actorKeyIn, readDueKey } from '../data/actor-record.ts';
 import type { StoredRecord } from '../data/backup-pages.ts';
 import { KEPT_TABLES } from '../data/backup-tables.ts';
 import { readOffsetFloor } from '../data/event-log.ts';
+import { KEY_RECORD, keyWrites } from '../data/key-record.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
 import { entryWrite, readEntry } from '../data/stored-entry.ts';
 import type { Notice } from '../messages/dead-letters.ts';
@@ -69,6 +70,9 @@ export class Reshard {
         this.#sources[source]!.disk.write({ key, value });
       } else if (treatment === 'mailbox') {
         this.#addEntry(value);
+      } else if (treatment === 'key') {
+        const record = readValue(value, KEY_RECORD)!;
+        this.#targetOf(keyOf(record)).writes.push(...keyWrites(String(key[1]), record));
       } else {
         const actor = treatment === 'due' ? readDueKey(key).key : actorKeyIn(key);
         if (!this.#fits(actor)) continue;

@@ -3,11 +3,11 @@ import { TABLES } from './records.ts';
 /**
  * What a restore does with the records of a table.
  *
- * - `actor`, `due`, `summary`, `mailbox`: each record moves to the shard of its actor, as soon as it is read.
+ * - `actor`, `due`, `summary`, `key`, `mailbox`: each record moves to the shard of its actor, as soon as it is read.
  * - `shard`: the records describe the shard as a whole. They are held in memory, and merged at the end.
  * - `dropped`: the records are derived from others, or concern clients, which do not survive a restore.
  */
-export type Treatment = 'actor' | 'due' | 'summary' | 'mailbox' | 'shard' | 'dropped';
+export type Treatment = 'actor' | 'due' | 'summary' | 'key' | 'mailbox' | 'shard' | 'dropped';
 
 const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   actor: 'actor',
@@ -30,6 +30,8 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   session: 'shard',
   sessionCounters: 'shard',
   reply: 'dropped',
+  key: 'key',
+  keyTime: 'dropped',
   forward: 'shard',
   forwarded: 'shard',
   notice: 'shard',

@@ -51,6 +51,10 @@ export const TABLES = {
   sessionCounters: 'sessions',
   /** `[session, number]`: a reply that the client has not acknowledged. */
   reply: 'reply',
+  /** `[hash]`: the `KeyRecord` of an idempotency key. */
+  key: 'key',
+  /** `[sinceMs, hash]`: whether the outcome of that key is still unknown. */
+  keyTime: 'keyTime',
   /** `[node, number]`: an unacknowledged operation for another shard. */
   forward: 'forward',
   /** `[node]`: the number of the last operation that the other shard has acknowledged. */

@@ -65,7 +65,14 @@ export type Rejection =
   | 'tooLong'
   | 'forgotten'
   | 'unhandled'
+  | KeyRejection
   | RetryRejection;
+
+/**
+ * The reason why a call with an idempotency key was rejected. `notRequested` means that a request has the key of an event
+ * that could not be replied to. `keyExpired` is like `forgotten`.
+ */
+export type KeyRejection = 'conflict' | 'notRequested' | 'notUpgraded' | 'keyExpired';
 
 /**
  * The reason why an actor cannot be resumed. `noSnapshot` and `noInput` concern an actor that failed while it
@@ -75,9 +82,9 @@ export type RetryRejection = 'notFailed' | 'restarting' | 'noSnapshot' | 'noInpu
 
 /**
  * The shard's immediate result for an operation: null if it is stored, `pending` if a {@link Reply} will
- * follow, or a rejection.
+ * follow, or a rejection. `accepted` takes the place of null for an operation with an idempotency key.
  */
-export type Result = null | 'pending' | Rejection;
+export type Result = null | 'accepted' | 'pending' | Rejection;
 
 export interface SnapshotReply {
   readonly kind: 'snapshot';

@@ -17,6 +17,7 @@ import {
  * - `threw`: the event made the machine throw.
  * - `full`: the actor's mailbox was full.
  * - `rejected`: the event could not be sent.
+ * - `conflict`: its idempotency key belonged to a different event.
  */
 export type DeadLetterReason = (typeof DEAD_LETTER_REASONS)[number];
 
@@ -28,6 +29,7 @@ export const DEAD_LETTER_REASONS = [
   'threw',
   'full',
   'rejected',
+  'conflict',
 ] as const;
 
 export interface DeadLetterNotice {

@@ -52,6 +52,30 @@ export function callerOf(operation: Operation): Caller | undefined {
   return { session: Number(session), operation: Number(number) };
 }
 
+const KEY = `${INVOCATION}key.`;
+
+/** Identifies one use of an idempotency key. */
+export interface KeyAddress {
+  readonly hash: string;
+  readonly acceptedMs: number;
+}
+
+/** Like {@link callerPath}, for a call with an idempotency key. The path does not depend on a session. */
+export function keyPath({ hash, acceptedMs }: KeyAddress): ChildPath {
+  return [`${KEY}${hash}.${acceptedMs}`];
+}
+
+export function isKeyPath([address]: ChildPath): boolean {
+  return address?.startsWith(KEY) === true;
+}
+
+/** Returns the key that an operation responds to, if it is addressed to a {@link keyPath}. */
+export function keyAddressOf(operation: Operation): KeyAddress | undefined {
+  if (!isEvent(operation) || !isKeyPath(operation.path)) return undefined;
+  const [hash, acceptedMs] = operation.path[0]!.slice(KEY.length).split('.');
+  return { hash: hash!, acceptedMs: Number(acceptedMs) };
+}
+
 export function isInvocationPath(path: ChildPath): boolean {
   return path.length === 1 && path[0]!.startsWith(INVOCATION);
 }
@@ -122,6 +146,25 @@ export interface EventOperation extends Addressed {
    * shard adds a `requester` when it passes the operation to an executor.
    */
   readonly wantsResponse?: true | undefined;
+  /** The {@link keyPath} that is told whether the event was processed. */
+  readonly receiptPath?: ChildPath | undefined;
+}
+
+/** What a call waits for: that its event is stored, that it is processed, or that the machine responds to it. */
+export type Milestone = 'acceptance' | 'processing' | 'response';
+
+/** A call with an idempotency key. The shard turns it into an {@link EventOperation}, unless it knows the key. */
+export interface KeyedOperation extends Addressed {
+  readonly kind: 'keyed';
+  /** The event. */
+  readonly data: Uint8Array;
+  /** A hash of the machine, the id and the key. */
+  readonly hash: string;
+  /** The result of `digestOf` for the event. */
+  readonly digest: string;
+  readonly awaits: Milestone;
+  /** Marks a call that only fetches a lost reply. It must not queue the event, even if the key has expired. */
+  readonly isRepeated?: true | undefined;
 }
 
 /** The reason why an invocation receives neither a reply nor an output. */
@@ -195,6 +238,7 @@ export interface WatchOperation extends Addressed {
  */
 export type Operation =
   | MachineOperation
+  | KeyedOperation
   | RetryOperation
   | SubscribeOperation
   | WatchOperation
@@ -216,6 +260,7 @@ const EVENT = {
   isRepeated: PLAIN,
   trace: TRACE_CONTEXT,
   wantsResponse: PLAIN,
+  receiptPath: PLAIN,
 } as const;
 const END = { ...FOR_PATH, watched: PLAIN, reason: PLAIN, trace: TRACE_CONTEXT, request: PLAIN } as const;
 const FROM_CHILD = { ...FOR_PATH, parties: PARTIES, ...TRACE_AFTER_6 } as const;
@@ -229,7 +274,23 @@ const SUBSCRIPTION = {
 const BARE = { ...ADDRESSED, unused3: GAP, ...TRACE_AFTER_4 } as const;
 const WATCH = { ...ADDRESSED, watcher: WATCHER, ...TRACE_AFTER_4 } as const;
 
-export const OPERATION: Format<Operation> = variantsOf<Operation>({
+/**
+ * Earlier releases would ignore an appended key, and some crash on an unknown kind. They read this as the end of a
+ * subscription that does not exist, and return null, which is never the result of a keyed operation.
+ */
+const KEYED = tupleOf<Omit<KeyedOperation, 'kind'>>({
+  unused0: { filler: 'unsubscribe' },
+  ...ADDRESSED,
+  unused3: { filler: 'keyed' },
+  data: PLAIN,
+  hash: PLAIN,
+  digest: PLAIN,
+  trace: TRACE_CONTEXT,
+  awaits: PLAIN,
+  isRepeated: PLAIN,
+});
+
+const UNKEYED = variantsOf<Exclude<Operation, KeyedOperation>>({
   start: { ...ADDRESSED, data: PLAIN, ...TRACE_AFTER_4 },
   send: EVENT,
   ask: EVENT,
@@ -247,6 +308,14 @@ export const OPERATION: Format<Operation> = variantsOf<Operation>({
   stop: BARE,
   read: BARE,
 });
+
+export const OPERATION: Format<Operation> = formatOf<Operation, readonly unknown[]>(
+  (operation) => (operation.kind === 'keyed' ? KEYED.encode(operation) : UNKEYED.encode(operation)) as never,
+  (data) =>
+    data[0] === 'unsubscribe' && data[3] === 'keyed'
+      ? { kind: 'keyed', ...KEYED.decode(data as never) }
+      : UNKEYED.decode(data as never),
+);
 
 /** Returns {@link OPERATION} for a field that holds only some kinds of operations. */
 export function operationFormat<Some extends Operation>(): Format<Some> {

@@ -5,6 +5,7 @@ import type { Writes } from '../data/records.ts';
 import { keyOf, type Operation } from '../messages/operations.ts';
 import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
+import { CallKeys } from './delivery/call-keys.ts';
 import { Intake } from './delivery/intake.ts';
 import { Outbox } from './delivery/outbox.ts';
 import { Senders } from './delivery/senders.ts';
@@ -41,6 +42,7 @@ import { Histories } from './state/histories.ts';
 import { IndexRepair } from './state/index-repair.ts';
 import { MailboxEntries } from './state/mailbox-entries.ts';
 import { ActorRecords } from './storage/actor-records.ts';
+import { KeyRecords } from './storage/key-records.ts';
 import { MachineRecords } from './storage/machine-records.ts';
 import type { Reads, ShardJournal } from './storage/reads.ts';
 import { Transaction } from './storage/transaction.ts';
@@ -90,6 +92,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   const transaction = new Transaction();
   const records = new ActorRecords(journal);
   const machines = new MachineRecords(journal, transaction);
+  const keyRecords = new KeyRecords({ journal, records, transaction, clock, isDurable });
 
   // responses/
   const replies = new Replies(journal, transaction, clock);
@@ -157,7 +160,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   const outgoing = new Queue<Operation>();
   const monitor = new Monitor({ node, tracer, inspection });
   const watchers = new Watchers(directory, replies, outgoing);
-  const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable, reads });
+  const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable, reads, outgoing });
   const recordingFor = recordingsOf(settings, nonce);
   const activations = new Activations({ executors, permits, replies, streams, clock, recordingFor });
   const { loads } = activations;
@@ -245,7 +248,21 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   }
 
   // delivery/
+  const keys = new CallKeys({
+    keyRecords,
+    directory,
+    replies,
+    notices,
+    outgoing,
+    reads,
+    transaction,
+    clock,
+    isDurable,
+    isUpgraded: backend.isUpgraded,
+    keysMs: settings.retention.keysMs,
+  });
   const intake = new Intake({
+    keys,
     directory,
     mailboxes,
     activations,
@@ -262,6 +279,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   });
   const senders = new Senders({
     intake,
+    keys,
     entries,
     replies,
     streams,
@@ -354,6 +372,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     permits.pools,
     machines,
     stranded,
+    keyRecords,
     stored,
     balancer,
   ];

@@ -7,6 +7,7 @@ import { Sessions } from './delivery/sessions.ts';
 import { restoredOperationsIn } from './delivery/stored-operations.ts';
 import { readReplies } from './responses/stored-replies.ts';
 import { ActorRecords } from './storage/actor-records.ts';
+import { keyHashOf, keyTimesIn } from './storage/key-records.ts';
 import type { Reads } from './storage/reads.ts';
 
 /** The tables that a shard reads completely when it starts. None of them grows with the number of idle actors. */
@@ -34,16 +35,20 @@ export function canRecover(reads: Reads, nodes: readonly string[], { fitsKey }: 
   const { journal } = reads;
   const records = new ActorRecords(journal);
   const hasFirstActor = reads.isReady(() => records.isEmpty(), 1);
+  const hasOldestKey = reads.isReady(() => keyTimesIn(journal).next(), 1);
   const probe = (): void => {
     convertFormat4(journal);
     for (const table of RECOVERED_TABLES) Array.from(journal.range([table]));
     readReplies(journal);
     for (const key of RECOVERED_KEYS) journal.get(key);
     for (const node of nodes) journal.get([TABLES.forwarded, node]);
-    for (const { operation } of restoredOperationsIn(journal))
+    for (const { operation } of restoredOperationsIn(journal)) {
       if (fitsKey(keyOf(operation))) records.probe(keyOf(operation));
+      const hash = keyHashOf(operation);
+      if (hash !== undefined) journal.get([TABLES.key, hash]);
+    }
   };
-  return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasFirstActor;
+  return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasFirstActor && hasOldestKey;
 }
 
 /** Returns the writes that upgrade a journal or initialize an empty one, or none if the journal is current. */

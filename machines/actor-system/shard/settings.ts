@@ -36,12 +36,14 @@ export interface EmittedSettings {
   readonly eventsMax: number;
 }
 
-/** How long actors are kept after they have ended. Both default to `Infinity`. */
+/** How long actors are kept after they have ended, by default forever, and how long idempotency keys are kept. */
 export interface RetentionSettings {
   /** Removes an actor this long after it has reached a final state. */
   readonly doneMs: number;
   /** Removes an actor this long after it has failed permanently. */
   readonly failedMs: number;
+  /** Forgets the `idempotencyKey` of a call this long after its event was accepted. Defaults to 24 hours. */
+  readonly keysMs: number;
 }
 
 /** Settings that apply to actors in both local and replicated systems. */
@@ -69,7 +71,7 @@ export interface ActorSettings {
   readonly history?: Partial<HistorySettings> | boolean;
   /** Keeps emitted events for `actor.events()`. By default, none are kept. */
   readonly emitted?: EmittedSettings | false;
-  /** Removes finished and failed actors after some time. By default, they are kept until they are stopped. */
+  /** Removes finished and failed actors, and idempotency keys, after some time. By default, all actors are kept. */
   readonly retention?: Partial<RetentionSettings>;
 }
 
@@ -110,14 +112,22 @@ export const ACTOR_RULES: Rules<ActorSettings> = {
     accepts: (value) => value === false || EMITTED_OPTIONS.accepts(value),
     checkInside: (value, name) => flag.accepts(value) || EMITTED_OPTIONS.checkInside!(value, name),
   },
-  retention: optionsOf<RetentionSettings>({ doneMs: RETENTION_MS, failedMs: RETENTION_MS }),
+  retention: optionsOf<RetentionSettings>({
+    doneMs: RETENTION_MS,
+    failedMs: RETENTION_MS,
+    keysMs: milliseconds(1, Number.POSITIVE_INFINITY),
+  }),
 };
 
 export const PARTITIONS_RULE: Rule = whole(1, 1024);
 
 const SUPERVISION: Supervision = { restartsMax: 0, backOffMs: 100 };
 const HISTORY: HistorySettings = { eventsMax: 50, payloads: false };
-const RETENTION: RetentionSettings = { doneMs: Number.POSITIVE_INFINITY, failedMs: Number.POSITIVE_INFINITY };
+const RETENTION: RetentionSettings = {
+  doneMs: Number.POSITIVE_INFINITY,
+  failedMs: Number.POSITIVE_INFINITY,
+  keysMs: 24 * 3_600_000,
+};
 
 /** Returns the actor settings with defaults applied. Unrelated options are dropped. */
 export function actorSettings({

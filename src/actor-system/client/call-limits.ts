@@ -6,6 +6,7 @@ import {
   type Rule,
   type Rules,
 } from '../../../actors/support/options.ts';
+import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
 import type { WaitOptions } from './types.ts';
 
 export const CALL_MS = 10_000;
@@ -26,6 +27,7 @@ export const TRANSACTION_RULE: Rule = {
   expected: 'a database client with `query(text, values)`',
   accepts: (value) => typeof Object(value).query === 'function',
 };
+export const IDEMPOTENCY_KEY_RULE: Rule = { ...ACTOR_ID, isRequired: false };
 const WAIT_OPTIONS = optionsOf<WaitOptions>(WAIT_RULES);
 
 /**

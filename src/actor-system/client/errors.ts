@@ -31,6 +31,19 @@ export class EventsGoneError extends SynodError {
   }
 }
 
+/** The call was rejected because its idempotency key belongs to a different call. It had no effect. */
+export class IdempotencyConflictError extends SynodError {
+  /** @param isSameEvent Whether the calls differ only in that the first was not a request. */
+  constructor(actor: string, isSameEvent: boolean) {
+    super(
+      'SYNOD_IDEMPOTENCY_CONFLICT',
+      isSameEvent
+        ? `${actor} has accepted the event with this idempotency key from \`send\`, so there is no reply: use \`request\` for every call with the key`
+        : `${actor} has accepted a different event with this idempotency key: repeat that event unchanged, or use a new key`,
+    );
+  }
+}
+
 /** A method of a snapshot needs a state that the caller's version of the machine does not have. */
 export class StateUnknownError extends SynodError {
   constructor(method: string, value: unknown) {

@@ -6,6 +6,7 @@ import {
   ActorEndedError,
   ActorFailedError,
   CannotRetryError,
+  IdempotencyConflictError,
   MailboxFullError,
   NoSuchActorError,
 } from './errors.ts';
@@ -55,6 +56,15 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
         operation.id,
         "an id that, together with the name of its machine, fits into a journal's key,",
       );
+    case 'conflict':
+    case 'notRequested':
+      return new IdempotencyConflictError(actor, rejection === 'notRequested');
+    case 'notUpgraded':
+      return new SynodError(
+        'SYNOD_UNSUPPORTED',
+        `${describeOperation(operation)} was rejected, because it has an idempotency key, and a member runs an earlier release of Synod or has never reported its release. Upgrade and start all members, and repeat the call`,
+      );
+    case 'keyExpired':
     case 'forgotten':
       return new SynodError(
         'SYNOD_RESULT_FORGOTTEN',

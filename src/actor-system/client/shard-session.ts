@@ -263,7 +263,9 @@ export class ShardSession implements GatewayUser {
       else queue.nextToSend = queue.first;
       if (submission.hasReply) continue;
       if (result === 'pending') this.#awaiting.set(number, submission);
-      else this.#settle(submission, result && { kind: result });
+      else if (result === null && submission.operation.kind === 'keyed')
+        this.#settle(submission, { kind: 'notUpgraded' });
+      else this.#settle(submission, result === null || result === 'accepted' ? null : { kind: result });
     }
     this.#backoff.reset(this.#now);
     while (this.#flushWaiters.length > 0 && this.#flushWaiters[0]!.upTo <= this.#acknowledged)
@@ -282,9 +284,11 @@ export class ShardSession implements GatewayUser {
   }
 
   #settle(submission: Submission, reply: Reply): void {
-    // The shard does not store every reply to a read, but a read is safe to retry.
-    if (reply?.kind === 'forgotten' && isReadOnly(submission.operation))
-      this.#enqueue({ ...submission, sends: 0 });
+    const { operation } = submission;
+    // The shard does not store every reply to a read or to a call with a key, but these are safe to retry.
+    if (reply?.kind === 'forgotten' && isReadOnly(operation)) this.#enqueue({ ...submission, sends: 0 });
+    else if (reply?.kind === 'forgotten' && operation.kind === 'keyed')
+      this.#enqueue({ ...submission, operation: { ...operation, isRepeated: true }, sends: 0 });
     else submission.resolve(reply);
     submission.hasReply = true;
   }
@@ -340,7 +344,7 @@ export class ShardSession implements GatewayUser {
         return false;
       }
       if (submission.hasReply) return true;
-      const advice = isAccepted && operation.kind === 'ask' && operation.wantsResponse ? NO_REPLY : undefined;
+      const advice = isAccepted && isRequest(operation) ? NO_REPLY : undefined;
       const error = new TimeoutError(describeOperation(operation), timeoutMs, advice);
       const blamedMs = isAccepted ? Math.min(timeoutMs, RECOVERY_MS) : timeoutMs;
       submission.reject(replacement ?? outages.explain(error, blamedMs, [node]));
@@ -392,4 +396,9 @@ export class ShardSession implements GatewayUser {
     for (const { resolve } of this.#flushWaiters.splice(0)) resolve();
     return all;
   }
+}
+
+function isRequest(operation: Operation): boolean {
+  if (operation.kind === 'keyed') return operation.awaits === 'response';
+  return operation.kind === 'ask' && operation.wantsResponse === true;
 }

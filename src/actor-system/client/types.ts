@@ -55,8 +55,17 @@ export interface SqlTransaction {
 /** Writes an operation so that it takes effect if, and only if, the transaction commits. */
 export type WriteInTransaction = (transaction: SqlTransaction, operation: Operation) => Promise<void>;
 
+/** Options for `request`. */
+export interface ActorRequestOptions extends WaitOptions {
+  /**
+   * Makes the call safe to repeat from any process: the actor accepts one event for each key, for `retention.keysMs`. The
+   * key has 1 to 512 bytes in UTF-8. A different event with the same key is rejected with `SYNOD_IDEMPOTENCY_CONFLICT`.
+   */
+  readonly idempotencyKey?: string | undefined;
+}
+
 /** Options for `send`. */
-export interface SendOptions extends WaitOptions {
+export interface SendOptions extends ActorRequestOptions {
   /**
    * On PostgreSQL, writes the event in this transaction of the application. The actor processes it exactly once if the
    * transaction commits, and never otherwise. The call resolves once the event is written, and has no timeout of its

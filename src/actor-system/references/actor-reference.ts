@@ -17,6 +17,7 @@ import {
 import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
 import type { Response } from '../../../machines/actor-system/api/responses.ts';
+import { keyedOperation } from '../../../machines/actor-system/data/key-record.ts';
 import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type {
   ActorKey,
@@ -25,10 +26,17 @@ import type {
 } from '../../../machines/actor-system/messages/operations.ts';
 import { GivenUpError } from '../../errors.ts';
 import type { ActorClient } from '../client/actor-client.ts';
-import { type CallLimits, limitsOf, TRANSACTION_RULE, WAIT_RULES } from '../client/call-limits.ts';
+import {
+  type CallLimits,
+  IDEMPOTENCY_KEY_RULE,
+  limitsOf,
+  TRANSACTION_RULE,
+  WAIT_RULES,
+} from '../client/call-limits.ts';
 import { ActorEndedError, ActorFailedError, NoSuchActorError } from '../client/errors.ts';
 import { describeActor } from '../client/outcomes.ts';
 import type {
+  ActorRequestOptions,
   EmittedFrom,
   EventFromLogic,
   ListenOptions,
@@ -51,7 +59,13 @@ const CALLBACK: Rule = required(callback);
 
 const LISTEN_OPTIONS = optionsOf<ListenOptions>({ resync: callback });
 
-const SEND_OPTIONS = optionsOf<SendOptions>({ ...WAIT_RULES, transaction: TRANSACTION_RULE });
+const REQUEST_RULES = { ...WAIT_RULES, idempotencyKey: IDEMPOTENCY_KEY_RULE };
+const REQUEST_OPTIONS = optionsOf<ActorRequestOptions>(REQUEST_RULES);
+const SEND_OPTIONS = optionsOf<SendOptions>({ ...REQUEST_RULES, transaction: TRANSACTION_RULE });
+const NO_KEY: Rule = {
+  expected: 'no key, because `ask` keeps no snapshot for a repeated call (use `send` or `request`)',
+  accepts: () => false,
+};
 
 const SNAPSHOT_OPTIONS = optionsOf<SnapshotOptions>({
   ...WAIT_RULES,
@@ -102,7 +116,7 @@ interface SnapshotListener<Snapshot> {
  *
  * A call that rejects with `TimeoutError`, `GivenUpError` (its signal was aborted), `ClosedError` or
  * `SessionExpiredError` may still take effect. Calling the method again is a new operation and is not
- * deduplicated, so read the snapshot before you resend an event.
+ * deduplicated, unless both calls have the same `idempotencyKey`.
  *
  * @example
  * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
@@ -147,10 +161,13 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws ActorFailedError if the actor has failed permanently.
    * @throws MailboxFullError if the actor already has `mailboxMax` unprocessed events. It is safe to retry.
    * @throws TimeoutError if there is no response within `timeoutMs`. The event may still be processed.
+   * @throws IdempotencyConflictError if the `idempotencyKey` belongs to a different event.
    */
   override async send(event: EventFromLogic<Machine>, options?: SendOptions): Promise<void> {
-    const operation = this.#operationOf('send', event);
+    const sent = this.#operationOf('send', event);
     const limits = limitsOf(options, SEND_OPTIONS);
+    const key = options?.idempotencyKey;
+    const operation = key === undefined ? sent : keyedOperation(sent, key, 'acceptance');
     if (options?.transaction !== undefined)
       await this.#client.writeIn(options.transaction, operation, limits.signal);
     else this.#client.accepted(operation, await this.#client.submit(operation, limits));
@@ -177,6 +194,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    */
   async ask(event: EventFromLogic<Machine>, options?: WaitOptions): Promise<SnapshotFrom<Machine>> {
     const operation = this.#operationOf('ask', event);
+    checkOption(NO_KEY, (options as ActorRequestOptions | undefined)?.idempotencyKey, 'idempotencyKey');
     return this.#snapshotFromReply(operation, await this.#client.submit(operation, limitsOf(options)));
   }
 
@@ -190,14 +208,22 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws ActorEndedError if the actor reaches a final state or is deleted before it replies.
    * @throws ActorFailedError if the event makes the machine throw, or the actor fails permanently before it replies.
    * @throws TimeoutError if there is no reply within `timeoutMs`. The event may have been processed.
+   * @throws IdempotencyConflictError if the `idempotencyKey` belongs to a different event, or to a `send`.
    *
    * @example
    * // In the machine: on: { getTotal: { actions: ({ context, event }) => reply(event, context.total) } }
    * const total = await cart.request<number>({ type: 'getTotal' });
    */
-  async request<Value = unknown>(event: EventFromLogic<Machine>, options?: WaitOptions): Promise<Value> {
-    const operation: Operation = { ...this.#operationOf('ask', event), wantsResponse: true };
-    const reply = this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
+  async request<Value = unknown>(
+    event: EventFromLogic<Machine>,
+    options?: ActorRequestOptions,
+  ): Promise<Value> {
+    const asked = this.#operationOf('ask', event);
+    const limits = limitsOf(options, REQUEST_OPTIONS);
+    const key = options?.idempotencyKey;
+    const operation: Operation =
+      key === undefined ? { ...asked, wantsResponse: true } : keyedOperation(asked, key, 'response');
+    const reply = this.#client.accepted(operation, await this.#client.submit(operation, limits));
     if (reply?.kind !== 'response')
       throw new SynodError(
         'SYNOD_UNSUPPORTED',

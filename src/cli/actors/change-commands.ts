@@ -1,4 +1,6 @@
 import { Command } from 'commander';
+import { checkOption } from '../../../actors/support/options.ts';
+import { IDEMPOTENCY_KEY_RULE } from '../../actor-system/client/call-limits.ts';
 import { BadOptionError } from '../../errors.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';
@@ -17,6 +19,7 @@ interface ChangeArguments extends FilterArguments {
   readonly all?: boolean;
   readonly yes?: boolean;
   readonly skip?: boolean;
+  readonly idempotencyKey?: string;
 }
 
 /** Adds the commands that change one actor, or all actors that match a filter. */
@@ -27,13 +30,16 @@ export function addChangeCommands(group: CommandGroup): void {
     .argument(
       '<operands...>',
       'machine and id unless a filter is given, then an event type or an event as JSON',
-    );
+    )
+    .option('--idempotency-key <key>', 'skip each actor that has already accepted the event with this key');
   addSubcommand<ChangeArguments>(group, withSelection(send), (options, operands) => {
     const event = eventIn(operands.at(-1)!);
+    const { idempotencyKey } = options;
+    checkOption(IDEMPOTENCY_KEY_RULE, idempotencyKey, '--idempotency-key');
     return workOf(options, operands.slice(0, -1), {
       outcome: 'sent',
       question: (actors) => `Send ${nameText(event.type)} to ${actors}?`,
-      apply: (operator, actor) => operator.send({ ...actor, event }),
+      apply: (operator, actor) => operator.send({ ...actor, event, idempotencyKey }),
     });
   });
 

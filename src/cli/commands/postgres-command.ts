@@ -1,7 +1,7 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
 import { DEFAULT_SCHEMA, DEFAULT_SHARDS, SCHEMA_RULE } from '../../actor-system/backends/postgres/options.ts';
-import { schemaSql } from '../../actor-system/backends/postgres/sql/schema.ts';
+import { migrationSql, schemaSql } from '../../actor-system/backends/postgres/sql/schema.ts';
 import { USAGE_OUTPUT } from '../output/usage-errors.ts';
 import { type PostgresArguments, SCHEMA_OPTION, shardCount } from '../postgres-arguments.ts';
 
@@ -16,10 +16,19 @@ export function postgresCommand(): Command {
     .description('Print the SQL that creates the schema. Run it in one transaction. Connects to no database.')
     .option(...SCHEMA_OPTION)
     .option('--shards <number>', `number of shards (default: ${DEFAULT_SHARDS})`, shardCount)
+    .addOption(
+      new Option('--migrate', 'print the SQL that migrates an earlier version instead').conflicts('shards'),
+    )
     .showHelpAfterError('(run synod postgres schema --help for usage)')
-    .action(({ schema = DEFAULT_SCHEMA, shards = DEFAULT_SHARDS }: PostgresArguments) => {
-      checkOption(SCHEMA_RULE, schema, '--schema');
-      process.stdout.write(schemaSql(schema, shards));
-    });
+    .action(
+      ({
+        schema = DEFAULT_SCHEMA,
+        shards = DEFAULT_SHARDS,
+        migrate,
+      }: PostgresArguments & { migrate?: true }) => {
+        checkOption(SCHEMA_RULE, schema, '--schema');
+        process.stdout.write(migrate ? migrationSql(schema) : schemaSql(schema, shards));
+      },
+    );
   return postgres;
 }

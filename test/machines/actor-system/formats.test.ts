@@ -48,6 +48,12 @@ describe('the formats of messages and records', () => {
     ['post', 'm', 'i', data, path, WATCHER, true, TRACE],
   );
   itEncodes(
+    'a call with a key, which must look like the end of an unknown subscription,',
+    OPERATION,
+    { kind: 'keyed', ...to, data, hash: 'h', digest: 'd', trace, awaits: 'response' },
+    ['unsubscribe', 'm', 'i', 'keyed', data, 'h', 'd', TRACE, 'response'],
+  );
+  itEncodes(
     'a rejection',
     OPERATION,
     { kind: 'error', ...to, data: _, path, watched: ['w', 'x'], reason: 'ended', trace, request: data },

@@ -37,6 +37,16 @@ export function defineCalls({ harness, newPath }: ModeSuite): void {
     subscription.unsubscribe();
   });
 
+  it('accepts one event for each idempotency key, and repeats the first reply', async () => {
+    const ledger = await start('keyed');
+    const add = (value: number) => ledger.send({ type: 'add', value }, { idempotencyKey: 'add' });
+    const count = () => ledger.request({ type: 'count' }, { idempotencyKey: 'count' });
+    const [, , ...counts] = await Promise.all([add(1), add(1), count(), count()]);
+    expect(await codeOf(add(2))).to.equal('SYNOD_IDEMPOTENCY_CONFLICT');
+    await ledger.delete();
+    expect([...counts, await count()]).to.deep.equal([1, 1, 1]);
+  });
+
   it('preserves the order of sends and reads that are not awaited', async () => {
     const ledger = await start('ordered');
     const rounds = numbers(30).map((value) =>

@@ -16,6 +16,11 @@ export async function typesOf(system: ActorSystem<Machines>): Promise<void> {
   await counter.send({ type: 'subtract' });
   // @ts-expect-error: the payload has the wrong type.
   await counter.send({ type: 'add', by: 'one' });
+  await counter.send({ type: 'add', by: 1 }, { idempotencyKey: 'key' });
+  // @ts-expect-error: a key is a string.
+  await counter.request({ type: 'add', by: 1 }, { idempotencyKey: 17 });
+  // @ts-expect-error: `ask` has no keys.
+  await counter.ask({ type: 'add', by: 1 }, { idempotencyKey: 'key' });
   // @ts-expect-error: unknown state.
   await counter.waitFor((snapshot) => snapshot.matches('cuonting'), { timeout: 5_000 });
   // @ts-expect-error: unknown context property.

@@ -7,6 +7,8 @@ import {
   type EventOperation,
   type InputOperation,
   isEvent,
+  type KeyedOperation,
+  keyAddressOf,
   keyOf,
   type Operation,
   uniqueName,
@@ -21,6 +23,7 @@ import type { Replies } from '../responses/replies.ts';
 import type { Stream, Streams } from '../responses/streams.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import { type CallKeys, eventOf } from './call-keys.ts';
 
 /**
  * While more than this many bytes of actors are loading, a start resolves only after it has been processed.
@@ -35,6 +38,7 @@ const CROWDED_LOADS_MAX = 16;
 const RESTART_WAIT_MS_MAX = 5000;
 
 export interface IntakeOptions {
+  readonly keys: CallKeys;
   readonly directory: Directory;
   readonly mailboxes: Mailboxes;
   readonly activations: Activations;
@@ -70,6 +74,7 @@ export class Intake {
     );
     for (const key of new Map(keys.map((key) => [uniqueName(key), key])).values())
       if (fitsKey(key)) directory.probe(key);
+    for (const operation of operations) this.#options.keys.probe(operation);
   }
 
   /** Returns whether an operation starts, deletes or misses an actor. Needs the reads of {@link probe}. */
@@ -84,7 +89,7 @@ export class Intake {
 
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */
   accept(operation: Operation, caller?: Caller, openStream?: () => Stream | undefined): Result {
-    const { directory, runner, activations, streams } = this.#options;
+    const { directory, runner, activations, streams, keys } = this.#options;
     if (operation.kind === 'unsubscribe') {
       streams.unsubscribe(caller!.session, operation.subscription);
       return null;
@@ -94,6 +99,13 @@ export class Intake {
       this.#options.replies.respond(requester, operation as EventOperation | EndOperation);
       return null;
     }
+    const address = caller === undefined ? keyAddressOf(operation) : undefined;
+    if (address !== undefined) {
+      keys.settle(address, operation as EventOperation | EndOperation);
+      return null;
+    }
+    const known = operation.kind === 'keyed' ? keys.check(operation, caller) : undefined;
+    if (known !== undefined) return known;
     const key = keyOf(operation);
     const fits = this.#options.fitsKey(key);
     if (operation.kind === 'start' && !fits) return 'tooLong';
@@ -142,7 +154,8 @@ export class Intake {
     const { loads } = activations;
     if (!(loads.isFull || directory.isFull) || directory.inMemory(key) !== undefined) return false;
     const { kind } = operation;
-    if (kind === 'stop' || directory.isBeingStopped(key)) return false;
+    // Only an actor in memory tells whether it rejects an event, which must then leave its key free.
+    if (kind === 'stop' || kind === 'keyed' || directory.isBeingStopped(key)) return false;
     if (loads.bytes <= LOADING_BYTES_MAX && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
     const exists = directory.has(key);
     if (kind !== 'start' && exists)
@@ -163,6 +176,8 @@ export class Intake {
   ): Result {
     if (isEvent(operation)) return this.#acceptEvent(operation, actor, caller);
     switch (operation.kind) {
+      case 'keyed':
+        return this.#acceptKeyed(operation, actor, caller);
       case 'stop':
         return actor?.exists ? this.#enqueue(actor, operation, this.#callerIfInMemory(caller)) : 'noActor';
       case 'retry':
@@ -203,7 +218,42 @@ export class Intake {
     actor: ManagedActor | undefined,
     caller: Caller | undefined,
   ): Result {
-    const { executors, mailboxMax, isDurable } = this.#options;
+    const rejection = this.#rejectEvent(operation, actor, caller);
+    if (rejection !== undefined) return rejection;
+    const { kind } = operation;
+    const { record, stops } = actor!;
+    const state = stops === 0 ? actor!.state : undefined;
+    // An actor that is not loaded yet may turn out to be unreadable or done, so the reply has to wait.
+    const isUnknown = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
+    const needsReply = kind === 'ask' || isUnknown || (!this.#options.isDurable && state !== 'backingOff');
+    const waiting = needsReply && (kind === 'send' || kind === 'ask') ? caller : undefined;
+    return this.#enqueue(actor!, operation, waiting, undefined, caller !== undefined);
+  }
+
+  /** Decides without loading the actor, because a repeated call may rely on the key as soon as it is taken. */
+  #acceptKeyed(
+    operation: KeyedOperation,
+    actor: ManagedActor | undefined,
+    caller: Caller | undefined,
+  ): Result {
+    const { keys, isDurable } = this.#options;
+    const isDone = actor?.stops === 0 && actor.summary?.status === 'done';
+    const rejection = isDone
+      ? this.#reject(actor, eventOf(operation), 'ended')
+      : this.#rejectEvent(eventOf(operation), actor, caller);
+    if (rejection !== undefined) return rejection;
+    const { event, result } = keys.take(operation, caller);
+    const waitsForStep = !isDurable && event.kind === 'send' && actor!.state !== 'backingOff';
+    return this.#enqueue(actor!, event, waitsForStep ? caller : undefined) ?? result;
+  }
+
+  /** Rejects an event that its actor cannot take. Returns undefined if the event may be queued. */
+  #rejectEvent(
+    operation: EventOperation | EndOperation,
+    actor: ManagedActor | undefined,
+    caller: Caller | undefined,
+  ): Result | undefined {
+    const { executors, mailboxMax } = this.#options;
     const { kind } = operation;
     const waiting = kind === 'send' || kind === 'ask' ? caller : undefined;
     if (actor?.exists !== true) return this.#reject(actor, operation, 'noActor');
@@ -222,11 +272,7 @@ export class Intake {
     const parked = waiting === undefined ? (actor.parked?.length ?? 0) : 0;
     if (caller !== undefined && queued + parked >= mailboxMax)
       return waiting === undefined ? this.#reject(actor, operation, 'full') : 'full';
-
-    // An actor that is not loaded yet may turn out to be unreadable or done, so the reply has to wait.
-    const isUnknown = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
-    const needsReply = kind === 'ask' || isUnknown || (!isDurable && state !== 'backingOff');
-    return this.#enqueue(actor, operation, needsReply ? waiting : undefined, undefined, caller !== undefined);
+    return undefined;
   }
 
   #subscribe(

@@ -1,6 +1,14 @@
+import type { Queue } from '../../../shared/queue.ts';
 import type { StoredEntry } from '../../data/stored-entry.ts';
 import type { Reply } from '../../messages/client-messages.ts';
-import { detached, isReadOnly, type Operation } from '../../messages/operations.ts';
+import {
+  detached,
+  type EventOperation,
+  isReadOnly,
+  keyOf,
+  type NoResponse,
+  type Operation,
+} from '../../messages/operations.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -13,6 +21,7 @@ export interface MailboxesOptions {
   readonly transaction: Transaction;
   readonly reads: Reads;
   readonly isDurable: boolean;
+  readonly outgoing: Queue<Operation>;
 }
 
 /** Adds entries to the mailboxes of actors, stores their changes, and replies to their callers. */
@@ -70,8 +79,11 @@ export class Mailboxes {
 
   /** Deletes an entry that has left its mailbox, and replies to its caller. */
   finish(entry: Entry, reply: Reply): void {
-    const { entries, replies, transaction } = this.#options;
-    const isRepeatable = isReadOnly(entry.operation) && entry.retry === undefined;
+    const { entries, replies, transaction, outgoing } = this.#options;
+    const { operation } = entry;
+    if (operation.kind === 'ask' && operation.receiptPath !== undefined)
+      outgoing.push(receiptOf(operation, reply));
+    const isRepeatable = isReadOnly(operation) && entry.retry === undefined;
     this.confirm(entry.sequence);
     entries.delete(entry);
     if (entry.caller !== undefined) replies.resolve(entry.caller, reply, isRepeatable);
@@ -154,4 +166,13 @@ export class Mailboxes {
     if (caller !== undefined) this.#options.replies.expect(caller);
     return entry;
   }
+}
+
+/** Returns the operation that reports whether an event was processed, in the form of an empty response or a rejection. */
+function receiptOf(operation: EventOperation, reply: Reply): Operation {
+  const to = { machine: operation.machine, id: operation.id, path: operation.receiptPath! };
+  if (reply === null || reply.kind === 'snapshot' || reply.kind === 'response')
+    return { kind: 'post', ...to, data: new Uint8Array(0) };
+  const reason = reply.kind as NoResponse;
+  return { kind: 'error', ...to, data: reply.error, watched: keyOf(operation), reason };
 }

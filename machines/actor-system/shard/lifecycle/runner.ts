@@ -17,7 +17,7 @@ import type { Monitor } from './monitor.ts';
 import { beginRetry, endRetry, holdResponse } from './retries.ts';
 import type { Watchers } from './watchers.ts';
 
-type DiscardReason = Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected'>;
+type DiscardReason = Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected' | 'conflict'>;
 
 export interface RunnerOptions {
   readonly directory: Directory;

@@ -10,6 +10,7 @@ import {
   isEnd,
   isEvent,
   isInvocationPath,
+  isKeyPath,
   type NoResponse,
   namesOf,
   type Operation,
@@ -67,7 +68,8 @@ export class Watchers {
     }
     const requester = requesterOf(operation);
     if (requester === undefined) return;
-    // A retried request was rejected when it first failed.
+    // A retried request was rejected when it first failed. For an idempotency key, that is final.
+    if (entry.retry !== undefined && isKeyPath(requester.path)) return;
     actor.record!.watchers.push(entry.retry === undefined ? requester : asNotified(requester));
     this.#directory.noteChanged(actor);
   }

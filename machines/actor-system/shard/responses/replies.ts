@@ -38,6 +38,8 @@ import {
 const BYTES_MAX = 256 * 1024 * 1024;
 const AGE_MS_MAX = 3_600_000;
 const EXPIRY_INTERVAL_MS = 60_000;
+/** A client that has not asked for a response for this long has probably exited. */
+const SILENCE_MS_MAX = 60_000;
 const STORED_READ_BYTES_MAX = 64 * 1024;
 
 interface RetainedReply extends StoredReply {
@@ -172,18 +174,18 @@ export class Replies {
     return Array.from(this.#requests.of(actor) ?? [], ({ caller }) => caller);
   }
 
+  /** Returns whether a client keeps asking for the response of an actor. */
+  isAwaited(actor: string): boolean {
+    const nowMs = this.#clock.timeMs();
+    return Array.from(this.#requests.of(actor) ?? []).some(({ atMs }) => nowMs - atMs < SILENCE_MS_MAX);
+  }
+
   /** Resolves a request with its first response or rejection, and ignores later ones. */
   respond(caller: Caller, operation: EventOperation | EndOperation): void {
     const responder = this.#byCaller.get(caller)?.responder;
     if (responder === undefined || uniqueName(responder) !== uniqueName(keyOf(operation))) return;
     this.#transaction.require();
-    if (!isEnd(operation)) {
-      this.resolve(caller, { kind: 'response', data: operation.data });
-      return;
-    }
-    const { kind } = responseOf(operation, undefined);
-    if (kind === 'failed') this.resolve(caller, { kind, error: operation.data });
-    else this.resolve(caller, { kind: kind === 'done' ? 'ended' : (kind as NoResponse) });
+    this.resolve(caller, replyOf(operation));
   }
 
   /** Resends a reply, unless the operation is still pending. */
@@ -313,4 +315,12 @@ export class Replies {
     }
     return channel;
   }
+}
+
+/** Converts the response to a request, or the notification that none will follow, to the reply for its caller. */
+export function replyOf(operation: EventOperation | EndOperation): Reply {
+  if (!isEnd(operation)) return { kind: 'response', data: operation.data };
+  const { kind } = responseOf(operation, undefined);
+  if (kind === 'failed') return { kind, error: operation.data };
+  return { kind: kind === 'done' ? 'ended' : (kind as NoResponse) };
 }

@@ -110,10 +110,10 @@ export type InboxRow = { readonly id: number; readonly shard: number } & (
   | { readonly kind: 'packed'; readonly operation: Uint8Array }
   | {
       /** `unknown` is the start of a machine that no running release has. */
-      readonly kind: 'send' | 'start' | 'unknown';
+      readonly kind: 'send' | 'keyed' | 'start' | 'unknown';
       readonly machine: string;
       readonly actor: string;
-      /** The event or the input. Null if a start has no input. */
+      /** The event, the input, or for `keyed` an array of the key and the event. Null if a start has no input. */
       readonly json: string | null;
     }
 );

@@ -3,7 +3,6 @@ import * as https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { isSynodError, NotReachedError, SynodError } from '../../../../actors/support/errors.ts';
 import type { ActorFilter, ActorSummary, DeadLetterFilter } from '../../../actor-system/operating/types.ts';
-import type { Json } from './json-values.ts';
 import type {
   ActorName,
   GroupedCounts,
@@ -11,6 +10,7 @@ import type {
   JsonDescription,
   JsonHistoryEntry,
   Operator,
+  SendRequest,
   ValueLimit,
 } from './operator.ts';
 import { queryOf } from './query.ts';
@@ -50,7 +50,7 @@ export class HttpOperator implements Operator, Disposable {
     return this.#lines(`dead-letters?${queryOf(filter)}`, signal);
   }
 
-  async send(request: ActorName & { readonly event: Json }): Promise<void> {
+  async send(request: SendRequest): Promise<void> {
     await this.#json('send', request);
   }
 

@@ -11,10 +11,11 @@ import {
   whole,
 } from '../../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
+import { keyedOperation } from '../../../../machines/actor-system/data/key-record.ts';
 import type { ActorKey, Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import { type GroupCount, stateValueOf } from '../../../../machines/actor-system/messages/summary.ts';
 import type { ActorClient } from '../../../actor-system/client/actor-client.ts';
-import { limitsOf } from '../../../actor-system/client/call-limits.ts';
+import { IDEMPOTENCY_KEY_RULE, limitsOf } from '../../../actor-system/client/call-limits.ts';
 import { ActorFailedError } from '../../../actor-system/client/errors.ts';
 import { describeActor } from '../../../actor-system/client/outcomes.ts';
 import type { WaitOptions } from '../../../actor-system/client/types.ts';
@@ -36,13 +37,14 @@ import type {
   JsonEvent,
   JsonHistoryEntry,
   Operator,
+  SendRequest,
   ValueLimit,
 } from './operator.ts';
 
 const NAME = { machine: required(text), id: ACTOR_ID };
 const VALUE_BYTES = whole(100, 128 * 1024 * 1024);
 const READ = required(optionsOf({ ...NAME, valueBytesMax: VALUE_BYTES }));
-const SEND = required(optionsOf({ ...NAME, event: anything }));
+const SEND = required(optionsOf({ ...NAME, event: anything, idempotencyKey: IDEMPOTENCY_KEY_RULE }));
 const RETRY = required(optionsOf({ ...NAME, skip: flag }));
 const STOP = required(optionsOf(NAME));
 const ACTOR_CODES: readonly string[] = ['SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_UNREADABLE'];
@@ -141,17 +143,15 @@ export class LocalOperator implements Operator {
     if (isEmpty && filter.machine !== undefined) await this.#checkMachine(filter.machine);
   }
 
-  async send(request: ActorName & { readonly event: Json }): Promise<void> {
+  async send(request: SendRequest): Promise<void> {
     const client = this.#client;
     const key = keyOf(SEND, request);
-    const event = client.pack(key, 'event', eventFromJson(request.event));
-    await call(client, {
-      kind: 'ask',
-      machine: request.machine,
-      id: request.id,
-      data: event,
-      path: [],
-    }).catch(this.#explain(key));
+    const { machine, id, event, idempotencyKey } = request;
+    const data = client.pack(key, 'event', eventFromJson(event));
+    const asked = { kind: 'ask', machine, id, data, path: [] } as const;
+    const operation =
+      idempotencyKey === undefined ? asked : keyedOperation(asked, idempotencyKey, 'processing');
+    await call(client, operation).catch(this.#explain(key));
   }
 
   async retry(request: ActorName & { readonly skip?: boolean }): Promise<void> {

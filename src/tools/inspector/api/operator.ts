@@ -52,6 +52,11 @@ export type JsonDescription = With<
   }
 >;
 
+export interface SendRequest extends ActorName {
+  readonly event: Json;
+  readonly idempotencyKey?: string | undefined;
+}
+
 /**
  * Operates actors by machine name and id, without their code. User data is in its JSON form, so results are the
  * same for a running system, the HTTP API and a data folder.
@@ -63,7 +68,7 @@ export interface Operator {
   history(request: ActorName & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonHistoryEntry>;
   deadLetters(filter: DeadLetterFilter & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonDeadLetter>;
   /** Resolves once the actor has processed the event, and rejects if the event makes the actor fail. */
-  send(request: ActorName & { readonly event: Json }): Promise<void>;
+  send(request: SendRequest): Promise<void>;
   retry(request: ActorName & { readonly skip?: boolean }): Promise<void>;
   /** Rejects if the actor does not exist, so that a mistyped id does not look like a success. */
   stop(request: ActorName): Promise<void>;

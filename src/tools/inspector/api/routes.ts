@@ -23,6 +23,7 @@ const STATUSES: Readonly<Record<string, number>> = {
   SYNOD_READ_ONLY: 403,
   SYNOD_NO_SUCH_ACTOR: 404,
   SYNOD_RECORD_TOO_LARGE: 413,
+  SYNOD_IDEMPOTENCY_CONFLICT: 422,
   SYNOD_MAILBOX_FULL: 429,
   SYNOD_OVERLOADED: 429,
   SYNOD_INTERNAL: 500,
@@ -91,7 +92,8 @@ export class ApiRoutes {
     if (method === 'POST' && query !== '')
       throw new BadRequestError(400, `api/${name} needs its arguments in a JSON body, not in the query`);
     const signal = signalOf(response);
-    const result = handler((method === 'GET' ? argumentsOf(query) : await bodyOf(request)) as never, signal);
+    const input = method === 'GET' ? argumentsOf(query) : withKeyHeader(await bodyOf(request), request);
+    const result = handler(input as never, signal);
     if (Symbol.asyncIterator in result) await sendLines(response, result, signal);
     else sendJson(response, (await result) ?? {});
   }
@@ -110,6 +112,18 @@ export function apiErrorOf(thrown: unknown): ApiError {
   return isSynodError(thrown)
     ? { code: thrown.code, message: thrown.message }
     : { code: 'SYNOD_INTERNAL', message: describeThrown(thrown) };
+}
+
+/** Turns the `Idempotency-Key` header into an argument, which a route that has no keys rejects. */
+function withKeyHeader(body: unknown, { headersDistinct }: IncomingMessage): unknown {
+  const headers = headersDistinct['idempotency-key'];
+  if (headers === undefined || typeof body !== 'object') return body;
+  // Node.js decodes headers as Latin-1.
+  const keys = headers.map((header) => Buffer.from(header, 'latin1').toString());
+  const { idempotencyKey = keys[0] } = (body ?? {}) as { readonly idempotencyKey?: unknown };
+  if (keys.some((key) => key !== idempotencyKey))
+    throw new BadRequestError(400, 'the request has several idempotency keys; send only one');
+  return { ...body, idempotencyKey };
 }
 
 /** Sends the headers with the first item, so that an earlier error still gets its own status. */

@@ -18,6 +18,7 @@ export const desk = createMachine({
       ],
     },
     twice: { actions: ({ event }) => [reply(event, 'first'), reply(event, 'second')] },
+    echo: { actions: ({ event }) => reply(event, event.text) },
     refuse: { actions: ({ event }) => replyWithError(event, new RangeError('planned')) },
     symbol: { actions: ({ event }) => reply(event, Symbol('planned')) },
     wait: { actions: assign({ waiting: ({ context, event }) => [...context.waiting, event] }) },

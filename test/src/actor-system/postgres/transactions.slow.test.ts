@@ -187,6 +187,35 @@ describe("operations in the application's transactions", () => {
     );
   });
 
+  it('share their idempotency keys with direct calls, and become dead letters in a conflict', async () => {
+    const ledger = await system.start('ledger', { id: 'keyed', ...PATIENT });
+    const eventOf = (name: string) => ({ type: 'add', value: { name, at: 1 } }) as const;
+    await using transaction = await begin();
+    const sql = (key: string | null, name: string) =>
+      transaction.query(`SELECT ${schema}.send('ledger', 'keyed', $1, $2)`, [eventOf(name), key]);
+    const option = (key: string, name: string) =>
+      ledger.send(eventOf(name), { idempotencyKey: key, transaction });
+    const direct = (key: string, name: string) =>
+      ledger.send(eventOf(name), { idempotencyKey: key, ...PATIENT });
+    await sql('é', 'rolled back');
+    await transaction.query('ROLLBACK');
+    await direct('direct', 'direct');
+    await transaction.query('BEGIN');
+    for (const send of [sql, option]) {
+      for (const name of ['direct', 'é']) await send(name, name);
+      await send('é', 'different');
+    }
+    await option('option', 'option');
+    await sql(null, 'no key');
+    await transaction.query('COMMIT');
+    await delivered();
+    for (const name of ['é', 'option']) await direct(name, name);
+    expect(await entriesOf('keyed')).to.deep.equal(
+      ['direct', 'é', 'option', 'no key'].map((name) => eventOf(name).value),
+    );
+    await until(() => deadLetters.filter((letter) => letter === 'ledger/keyed add: conflict').length === 2);
+  });
+
   it('keep all data types with the `transaction` option', async () => {
     const { Money } = (await import(
       moduleBeside('../acceptance-machines', import.meta.url).href
@@ -256,6 +285,8 @@ describe("operations in the application's transactions", () => {
     ['event', `send('ledger', 'a', NULL)`],
     ['event', `send('ledger', 'a', '["type"]')`],
     ['event', `send('ledger', 'a', '{"type": 1}')`],
+    ['event', `send('ledger', 'a', NULL, 'key')`],
+    ['idempotency_key', `send('ledger', 'a', '{"type": "add"}', '')`],
   ] as const)
     it(`reject ${call}, and name the argument`, async () => {
       const { code, message } = await rejectionOf(server().query(`SELECT ${schema}.${call}`));

@@ -5,6 +5,7 @@ import { keyOf } from '../../../../actors/encoding/key-bytes.ts';
 import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
 import { openSchema } from '../../../../src/actor-system/backends/postgres/sql/open-schema.ts';
+import { migrationSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { PATIENT, rejectionOf, STEADY_LEASE, temporaryPaths, until } from '../harness.ts';
@@ -30,15 +31,20 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     {
       await using system = await connectActorSystem<Machines>({ machines, postgres: postgres() });
       await system.backUp(file, PATIENT);
+      const options = { transaction: server(), idempotencyKey: 'key' };
+      const error = await rejectionOf(
+        system.get('conversation', 'a').send({ type: 'say', number: 0 }, options),
+      );
+      expect(error.message).to.contain('an idempotency key needs version 3');
     }
     expect(await version()).to.equal(1);
     await restoreBackup({ file, postgres: postgres() });
-    expect(await version()).to.equal(2);
+    expect(await version()).to.equal(3);
   });
 
   it('succeeds in a process that waits for the migration of another, at any isolation level', async () => {
     await using other = await server().connect();
-    await other.query('BEGIN; UPDATE synod.settings SET version = 2');
+    await other.query(`BEGIN; ${migrationSql('synod')}`);
     const options = '-c default_transaction_isolation=serializable';
     const opening = openSchema(postgresSettings({ ...postgres(), options }), true);
     await until(async () => (await server().query('SELECT FROM pg_locks WHERE NOT granted')).rowCount === 1);
@@ -46,7 +52,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     expect(await opening).to.equal(2);
   });
 
-  it('names the SQL to run if the role may not update the version, and needs no privilege afterwards', async () => {
+  it('names the command to run if the role may not change the schema, and needs no privilege afterwards', async () => {
     await server().query(`
       CREATE ROLE plain LOGIN;
       GRANT USAGE ON SCHEMA synod TO plain;
@@ -54,10 +60,38 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     const open = () => openSchema(postgresSettings(server().url.replace('//postgres', '//plain')), true);
     const { code, message } = await rejectionOf(open());
     expect(code).to.equal('SYNOD_POSTGRES_PRIVILEGE');
-    await server().query(message.slice(message.indexOf('UPDATE')));
-    expect(await version()).to.equal(2);
+    expect(message).to.contain('synod postgres schema --migrate');
+    await server().query(migrationSql('synod'));
+    expect(await version()).to.equal(3);
     await open();
   });
+
+  for (const from of [1, 2])
+    it(`from version ${from} keeps privileges and open transactions, and hides keys from earlier processes`, async () => {
+      const role = `sender${from}`;
+      await server().query(`
+        UPDATE synod.settings SET version = ${from};
+        INSERT INTO synod.members VALUES ('earlier', NULL, false, 'infinity');
+        CREATE ROLE ${role};
+        REVOKE EXECUTE ON FUNCTION synod.send FROM PUBLIC;
+        GRANT EXECUTE ON FUNCTION synod.send TO ${role};
+        GRANT USAGE ON SCHEMA synod TO ${role};
+        GRANT SELECT ON synod.settings TO ${role};
+        GRANT INSERT ON synod.inbox TO ${role}`);
+      const send = (key = '') => `SELECT synod.send('conversation', 'a', '{"type": "say"}'${key});`;
+      await using sender = await server().connect();
+      await sender.query(`SET ROLE ${role}; BEGIN; ${send()}`);
+      await openSchema(postgresSettings(postgres()), true);
+      await sender.query('COMMIT');
+      await sender.query(`${send(", 'key'")} ${send()}`);
+      const kindsFor = async (flag: string): Promise<string[]> => {
+        const call = `CALL synod.exchange('earlier', '{}', '{}', '{0, 1}', NULL, NULL, ${flag})`;
+        const { rows } = await server().query(call);
+        return JSON.parse(rows[0]!.inbox_rows).map(({ kind }: { kind: string }) => kind);
+      };
+      expect(await kindsFor('NULL')).to.deep.equal(['send']);
+      expect(await kindsFor("'knows keys'")).to.deep.equal(['send', 'keyed', 'send']);
+    });
 
   it('takes place when a process runs actors, which writes patches once the earlier release has left', async () => {
     await server().query(`
@@ -66,7 +100,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     // A short lease makes the process notice the other's exit sooner.
     const options = { machines, postgres: { ...postgres(), leaseMs: 6000 }, onWarning() {} };
     await using system = await createActorSystem<Machines>(options);
-    expect(await version()).to.equal(2);
+    expect(await version()).to.equal(3);
     const actor = await system.start('conversation', { id: 'a', ...PATIENT });
     let count = 0;
     const hasNewRecords = async (): Promise<boolean> => {
@@ -76,6 +110,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     };
     while (count < 100) void actor.send({ type: 'say', number: count++ }, PATIENT);
     expect(await hasNewRecords()).to.equal(false);
+    await actor.send({ type: 'say', number: count++ }, { idempotencyKey: 'sent', ...PATIENT });
     await server().query(`DELETE FROM synod.members WHERE id = 'earlier'`);
     await until(hasNewRecords);
     expect((await actor.getSnapshot(PATIENT)).context).to.deep.equal(conversationOf(count));

@@ -88,6 +88,16 @@ describe('synod actors --url', () => {
     expect(JSON.parse((await run(['show', 'note', HOSTILE, '--json'])).stdout).id).to.equal(HOSTILE);
   });
 
+  it('skips the actors that know the idempotency key of a send', async () => {
+    const [first, second] = await start('k-1', 'k-2');
+    await first!.send({ type: 'set', value: 1 }, { idempotencyKey: 'é' });
+    await first!.send({ type: 'set', value: 2 });
+    await run('send --id-prefix k- --yes --idempotency-key é {"type":"set","value":1}');
+    const snapshots = await Promise.all([first!.getSnapshot(), second!.getSnapshot()]);
+    expect(snapshots.map(({ context }) => context.value)).to.deep.equal([2, 1]);
+    expect((await run('send note k-2 file --idempotency-key é')).stderr).to.contain('a different event');
+  });
+
   it('changes nothing without confirmation', async () => {
     await start('c-1', 'c-2');
     const unattended = await run('stop --id-prefix c-');

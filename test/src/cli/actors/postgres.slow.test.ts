@@ -30,6 +30,10 @@ describe('the command line on PostgreSQL', () => {
   async function createByHand(schema: string): Promise<void> {
     const { stdout } = await workplace.run(['postgres', 'schema', '--schema', schema, '--shards', '3']);
     await server().run('psql', '--no-psqlrc', server().url, '--command', stdout);
+    // A deploy may always run the migration, which leaves a current schema unchanged.
+    await server().query(
+      (await workplace.run(['postgres', 'schema', '--schema', schema, '--migrate'])).stdout,
+    );
     await server().query(`GRANT USAGE ON SCHEMA ${schema} TO app, reader;
       GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA ${schema} TO app;
       GRANT SELECT ON ALL TABLES IN SCHEMA ${schema} TO reader`);

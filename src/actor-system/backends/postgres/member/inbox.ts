@@ -1,5 +1,6 @@
 import type { JournalKey } from '../../../../../actors/storage/journal.ts';
 import { DataCodec } from '../../../../../machines/actor-system/data/codec/data-codec.ts';
+import { keyedOperation } from '../../../../../machines/actor-system/data/key-record.ts';
 import { readValue } from '../../../../../machines/actor-system/data/records.ts';
 import { OPERATION, type Operation } from '../../../../../machines/actor-system/messages/operations.ts';
 import type { Inbox, StoredOperation } from '../../../../../machines/actor-system/shard/backend.ts';
@@ -83,6 +84,10 @@ function operationOf(row: InboxRow): Operation {
   const { kind, machine, actor: id, json } = row;
   const value: unknown = json === null ? undefined : JSON.parse(json);
   if (kind === 'start') return { kind, machine, id, data: codec.pack(value) };
+  if (kind === 'keyed') {
+    const [key, event] = value as [string, unknown];
+    return keyedOperation({ machine, id, data: codec.pack(event) }, key, 'acceptance');
+  }
   // Only events can be dead letters. This one becomes one, because its actor does not exist.
   const event = kind === 'send' ? value : { type: 'synod.start', input: value };
   return { kind: 'post', machine, id, data: codec.pack(event), path: [] };

@@ -3,7 +3,7 @@ import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
 import { Connection } from './connection.ts';
 import { explain } from './explain.ts';
-import { quoted, SCHEMA_VERSION, schemaSql } from './schema.ts';
+import { migrationSql, quoted, SCHEMA_VERSION, schemaSql } from './schema.ts';
 
 /** The default timeout of a statement outside a member. */
 export const STATEMENT_MS = 30_000;
@@ -49,7 +49,7 @@ async function createSchema(connection: Connection, settings: PostgresSettings):
 }
 
 /**
- * Raises the version of the schema, so that processes of earlier releases no longer start. Running ones continue.
+ * Migrates the schema. Processes of earlier releases no longer start then, but running ones continue.
  * @throws PostgresError if the role lacks the privilege.
  */
 export async function migrateSchema(
@@ -57,18 +57,16 @@ export async function migrateSchema(
   { schema }: PostgresSettings,
 ): Promise<void> {
   const table = `${quoted(schema)}.settings`;
-  const isEarlier = `version < ${SCHEMA_VERSION}`;
   // An update needs its privilege even if it matches no row.
-  if ((await connection.query(`SELECT FROM ${table} WHERE ${isEarlier}`)).length === 0) return;
-  const update = `UPDATE ${table} SET version = ${SCHEMA_VERSION} WHERE ${isEarlier}`;
+  if ((await connection.query(`SELECT FROM ${table} WHERE version < ${SCHEMA_VERSION}`)).length === 0) return;
   try {
     // At a higher isolation level, the update would fail in all but one of the processes that start together.
-    await connection.query(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${update}`);
+    await connection.query(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${migrationSql(schema)}`);
   } catch (error) {
     if ((error as { code?: string }).code !== 'SYNOD_POSTGRES_PRIVILEGE') throw error;
     throw new PostgresError(
       'SYNOD_POSTGRES_PRIVILEGE',
-      `the schema ${schema} must be migrated to version ${SCHEMA_VERSION}, but this role may not update ${table}. Run this as the table's owner: ${update}`,
+      `the schema ${schema} must be migrated to version ${SCHEMA_VERSION}, but this role may not change it. As the owner of its tables, run the output of: npx synod postgres schema --migrate --schema ${schema}`,
     );
   }
 }

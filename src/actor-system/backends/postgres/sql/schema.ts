@@ -1,13 +1,14 @@
 /*
  * The tables and routines of the schema. They are stored data: a change needs a new version and a migration.
- * Version 2 has those of version 1, and only says that the records may have data format 8.
+ * Version 2 has those of version 1, and only says that the records may have data format 8. Version 3 adds idempotency
+ * keys. It changes no table and drops no routine, so its migration keeps all privileges and blocks no transaction.
  *
  * Every write is a call of a procedure that commits by itself. The server therefore never waits for a client while it
  * holds a lock, not even for the last message of the extended protocol. Nothing relies on the state of a session, which
  * a pooler would not keep.
  */
 
-export const SCHEMA_VERSION = 2;
+export const SCHEMA_VERSION = 3;
 
 /** The size limit of the JSON that `send` and `start` accept. Its packed form then fits into a record. */
 const JSON_BYTES_MAX = 4 * 1024 * 1024;
@@ -44,7 +45,19 @@ export function schemaSql(schema: string, shards: number): string {
 -- Unlike IF NOT EXISTS, this needs no privilege on the database if the schema exists.
 DO $$ BEGIN IF to_regnamespace('${name}') IS NULL THEN CREATE SCHEMA ${name}; END IF; END $$;
 
-${[tables(name, shards), forApplications(name), forMembers(name)].join('\n')}`;
+${[tables(name, shards), forApplications(name), forMembers(name), sinceVersion3(name)].join('\n')}`;
+}
+
+/** Returns the SQL that migrates a schema of an earlier version. It does nothing otherwise. */
+export function migrationSql(schema: string): string {
+  const name = quoted(schema);
+  return `-- Migrates Synod's schema to version ${SCHEMA_VERSION}.
+DO $migration$ BEGIN
+UPDATE ${name}.settings SET version = ${SCHEMA_VERSION} WHERE version < ${SCHEMA_VERSION};
+IF NOT FOUND THEN RETURN; END IF;
+
+${sinceVersion3(name)}END $migration$;
+`;
 }
 
 function tables(s: string, shards: number): string {
@@ -155,10 +168,13 @@ $$;
 `;
 }
 
-function forMembers(s: string): string {
-  const begin = (isDurable: boolean): string => `COMMIT;
+function begin(s: string, isDurable: boolean): string {
+  return `COMMIT;
   SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
   PERFORM ${s}.configure(${isDurable});`;
+}
+
+function forMembers(s: string): string {
   // Rows are found with subqueries. A join would scan a whole table that was nearly empty when it was last analyzed.
   const inboxRow = `(SELECT ctid FROM ${s}.inbox i WHERE i.shard = d.shard AND i.id = d.id)`;
   return `-- The remaining routines are for Synod itself.
@@ -180,7 +196,7 @@ CREATE PROCEDURE ${s}.renew(
   surrendered_tokens text[], claimed_shards integer[], claimed_runs bigint[], claimed_tokens text[], INOUT result text
 ) LANGUAGE plpgsql AS $$
 BEGIN
-  ${begin(true)}
+  ${begin(s, true)}
   IF shard_count <> (SELECT count(*) FROM ${s}.shards) THEN
     RAISE invalid_schema_definition USING MESSAGE = format('the schema no longer has %s shards', shard_count);
   END IF;
@@ -238,7 +254,7 @@ CREATE PROCEDURE ${s}.write(
 DECLARE
   without_rows integer[] := '{}';
 BEGIN
-  ${begin(true)}
+  ${begin(s, true)}
   -- A crash can undo an asynchronous commit of the application after a shard has read its rows.
   IF cardinality(delivered_ids) > 0 THEN
     without_rows := array(
@@ -297,14 +313,36 @@ BEGIN
     ORDER BY r.key LIMIT q.count_max
   ) r;
 END $$;
+`;
+}
 
--- Each received parcel is preceded by its length. The notification only wakes a receiver.
-CREATE PROCEDURE ${s}.exchange(
+function sinceVersion3(s: string): string {
+  return `-- For applications: sends an event, unless the actor has accepted one with this key. NULL is no key.
+CREATE FUNCTION ${s}.send(machine text, id text, event jsonb, idempotency_key text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  IF idempotency_key IS NULL THEN
+    PERFORM ${s}.send(machine, id, event);
+  ELSIF jsonb_typeof(event -> 'type') IS DISTINCT FROM 'string' THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'event: expected an object with a "type" (SYNOD_BAD_OPTION)';
+  ELSIF octet_length(convert_to(idempotency_key, 'UTF8')) NOT BETWEEN 1 AND 512 THEN
+    RAISE invalid_parameter_value USING MESSAGE =
+      'idempotency_key: expected a string of 1 to 512 bytes in UTF-8 (SYNOD_BAD_OPTION)';
+  ELSE
+    PERFORM ${s}.enqueue('keyed', machine, id, jsonb_build_array(idempotency_key, event)::text);
+  END IF;
+END $$;
+
+-- Each received parcel is preceded by its length. The notification only wakes a receiver. A process that knows
+-- idempotency keys passes any text as inbox_rows. For an earlier one, each inbox ends before its first row with a key.
+CREATE OR REPLACE PROCEDURE ${s}.exchange(
   member_id text, receivers text[], payloads bytea[], inbox_shards integer[],
   INOUT received bytea, INOUT has_more boolean, INOUT inbox_rows text
 ) LANGUAGE plpgsql AS $$
+DECLARE
+  knows_keys boolean := inbox_rows IS NOT NULL;
 BEGIN
-  ${begin(false)}
+  inbox_rows := NULL;
+  ${begin(s, false)}
   IF cardinality(receivers) > 0 THEN
     INSERT INTO ${s}.parcels (receiver, payload)
     SELECT * FROM unnest(receivers, payloads) p (receiver, payload)
@@ -336,13 +374,14 @@ BEGIN
         ELSE kind
       END AS kind
       FROM (
-        SELECT *, sum(size) OVER (PARTITION BY shard ORDER BY id) - size AS size_before
+        SELECT *, sum(size) OVER earlier - size AS size_before, bool_or(kind = 'keyed') OVER earlier AS needs_keys
         FROM unnest(inbox_shards) wanted, LATERAL (
           SELECT *, coalesce(length(operation), octet_length(json_text), 0) AS size
           FROM ${s}.inbox WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
         ) i
+        WINDOW earlier AS (PARTITION BY shard ORDER BY id)
       ) i
-      WHERE size_before < ${INBOX.bytesMax}
+      WHERE size_before < ${INBOX.bytesMax} AND (knows_keys OR needs_keys IS NOT TRUE)
     ) i
     -- Once the member's lease has been removed, even its own machines would look unknown.
     HAVING EXISTS (SELECT FROM ${s}.members WHERE id = member_id);

@@ -123,7 +123,8 @@ export class SqlDatabase implements Database {
       inboxes,
       null,
       null,
-      null,
+      // Earlier versions of the schema return this value if no inbox is read.
+      inboxes.length === 0 ? null : 'knows keys',
     ];
     const resultOf = ([row]: readonly Row[]): Exchanged => ({
       parcels: parcelsIn(row!.received ?? Buffer.of()),

@@ -15,6 +15,7 @@ const REASONS: Readonly<Record<JsonDeadLetter['reason'], string>> = {
   threw: 'machine threw',
   full: 'mailbox was full',
   rejected: 'could not be sent',
+  conflict: 'has the idempotency key of a different event',
 };
 
 /** Lists the events that were not processed, latest first. It covers all machines, because the target may not exist. */

@@ -30,6 +30,8 @@ const NO_WORKLOADS = {
 /** With these settings, every call takes effect exactly once, so a workload can predict each snapshot. */
 const PREDICTABLE = { mailboxMax: 10_000, restartsMax: 1000, backOffMs: 0, liveRestores: false };
 const LAGS_MS = [0, 2, 5, 15];
+/** Short enough for idempotency keys to expire during a run. */
+export const KEYS_MS = 3000;
 
 /** The settings of an actor system experiment. */
 export interface ActorExperimentSettings extends Limits {
@@ -219,6 +221,6 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
 
 export function retentionOf({ retention, doneMs, failedMs }: ActorExperimentSettings): RetentionSettings {
   return retention
-    ? { doneMs, failedMs }
-    : { doneMs: Number.POSITIVE_INFINITY, failedMs: Number.POSITIVE_INFINITY };
+    ? { doneMs, failedMs, keysMs: KEYS_MS }
+    : { doneMs: Number.POSITIVE_INFINITY, failedMs: Number.POSITIVE_INFINITY, keysMs: KEYS_MS };
 }

@@ -59,6 +59,24 @@ describe('the HTTP API', () => {
     }
   });
 
+  it('sends once for each idempotency key, and repeats the first outcome', async () => {
+    const actor = await system.start('note', { id: 'keyed' });
+    const name = { machine: 'note', id: 'keyed' };
+    const statusOf = async (key: string, body: object, route = 'send') =>
+      (await call(route, { ...name, ...body }, { 'Idempotency-Key': key })).status;
+    const set = (value: number) => ({ event: { value, type: 'set' } });
+    await actor.send({ type: 'set', value: 1 }, { idempotencyKey: 'direct' });
+    expect([await statusOf('a', set(2)), await statusOf('direct', set(1))]).to.deep.equal([200, 200]);
+    expect((await actor.getSnapshot()).context.value).to.equal(2);
+    expect(await statusOf('a', set(3))).to.equal(422);
+    expect(await statusOf('a', { ...set(2), idempotencyKey: 'b' })).to.equal(400);
+    expect([await statusOf('', set(2)), await statusOf('a', {}, 'stop')]).to.deep.equal([400, 400]);
+    const throwing = { event: { type: 'throw', message: 'bug' } };
+    expect(await statusOf('throw', throwing)).to.equal(409);
+    await actor.delete();
+    expect([await statusOf('throw', throwing), await statusOf('a', set(2))]).to.deep.equal([409, 200]);
+  });
+
   it('truncates a context at valueBytesMax', async () => {
     await (await system.start('note', { id: 'large' })).ask({ type: 'set', value: 'a'.repeat(100_000) });
     const { context } = (await call('show?machine=note&id=large&valueBytesMax=100')).body;

@@ -7,7 +7,7 @@ import type { Lists } from '../../../../../machines/actor-system/shard/queries/l
 import type { ActorIndex } from '../../../../../machines/actor-system/shard/state/actor-index.ts';
 import type { Histories } from '../../../../../machines/actor-system/shard/state/histories.ts';
 import type { ManagedActor } from '../../../../../machines/actor-system/shard/state/managed-actor.ts';
-import type { Retention } from '../../../../../machines/actor-system/shard/timers/retention.ts';
+import type { Expiring, Sweeper } from '../../../../../machines/actor-system/shard/storage/sweeper.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 import { prototypeOf } from './retry-bugs.ts';
 
@@ -141,8 +141,8 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
   loadBug('a retried step gets new idempotency keys', 'A retry keeps idempotency keys', () => ({
     reservations: [],
   })),
-  bugIn<Retention>(
-    ['shard/timers/retention', 'Retention'],
+  bugIn<Sweeper<Expiring>>(
+    ['shard/storage/sweeper', 'Sweeper'],
     'retention misses the actors that end while it runs',
     'Retention removes only expired actors',
     () => ({ note() {} }),

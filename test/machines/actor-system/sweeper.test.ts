@@ -1,11 +1,10 @@
 import { expect } from 'chai';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
-import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import { Reads } from '../../../machines/actor-system/shard/storage/reads.ts';
-import { Retention, type RetentionOptions } from '../../../machines/actor-system/shard/timers/retention.ts';
+import { Sweeper, type SweeperOptions } from '../../../machines/actor-system/shard/storage/sweeper.ts';
 
-describe('Retention', () => {
-  it('keeps up if many actors end between two sweeps', () => {
+describe('Sweeper', () => {
+  it('keeps up if many items expire between two sweeps', () => {
     const perSweep = 5000;
     let sweep = (): void => {};
     let stored = 0;
@@ -19,15 +18,11 @@ describe('Retention', () => {
         },
       },
       reads: new Reads(new MemoryJournal(), () => {}),
-      directory: {
-        find: () => ({ mailbox: [], summary: { status: 'done', state: '', enteredAt: 0 }, stops: 0 }),
-      },
-      intake: { accept: () => stored-- },
     };
-    const retention = new Retention(options as unknown as RetentionOptions, 'done', 0);
-    const key: ActorKey = ['job', 'a'];
+    const swept = { keptMs: 0, stored: () => [], probe() {}, remove: () => stored-- };
+    const sweeper = new Sweeper(options as unknown as SweeperOptions, swept);
     for (let round = 0; round < 10; round++) {
-      for (let index = 0; index < perSweep; index++) retention.note(key, 0);
+      for (let index = 0; index < perSweep; index++) sweeper.note({ sinceMs: 0 });
       stored += perSweep;
       sweep();
       expect(stored).to.be.at.most(perSweep);

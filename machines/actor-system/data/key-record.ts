@@ -1,0 +1,52 @@
+import type { JournalKey, JournalWrite } from '../../../actors/storage/journal.ts';
+import { REPLY, type Reply } from '../messages/client-messages.ts';
+import { type Format, PLAIN, tupleOf } from '../messages/format.ts';
+import type { EventOperation, KeyedOperation, Milestone } from '../messages/operations.ts';
+import { digestOf, hashOf } from './event-digest.ts';
+import { put, TABLES } from './records.ts';
+
+/** What a shard remembers about the first call with an idempotency key. */
+export interface KeyRecord extends Pick<KeyedOperation, 'machine' | 'id' | 'digest' | 'awaits'> {
+  /** Distinguishes the responses to this call from those to an earlier call whose key has expired. */
+  readonly acceptedMs: number;
+  /** The time from which the retention counts. */
+  readonly sinceMs: number;
+  /** The outcome that the call has waited for, once it is known. */
+  readonly reply?: Reply | undefined;
+}
+
+export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
+  machine: PLAIN,
+  id: PLAIN,
+  digest: PLAIN,
+  awaits: PLAIN,
+  acceptedMs: PLAIN,
+  sinceMs: PLAIN,
+  reply: REPLY,
+});
+
+/** Returns the operation that delivers an event at most once for an idempotency key. */
+export function keyedOperation(
+  { machine, id, data }: Pick<EventOperation, 'machine' | 'id' | 'data'>,
+  idempotencyKey: string,
+  awaits: Milestone,
+): KeyedOperation {
+  const hash = hashOf(JSON.stringify([machine, id, idempotencyKey]));
+  return { kind: 'keyed', machine, id, data, hash, digest: digestOf(data), awaits };
+}
+
+/** Returns whether the outcome of a key's first call is still unknown. */
+export function isPending({ awaits, reply }: KeyRecord): boolean {
+  return awaits !== 'acceptance' && reply === undefined;
+}
+
+export function keyTimeKey(hash: string, sinceMs: number): JournalKey {
+  return [TABLES.keyTime, sinceMs, hash];
+}
+
+export function keyWrites(hash: string, record: KeyRecord): JournalWrite[] {
+  return [
+    put([TABLES.key, hash], record, KEY_RECORD),
+    put(keyTimeKey(hash, record.sinceMs), isPending(record)),
+  ];
+}

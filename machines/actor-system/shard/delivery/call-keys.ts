@@ -1,0 +1,187 @@
+import type { Queue } from '../../../shared/queue.ts';
+import { isPending, type KeyRecord } from '../../data/key-record.ts';
+import type { Reply, Result } from '../../messages/client-messages.ts';
+import {
+  type ActorKey,
+  type Caller,
+  detached,
+  type EndOperation,
+  type EventOperation,
+  type KeyAddress,
+  type KeyedOperation,
+  keyOf,
+  keyPath,
+  type Operation,
+  uniqueName,
+  type Watcher,
+  withTrace,
+} from '../../messages/operations.ts';
+import type { ShardBackend } from '../backend.ts';
+import type { Notices } from '../responses/notices.ts';
+import { type Replies, replyOf } from '../responses/replies.ts';
+import type { Directory } from '../state/directory.ts';
+import { type KeyRecords, type KeyTime, keyTimesIn } from '../storage/key-records.ts';
+import { Sweeper, type SweeperOptions } from '../storage/sweeper.ts';
+
+/** A shard that has just started learns within this time whether all members are upgraded. */
+const UPGRADE_CHECK_MS = 5000;
+
+export interface CallKeysOptions extends SweeperOptions {
+  readonly keyRecords: KeyRecords;
+  readonly directory: Directory;
+  readonly replies: Replies;
+  readonly notices: Notices;
+  readonly outgoing: Queue<Operation>;
+  readonly isUpgraded: ShardBackend['isUpgraded'];
+  readonly keysMs: number;
+}
+
+/**
+ * Deduplicates the calls that have an idempotency key. A key is stored in the commit that queues its event, and is
+ * independent of the life of its actor.
+ *
+ * The event belongs to the key, and not to a caller: its outcome is sent to a {@link keyPath}, and stored with the key. All
+ * callers, including the first, wait for the key. The outcome is therefore kept even if no caller is left.
+ */
+export class CallKeys {
+  readonly #options: CallKeysOptions;
+  readonly #sweeper: Sweeper<KeyTime> | undefined;
+  readonly #startMs: number;
+
+  constructor(options: CallKeysOptions) {
+    const { keyRecords, reads, clock, keysMs } = options;
+    this.#options = options;
+    this.#startMs = clock.now();
+    if (keysMs === Number.POSITIVE_INFINITY) return;
+    this.#sweeper = new Sweeper<KeyTime>(options, {
+      keptMs: keysMs,
+      stored: (fromMs) => keyTimesIn(reads.journal, fromMs),
+      probe: ({ hash, needsRecord }) => needsRecord && keyRecords.get(hash),
+      remove: (time) => this.#sweep(time),
+    });
+    const [oldest] = keyTimesIn(reads.journal);
+    if (oldest !== undefined) this.#sweeper.note(oldest);
+  }
+
+  /** Makes the read that an operation needs, if any. See `Reads`. */
+  probe(operation: Operation): void {
+    this.#options.keyRecords.probe(operation);
+  }
+
+  /** Returns whether it is too early to accept or reject an operation. Its sender repeats it. */
+  isTooEarly(operation: Operation): boolean {
+    return (
+      operation.kind === 'keyed' &&
+      this.#needsUpgrade(operation) &&
+      this.#options.clock.now() < this.#startMs + UPGRADE_CHECK_MS
+    );
+  }
+
+  /** Returns the result of a call, or undefined if its key is free and its event should be queued. */
+  check(operation: KeyedOperation, caller: Caller | undefined): Result | undefined {
+    const { hash, digest, awaits, isRepeated } = operation;
+    const record = this.#find(hash);
+    if (record === undefined) {
+      if (isRepeated) return 'keyExpired';
+      return this.#needsUpgrade(operation) ? 'notUpgraded' : undefined;
+    }
+    if (record.digest !== digest) {
+      if (caller === undefined) this.#options.notices.deadLetter(eventOf(operation), 'conflict');
+      return 'conflict';
+    }
+    if (awaits === record.awaits) return this.#resultOf(hash, record, caller);
+    return awaits === 'response' ? 'notRequested' : 'accepted';
+  }
+
+  /** Stores a free key. Returns the event that the same commit must queue, and the result of the call. */
+  take(operation: KeyedOperation, caller: Caller | undefined): { event: EventOperation; result: Result } {
+    const { machine, id, hash, digest, awaits } = operation;
+    const acceptedMs = Math.floor(this.#options.clock.timeMs());
+    const record = { machine, id, digest, awaits, acceptedMs, sinceMs: acceptedMs };
+    this.#keep(hash, record, undefined);
+    const watcher = watcherOf(hash, record);
+    const address = awaits === 'response' ? { requester: watcher } : { receiptPath: watcher.path };
+    const event = eventOf(operation);
+    return {
+      event: awaits === 'acceptance' ? event : { ...event, ...address },
+      result: this.#resultOf(hash, record, caller),
+    };
+  }
+
+  /** Stores the first outcome that arrives for a key, and passes it to the callers. Ignores later ones. */
+  settle({ hash, acceptedMs }: KeyAddress, operation: EventOperation | EndOperation): void {
+    const { keyRecords } = this.#options;
+    const record = keyRecords.get(hash);
+    if (record?.acceptedMs !== acceptedMs || !isPending(record)) return;
+    const reply = replyOf(detached(operation));
+    keyRecords.set(hash, { ...record, reply }, record.sinceMs);
+    this.#endWait(hash, record, reply);
+  }
+
+  /** An earlier release that took the shard over would lose the outcome. It would leave the keys intact. */
+  #needsUpgrade({ awaits }: KeyedOperation): boolean {
+    return awaits !== 'acceptance' && !this.#options.isUpgraded();
+  }
+
+  #resultOf(hash: string, { awaits, reply }: KeyRecord, caller: Caller | undefined): Result {
+    const { replies } = this.#options;
+    if (awaits === 'acceptance' || caller === undefined) return 'accepted';
+    if (reply === undefined) replies.awaitResponse(caller, responderOf(hash));
+    else replies.resolve(caller, reply, true);
+    return 'pending';
+  }
+
+  /** Returns the record of a key. Removes it first if it has expired, because a sweep can be late. */
+  #find(hash: string): KeyRecord | undefined {
+    const { keyRecords, replies, clock, keysMs } = this.#options;
+    const record = keyRecords.get(hash);
+    const nowMs = clock.timeMs();
+    if (record === undefined || record.sinceMs + keysMs > nowMs) return record;
+    if (replies.isAwaited(uniqueName(responderOf(hash))))
+      return this.#keep(hash, { ...record, sinceMs: Math.floor(nowMs) }, record.sinceMs);
+    keyRecords.set(hash, null, record.sinceMs);
+    if (isPending(record)) this.#endWait(hash, record, { kind: 'keyExpired' });
+    return undefined;
+  }
+
+  #sweep({ hash, sinceMs, needsRecord }: KeyTime): void {
+    const { keyRecords } = this.#options;
+    if (needsRecord || keyRecords.isChanged(hash)) this.#find(hash);
+    else keyRecords.set(hash, null, sinceMs);
+  }
+
+  #keep(hash: string, record: KeyRecord, previousMs: number | undefined): KeyRecord {
+    this.#options.keyRecords.set(hash, record, previousMs);
+    this.#sweeper?.note({ hash, sinceMs: record.sinceMs, needsRecord: true });
+    return record;
+  }
+
+  /** Replies to the callers that wait for a key, and removes the watch that its request has left at the actor. */
+  #endWait(hash: string, record: KeyRecord, reply: Reply): void {
+    const { directory, replies, outgoing } = this.#options;
+    for (const caller of replies.callersOf(uniqueName(responderOf(hash))))
+      replies.resolve(caller, reply, true);
+    if (record.awaits !== 'response') return;
+    const watcher = watcherOf(hash, record);
+    const actor = directory.inMemory(keyOf(record));
+    if (actor?.removeWatcher(watcher)) directory.noteChanged(actor);
+    // The request of an expired key may still be in the mailbox.
+    else if (actor === undefined || reply?.kind === 'keyExpired')
+      outgoing.push({ kind: 'unwatch', machine: record.machine, id: record.id, watcher });
+  }
+}
+
+/** Returns the event of a call, without an address for its outcome. */
+export function eventOf({ machine, id, data, awaits, trace }: KeyedOperation): EventOperation {
+  const event = { kind: awaits === 'acceptance' ? 'send' : 'ask', machine, id, data, path: [] } as const;
+  return withTrace<EventOperation>(awaits === 'response' ? { ...event, wantsResponse: true } : event, trace);
+}
+
+function watcherOf(hash: string, { machine, id, acceptedMs }: KeyRecord): Watcher {
+  return { machine, id, path: keyPath({ hash, acceptedMs }) };
+}
+
+/** Returns what the callers of a key wait for in place of an actor. No machine has an empty name. */
+function responderOf(hash: string): ActorKey {
+  return ['', hash];
+}

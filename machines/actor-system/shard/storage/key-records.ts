@@ -1,0 +1,114 @@
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import { KEY_RECORD, type KeyRecord, keyTimeKey, keyWrites } from '../../data/key-record.ts';
+import { readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import { keyAddressOf, type Operation } from '../../messages/operations.ts';
+import type { ShardClock } from '../clock.ts';
+import type { ActorRecords } from './actor-records.ts';
+import type { ShardJournal } from './reads.ts';
+import type { Transaction } from './transaction.ts';
+
+/** How long changes stay in memory. Most responses arrive sooner, and then need no read. */
+const CACHED_MS = 1000;
+
+/** A record of the `keyTime` table. */
+export interface KeyTime {
+  readonly hash: string;
+  readonly sinceMs: number;
+  /** If false, the key can be deleted without reading its record, which may hold a large reply. */
+  readonly needsRecord: boolean;
+}
+
+export interface KeyRecordsOptions {
+  readonly journal: ShardJournal;
+  readonly records: ActorRecords;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
+  readonly isDurable: boolean;
+}
+
+/** Reads and writes the records of idempotency keys. Reads reflect all changes, including those that are not durable yet. */
+export class KeyRecords {
+  readonly #options: KeyRecordsOptions;
+  /** The latest changes, where null is a deletion. An in-memory shard has all its records here. */
+  #recent = new Map<string, KeyRecord | null>();
+  /** Earlier changes, until the journal reflects them. */
+  #older: ReadonlyMap<string, KeyRecord | null> | undefined;
+  /** The changed keys, each with the time under which the journal lists it. */
+  readonly #unwritten = new Map<string, number | undefined>();
+  #isCaching = false;
+
+  constructor(options: KeyRecordsOptions) {
+    this.#options = options;
+  }
+
+  get(hash: string): KeyRecord | undefined {
+    const { journal, isDurable } = this.#options;
+    const changed = this.#changeOf(hash);
+    if (changed !== undefined || !isDurable) return changed ?? undefined;
+    return readValue((journal.settled ?? journal).get([TABLES.key, hash]), KEY_RECORD);
+  }
+
+  /** Makes the read that an operation needs, if any. See `Reads`. */
+  probe(operation: Operation): void {
+    const hash = keyHashOf(operation);
+    if (hash !== undefined && this.#changeOf(hash) === undefined)
+      this.#options.journal.get([TABLES.key, hash]);
+  }
+
+  /** Returns whether a key may have changed since the journal was last written. */
+  isChanged(hash: string): boolean {
+    return !this.#options.isDurable || this.#changeOf(hash) !== undefined;
+  }
+
+  /** @param previousMs The `sinceMs` of the record that is replaced or deleted. */
+  set(hash: string, record: KeyRecord | null, previousMs: number | undefined): void {
+    const { transaction, isDurable } = this.#options;
+    if (record === null && !isDurable) this.#recent.delete(hash);
+    else this.#recent.set(hash, record);
+    if (!isDurable) return;
+    if (!this.#unwritten.has(hash)) this.#unwritten.set(hash, previousMs);
+    transaction.require();
+    if (!this.#isCaching) this.#scheduleRelease();
+  }
+
+  collect(writes: Writes): void {
+    if (this.#unwritten.size === 0) return;
+    for (const [hash, storedMs] of this.#unwritten) {
+      const record = this.#changeOf(hash);
+      if (storedMs !== undefined && storedMs !== record?.sinceMs)
+        writes?.push(remove(keyTimeKey(hash, storedMs)));
+      writes?.push(...(record ? keyWrites(hash, record) : [remove([TABLES.key, hash])]));
+    }
+    this.#unwritten.clear();
+  }
+
+  #changeOf(hash: string): KeyRecord | null | undefined {
+    return this.#recent.has(hash) ? this.#recent.get(hash) : this.#older?.get(hash);
+  }
+
+  #scheduleRelease(): void {
+    const { records, transaction, clock } = this.#options;
+    this.#isCaching = true;
+    clock.after(CACHED_MS, () => {
+      this.#older = this.#recent;
+      this.#recent = new Map();
+      transaction.afterDurable(() => {
+        records.settle();
+        this.#older = undefined;
+        this.#isCaching = false;
+        if (this.#recent.size > 0) this.#scheduleRelease();
+      });
+    });
+  }
+}
+
+/** Returns the idempotency key that an operation uses or responds to. */
+export function keyHashOf(operation: Operation): string | undefined {
+  return operation.kind === 'keyed' ? operation.hash : keyAddressOf(operation)?.hash;
+}
+
+/** Yields the durable keys from a time on, oldest first. */
+export function* keyTimesIn(journal: JournalView, fromMs = 0): IterableIterator<KeyTime> {
+  for (const [[, sinceMs, hash], value] of journal.range([TABLES.keyTime], keyTimeKey('', fromMs)))
+    yield { hash: String(hash), sinceMs: Number(sinceMs), needsRecord: readValue<boolean>(value)! };
+}

@@ -1,0 +1,223 @@
+import { expect } from 'chai';
+import { TABLES } from '../../../../machines/actor-system/data/records.ts';
+import type { Numbered } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { loadingOnDemand } from '../../../on-demand-journal.ts';
+import { codeOf, rejectionOf } from '../../../src/actor-system/harness.ts';
+import { ShardWorld, type ShardWorldOptions } from '../shard-world.ts';
+
+const KEYS_MS = 10_000;
+const CONFLICT = 'SYNOD_IDEMPOTENCY_CONFLICT';
+const JOURNALS: Readonly<Record<string, () => ShardWorldOptions>> = {
+  'in memory': () => ({ isDurable: false }),
+  'on disk': () => ({}),
+  'on demand': () => ({ instruments: [loadingOnDemand(1, { delayMsMax: 20 })] }),
+};
+
+const keyed = (idempotencyKey: string, timeoutMs = Number.POSITIVE_INFINITY) => ({
+  idempotencyKey,
+  timeoutMs,
+});
+
+async function withDesk(options?: ShardWorldOptions) {
+  const world = await ShardWorld.start({ idleMs: 100, retention: { keysMs: KEYS_MS }, ...options });
+  const desk = await world.until(world.system.start('desk', { id: 'a' }));
+  return {
+    world,
+    desk,
+    /** Resolves with the reply to a request, or with the code of its error. */
+    request: (type: string, key: string, timeoutMs?: number) =>
+      world.until(
+        desk.request({ type }, keyed(key, timeoutMs)).catch((error) => error.code ?? error.message),
+      ),
+    records: () => [TABLES.key, TABLES.keyTime, TABLES.watcher].map((table) => world.recordsIn(table)),
+    [Symbol.asyncDispose]: () => world[Symbol.asyncDispose](),
+  };
+}
+
+describe('calls with an idempotency key', () => {
+  for (const [name, journal] of Object.entries(JOURNALS))
+    describe(name, () => {
+      it('take effect once for each actor and key, also concurrently and after an eviction', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request } = test;
+        const other = await world.until(world.system.start('desk', { id: 'b' }));
+        const calls = [desk, desk, other].flatMap((actor) => [
+          actor.send({ type: 'count' }, keyed('sent')),
+          actor.request({ type: 'count' }, keyed('requested')),
+        ]);
+        expect((await world.until(Promise.all(calls))).filter(Boolean)).to.deep.equal([2, 2, 2]);
+        await world.pass(3000);
+        await world.until(desk.send({ type: 'count' }, keyed('sent')));
+        expect([await request('count', 'requested'), await request('count', 'new')]).to.deep.equal([2, 3]);
+        await world.pass(100);
+        expect(world.recordsIn(TABLES.watcher)).to.equal(0);
+      });
+
+      it('conflict for a different event, and for a request after a send, but not the reverse', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request } = test;
+        await world.until(desk.send({ type: 'count', a: 1, b: 2 }, keyed('sent')));
+        await world.until(desk.send({ b: 2, a: 1, type: 'count' }, keyed('sent')));
+        expect(await world.until(codeOf(desk.send({ type: 'count' }, keyed('sent'))))).to.equal(CONFLICT);
+        const error = await world.until(
+          rejectionOf(desk.request({ type: 'count', a: 1, b: 2 }, keyed('sent'))),
+        );
+        expect(error).to.include({ code: CONFLICT });
+        expect(error.message).to.contain('there is no reply');
+        expect(await request('count', 'requested')).to.equal(2);
+        await world.until(desk.send({ type: 'count' }, keyed('requested')));
+        expect([await request('twice', 'requested'), await request('count', 'new')]).to.deep.equal([
+          CONFLICT,
+          3,
+        ]);
+      });
+
+      it('keep a reply that follows the timeout of all callers, and wait for it otherwise', async () => {
+        await using test = await withDesk(journal());
+        const { desk, request } = test;
+        for (const key of ['early', 'late'])
+          expect(await request('wait', key, 500)).to.equal('SYNOD_TIMEOUT');
+        const repeated = request('wait', 'late');
+        void desk.send({ type: 'release' });
+        expect([await repeated, await request('wait', 'early')]).to.deep.equal([1, 0]);
+      });
+
+      it('repeat their first rejection, even after the actor was retried or started again', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request } = test;
+        expect(await request('wait', 'wait', 500)).to.equal('SYNOD_TIMEOUT');
+        const types = ['refuse', 'unknown', 'replyAndThrow', 'wait'];
+        const expected = ['planned', 'SYNOD_UNHANDLED_REQUEST', 'SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_FAILED'];
+        const check = async () => {
+          for (const [index, type] of types.entries())
+            expect(await request(type, type)).to.equal(expected[index]);
+        };
+        await check();
+        await world.until(desk.retry({ skip: true }));
+        await world.until(desk.send({ type: 'release' }));
+        await check();
+        expect(await request('wait', 'deleted', 500)).to.equal('SYNOD_TIMEOUT');
+        await world.until(desk.delete());
+        await world.until(world.system.start('desk', { id: 'a' }));
+        await check();
+        expect(await request('wait', 'deleted')).to.equal('SYNOD_ACTOR_ENDED');
+      });
+
+      it('leave the key free if the actor is missing, finished, failed or full', async () => {
+        await using test = await withDesk({ ...journal(), mailboxMax: 1 });
+        const { world, desk, request } = test;
+        const codes: unknown[] = [];
+        const attempt = async () => {
+          await world.pass(1000);
+          codes.push(await request('count', 'free'));
+        };
+        expect(await request('close', 'close')).to.equal('last');
+        await attempt();
+        expect(await request('close', 'close')).to.equal('last');
+        await world.until(desk.delete());
+        await attempt();
+        await world.until(world.system.start('desk', { id: 'a' }));
+        await request('replyAndThrow', 'throw');
+        await attempt();
+        await world.until(desk.retry({ skip: true }));
+        for (const _ of [1, 2]) desk.send({ type: 'wait' }).catch(() => {});
+        codes.push(await request('count', 'free'));
+        await attempt();
+        const rejections = ['ACTOR_ENDED', 'NO_SUCH_ACTOR', 'ACTOR_FAILED', 'MAILBOX_FULL'];
+        expect(codes).to.deep.equal([...rejections.map((code) => `SYNOD_${code}`), 1]);
+      });
+
+      it('expire after keysMs, leave no records, and ignore a reply to the expired call', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request, records } = test;
+        await request('wait', 'wait', 100);
+        await request('count', 'count');
+        await world.pass(KEYS_MS - 1000);
+        expect(await request('count', 'count')).to.equal(1);
+        await world.pass(2000);
+        expect(records()).to.deep.equal([0, 0, 0]);
+        expect(await request('count', 'count')).to.equal(2);
+        const second = request('wait', 'wait');
+        void desk.send({ type: 'release' });
+        expect(await second).to.equal(1);
+      });
+
+      it('do not expire while a caller waits for the reply', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request, records } = test;
+        const first = desk.request({ type: 'wait' }, keyed('wait'));
+        await world.pass(2.5 * KEYS_MS);
+        const second = request('wait', 'wait');
+        void desk.send({ type: 'release' });
+        expect([await second, await world.until(first)]).to.deep.equal([0, 0]);
+        await world.pass(KEYS_MS);
+        expect(records()).to.deep.equal([0, 0, 0]);
+      });
+    });
+
+  it('survive a crash with their callers, and expire in slices after it', async () => {
+    await using test = await withDesk({ history: false });
+    const { world, desk, request, records } = test;
+    const waiting = desk.request({ type: 'wait' }, keyed('wait'));
+    const sendAll = () =>
+      world.until(
+        Promise.all(Array.from({ length: 1200 }, (_, key) => desk.send({ type: 'count' }, keyed(`${key}`)))),
+      );
+    await sendAll();
+    await world.restart();
+    await sendAll();
+    void desk.send({ type: 'release' });
+    expect([await world.until(waiting), await request('count', 'last')]).to.deep.equal([0, 1201]);
+    await world.restart();
+    await world.pass(KEYS_MS + 1000);
+    expect(records()).to.deep.equal([0, 0, 0]);
+  });
+
+  it('store a large reply once, and fetch it again after a crash, but never with a second effect', async () => {
+    await using test = await withDesk();
+    const { world, desk } = test;
+    const text = 'x'.repeat(100_000);
+    const lose = async (key: string, downMs: number) => {
+      world.drops = ({ message }) => message.type === 'replies';
+      const call = desk.request({ type: 'echo', text }, keyed(key)).catch(({ code }) => code);
+      await world.pass(100);
+      expect(world.recordsIn(TABLES.reply)).to.equal(0);
+      await world.until(world.system.crash(0));
+      await world.pass(downMs);
+      world.drops = () => false;
+      await world.until(world.system.restart(0));
+      return world.until(call);
+    };
+    expect(await lose('kept', 0)).to.equal(text);
+    expect(await lose('expired', KEYS_MS)).to.equal('SYNOD_RESULT_FORGOTTEN');
+  });
+
+  it('are rejected without effect by an earlier release', async () => {
+    await using test = await withDesk();
+    const { world, desk } = test;
+    // An earlier release reads only the fields that it knows.
+    world.drops = ({ message }) => {
+      if (message.type !== 'submit') return false;
+      const { operations } = message as unknown as Numbered<unknown[]>;
+      for (const operation of operations) if (operation[3] === 'keyed') operation[3] = 'no such subscription';
+      return false;
+    };
+    expect(await world.until(codeOf(desk.send({ type: 'count' }, keyed('key'))))).to.equal(
+      'SYNOD_UNSUPPORTED',
+    );
+    expect(await world.until(desk.request({ type: 'count' }))).to.equal(1);
+  });
+
+  it('reject an invalid key, and any key for ask', async () => {
+    await using test = await withDesk();
+    const { desk } = test;
+    const calls = ['', 'é'.repeat(257), '\ud800', 17, null].flatMap((key) => [
+      desk.send({ type: 'count' }, keyed(key as string)),
+      desk.request({ type: 'count' }, keyed(key as string)),
+    ]);
+    for (const error of await Promise.all(
+      [...calls, desk.ask({ type: 'count' }, keyed('key'))].map(rejectionOf),
+    ))
+      expect(`${error.code} ${error.message}`).to.match(/^SYNOD_BAD_OPTION idempotencyKey: /);
+  });
+});
