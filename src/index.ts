@@ -99,6 +99,7 @@ export type {
   RegisterMetricsOptions,
 } from './actor-system/monitoring/types.ts';
 export { type MachineActors, type OpenActorsOptions, openActors } from './actor-system/open-actors.ts';
+export { IndexNotReadyError } from './actor-system/operating/searches.ts';
 export type * from './actor-system/operating/types.ts';
 export type { ActorReference } from './actor-system/references/actor-reference.ts';
 export type { EventsOptions, StreamedEvent, StreamedFrom } from './actor-system/references/event-stream.ts';

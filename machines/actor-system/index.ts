@@ -20,4 +20,5 @@ export {
 export { watch } from './api/watch.ts';
 export { fromMachine } from './backends/from-machine.ts';
 export type { Codec, Codecs } from './data/codec/data-codec.ts';
+export type { Attributes } from './executor/module/attributes.ts';
 export type { Migrate } from './executor/module/machines-module.ts';

@@ -9,18 +9,20 @@ import {
   required,
 } from '../../actors/support/options.ts';
 import type { MachineApplication } from '../../machines/actor-system/backends/from-machine.ts';
+import type { AttributeValues } from '../../machines/actor-system/executor/module/attributes.ts';
 import type { DeadLetterReason } from '../../machines/actor-system/messages/dead-letters.ts';
 import type { Client } from '../client/client.ts';
 import { CLIENT } from '../client/client-options.ts';
 import { connectActors } from './backends/replicated/connect-actors.ts';
 import type { StartOptions, WaitOptions } from './client/types.ts';
-import type { ActorFilter, ActorOperations } from './operating/types.ts';
+import type { ActorFilter, ActorOperations, AttributeFilter } from './operating/types.ts';
 import type { ActorReference } from './references/actor-reference.ts';
 
 /**
  * A client for the actors of a machine that runs as a cluster application. Returned by {@link openActors}.
  */
-export interface MachineActors<Machine extends AnyStateMachine> extends Omit<ActorOperations, 'list'> {
+export interface MachineActors<Machine extends AnyStateMachine, Values = AttributeValues>
+  extends Omit<ActorOperations<string, ActorFilter<string, AttributeFilter<Values>>>, 'list'> {
   /**
    * Starts an actor, and resolves with a reference to it once a majority of the nodes has stored the start.
    * It is safe to retry: if the id already exists, the call returns that actor and ignores `input`.
@@ -29,7 +31,7 @@ export interface MachineActors<Machine extends AnyStateMachine> extends Omit<Act
   /** Returns a reference to an actor without checking that the actor exists. */
   get(id: string): ActorReference<Machine>;
   /** Yields the ids of the actors that match a filter, in no particular order. */
-  list(filter?: ActorFilter, options?: WaitOptions): AsyncGenerator<string>;
+  list(filter?: ActorFilter<string, AttributeFilter<Values>>, options?: WaitOptions): AsyncGenerator<string>;
 }
 
 /** Options for {@link openActors}. */
@@ -56,11 +58,11 @@ const OPTIONS = optionsOf<OpenActorsOptions>({ onActorFailed: callback, onDeadLe
  * const order = await actors.start({ id: 'o-17', input: { item: 'book' } });
  * await order.send({ type: 'pay', card: '4242' });
  */
-export function openActors<Machine extends AnyStateMachine>(
+export function openActors<Machine extends AnyStateMachine, Values = AttributeValues>(
   client: Client,
-  application: MachineApplication<Machine>,
+  application: MachineApplication<Machine, Values>,
   options?: OpenActorsOptions,
-): MachineActors<Machine> {
+): MachineActors<Machine, Values> {
   checkOption(CLIENT, client, 'client');
   checkOption(APPLICATION, application, 'application');
   checkOptions(OPTIONS, options);
@@ -77,14 +79,18 @@ export function openActors<Machine extends AnyStateMachine>(
     onActorFailed: onActorFailed && (({ id }, error, restarts) => onActorFailed(id, error, restarts)),
     onDeadLetter: onDeadLetter && (({ id }, event, reason) => onDeadLetter(id, event, reason)),
   });
+  const withMachine = (filter: ActorFilter<string, object> | undefined): ActorFilter =>
+    (filter?.attributes === undefined
+      ? filter
+      : { ...filter, machine: filter.machine ?? name }) as ActorFilter;
   return {
     start: (start) => actors.start(key, start as never),
     get: (id) => actors.get(key, id) as ActorReference<Machine>,
     async *list(filter, wait) {
-      for await (const { id } of actors.reader.list(filter, wait)) yield id;
+      for await (const { id } of actors.reader.list(withMachine(filter), wait)) yield id;
     },
-    count: (filter, wait) => actors.reader.count(filter, wait),
+    count: (filter, wait) => actors.reader.count(withMachine(filter), wait),
     deadLetters: (filter, wait) => actors.reader.deadLetters(filter, wait),
-    retry: (filter, retry) => actors.retry(filter, retry),
+    retry: (filter, retry) => actors.retry(withMachine(filter), retry),
   };
 }

@@ -15,14 +15,18 @@ import { checkXStateOf } from '../../../actors/xstate/library.ts';
 import { APPLICATION_NAME } from '../../replication/application/applications.ts';
 import type { AnyProvide, ProvideOne } from '../api/provide.ts';
 import { CODECS_RULE, type Codecs } from '../data/codec/data-codec.ts';
+import type { AttributesOf, AttributeValues } from '../executor/module/attributes.ts';
 import { packConfig } from '../executor/module/config.ts';
 import type { Migrate, UserCode } from '../executor/module/machines-module.ts';
 import { ACTOR_RULES, type ActorSettings, PARTITIONS_RULE } from '../shard/settings.ts';
 import { type ActorsApplication, replicatedActors } from './replicated.ts';
 
 /** Options for {@link fromMachine}. */
-export interface FromMachineOptions<Machine extends AnyStateMachine = AnyStateMachine, Config = unknown>
-  extends ActorSettings {
+export interface FromMachineOptions<
+  Machine extends AnyStateMachine = AnyStateMachine,
+  Config = unknown,
+  Values = AttributeValues,
+> extends ActorSettings {
   /**
    * The `import.meta.url` of the module that exports the application. Each node loads the application from
    * this URL.
@@ -35,6 +39,8 @@ export interface FromMachineOptions<Machine extends AnyStateMachine = AnyStateMa
   readonly name?: string;
   /** Converts snapshots that were saved by other versions of the machine. */
   readonly migrate?: Migrate;
+  /** Computes the attributes by which `list` and `count` find an actor. */
+  readonly attributes?: AttributesOf<Machine, Values>;
   /** Codecs that preserve instances of the application's own classes. */
   readonly codecs?: Codecs;
   /** Opens the machine's dependencies and returns its implementations. Runs once on each executor thread. */
@@ -48,9 +54,12 @@ export interface FromMachineOptions<Machine extends AnyStateMachine = AnyStateMa
 }
 
 /** A cluster application that runs a machine as replicated actors. Created by {@link fromMachine}. */
-export interface MachineApplication<Machine extends AnyStateMachine = AnyStateMachine>
-  extends ActorsApplication {
+export interface MachineApplication<
+  Machine extends AnyStateMachine = AnyStateMachine,
+  Values = AttributeValues,
+> extends ActorsApplication {
   readonly machine: Machine;
+  readonly attributes?: ((snapshot: never) => Values | null | undefined) | undefined;
   /** The machine with its migration and codecs. Used internally by executors and clients. */
   readonly code: UserCode;
   readonly strictData: boolean;
@@ -68,6 +77,7 @@ const OPTIONS = required(
     module: required(text),
     name: NAME,
     migrate: callback,
+    attributes: callback,
     codecs: CODECS_RULE,
     provide: callback,
     config: anything,
@@ -90,14 +100,18 @@ const OPTIONS = required(
  * // orders.ts: the nodes import this module, so it must export the application.
  * export const orders = fromMachine(order, { name: 'orders', module: import.meta.url });
  */
-export function fromMachine<Machine extends AnyStateMachine, Config = undefined>(
+export function fromMachine<
+  Machine extends AnyStateMachine,
+  Config = undefined,
+  Values extends AttributeValues = AttributeValues,
+>(
   machine: Machine,
-  options: FromMachineOptions<Machine, Config>,
-): MachineApplication<Machine> {
+  options: FromMachineOptions<Machine, Config, Values>,
+): MachineApplication<Machine, Values> {
   checkOption(MACHINE, machine, 'machine');
   checkXStateOf(machine);
   checkOptions(OPTIONS, options);
-  const { module, name = machine.id, migrate, codecs, provide, strictData = false } = options;
+  const { module, name = machine.id, migrate, attributes, codecs, provide, strictData = false } = options;
   checkOption(required(NAME), name, 'name');
   const machines = new Map([[name, machine]]);
   const provideByName: AnyProvide | undefined =
@@ -107,12 +121,14 @@ export function fromMachine<Machine extends AnyStateMachine, Config = undefined>
     machines,
     migrations: new Map(migrate && [[name, migrate]]),
     codecs,
+    attributes: attributes && { [name]: attributes },
     provide: provideByName,
     exported: { [name]: machine },
   };
   return {
     ...replicatedActors({ name, module, source: { name, module }, config, settings: options }),
     machine,
+    attributes,
     code,
     strictData,
   };

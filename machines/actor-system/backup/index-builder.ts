@@ -10,6 +10,7 @@ import {
   newGroup,
   progressWrite,
   summaryWrite,
+  termWrites,
 } from '../shard/state/index-records.ts';
 
 /** Builds the index of a new shard from the summaries of its actors. */
@@ -23,7 +24,11 @@ export class IndexBuilder {
     const group = this.#groups.get(name) ?? newGroup(machine, status, state);
     this.#groups.set(name, group);
     group.count += 1;
-    return [summaryWrite(key, summary), memberWrite(group, enteredAt, id)];
+    return [
+      summaryWrite(key, summary),
+      memberWrite(group, enteredAt, id),
+      ...termWrites(id, [], summary.terms),
+    ];
   }
 
   /**

@@ -1,5 +1,5 @@
 import { type VersionHistory, withDeployed } from '../messages/versions.ts';
-import type { MachineRecord } from '../shard/storage/machine-records.ts';
+import type { IndexedAttributes, MachineRecord } from '../shard/storage/machine-records.ts';
 
 /** Merges what several shards remember about each machine. */
 export function mergeMachines(
@@ -13,9 +13,23 @@ export function mergeMachines(
       records.length === shards.length &&
       records.every((record) => record.fingerprint === fingerprint && record.reload === undefined);
     const history = records.map((record) => record.history).reduce(mergeHistories);
-    merged.set(machine, { history, fingerprint, reload: isReloaded ? undefined : {} });
+    const attributes = mergeAttributes(shards.map((shard) => shard.get(machine)?.attributes));
+    merged.set(machine, {
+      history,
+      fingerprint,
+      reload: isReloaded ? undefined : {},
+      ...(attributes && { attributes }),
+    });
   }
   return merged;
+}
+
+/** The new shards reindex, unless all sources had finished with the same function. */
+function mergeAttributes(all: readonly (IndexedAttributes | undefined)[]): IndexedAttributes | undefined {
+  const first = all.find((attributes) => attributes !== undefined);
+  if (first === undefined) return undefined;
+  const isComplete = all.every((other) => other && other.signature === first.signature && !other.pass);
+  return { signature: first.signature, pass: isComplete ? undefined : {} };
 }
 
 /** Inserts each missing version after the version that precedes it in `other`. */

@@ -24,6 +24,7 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   group: 'dropped',
   member: 'dropped',
   indexed: 'shard',
+  term: 'dropped',
   stranded: 'actor',
   machine: 'shard',
   mailbox: 'mailbox',

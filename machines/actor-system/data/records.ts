@@ -39,6 +39,8 @@ export const TABLES = {
   member: 'in',
   /** `[]`: how far the actors have been indexed in the previous three tables. */
   indexed: 'indexed',
+  /** `[term, id]`: an actor that has a value of an attribute. The value is as in `member`. */
+  term: 'has',
   /** `[machine, id]`: the run of the shard that last failed to load the actor. */
   stranded: 'unfit',
   /** `[machine]`: the versions of the machine that have run, and the fingerprint of the last one. */

@@ -18,11 +18,13 @@ import { Activation, type ActivationHost, type MachineEntry } from './activation
 import { checkActorKey, reportOfSent } from './activation/conversions.ts';
 import { HeldEmits } from './activation/held-emits.ts';
 import { SentReports, traced } from './activation/sent-reports.ts';
+import { storedTermsOf } from './activation/stored-terms.ts';
 import { DeployedVersions } from './definitions/deployed-versions.ts';
 import { LogicLocator } from './definitions/logic-locator.ts';
 import { PureEvents } from './definitions/pure-events.ts';
 import type { Delivery } from './instance/family.ts';
 import { Successors } from './instance/successors.ts';
+import { AttributeFunctions } from './module/attributes.ts';
 import { checkMigrations } from './module/check-migrations.ts';
 import type { UserCode } from './module/machines-module.ts';
 import { ExecutorTracing } from './monitoring/tracing/executor-tracing.ts';
@@ -65,6 +67,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   readonly logic: LogicLocator;
   readonly data: UserData;
   readonly versions: DeployedVersions;
+  readonly attributes: AttributeFunctions;
   readonly successors: Successors = new Successors();
   readonly totals: Totals = new Totals();
   readonly tracing: ExecutorTracing;
@@ -133,6 +136,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     );
     const warn = (warning: SynodError) => this.warn(warning);
     this.data = new UserData({ codecs: code.codecs, strictData, outgoing: this, warn });
+    this.attributes = new AttributeFunctions(code, warn);
     const machines = [...code.machines];
     for (const [name, machine] of machines)
       this.#machines.set(name, { machine, pureEvents: new PureEvents(machine), warned: new Set() });
@@ -270,6 +274,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       // The executor serves a new leader, so the last drain was not for its own host.
       this.#hasCleanups = false;
       for (const warning of checkMigrations(this.code)) this.warn(warning);
+      this.attributes.check();
       this.report({ kind: 'machines', machines: this.versions.resume(task.histories) });
       return true;
     }
@@ -293,6 +298,11 @@ export class Executor implements WorkerProgram, ActivationHost {
         activation.load(load, previous);
         return true;
       });
+    }
+    if (task.kind === 'index') {
+      const terms = this.adapt(number, () => storedTermsOf(task.key, task.snapshot, this.attributes, this));
+      this.report({ kind: 'indexed', activation: number, terms });
+      return true;
     }
     const activation = this.#activations.get(number);
     if (activation === undefined) return true;

@@ -46,6 +46,7 @@ const TASKS = listOf(
       afterTimersMs: PLAIN,
       childFloor: PLAIN,
     },
+    index: { ...FOR_ACTOR, key: PLAIN, snapshot: PLAIN },
     stop: FOR_ACTOR,
     unload: FOR_ACTOR,
     permit: { ...FOR_ACTOR, ticket: PLAIN },
@@ -68,6 +69,7 @@ const STATE = tupleOf<State>({
   value: PLAIN,
   claims: listOf(tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN })),
   hasLosses: PLAIN,
+  terms: PLAIN,
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
@@ -83,6 +85,7 @@ const MACHINE_SUMMARY = tupleOf<MachineSummary>({
   machine: PLAIN,
   version: DEPLOYED_VERSION,
   fingerprint: PLAIN,
+  attributes: PLAIN,
 });
 const REPORT_FRAME = tupleOf<ReportFrame>({
   epoch: PLAIN,
@@ -97,6 +100,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT) },
       threw: FAILURE,
       failed: FAILURE,
+      indexed: { ...OF_ACTOR, terms: PLAIN },
       unreadable: { ...OF_ACTOR, error: PLAIN },
       arrived: { ...OF_ACTOR, incarnation: PLAIN, operation: operationFormat() },
       sent: { operation: OPERATION },

@@ -4,6 +4,7 @@ import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
 import type { ActorKey, InputOperation, MachineOperation, Operation } from './operations.ts';
 import type { StateText } from './summary.ts';
+import type { Term } from './terms.ts';
 import type { TraceContext } from './trace-context.ts';
 import type { DeployedVersion, VersionHistory } from './versions.ts';
 
@@ -118,6 +119,8 @@ export interface MachineHistory {
 export type Task =
   | (ActorTask & { readonly kind: 'load'; readonly load: Load })
   | DeliverTask
+  /** Computes the attributes of a stored actor, under a number that no activation has. The response is `indexed`. */
+  | (ActorTask & { readonly kind: 'index'; readonly key: ActorKey; readonly snapshot: Uint8Array })
   | (ActorTask & { readonly kind: 'stop' | 'unload' })
   /** Grants the permit for the {@link Claim} with this ticket. */
   | (ActorTask & { readonly kind: 'permit'; readonly ticket: string })
@@ -141,6 +144,8 @@ export interface MachineSummary {
   readonly machine: string;
   readonly version: DeployedVersion;
   readonly fingerprint: string;
+  /** The signature of the machine's `attributes` function, if it has one. */
+  readonly attributes?: string | undefined;
 }
 
 /**
@@ -195,6 +200,8 @@ export interface State {
   readonly claims?: readonly Claim[] | undefined;
   /** Whether the snapshot lacks values that the actor has in memory. */
   readonly hasLosses?: boolean;
+  /** The actor's attributes, in the first state of an activation and whenever they have changed. */
+  readonly terms?: readonly Term[] | undefined;
 }
 
 export interface StateReport extends ForActivation {
@@ -213,6 +220,12 @@ export interface FailureReport extends ForActivation {
   readonly timer: InputOperation | undefined;
   /** The state before the first event, if the actor has failed there. Matters only if it has no snapshot yet. */
   readonly failedStart: Uint8Array | undefined;
+}
+
+export interface IndexedReport extends ForActivation {
+  readonly kind: 'indexed';
+  /** Undefined if the snapshot does not fit the code. */
+  readonly terms: readonly Term[] | undefined;
 }
 
 export interface SentReport {
@@ -234,6 +247,7 @@ export type Report =
   /** The events of a step directly precede its {@link StateReport}, so one transaction stores both. */
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   | FailureReport
+  | IndexedReport
   | (ForActivation & { readonly kind: 'unreadable'; readonly error: Uint8Array })
   | (ForActivation & {
       readonly kind: 'arrived';

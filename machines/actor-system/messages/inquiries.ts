@@ -12,7 +12,7 @@ export type ListCursor = IdCursor | TimeCursor;
 export type IdCursor = { readonly kind: 'id'; readonly machine: string; readonly id: string };
 export type TimeCursor = { readonly kind: 'time'; readonly enteredAt: number; readonly indexedId: string };
 
-export interface ListedActor extends Summary {
+export interface ListedActor extends Omit<Summary, 'terms'> {
   readonly machine: string;
   readonly id: string;
 }
@@ -21,7 +21,22 @@ export interface ActorPage {
   readonly actors: readonly ListedActor[];
   /** Undefined if this is the last page. */
   readonly next: ListCursor | undefined;
+  /** Set if the filter is a search. A shard of an earlier release omits it, and has ignored the conditions. */
+  readonly search?: SearchState;
 }
+
+/** Whether a shard can evaluate a filter with attributes or `isStranded`. Unless it is `ready`, the page is empty. */
+export type SearchState =
+  | {
+      readonly kind: 'ready';
+      /** Identifies the function that has computed the attributes. */
+      readonly signature?: string | undefined;
+      /** An actor whose attributes could not be computed. Only the first page has it. */
+      readonly unindexedId?: string | undefined;
+    }
+  | { readonly kind: 'noFunction' }
+  /** The shard is computing attributes, loading actors after a deploy, or waiting for members of an earlier release. */
+  | { readonly kind: 'indexing' | 'reloading' | 'upgrading' };
 
 export interface HistoryPage {
   readonly steps: readonly Step[];

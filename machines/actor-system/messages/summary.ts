@@ -1,5 +1,6 @@
 import type { StateValue } from 'xstate';
 import { type Format, PLAIN, tupleOf } from './format.ts';
+import type { Term } from './terms.ts';
 
 export const ACTOR_STATUSES = ['active', 'done', 'error'] as const;
 
@@ -18,9 +19,24 @@ export interface Summary {
   readonly state: StateText;
   /** The time at which the other two last changed. */
   readonly enteredAt: number;
+  /** The actor's attributes, sorted. Absent if it has none. */
+  readonly terms?: readonly Term[];
 }
 
-export const SUMMARY: Format<Summary> = tupleOf({ status: PLAIN, state: PLAIN, enteredAt: PLAIN });
+export const SUMMARY: Format<Summary> = tupleOf({
+  status: PLAIN,
+  state: PLAIN,
+  enteredAt: PLAIN,
+  terms: PLAIN,
+});
+
+/** Returns a summary that has the given terms instead of its own. */
+export function withTerms(
+  { status, state, enteredAt }: Summary,
+  terms: readonly Term[] | undefined,
+): Summary {
+  return terms?.length ? { status, state, enteredAt, terms } : { status, state, enteredAt };
+}
 
 /** The number of actors of a machine that have the same status and state. */
 export interface GroupCount {
@@ -44,6 +60,18 @@ export interface SummaryFilter {
   readonly status?: ActorStatus | undefined;
   readonly enteredBefore?: number | undefined;
   readonly idPrefix?: string | undefined;
+  /** Not empty, and only together with `machine`. */
+  readonly terms?: readonly Term[] | undefined;
+  readonly isStranded?: true | undefined;
+}
+
+/** Returns whether a filter has conditions whose result depends on the deployed code. See `SearchState`. */
+export function isSearch({ terms, isStranded }: SummaryFilter): boolean {
+  return terms !== undefined || isStranded === true;
+}
+
+export function hasTerms(summary: Summary, { terms }: SummaryFilter): boolean {
+  return terms?.every((term) => summary.terms?.includes(term)) ?? true;
 }
 
 export function stateTextOf(value: unknown): StateText {

@@ -14,11 +14,13 @@ import { Balancer } from './executors/balancer.ts';
 import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from './executors/executors.ts';
 import { Permits } from './executors/permits.ts';
 import { Activations } from './lifecycle/activations.ts';
+import { Background } from './lifecycle/background.ts';
 import { Deploys } from './lifecycle/deploys.ts';
 import { ExecutorCrashes } from './lifecycle/executor-crashes.ts';
 import { Mailboxes } from './lifecycle/mailboxes.ts';
 import { Monitor } from './lifecycle/monitor.ts';
 import { recordingsOf } from './lifecycle/recordings.ts';
+import { Reindex } from './lifecycle/reindex.ts';
 import { Reports } from './lifecycle/reports.ts';
 import { Runner } from './lifecycle/runner.ts';
 import { StrandedActors } from './lifecycle/stranded-actors.ts';
@@ -176,6 +178,10 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     isDurable,
   });
   const stranded = new StrandedActors({ records, transaction, clock, nonce, place });
+  index.onRemoved = (key) => stranded.noteRemoved(key);
+  const background = new Background({ directory, records, reads, transaction, clock });
+  const { isUpgraded } = backend;
+  const reindex = new Reindex({ background, directory, executors, machines, records, reads, isUpgraded });
   const supervisor = new Supervisor({
     supervision,
     directory,
@@ -191,6 +197,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     directory,
     activations,
     runner,
+    reindex,
     supervisor,
     watchers,
     permits,
@@ -215,10 +222,11 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     records,
     machines,
     stranded,
+    reindex,
+    background,
     transaction,
-    clock,
     place,
-    reads,
+    isDurable,
   });
   /** An in-memory shard has no earlier code to compare with. */
   const introduce = (link: ExecutorLink): void => {
@@ -237,6 +245,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
       introduce,
       interrupt(lost) {
         for (const { key } of crashes.interrupt(lost)) wakeUps.noteInterrupted(key);
+        reindex.interrupt();
       },
       left: listener.left,
       isServing: listener.isServing,
@@ -313,7 +322,17 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   );
 
   // queries/
-  const lists = new Lists({ directory, index, journal, isDurable, fitsKey });
+  const lists = new Lists({
+    directory,
+    index,
+    records,
+    deploys,
+    reindex,
+    executors,
+    journal,
+    isDurable,
+    fitsKey,
+  });
   const answers = new Answers({
     directory,
     index,
@@ -394,6 +413,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     reports,
     crashes,
     deploys,
+    reindex,
     intake,
     senders,
     outbox,

@@ -364,6 +364,7 @@ export class Shard {
     if (balancer === undefined) introduce(link);
     else balancer.noteEnded(link);
     for (const { key } of crashes.executorEnded(end, link)) wakeUps.noteInterrupted(key);
+    this.#parts.reindex.interrupt(end);
     this.#noteSettled(link);
   }
 

@@ -85,6 +85,7 @@ export class ActorClient implements Outgoing {
   readonly gateway: Gateway;
   readonly connections: readonly ShardConnection[];
   readonly data: UserData;
+  readonly warn: (warning: Error) => void;
   readonly #machines: Machines;
   readonly #eventReads: EventReads;
   readonly #isStrict: boolean;
@@ -115,6 +116,7 @@ export class ActorClient implements Outgoing {
     this.#eventReads = new EventReads(gateway, name);
     this.#isStrict = strictData;
     this.#writeInTransaction = options.writeInTransaction;
+    this.warn = warn;
     this.data = new UserData({ codecs, strictData, outgoing: this, warn });
     this.#onActorFailed = isolatedCallback('onActorFailed', onActorFailed ?? emitFailureWarning);
     this.#onDeadLetter = onDeadLetter && isolatedCallback('onDeadLetter', onDeadLetter);

@@ -7,6 +7,7 @@ import { moduleUrlOf, pathOf } from '../../../actors/support/module-files.ts';
 import type { Rule } from '../../../actors/support/options.ts';
 import type { AnyProvide } from '../../../machines/actor-system/api/provide.ts';
 import type { Codecs } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import { attributesSignatureOf } from '../../../machines/actor-system/executor/module/attributes.ts';
 import { machinesOf, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import { BadOptionError } from '../../errors.ts';
 
@@ -23,6 +24,8 @@ export interface MachinesModule {
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
   readonly codecs: Codecs | undefined;
   readonly provide: AnyProvide | undefined;
+  /** The signature of each machine's `attributes` function. Empty if there is none. */
+  readonly attributes?: readonly string[];
 }
 
 /**
@@ -32,9 +35,11 @@ export interface MachinesModule {
  */
 export async function loadMachines(module: URL | string): Promise<MachinesModule> {
   const url = moduleUrlOf(module);
-  const { machines, codecs, provide, exported } = userCodeOf(await importWithTimeout(url));
+  const code = userCodeOf(await importWithTimeout(url));
+  const { machines, codecs, provide, exported } = code;
   if (machines.size === 0) throw noMachines(url, exported);
-  return { url, machines: Object.fromEntries(machines), codecs, provide };
+  const attributes = [...machines.keys()].flatMap((name) => attributesSignatureOf(code, name) ?? []);
+  return { url, machines: Object.fromEntries(machines), codecs, provide, attributes };
 }
 
 function noMachines(url: string, exported: Readonly<Record<string, unknown>>): BadOptionError {

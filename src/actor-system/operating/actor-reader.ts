@@ -10,7 +10,11 @@ import type {
 import type { Revision } from '../../../machines/actor-system/messages/operations.ts';
 import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
-import type { GroupCount, SummaryFilter } from '../../../machines/actor-system/messages/summary.ts';
+import {
+  type GroupCount,
+  isSearch,
+  type SummaryFilter,
+} from '../../../machines/actor-system/messages/summary.ts';
 import { BadOptionError } from '../../errors.ts';
 import { type CallLimits, limitsOf } from '../client/call-limits.ts';
 import { NoSuchActorError } from '../client/errors.ts';
@@ -19,6 +23,7 @@ import type { WaitOptions } from '../client/types.ts';
 import { countsOf } from './counts.ts';
 import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf } from './decoding.ts';
 import { checkFilter, DEAD_LETTER_FILTER, declaresStates, summaryFilterOf } from './filters.ts';
+import { Searches } from './searches.ts';
 import type {
   ActorCounts,
   ActorDescription,
@@ -44,14 +49,17 @@ export interface ActorReaderOptions {
   readonly data: UserData;
   /** The machines against which filters are checked. Empty if this process does not have them. */
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
+  readonly warn: (warning: Error) => void;
 }
 
 /** Finds and explains actors across all shards. See `ActorOperations` for the behaviour of each method. */
 export class ActorReader {
   readonly #options: ActorReaderOptions;
+  readonly #searches: Searches;
 
   constructor(options: ActorReaderOptions) {
     this.#options = options;
+    this.#searches = new Searches(options.warn);
   }
 
   async *list(filter?: ActorFilter, options?: WaitOptions): AsyncGenerator<ActorSummary> {
@@ -69,7 +77,7 @@ export class ActorReader {
   async groups(filter?: ActorFilter, options?: WaitOptions): Promise<GroupCount[]> {
     const limits = limitsOf(options);
     const wanted = await this.#resolve(filter, limits);
-    if ((wanted.enteredBefore ?? wanted.idPrefix ?? filter?.limit) === undefined)
+    if ((wanted.enteredBefore ?? wanted.idPrefix ?? filter?.limit) === undefined && !isSearch(wanted))
       return this.#storedGroups(wanted, limits);
     const groups = new Map<string, GroupCount>();
     for await (const page of this.#pages(wanted, filter?.limit, limits))
@@ -126,6 +134,7 @@ export class ActorReader {
     limits: CallLimits,
   ): AsyncGenerator<readonly ListedActor[]> {
     let remaining = limit ?? Number.POSITIVE_INFINITY;
+    const check = isSearch(filter) ? this.#searches.begin(filter) : undefined;
     for (const shard of this.#options.shards) {
       // In time order, an actor reappears if its state changes during the listing.
       const seen = new Set<string>();
@@ -133,7 +142,9 @@ export class ActorReader {
       do {
         if (remaining === 0) return;
         const countMax = Math.min(remaining, from === undefined ? FIRST_PAGE_ACTORS_MAX : PAGE_ACTORS_MAX);
-        const { actors, next } = await shard.inquire(limits, { kind: 'list', filter, from, countMax });
+        const result = await shard.inquire(limits, { kind: 'list', filter, from, countMax });
+        check?.(result);
+        const { actors, next } = result;
         const mayRepeat = (from ?? next)?.kind === 'time';
         const page = actors.filter((actor) => !mayRepeat || addNew(seen, uniqueName(keyOf(actor))));
         yield page.slice(0, remaining);

@@ -9,9 +9,20 @@ import {
   type SummaryFilter,
   stateTextOf,
 } from '../../../machines/actor-system/messages/summary.ts';
+import { isAttributeValue, type Term, termOf } from '../../../machines/actor-system/messages/terms.ts';
+import { BadOptionError } from '../../errors.ts';
 import type { ActorFilter, DeadLetterFilter } from './types.ts';
 
 const STATE_DEPTH_MAX = 100;
+/** A shard reads one range of the index for each attribute of a filter. */
+const ATTRIBUTES_MAX = 16;
+
+/** A value that is undefined by mistake must not select all actors. */
+const ATTRIBUTE_VALUE: Rule = {
+  expected: 'one string, boolean or number other than NaN',
+  accepts: (value) => isAttributeValue(value) && !Number.isNaN(value),
+  isRequired: true,
+};
 
 const FILTER = optionsOf<ActorFilter>({
   machine: text,
@@ -28,6 +39,13 @@ const FILTER = optionsOf<ActorFilter>({
     expected: 'the beginning of an id: a string of up to 512 bytes in UTF-8',
     accepts: (value) => value === '' || ACTOR_ID.accepts(value),
   },
+  attributes: {
+    expected: `an object with the values of up to ${ATTRIBUTES_MAX} attributes, such as { customer: 'c-7' }`,
+    accepts: (value) =>
+      Object.prototype.toString.call(value) === '[object Object]' &&
+      Object.keys(value as object).length <= ATTRIBUTES_MAX,
+  },
+  isStranded: { expected: 'true', accepts: (value) => value === true },
   limit: countMax(0),
 });
 
@@ -43,14 +61,30 @@ export const DEAD_LETTER_FILTER: Rule = optionsOf<DeadLetterFilter>({
  */
 export function summaryFilterOf(filter: ActorFilter | undefined): SummaryFilter {
   checkFilter(FILTER, filter);
-  const { machine, matches, status, enteredBefore, idPrefix } = filter ?? {};
+  const { machine, matches, status, enteredBefore, idPrefix, attributes = {}, isStranded } = filter ?? {};
+  const terms = termsOf(machine, attributes);
   return {
     machine,
     matches: matches === undefined ? undefined : stateTextOf(matches),
     status,
     enteredBefore: enteredBefore === undefined ? undefined : Number(enteredBefore),
     idPrefix: idPrefix || undefined,
+    ...(terms.length > 0 && { terms }),
+    ...(isStranded && { isStranded }),
   };
+}
+
+function termsOf(machine: string | undefined, attributes: NonNullable<ActorFilter['attributes']>): Term[] {
+  return Object.entries(attributes).map(([name, value]) => {
+    checkOption(ATTRIBUTE_VALUE, value, `attributes.${name}`);
+    if (machine === undefined)
+      throw new BadOptionError(
+        'machine',
+        machine,
+        'the name of a machine, because the filter has attributes',
+      );
+    return termOf(machine, name, value!);
+  });
 }
 
 /** Names an invalid filter `filter`, and an invalid condition by its own name. */

@@ -1,5 +1,6 @@
 import type { Counted } from '../../../machines/actor-system/messages/client-messages.ts';
 import type {
+  ActorPage,
   Inquire,
   Inquired,
   Inquiry,
@@ -8,6 +9,7 @@ import type {
   Measured,
 } from '../../../machines/actor-system/messages/inquiries.ts';
 import { INQUIRY, resultFormat } from '../../../machines/actor-system/messages/inquiries.ts';
+import { isSearch } from '../../../machines/actor-system/messages/summary.ts';
 import type { Gateway } from '../../client/gateway.ts';
 import type { Requests } from '../../client/requests.ts';
 import type { CallScope } from '../../cluster/call-scope.ts';
@@ -15,6 +17,10 @@ import { GivenUpError, TimeoutError } from '../../errors.ts';
 import type { CallLimits } from '../client/call-limits.ts';
 import type { ShardSession } from '../client/shard-session.ts';
 import type { InquiredShard } from './actor-reader.ts';
+import { isPending } from './searches.ts';
+
+/** The pause before a search is repeated. It doubles each time. */
+const SEARCH_PAUSE_MS = { min: 2, max: 250 };
 
 const NAMES: Readonly<Record<InquiryKind, string>> = {
   list: 'the request to list the actors',
@@ -56,6 +62,8 @@ export class LiveShard implements InquiredShard {
     };
     const ask = async (): Promise<InquiryResult<Asked['kind']>> => {
       if (!(await this.#afterEarlierCalls(timeoutMs))) throw timeout();
+      const untilMs = gateway.clock.now() + timeoutMs;
+      let pauseMs = SEARCH_PAUSE_MS.min;
       // Each response without a result shows that the shard is alive and still building its index.
       for (;;) {
         calls.assertOpen(NAMES[kind]);
@@ -67,8 +75,14 @@ export class LiveShard implements InquiredShard {
           timeoutMs,
         );
         if (response === undefined) throw timeout();
-        if (response.result !== undefined)
-          return resultFormat(kind).decode(response.result) as InquiryResult<Asked['kind']>;
+        if (response.result === undefined) continue;
+        const result = resultFormat(kind).decode(response.result) as InquiryResult<Asked['kind']>;
+        const leftMs = untilMs - gateway.clock.now();
+        const isWaiting =
+          inquiry.kind === 'list' && isSearch(inquiry.filter) && isPending(result as ActorPage);
+        if (!isWaiting || leftMs <= 0) return result;
+        await new Promise<void>((resolve) => gateway.clock.after(Math.min(pauseMs, leftMs), resolve));
+        pauseMs = Math.min(2 * pauseMs, SEARCH_PAUSE_MS.max);
       }
     };
     return calls.run(NAMES[kind], () => abortable(ask, signal, NAMES[kind]));

@@ -2,12 +2,51 @@ import type { EventObject, StateValue } from 'xstate';
 import type { AttemptError } from '../../../machines/actor-system/api/retry/attempt.ts';
 import type { DeadLetterReason } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { ActorStatus } from '../../../machines/actor-system/messages/summary.ts';
-import type { WaitOptions } from '../client/types.ts';
+import type { AttributeValue } from '../../../machines/actor-system/messages/terms.ts';
+import type { MachineName, WaitOptions } from '../client/types.ts';
 
 // All times in this file are milliseconds since the Unix epoch, as from `Date.now()`.
 
+/** The value that each attribute must have, for a function that returns `Values`. */
+export type AttributeFilter<Values = Record<string, AttributeValue>> = {
+  readonly [Name in Values extends unknown ? keyof Values : never]?: ValueOf<Values, Name>;
+};
+
+type ValueOf<Values, Name> = Values extends unknown
+  ? Name extends keyof Values
+    ? Extract<ElementOf<Values[Name]>, AttributeValue>
+    : never
+  : never;
+
+type ElementOf<Value> = unknown extends Value
+  ? AttributeValue
+  : Value extends readonly (infer Element)[]
+    ? unknown extends Element
+      ? AttributeValue
+      : Element
+    : Value;
+
+/** The filters for the machines of a module. Each machine has the attributes that its function returns. */
+export type FilterOf<Module> =
+  | ActorFilter<MachineName<Module>>
+  | (Module extends { readonly attributes: infer Functions }
+      ? {
+          [Name in MachineName<Module> & keyof Functions]: Functions[Name] extends (
+            snapshot: never,
+          ) => infer Values
+            ? ActorFilter<
+                Name,
+                unknown extends Values ? AttributeFilter : AttributeFilter<NonNullable<Values>>
+              > & { readonly machine: Name }
+            : never;
+        }[MachineName<Module> & keyof Functions]
+      : never);
+
 /** Selects the actors that satisfy all of the given conditions. */
-export interface ActorFilter<Name extends string = string> {
+export interface ActorFilter<
+  Name extends string = string,
+  Attributes = string extends Name ? AttributeFilter : never,
+> {
   readonly machine?: Name;
   /** A state or a parent state, as for `snapshot.matches`. */
   readonly matches?: StateValue;
@@ -15,6 +54,10 @@ export interface ActorFilter<Name extends string = string> {
   /** Selects the actors that have had their state and status since before this time. */
   readonly enteredBefore?: Date | number;
   readonly idPrefix?: string;
+  /** Selects the actors whose attributes equal these values, or are arrays that contain them. Needs `machine`. */
+  readonly attributes?: Attributes;
+  /** Selects the actors that the deployed code cannot load. */
+  readonly isStranded?: true;
   /** The maximum number of actors. */
   readonly limit?: number;
 }
@@ -138,28 +181,31 @@ export interface RetryAllOptions extends RetryActorOptions {
  * The methods that find and repair actors. They reflect the calls that were made earlier, unless the actors need
  * more than a second to process those. `timeoutMs` applies to each request to a thread.
  */
-export interface ActorOperations<Name extends string = string> {
+export interface ActorOperations<Name extends string = string, Filter = ActorFilter<Name>> {
   /**
    * Yields the actors that match a filter, in no particular order, without loading them. An actor that matches for
    * as long as the iteration lasts is yielded exactly once.
    *
    * @throws BadOptionError if the filter is invalid, or names a machine or state that neither the code nor any actor has.
+   * @throws IndexNotReadyError if the filter has `attributes` or `isStranded`, and the work that follows a deploy takes
+   * longer than `timeoutMs`.
    * @throws TimeoutError if a thread does not respond within `timeoutMs`.
    *
    * @example
    * const stuck = system.list({ machine: 'order', matches: 'paying', enteredBefore: Date.now() - 3_600_000 });
    * for await (const { id, enteredAt } of stuck) console.log(id, new Date(enteredAt));
    */
-  list(filter?: ActorFilter<Name>, options?: WaitOptions): AsyncGenerator<ActorSummary<Name>>;
+  list(filter?: Filter, options?: WaitOptions): AsyncGenerator<ActorSummary<Name>>;
 
   /**
    * Counts the actors that match a filter. The counts are stored, so the time that this takes does not depend on
-   * the number of actors, unless the filter has `enteredBefore`, `idPrefix` or `limit`. Throws like {@link list}.
+   * the number of actors, unless the filter has conditions other than `machine`, `matches` and `status`.
+   * Throws like {@link list}.
    *
    * @example
    * const { total, byState, byStatus } = await system.count({ machine: 'order' });
    */
-  count(filter?: ActorFilter<Name>, options?: WaitOptions): Promise<ActorCounts>;
+  count(filter?: Filter, options?: WaitOptions): Promise<ActorCounts>;
 
   /** Yields the most recent events that were not processed, oldest first. */
   deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter<Name>>;
@@ -171,5 +217,5 @@ export interface ActorOperations<Name extends string = string> {
    * @example
    * const { retried, failed } = await system.retry({ machine: 'order' });
    */
-  retry(filter: ActorFilter<Name>, options?: RetryAllOptions): Promise<RetryCounts>;
+  retry(filter: Filter, options?: RetryAllOptions): Promise<RetryCounts>;
 }

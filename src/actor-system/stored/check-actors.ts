@@ -5,6 +5,7 @@ import type { ActorRecord } from '../../../machines/actor-system/data/actor-reco
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import type { StoredSnapshot } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { DryRun } from '../../../machines/actor-system/executor/activation/dry-run.ts';
+import { AttributeFunctions } from '../../../machines/actor-system/executor/module/attributes.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import { type ActorGroup, ActorGroups } from './actor-groups.ts';
@@ -45,6 +46,8 @@ export interface CheckActorsOptions {
   readonly nowMs: number;
   readonly signal?: AbortSignal;
   readonly onProgress?: (checked: number, total: number) => void;
+  /** Called with each kind of problem that the `attributes` export has with a machine's actors. */
+  readonly onWarning?: (warning: Error) => void;
 }
 
 type Verdict = { readonly changes: readonly string[] } | Cause;
@@ -73,17 +76,25 @@ export async function checkParts(
   total: number,
   options: CheckActorsOptions,
 ): Promise<ActorsReport> {
-  const { codeOf, nowMs } = options;
+  const { codeOf, nowMs, onWarning = () => {} } = options;
+  const functions = new Map<string, AttributeFunctions>();
   const counts = { actors: 0, unchanged: 0, changed: 0, stranded: 0, failed: 0 };
   const causes = new ActorGroups<Cause>();
   const changes = new ActorGroups<Change>();
   const slices = new Slices(options);
   for await (const shard of parts) {
-    const tryLoad = loaderOf(shard, codeOf(shard.application), nowMs);
+    const code = codeOf(shard.application);
+    const dryRun = new DryRun(code, shard.histories(), nowMs);
+    const tryLoad = loaderOf(dryRun, code);
+    const attributes = functions.get(shard.application) ?? new AttributeFunctions(code, onWarning);
+    functions.set(shard.application, attributes);
+    attributes.check();
     for (const key of shard.keys()) {
       const [machine, id] = key;
       const record = shard.record(key)!;
       const verdict = record.error === undefined ? tryLoad(key, record) : undefined;
+      if (record.snapshot !== undefined && !(verdict && 'cause' in verdict))
+        dryRun.index(key, record.snapshot.bytes, attributes);
       if (verdict === undefined) {
         counts.failed += 1;
       } else if ('cause' in verdict) {
@@ -122,12 +133,7 @@ class Slices {
   }
 }
 
-function loaderOf(
-  shard: StoredShard,
-  code: UserCode,
-  nowMs: number,
-): (key: ActorKey, record: ActorRecord) => Verdict {
-  const dryRun = new DryRun(code, shard.histories(), nowMs);
+function loaderOf(dryRun: DryRun, code: UserCode): (key: ActorKey, record: ActorRecord) => Verdict {
   return (key, { snapshot, incarnation }) => {
     const [name] = key;
     const machine = code.machines.get(name);

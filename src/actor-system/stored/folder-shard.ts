@@ -7,11 +7,13 @@ import { mailboxDepthInFormat4 } from '../../../machines/actor-system/legacy/for
 import type { Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import { NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type {
+  ActorPage,
   DeadLetterPage,
   Inquiries,
   Inquiry,
   InquiryResult,
   ListCursor,
+  SearchState,
 } from '../../../machines/actor-system/messages/inquiries.ts';
 import { resultOfInquiry } from '../../../machines/actor-system/messages/inquiries.ts';
 import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
@@ -19,20 +21,30 @@ import {
   GROUP_COUNT,
   type GroupCount,
   groupMatcher,
+  isSearch,
   type Summary,
   type SummaryFilter,
 } from '../../../machines/actor-system/messages/summary.ts';
 import { describeRecord } from '../../../machines/actor-system/shard/queries/answers.ts';
 import { readHistory } from '../../../machines/actor-system/shard/state/histories.ts';
-import { newGroup, readProgress } from '../../../machines/actor-system/shard/state/index-records.ts';
+import {
+  type Group,
+  newGroup,
+  readProgress,
+} from '../../../machines/actor-system/shard/state/index-records.ts';
 import {
   pageOf,
   readPage,
   type Scanned,
   scannedById,
 } from '../../../machines/actor-system/shard/state/index-scans.ts';
+import { searchPage, unindexedIdOf } from '../../../machines/actor-system/shard/state/index-search.ts';
 import { MailboxEntries } from '../../../machines/actor-system/shard/state/mailbox-entries.ts';
 import { ActorRecords } from '../../../machines/actor-system/shard/storage/actor-records.ts';
+import {
+  readMachineRecords,
+  searchStateOf,
+} from '../../../machines/actor-system/shard/storage/machine-records.ts';
 import type { CallLimits } from '../client/call-limits.ts';
 import type { InquiredShard } from '../operating/actor-reader.ts';
 import type { ReplicatedJournal } from './replicated-journals.ts';
@@ -70,11 +82,9 @@ export class FolderShard implements InquiredShard {
       progress?.isBuilt === true && !progress.position && (journal.lastRun ?? progress.run) === progress.run;
     this.#handlers = {
       list: (filter, from, countMax) => {
+        if (isSearch(filter)) return this.#search(filter, from, countMax);
         if (!this.#isIndexed) return pageOf(this.#scan(from, onMissingTime), filter, countMax);
-        const groups = this.#groups(filter).map(({ machine, status, state, count }) => ({
-          ...newGroup(machine, status, state),
-          count,
-        }));
+        const groups = this.#indexGroups(filter);
         return readPage({ journal, groups, fitsKey: this.#fitsKey }, filter, from, countMax);
       },
       groups: (filter) => this.#groups(filter),
@@ -110,6 +120,38 @@ export class FolderShard implements InquiredShard {
 
   #record(key: ActorKey): ActorRecord | undefined {
     return this.#fitsKey(key) ? this.#records.actor(key)?.record : undefined;
+  }
+
+  /** Without the code, the attributes and the stranded actors are those that the last run has stored. */
+  #search(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): ActorPage {
+    const { journal, onMissingTime } = this.#options;
+    const { machine = '', terms } = filter;
+    const search: SearchState =
+      terms === undefined
+        ? { kind: 'ready' }
+        : searchStateOf(readMachineRecords(journal).get(machine)?.attributes);
+    if (search.kind !== 'ready') return { actors: [], next: undefined, search };
+    const summaryOf = (key: ActorKey): Summary | undefined => {
+      const record = this.#isIndexed ? undefined : this.#record(key);
+      return this.#records.summary(key) ?? (record && this.#derivedSummary(record, onMissingTime));
+    };
+    const isStranded = (key: ActorKey): boolean => this.#records.strandedIn(key) !== undefined;
+    const source = {
+      journal,
+      groups: this.#indexGroups(filter),
+      summaryOf,
+      isStranded,
+      isMissing: () => false,
+    };
+    const unindexedId = terms && unindexedIdOf(journal, machine);
+    return { ...searchPage(source, filter, from, countMax), search: { ...search, unindexedId } };
+  }
+
+  #indexGroups(filter: SummaryFilter): Group[] {
+    return this.#groups(filter).map(({ machine, status, state, count }) => ({
+      ...newGroup(machine, status, state),
+      count,
+    }));
   }
 
   #groups(filter: SummaryFilter): GroupCount[] {

@@ -27,9 +27,10 @@ export interface StoredActors extends AsyncDisposable {
   /**
    * Returns a reader for the actors of an application, by default those of the actor system.
    * @param onMissingTime Called for each actor that is read with the current time, because it has no entry time.
+   * @param warn Called if a search may miss actors.
    * @throws BadOptionError if the folder has no such application.
    */
-  reader(application?: string, onMissingTime?: () => void): ActorReader;
+  reader(application?: string, onMissingTime?: () => void, warn?: (warning: Error) => void): ActorReader;
 }
 
 /** The actors of one thread of a durable system, or of one replicated application. */
@@ -92,7 +93,7 @@ export async function openStoredActors(
     if (journals.length === 0) throw notAnActorFolder(folder);
     return {
       shards: journals.map(([application, journal]) => new StoredShard(application, journal)),
-      reader(wanted = ACTORS, onMissingTime = () => {}) {
+      reader(wanted = ACTORS, onMissingTime = () => {}, warn = () => {}) {
         const shards = journals
           .filter(([application]) => application === wanted)
           .map(
@@ -111,7 +112,7 @@ export async function openStoredActors(
           outgoing: { sent() {} },
           warn() {},
         });
-        return new ActorReader({ shards, data, machines: {} });
+        return new ActorReader({ shards, data, machines: {}, warn });
       },
       [Symbol.asyncDispose]: () => copy[Symbol.asyncDispose](),
     };

@@ -26,7 +26,7 @@ export class ActorSystem<Module = Record<string, AnyStateMachine>, Status = Acto
   }
 
   get #group(): NodeGroup {
-    return BaseActorSystem.groupOf(this);
+    return BaseActorSystem.groupOf<Module>(this);
   }
 
   get nodes(): NodeGroup['nodes'] {

@@ -15,6 +15,7 @@ import type {
   ActorSummary,
   DeadLetter,
   DeadLetterFilter,
+  FilterOf,
   RetryAllOptions,
   RetryCounts,
 } from '../operating/types.ts';
@@ -54,7 +55,7 @@ export interface SystemOptions extends ClientOptions, ListenMetricsOptions {}
 
 /** The implementation of every actor system. Its subclasses only add the ways to reach their nodes. */
 export abstract class BaseActorSystem<Module, Status>
-  implements ActorOperations<MachineName<Module>>, ActorMetrics, Backups, AsyncDisposable
+  implements ActorOperations<MachineName<Module>, FilterOf<Module>>, ActorMetrics, Backups, AsyncDisposable
 {
   readonly #backend: Backend<Status>;
   readonly #actors: Actors<Module>;
@@ -124,15 +125,14 @@ export abstract class BaseActorSystem<Module, Status>
     return this.#actors.get(machine, id);
   }
 
-  list(
-    filter?: ActorFilter<MachineName<Module>>,
-    options?: WaitOptions,
-  ): AsyncGenerator<ActorSummary<MachineName<Module>>> {
-    return this.#actors.reader.list(filter, options) as AsyncGenerator<ActorSummary<MachineName<Module>>>;
+  list(filter?: FilterOf<Module>, options?: WaitOptions): AsyncGenerator<ActorSummary<MachineName<Module>>> {
+    return this.#actors.reader.list(filter as ActorFilter, options) as AsyncGenerator<
+      ActorSummary<MachineName<Module>>
+    >;
   }
 
-  count(filter?: ActorFilter<MachineName<Module>>, options?: WaitOptions): Promise<ActorCounts> {
-    return this.#actors.reader.count(filter, options);
+  count(filter?: FilterOf<Module>, options?: WaitOptions): Promise<ActorCounts> {
+    return this.#actors.reader.count(filter as ActorFilter, options);
   }
 
   deadLetters(
@@ -144,8 +144,8 @@ export abstract class BaseActorSystem<Module, Status>
     >;
   }
 
-  retry(filter: ActorFilter<MachineName<Module>>, options?: RetryAllOptions): Promise<RetryCounts> {
-    return this.#actors.retry(filter, options);
+  retry(filter: FilterOf<Module>, options?: RetryAllOptions): Promise<RetryCounts> {
+    return this.#actors.retry(filter as ActorFilter, options);
   }
 
   async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {

@@ -3,8 +3,11 @@ import type { StateValue } from 'xstate';
 import { ACTOR_STATUSES, type ActorStatus } from '../../../machines/actor-system/messages/summary.ts';
 import type { ActorFilter } from '../../actor-system/operating/types.ts';
 import { BadOptionError } from '../../errors.ts';
+import { UsageError } from '../../support/exit-status.ts';
+import { attributesIn, CONDITION_SYNTAX } from '../../tools/inspector/api/attribute-text.ts';
 import { isIsoDate } from '../../tools/inspector/api/json-values.ts';
 import { stateValueIn } from '../../tools/inspector/api/query.ts';
+import { collect } from './subcommand.ts';
 
 const UNIT_MS: Readonly<Record<string, number>> = {
   ms: 1,
@@ -23,6 +26,8 @@ export interface FilterArguments {
   readonly status?: ActorStatus;
   readonly enteredBefore?: string;
   readonly idPrefix?: string;
+  readonly attribute?: readonly string[];
+  readonly stranded?: true;
   readonly limit?: string;
 }
 
@@ -37,22 +42,34 @@ export function withFilterOptions(command: Command): Command {
       'only actors in their state for longer than 2h, or since before a date',
     )
     .option('--id-prefix <text>', 'only actors whose id starts with this text')
+    .option(
+      '--attribute <name=value>',
+      'only actors with this attribute; needs --machine, and can be repeated',
+      collect,
+    )
+    .option('--stranded', 'only actors that the deployed code cannot load')
     .option('--limit <count>', 'at most this many actors');
 }
 
 /** Returns a filter that has only the conditions that were given. */
 export function filterOf(given: FilterArguments): ActorFilter {
-  const { machine, matches, status, enteredBefore, idPrefix, limit } = given;
+  const { machine, matches, status, enteredBefore, idPrefix, attribute, stranded, limit } = given;
   // A shell variable that is not set would otherwise select all actors.
   if (idPrefix === '') throw new BadOptionError('idPrefix', idPrefix, 'a non-empty string');
   if (limit !== undefined && !/^\d{1,15}$/.test(limit))
     throw new BadOptionError('limit', limit, 'an integer >= 0');
+  const attributes = attribute && attributesIn(attribute);
+  if (attribute !== undefined && attributes === undefined)
+    throw new BadOptionError('attribute', attribute.join(' '), CONDITION_SYNTAX);
+  if (attributes !== undefined && machine === undefined) throw new UsageError('--attribute needs --machine');
   return {
     ...(machine !== undefined && { machine }),
     ...(matches !== undefined && { matches: stateValueIn(matches) as StateValue }),
     ...(status !== undefined && { status }),
     ...(enteredBefore !== undefined && { enteredBefore: timeIn(enteredBefore, Date.now()) }),
     ...(idPrefix !== undefined && { idPrefix }),
+    ...(attributes && { attributes }),
+    ...(stranded && { isStranded: stranded }),
     ...(limit !== undefined && { limit: Number(limit) }),
   };
 }

@@ -12,6 +12,7 @@ const REMEDIES: Readonly<Record<string, readonly (readonly [RegExp, string])[]>>
     [/describe\(\)(?=[^.]*$)/, '`synod actors show`'],
     [/without skip(?=[^.]*$)/, 'without --skip'],
   ],
+  SYNOD_INDEX_NOT_READY: [[/, or raise timeoutMs/, '']],
   SYNOD_TIMEOUT: [
     [/Check the current state [^.]*$/, 'Check with `synod actors show` before you repeat the command'],
     [/Check `status\(\)`$/, 'Check that the application is running, or the cluster with `synod status`'],

@@ -72,10 +72,14 @@ export async function withOperator<Result>(
   if (data !== undefined) {
     await using stored = await openFolder(data, application, signal);
     let hasWarned = false;
-    const reader = stored.reader(application, () => {
-      if (!hasWarned) note(terminal, `synod: warning: ${NO_ENTRY_TIMES}`);
-      hasWarned = true;
-    });
+    const reader = stored.reader(
+      application,
+      () => {
+        if (!hasWarned) note(terminal, `synod: warning: ${NO_ENTRY_TIMES}`);
+        hasWarned = true;
+      },
+      onWarning,
+    );
     return await work(new LocalOperator({ reader }));
   }
   if (url === undefined && postgres === undefined)

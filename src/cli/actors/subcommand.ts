@@ -81,10 +81,15 @@ export function addSubcommand<Options>(
   parent.addCommand(command.action(async () => setExitStatus(await act().catch(report))));
 }
 
+/** The parser of an option that may be repeated. */
+export function collect(value: string, earlier: readonly string[] = []): string[] {
+  return [...earlier, value];
+}
+
 /** Returns a set to which parsing adds each option that gets several values. Commander keeps only the last value. */
 function repeatedOptionsOf(command: Command): ReadonlySet<string> {
   const repeated = new Set<string>();
-  for (const option of command.options.filter(({ required }) => required)) {
+  for (const option of command.options.filter(({ required, parseArg }) => required && parseArg !== collect)) {
     let count = 0;
     command.on(`option:${option.name()}`, () => {
       if (++count > 1) repeated.add(`--${option.name()}`);

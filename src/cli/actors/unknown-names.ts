@@ -1,6 +1,7 @@
 /* A process without the machines cannot reject a misspelled name, so it compares names with the stored actors. */
 import { isSynodError } from '../../../actors/support/errors.ts';
 import type { ActorFilter } from '../../actor-system/operating/types.ts';
+import { quotingHint } from '../../tools/inspector/api/attribute-text.ts';
 import type { Run } from './subcommand.ts';
 import { note } from './terminal.ts';
 import { nameText } from './wording.ts';
@@ -30,6 +31,8 @@ export async function warnOfUnknownNames(run: Run, filter: ActorFilter): Promise
 
 export async function noteNoMatch(run: Run, filter: ActorFilter): Promise<void> {
   note(run.terminal, 'No actors match.');
+  const hint = quotingHint(filter.attributes);
+  if (hint !== undefined) note(run.terminal, `${hint}, and keep the quotes from the shell.`);
   await warnOfUnknownNames(run, filter);
 }
 

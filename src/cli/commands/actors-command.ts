@@ -105,6 +105,7 @@ async function checkSource(
     codeOf: (application) => provided.get(application)?.code ?? userCodeOf({}),
     nowMs: Date.now(),
     signal,
+    onWarning: (warning) => process.stderr.write(`synod: ${messageWithCode(warning)}\n`),
     onProgress: (checked, total) =>
       progress.update(checked / Math.max(1, total), `${checked} of ${total} actors`),
   };

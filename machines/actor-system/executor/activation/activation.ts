@@ -28,6 +28,7 @@ import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, StepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
 import type { Successors } from '../instance/successors.ts';
+import type { AttributeFunctions, TermTracker } from '../module/attributes.ts';
 import { ActivationMonitor, type MonitorHost } from '../monitoring/activation-monitor.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import { deliveryOf, operationOfInput } from './conversions.ts';
@@ -48,6 +49,7 @@ export interface MachineEntry {
 export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices {
   readonly successors: Successors;
   readonly heldEmits: HeldEmits;
+  readonly attributes: AttributeFunctions;
   readonly alarm: Alarm;
   machineNamed(name: string): MachineEntry | undefined;
   /** Runs code that strands the actor, instead of failing it, if the code hangs or crashes the thread. */
@@ -70,6 +72,7 @@ export class Activation implements InstanceOptions {
   readonly #monitor: ActivationMonitor;
   readonly #snapshots: Snapshots;
   readonly #packer: StatePacker;
+  readonly #changedTerms: TermTracker | undefined;
   #instance: Instance | undefined;
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
@@ -96,6 +99,7 @@ export class Activation implements InstanceOptions {
         emittedBetweenSteps: (isUrgent) =>
           host.heldEmits.hold(number, this.recorder!, isUrgent ? 0 : recording.batchMs),
       });
+    this.#changedTerms = host.attributes.trackerOf(key);
   }
 
   /** Undefined before the actor has started, and after it has left memory. */
@@ -457,6 +461,8 @@ export class Activation implements InstanceOptions {
       else this.#reportUnreadable(reconciled, cause);
       return;
     }
+    const terms = this.#changedTerms?.(instance.snapshot);
+    if (terms !== undefined) state = { ...state, terms };
     if (kind !== 'loaded') instance.endStep();
     this.#monitor.end(value);
     this.#hasFinished = status !== 'active';

@@ -8,8 +8,10 @@ import { machineOf } from '../../messages/operations.ts';
 import { DeployedVersions } from '../definitions/deployed-versions.ts';
 import { LogicLocator } from '../definitions/logic-locator.ts';
 import { Instance } from '../instance/instance.ts';
+import type { AttributeFunctions } from '../module/attributes.ts';
 import type { UserCode } from '../module/machines-module.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
+import { storedTermsOf } from './stored-terms.ts';
 
 function ignore(): void {}
 
@@ -40,6 +42,11 @@ export class DryRun {
   /** @throws Error if a codec is missing or throws. */
   unpack(key: ActorKey, bytes: Uint8Array): StoredSnapshot {
     return new Snapshots(key, this.#services).unpack(bytes);
+  }
+
+  /** Computes the attributes of an actor, for the warnings that this causes. */
+  index(key: ActorKey, bytes: Uint8Array, attributes: AttributeFunctions): void {
+    if (attributes.has(machineOf(key))) storedTermsOf(key, bytes, attributes, this.#services);
   }
 
   /**

@@ -7,6 +7,7 @@ import {
   withDeployed,
   withEarlier,
 } from '../../messages/versions.ts';
+import { attributesSignatureOf } from '../module/attributes.ts';
 import type { UserCode } from '../module/machines-module.ts';
 import { fingerprintOf } from './declarations.ts';
 
@@ -33,10 +34,12 @@ export class DeployedVersions {
     return Array.from(machines, ([name, machine]) => {
       const deployed = { version: machine.version, hasMigration: migrations.has(name) };
       this.#histories.set(name, withDeployed(stored.get(name) ?? [], deployed));
+      const attributes = attributesSignatureOf(this.#code, name);
       return {
         machine: name,
         version: deployed,
         fingerprint: `${fingerprintOf(machine)} ${migrations.has(name)}`,
+        ...(attributes && { attributes }),
       };
     });
   }

@@ -34,6 +34,8 @@ export interface UserCode {
   /** Migrations, keyed by machine name. */
   readonly migrations: ReadonlyMap<string, Migrate>;
   readonly codecs: Codecs | undefined;
+  /** The export of this name, which may be unrelated. See `AttributeFunctions`. */
+  readonly attributes?: unknown;
   /** Supplies implementations for the machines. `provideCode` applies it. */
   readonly provide?: AnyProvide | undefined;
   /** All exports of the module. They are searched for the logic of unnamed children. */
@@ -41,7 +43,7 @@ export interface UserCode {
 }
 
 /**
- * Extracts the machines, migrations, codecs and `provide` function from the exports of a module.
+ * Extracts the machines, migrations, codecs, attributes and `provide` function from the exports of a module.
  * @throws BadOptionError if the codecs or `provide` are invalid.
  */
 export function userCodeOf(exported: ModuleExports): UserCode {
@@ -58,6 +60,7 @@ export function userCodeOf(exported: ModuleExports): UserCode {
     machines: new Map(Object.entries(machinesOf(exported))),
     migrations: new Map(Object.entries(migrations ?? {})),
     codecs: codecs as Codecs | undefined,
+    attributes: exported.attributes,
     provide: provide as AnyProvide | undefined,
     exported,
   };

@@ -173,5 +173,6 @@ export class Executors {
 
 function sizeOf(task: Task): number {
   if (task.kind === 'deliver') return bytesOf(task.operation);
+  if (task.kind === 'index') return 64 + task.snapshot.byteLength;
   return 64 + (task.kind === 'load' ? (task.load.snapshot?.byteLength ?? 0) : 0);
 }

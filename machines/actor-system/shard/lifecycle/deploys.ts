@@ -2,15 +2,15 @@ import { MachineMissingError } from '../../api/errors.ts';
 import { TABLES } from '../../data/records.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import type { ActorKey } from '../../messages/operations.ts';
-import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink } from '../executors/executors.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { MachineRecords } from '../storage/machine-records.ts';
-import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import type { Background, Work } from './background.ts';
 import type { Loads } from './loads.ts';
+import type { Reindex } from './reindex.ts';
 import type { Runner } from './runner.ts';
 import type { StrandedActors } from './stranded-actors.ts';
 
@@ -20,9 +20,6 @@ const LOADING_BYTES_MAX = 1024 * 1024;
 const RELOADS_PER_PAGE = 256;
 const COUNTS_PER_TURN = 2000;
 
-/** Background work that yields to wait for the shard's next turn. */
-type Work<Result = void> = Generator<void, Result, void>;
-
 export interface DeploysOptions {
   readonly directory: Directory;
   readonly loads: Loads;
@@ -30,9 +27,10 @@ export interface DeploysOptions {
   readonly records: ActorRecords;
   readonly machines: MachineRecords;
   readonly stranded: StrandedActors;
-  readonly reads: Reads;
+  readonly reindex: Reindex;
+  readonly background: Background;
   readonly transaction: Transaction;
-  readonly clock: ShardClock;
+  readonly isDurable: boolean;
   /** Names the shard in warnings. Undefined if the system has only one. */
   readonly place: string | undefined;
 }
@@ -44,11 +42,23 @@ export interface DeploysOptions {
  */
 export class Deploys {
   readonly #options: DeploysOptions;
-  #hasBegun = false;
+  readonly #background: Background;
+  /** The machines of the deployed code, by name. Undefined until an executor has described them. */
+  #deployed: ReadonlyMap<string, MachineSummary> | undefined;
   #work: Work | undefined;
 
   constructor(options: DeploysOptions) {
     this.#options = options;
+    this.#background = options.background;
+  }
+
+  get deployed(): ReadonlyMap<string, MachineSummary> | undefined {
+    return this.#deployed;
+  }
+
+  /** Whether some actors may be stranded without having been found yet. */
+  get isReloading(): boolean {
+    return this.#work !== undefined;
   }
 
   /**
@@ -60,19 +70,23 @@ export class Deploys {
   }
 
   noteMachines(summaries: readonly MachineSummary[]): void {
-    const changed = summaries.filter((summary) => this.#options.machines.noteDeployed(summary));
-    if (this.#hasBegun && changed.length === 0) return;
-    this.#hasBegun = true;
-    this.#work = this.#applyDeploy(new Set(summaries.map(({ machine }) => machine)));
+    const { machines, reindex, isDurable } = this.#options;
+    const isFirst = this.#deployed === undefined;
+    this.#deployed = new Map(summaries.map((summary) => [summary.machine, summary]));
+    if (!isDurable) return;
+    const changed = summaries.filter((summary) => machines.noteDeployed(summary));
+    reindex.noteMachines(summaries);
+    if (isFirst || changed.length > 0) this.#work = this.#applyDeploy(new Set(this.#deployed.keys()));
   }
 
   /** Continues the background work. Called on every turn. */
   advance(): void {
     if (this.#work?.next().done) this.#work = undefined;
+    this.#options.reindex.advance();
   }
 
   *#applyDeploy(exported: ReadonlySet<string>): Work {
-    for (const machine of yield* this.#read(() => this.#options.records.machines(), 1))
+    for (const machine of yield* this.#background.read(() => this.#options.records.machines(), 1))
       if (!exported.has(machine)) yield* this.#warnOfMissing(machine);
     for (const machine of exported) yield* this.#retryStranded(machine);
     for (const machine of exported) yield* this.#reload(machine);
@@ -81,8 +95,8 @@ export class Deploys {
   *#warnOfMissing(machine: string): Work {
     const { transaction, place } = this.#options;
     let count = 0;
-    for (let after: string | undefined; ; yield* this.#nextTurn()) {
-      const ids = yield* this.#ids(TABLES.actor, machine, after, COUNTS_PER_TURN);
+    for (let after: string | undefined; ; yield* this.#background.nextTurn()) {
+      const ids = yield* this.#background.ids(TABLES.actor, machine, after, COUNTS_PER_TURN);
       count += ids.length;
       after = ids.at(-1);
       if (ids.length < COUNTS_PER_TURN) break;
@@ -94,7 +108,7 @@ export class Deploys {
   *#retryStranded(machine: string): Work {
     const { stranded } = this.#options;
     for (let after: string | undefined; ; ) {
-      const ids = yield* this.#ids(TABLES.stranded, machine, after, RELOADS_PER_PAGE);
+      const ids = yield* this.#background.ids(TABLES.stranded, machine, after, RELOADS_PER_PAGE);
       if (ids.length === 0) return;
       yield* this.#load(machine, ids, (key, actor) => {
         if (actor?.state !== 'unreadable') stranded.remove(key);
@@ -106,11 +120,11 @@ export class Deploys {
   *#reload(machine: string): Work {
     const { machines } = this.#options;
     for (let reload = machines.reloadOf(machine); reload !== undefined; ) {
-      const ids = yield* this.#ids(TABLES.actor, machine, reload.afterId, RELOADS_PER_PAGE);
+      const ids = yield* this.#background.ids(TABLES.actor, machine, reload.afterId, RELOADS_PER_PAGE);
       if (ids.length > 0) yield* this.#load(machine, ids);
       reload = ids.length < RELOADS_PER_PAGE ? undefined : { afterId: ids.at(-1)! };
       machines.noteReloaded(machine, reload);
-      if (reload !== undefined) yield* this.#untilDurable();
+      if (reload !== undefined) yield* this.#background.untilDurable();
     }
   }
 
@@ -132,7 +146,7 @@ export class Deploys {
     for (const [position, id] of ids.entries()) {
       while (
         (loading.size > 0 && loads.bytes >= LOADING_BYTES_MAX) ||
-        !this.#canFind(machine, ids, position)
+        !this.#background.canFind(machine, ids, position)
       ) {
         yield;
         loading.forEach(settle);
@@ -145,41 +159,10 @@ export class Deploys {
       loading.add(actor);
       settle(actor);
     }
-    if (loading.size === 0) yield* this.#nextTurn();
+    if (loading.size === 0) yield* this.#background.nextTurn();
     while (loading.size > 0) {
       yield;
       loading.forEach(settle);
     }
-  }
-
-  /** If the records of an actor must be loaded, those of the following actors share that load. */
-  #canFind(machine: string, ids: readonly string[], position: number): boolean {
-    const { directory, reads } = this.#options;
-    if (directory.canFind([machine, ids[position]!])) return true;
-    if (!reads.isLoading) for (const id of ids.slice(position + 1)) directory.canFind([machine, id]);
-    return false;
-  }
-
-  #ids(table: string, machine: string, after: string | undefined, countMax: number): Work<string[]> {
-    return this.#read(() => this.#options.records.ids(table, machine, after, countMax), countMax + 1);
-  }
-
-  *#read<Value>(read: () => Value, countMax: number): Work<Value> {
-    while (!this.#options.reads.isReady(read, countMax)) yield;
-    return read();
-  }
-
-  /** Keeps the reload from outrunning the disk, which the writes of all other actors would then wait for. */
-  *#untilDurable(): Work {
-    let isDurable = false;
-    this.#options.transaction.afterDurable(() => {
-      isDurable = true;
-    });
-    while (!isDurable) yield;
-  }
-
-  *#nextTurn(): Work {
-    this.#options.clock.requestTurn();
-    yield;
   }
 }

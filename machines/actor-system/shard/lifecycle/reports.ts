@@ -13,6 +13,7 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { Activations } from './activations.ts';
 import type { Monitor } from './monitor.ts';
+import type { Reindex } from './reindex.ts';
 import type { Runner } from './runner.ts';
 import type { Supervisor } from './supervisor.ts';
 import { endWatch, type Watchers } from './watchers.ts';
@@ -23,6 +24,7 @@ export interface ReportsOptions {
   readonly directory: Directory;
   readonly activations: Activations;
   readonly runner: Runner;
+  readonly reindex: Reindex;
   readonly supervisor: Supervisor;
   readonly watchers: Watchers;
   readonly permits: Permits;
@@ -46,6 +48,8 @@ export class Reports {
     if (report.kind === 'emitted') {
       if (actor?.state === 'loading' || actor?.state === 'running')
         this.#options.directory.addEmitted(actor, report);
+    } else if (report.kind === 'indexed') {
+      this.#options.reindex.noteIndexed(report);
     } else if (report.kind === 'stopped' && actor?.state === 'stopping') {
       transaction.hurry();
       runner.change(actor, 'stopped');
@@ -115,6 +119,7 @@ export class Reports {
       monitor.noteEvent(machineOf(actor.key));
       monitor.noteState(actor, type, before);
     }
+    if (state.terms !== undefined) this.#options.reindex.noteTerms(actor, state.terms);
     const isStep = kind !== 'loaded' || notifications.length > 0;
     if (isStep) record.steps += 1;
     if (published !== undefined && (isStep || published.patched.length > 0))

@@ -4,7 +4,7 @@ import { ManyUnreadableError } from '../../api/errors.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { put, remove, TABLES, type Writes } from '../../data/records.ts';
-import type { ActorKey } from '../../messages/operations.ts';
+import { type ActorKey, machineOf } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
@@ -71,6 +71,11 @@ export class StrandedActors {
   /** Removes the mark of an actor that has been loaded or no longer exists. */
   remove(key: ActorKey): void {
     this.#write(remove([TABLES.stranded, ...key]));
+  }
+
+  /** Keeps a later actor with the same id from inheriting a mark. Marks of earlier runs are checked at the start. */
+  noteRemoved(key: ActorKey): void {
+    if (this.#tallies.has(machineOf(key))) this.remove(key);
   }
 
   collect(writes: Writes): void {

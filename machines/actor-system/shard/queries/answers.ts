@@ -61,10 +61,9 @@ export class Answers implements Inquiries {
     const isStored = actor === undefined && isDurable && fitsKey(key);
     const record = isStored ? records.actor(key)?.record : actor?.record;
     if (record === undefined) return null;
-    const isLoaded = actor !== undefined && actor.state !== 'evicted';
     return describeRecord(record, {
       summary: actor === undefined ? records.summary(key) : actor.summary,
-      isStranded: isLoaded ? actor.state === 'unreadable' : records.strandedIn(key) !== undefined,
+      isStranded: this.#options.lists.isStranded(key),
       mailboxDepth: directory.mailboxDepthOf(key),
       nowMs: timeMs(),
     });

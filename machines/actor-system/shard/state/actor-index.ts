@@ -8,9 +8,18 @@ import {
   type StateText,
   type Summary,
   type SummaryFilter,
+  withTerms,
 } from '../../messages/summary.ts';
 import type { Transaction } from '../storage/transaction.ts';
-import { type Group, groupWrite, memberKey, memberWrite, newGroup, summaryWrite } from './index-records.ts';
+import {
+  type Group,
+  groupWrite,
+  memberKey,
+  memberWrite,
+  newGroup,
+  summaryWrite,
+  termWrites,
+} from './index-records.ts';
 import type { ManagedActor } from './managed-actor.ts';
 
 /** Empty groups stay in memory up to this number of groups, because most of them are soon used again. */
@@ -25,12 +34,14 @@ interface Change {
 }
 
 /**
- * Keeps track of the status and the state of every actor of a shard. Changes are written in the same transaction
- * as the actor's record. A step that changes neither the status nor the state writes nothing.
+ * Keeps track of the status, the state and the attributes of every actor of a shard. Changes are written in the same transaction
+ * as the actor's record. A step that changes none of them writes nothing.
  */
 export class ActorIndex {
   /** Called when an actor has finished or failed permanently. */
   onEnded: ((key: ActorKey, summary: Summary) => void) | undefined;
+  /** Called when an actor has been deleted. */
+  onRemoved: ((key: ActorKey) => void) | undefined;
   readonly #transaction: Transaction;
   readonly #timeMs: () => number;
   /** Includes every group that has members in memory or in the journal. */
@@ -55,17 +66,15 @@ export class ActorIndex {
     const before = actor.summary;
     if (before?.status === status && before.state === state) return;
     // An actor never moves backwards in time, so a listing in time order cannot pass it unnoticed.
-    actor.summary = {
-      status,
-      state,
-      enteredAt: Math.max(enteredAt ?? Math.floor(this.#timeMs()), before?.enteredAt ?? 0),
-    };
+    const sinceMs = Math.max(enteredAt ?? Math.floor(this.#timeMs()), before?.enteredAt ?? 0);
+    actor.summary = withTerms({ status, state, enteredAt: sinceMs }, before?.terms);
     this.replace(actor.key, before, actor.summary, actor.name);
   }
 
   remove(actor: ManagedActor): void {
     this.replace(actor.key, actor.summary, undefined, actor.name);
     actor.summary = undefined;
+    this.onRemoved?.(actor.key);
   }
 
   /** Replaces the summary of an actor. `before` must be the summary that the index has. */
@@ -88,12 +97,26 @@ export class ActorIndex {
     if (after !== undefined && after.status !== 'active') this.onEnded?.(key, after);
   }
 
+  /** Like {@link replace}, for two summaries that differ only in their terms. */
+  replaceTerms(key: ActorKey, before: Summary, after: Summary): void {
+    const name = uniqueName(key);
+    const group = this.#groupOf(machineOf(key), before);
+    const change = this.#changes.get(name);
+    if (change !== undefined) change.current = after;
+    else this.#changes.set(name, { key, stored: before, storedGroup: group, current: after, group });
+    this.#transaction.require();
+  }
+
   collect(writes: Writes): void {
     if (this.#changes.size === 0) return;
     if (writes !== undefined) {
       for (const { key, stored, storedGroup, current, group } of this.#changes.values()) {
-        if (stored !== undefined) writes.push(remove(memberKey(storedGroup!, stored.enteredAt, idOf(key))));
-        if (current !== undefined) writes.push(memberWrite(group!, current.enteredAt, idOf(key)));
+        const id = idOf(key);
+        if (group !== storedGroup || current?.enteredAt !== stored?.enteredAt) {
+          if (stored !== undefined) writes.push(remove(memberKey(storedGroup!, stored.enteredAt, id)));
+          if (current !== undefined) writes.push(memberWrite(group!, current.enteredAt, id));
+        }
+        if (current?.terms !== stored?.terms) writes.push(...termWrites(id, stored?.terms, current?.terms));
         writes.push(summaryWrite(key, current));
       }
       for (const group of this.#changedGroups) writes.push(groupWrite(group));

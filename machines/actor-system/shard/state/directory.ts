@@ -1,8 +1,15 @@
-import { newRecord } from '../../data/actor-record.ts';
+import { type ActorRecord, newRecord } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
 import type { EmitBatch } from '../../messages/emitted-events.ts';
 import { type ActorKey, type MachineOperation, uniqueName } from '../../messages/operations.ts';
-import { type ActorStatus, NO_STATE, type StateText } from '../../messages/summary.ts';
+import {
+  type ActorStatus,
+  NO_STATE,
+  type StateText,
+  type Summary,
+  withTerms,
+} from '../../messages/summary.ts';
+import { haveSameTerms, type Term } from '../../messages/terms.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
@@ -151,6 +158,34 @@ export class Directory {
   ): void {
     this.#options.index.update(actor, status, state, enteredAt);
     if (status !== 'active') this.#options.logs.onChange(actor.name);
+  }
+
+  /** Returns the record of an actor without bringing it into memory. Needs the reads of {@link probe}. */
+  recordOf(key: ActorKey): ActorRecord | undefined {
+    return (this.inMemory(key) ?? this.#options.records?.actor(key))?.record;
+  }
+
+  /** Like {@link recordOf}, for the actor's entry in the index. */
+  summaryOf(key: ActorKey): Summary | undefined {
+    const actor = this.inMemory(key);
+    return actor === undefined ? this.#options.repair.summaryOf(key, this.recordOf(key)) : actor.summary;
+  }
+
+  /** Updates the attributes in the index. An actor that is not in memory stays so, and needs the reads of {@link probe}. */
+  setTerms(key: ActorKey, terms: readonly Term[]): void {
+    const { index, repair } = this.#options;
+    const before = this.summaryOf(key);
+    if (before === undefined || haveSameTerms(before.terms, terms)) return;
+    const after = withTerms(before, terms);
+    index.replaceTerms(key, before, after);
+    const actor = this.inMemory(key);
+    if (actor === undefined) {
+      repair.remember(key, after);
+    } else {
+      actor.summary = after;
+      // An eviction that has already selected the actor does not wait for this change.
+      actor.isUsed = true;
+    }
   }
 
   /** See {@link Histories.add}. */

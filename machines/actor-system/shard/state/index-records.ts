@@ -5,6 +5,7 @@ import { type Format, mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { ActorStatus, StateText, Summary } from '../../messages/summary.ts';
 import { GROUP_COUNT, SUMMARY } from '../../messages/summary.ts';
+import { hashOf, type Term } from '../../messages/terms.ts';
 
 /** A longer id is replaced by its hash, so that the key of an entry fits into every journal. */
 const INDEXED_ID_LENGTH_MAX = 128;
@@ -22,8 +23,7 @@ export interface Group {
 
 /** Returns an empty group. Its id is the same on every shard. */
 export function newGroup(machine: string, status: ActorStatus, state: StateText): Group {
-  const hash = createHash('sha256').update(JSON.stringify([machine, status, state]));
-  return { id: hash.digest().toString('base64url', 0, 12), machine, status, state, count: 0 };
+  return { id: hashOf([machine, status, state]), machine, status, state, count: 0 };
 }
 
 export function groupWrite(group: Group): JournalWrite {
@@ -35,24 +35,40 @@ export function summaryWrite(key: ActorKey, summary: Summary | undefined): Journ
   return putOrRemove([TABLES.summary, ...key], summary, SUMMARY);
 }
 
+function indexedIdOf(id: string): string {
+  return id.length > INDEXED_ID_LENGTH_MAX ? `#${createHash('sha512').update(id).digest('hex')}` : id;
+}
+
+function entryWrite(key: JournalKey, id: string): JournalWrite {
+  return key.at(-1) === id ? { key, value: NOTHING } : put(key, id);
+}
+
 export function memberKey(group: Group, enteredAt: number, id: string): JournalKey {
-  const isLong = id.length > INDEXED_ID_LENGTH_MAX;
-  return [
-    TABLES.member,
-    group.id,
-    enteredAt,
-    isLong ? `#${createHash('sha512').update(id).digest('hex')}` : id,
-  ];
+  return [TABLES.member, group.id, enteredAt, indexedIdOf(id)];
 }
 
 export function memberWrite(group: Group, enteredAt: number, id: string): JournalWrite {
-  const key = memberKey(group, enteredAt, id);
-  return key[3] === id ? { key, value: NOTHING } : put(key, id);
+  return entryWrite(memberKey(group, enteredAt, id), id);
 }
 
-/** Returns the id of the actor that a record of the `member` table stands for. */
-export function idOfMember(key: JournalKey, value: Uint8Array): string {
-  return value.byteLength === 0 ? String(key[3]) : readValue<string>(value)!;
+/** Returns the writes for the terms that an actor has gained or lost. */
+export function termWrites(
+  id: string,
+  before: readonly Term[] = [],
+  after: readonly Term[] = [],
+): JournalWrite[] {
+  const indexedId = indexedIdOf(id);
+  const lost = new Set(before);
+  const gained = after.filter((term) => !lost.delete(term));
+  return [
+    ...Array.from(lost, (term) => remove([TABLES.term, term, indexedId])),
+    ...gained.map((term) => entryWrite([TABLES.term, term, indexedId], id)),
+  ];
+}
+
+/** Returns the id of the actor that a record of the `member` or `term` table stands for. */
+export function idOfEntry(key: JournalKey, value: Uint8Array): string {
+  return value.byteLength === 0 ? String(key.at(-1)) : readValue<string>(value)!;
 }
 
 /** Decodes a record of the `member` table. `indexedId` is the id as it appears in the key. */
@@ -60,7 +76,7 @@ export function readMember(
   key: JournalKey,
   value: Uint8Array,
 ): { id: string; indexedId: string; enteredAt: number } {
-  return { id: idOfMember(key, value), indexedId: String(key[3]), enteredAt: Number(key[2]) };
+  return { id: idOfEntry(key, value), indexedId: String(key[3]), enteredAt: Number(key[2]) };
 }
 
 /** The position of a pass that compares the index with the actors. */

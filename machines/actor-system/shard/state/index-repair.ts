@@ -2,7 +2,7 @@ import type { ActorRecord } from '../../data/actor-record.ts';
 import { TABLES, type Writes } from '../../data/records.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
-import type { Summary } from '../../messages/summary.ts';
+import { type Summary, withTerms } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
@@ -37,7 +37,7 @@ export class IndexRepair {
   #progress: IndexProgress;
   #isChanged: boolean;
   #isWaiting = false;
-  /** The summaries of the last batch, until they can be read from the journal. */
+  /** The summaries of actors that are not in memory, until they can be read from the journal. */
   readonly #unsettled = new Map<string, Summary | undefined>();
 
   constructor(options: IndexRepairOptions) {
@@ -66,15 +66,26 @@ export class IndexRepair {
    */
   summaryOf(key: ActorKey, record: ActorRecord | undefined): Summary | undefined {
     const { records, index, timeMs } = this.#options;
-    if (this.#progress.position === undefined && this.#unsettled.size === 0)
-      return record && records.summary(key);
-    const name = uniqueName(key);
-    if (this.#unsettled.has(name)) return this.#unsettled.get(name);
+    if (this.#unsettled.size > 0 && this.#unsettled.has(uniqueName(key)))
+      return this.#unsettled.get(uniqueName(key));
+    if (this.#progress.position === undefined) return record && records.summary(key);
     const stored = records.summary(key);
-    const actual = record && summaryOfStored(record, timeMs());
+    const actual = record && withTerms(summaryOfStored(record, timeMs()), stored?.terms);
     if (actual?.status === stored?.status && actual?.state === stored?.state) return stored;
-    index.replace(key, stored, actual, name);
+    index.replace(key, stored, actual);
+    this.remember(key, actual);
     return actual;
+  }
+
+  /** Keeps the new summary of an actor that is not in memory, until the journal has it. */
+  remember(key: ActorKey, summary: Summary | undefined): void {
+    const { records, transaction } = this.#options;
+    const name = uniqueName(key);
+    this.#unsettled.set(name, summary);
+    transaction.afterDurable(() => {
+      records.settle();
+      if (this.#unsettled.get(name) === summary) this.#unsettled.delete(name);
+    });
   }
 
   /** Continues the pass. Called on every turn. The summary of an actor in memory is already correct. */
@@ -106,7 +117,7 @@ export class IndexRepair {
       bytes += record?.snapshot?.byteLength ?? 0;
       // The actors that exist were compared in the first part of the pass.
       if (table === TABLES.summary && record !== undefined) continue;
-      this.#unsettled.set(uniqueName(key), this.summaryOf(key, record));
+      this.summaryOf(key, record);
     }
     // Only an index that was built before can have entries for actors that no longer exist.
     const nextTable: RepairPosition | undefined =
@@ -119,8 +130,6 @@ export class IndexRepair {
     this.#isChanged = true;
     this.#isWaiting = true;
     transaction.afterDurable(() => {
-      records.settle();
-      this.#unsettled.clear();
       this.#isWaiting = false;
     });
   }

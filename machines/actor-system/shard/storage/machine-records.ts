@@ -2,6 +2,7 @@ import type { JournalView, JournalWrite } from '../../../../actors/storage/journ
 import { fitsJournal, put, readTable, TABLES, type Writes } from '../../data/records.ts';
 import type { MachineHistory, MachineSummary } from '../../messages/executor-messages.ts';
 import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
+import type { SearchState } from '../../messages/inquiries.ts';
 import { VERSION_HISTORY, type VersionHistory, withDeployed, withEarlier } from '../../messages/versions.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -12,28 +13,62 @@ export interface MachineRecord {
   readonly fingerprint: string;
   /** Set while that code has not loaded all actors of the machine. */
   readonly reload: Reload | undefined;
+  /** Undefined if the index has no attributes of the machine's actors, and needs none. */
+  readonly attributes?: IndexedAttributes | undefined;
+}
+
+export interface IndexedAttributes {
+  /** Identifies the `attributes` function that ran last. Undefined if it was removed. */
+  readonly signature: string | undefined;
+  /** Set while the index may have results of another function. */
+  readonly pass: Reload | undefined;
+}
+
+export function searchStateOf(attributes: IndexedAttributes | undefined): SearchState {
+  if (attributes?.signature === undefined) return { kind: 'noFunction' };
+  return attributes.pass === undefined
+    ? { kind: 'ready', signature: attributes.signature }
+    : { kind: 'indexing' };
 }
 
 interface Reload {
-  /** The last id that was loaded. */
+  /** The last id that was processed. */
   readonly afterId?: string;
 }
 
 type StoredMachine = Omit<MachineRecord, 'reload'> & { readonly reloadAfter: MachineRecord['reload'] };
 
+/**
+ * Precedes the stored fingerprint of a machine with attributes. An earlier release, which does not maintain them, then
+ * replaces the record, so this release reindexes if it runs again.
+ */
+const HAS_ATTRIBUTES = '+';
+
+const PROGRESS = tupleOf<Reload>({ afterId: PLAIN });
 const STORED_MACHINE = mapOf<StoredMachine>({
   history: VERSION_HISTORY,
-  reloadAfter: tupleOf<Reload>({ afterId: PLAIN }),
+  reloadAfter: PROGRESS,
+  attributes: tupleOf<IndexedAttributes>({ signature: PLAIN, pass: PROGRESS }),
 });
 
-export function machineWrite(machine: string, { history, fingerprint, reload }: MachineRecord): JournalWrite {
-  return put([TABLES.machine, machine], { history, fingerprint, reloadAfter: reload }, STORED_MACHINE);
+export function machineWrite(machine: string, record: MachineRecord): JournalWrite {
+  const { history, fingerprint, reload, attributes } = record;
+  const added = attributes && { fingerprint: HAS_ATTRIBUTES + fingerprint, attributes };
+  return put(
+    [TABLES.machine, machine],
+    { history, fingerprint, reloadAfter: reload, ...added },
+    STORED_MACHINE,
+  );
 }
 
 export function readMachineRecords(journal: JournalView): Map<string, MachineRecord> {
   const records = new Map<string, MachineRecord>();
   for (const [machine, { reloadAfter, ...rest }] of readTable(journal, [TABLES.machine], STORED_MACHINE))
-    records.set(String(machine), { ...rest, reload: reloadAfter });
+    records.set(String(machine), {
+      ...rest,
+      fingerprint: rest.fingerprint.replace(HAS_ATTRIBUTES, ''),
+      reload: reloadAfter,
+    });
   return records;
 }
 
@@ -64,8 +99,30 @@ export class MachineRecords {
       history: withDeployed(known?.history ?? [], deployed),
       fingerprint,
       reload: {},
+      attributes: known?.attributes,
     });
     return true;
+  }
+
+  attributesOf(machine: string): IndexedAttributes | undefined {
+    return this.#records.get(machine)?.attributes;
+  }
+
+  /** Like {@link noteDeployed}, which must precede it, for the machine's `attributes` function. */
+  noteAttributes({ machine, attributes: signature }: MachineSummary): boolean {
+    const known = this.#records.get(machine);
+    if (known === undefined || known.attributes?.signature === signature) return false;
+    this.#set(machine, { ...known, attributes: { signature, pass: {} } });
+    return true;
+  }
+
+  noteReindexed(machine: string, pass: IndexedAttributes['pass']): void {
+    const known = this.#records.get(machine)!;
+    const { signature } = known.attributes!;
+    this.#set(machine, {
+      ...known,
+      attributes: (signature ?? pass) === undefined ? undefined : { signature, pass },
+    });
   }
 
   noteEarlier(machine: string, version: string | undefined): void {

@@ -7,13 +7,17 @@ import type { Release } from './database.ts';
 import { releaseIdOf } from './member/plan.ts';
 
 /** Identifies code by the definitions of its machines and the text of their functions, but not of what those import. */
-export function releaseOf({ machines, provide }: Pick<MachinesModule, 'machines' | 'provide'>): Release {
+export function releaseOf({
+  machines,
+  provide,
+  attributes = [],
+}: Pick<MachinesModule, 'machines' | 'provide' | 'attributes'>): Release {
   const names = Object.keys(machines).sort();
   const parts = names.map((name) => {
     const machine = machines[name]!;
     const states = statesOf(machine.root).map(({ config }) => signatureOf(config));
     return [name, fingerprintOf(machine), signatureOf(machine.implementations), states];
   });
-  const hash = createHash('sha256').update(JSON.stringify([parts, signatureOf(provide)]));
+  const hash = createHash('sha256').update(JSON.stringify([parts, signatureOf(provide), ...attributes]));
   return { id: releaseIdOf(hash.digest('hex').slice(0, 12)), machines: names };
 }

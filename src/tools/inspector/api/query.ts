@@ -7,7 +7,7 @@ export function queryOf(request: object): string {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(request)) {
     if (value === undefined) continue;
-    if (name === 'matches') query.set(name, JSON.stringify(value));
+    if (name === 'matches' || name === 'attributes') query.set(name, JSON.stringify(value));
     else query.set(name, String(NUMBERS.includes(name) ? Number(value) : value));
   }
   return query.toString();
@@ -21,9 +21,19 @@ export function argumentsOf(query: string): object {
       const values = parameters.getAll(name);
       if (values.length > 1) throw new BadOptionError(name, values, 'one value');
       if (name === 'matches') return [name, stateValueIn(text)];
+      if (name === 'attributes') return [name, jsonIn(text)];
+      if (name === 'isStranded' && text === 'true') return [name, true];
       return [name, NUMBERS.includes(name) && /^-?\d+(\.\d+)?$/.test(text) ? Number(text) : text];
     }),
   );
+}
+
+function jsonIn(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw new BadOptionError('attributes', text, 'an object as JSON, such as {"customer":"c-7"}');
+  }
 }
 
 /** Parses a state value that is either a path, such as `paying.card`, or JSON. */

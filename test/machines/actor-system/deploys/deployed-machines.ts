@@ -7,14 +7,16 @@ export interface Release {
   readonly teller?: AnyStateMachine;
   readonly migrations?: Readonly<Record<string, Migrate>>;
   readonly provide?: () => object;
+  readonly attributes?: unknown;
 }
 
 export let account: Release['account'];
 export let teller: Release['teller'];
 export let migrations: Release['migrations'];
 export let provide: Release['provide'];
+export let attributes: Release['attributes'];
 
 /** Replaces this module's exports. Executors that have already loaded the module keep the previous ones. */
 export function install(release: Release): void {
-  ({ account, teller, migrations, provide } = release);
+  ({ account, teller, migrations, provide, attributes } = release);
 }

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { ActorSummary } from '../../../../actor-system/operating/types.ts';
+import { attributesIn, CONDITION_SYNTAX, quotingHint } from '../../api/attribute-text.ts';
 import type { ActorGroup } from '../../api/operator.ts';
 import { changeRoute, linkTo, route } from '../route.ts';
 import { usePolledLines } from './api.ts';
@@ -8,6 +9,8 @@ import { leavesOf, matchesOf, parsePath, stateText } from './states.ts';
 
 const PAGE_ACTORS = 50;
 const ACTORS_MAX = 500;
+/** Spaces separate conditions, except within quotes. */
+const CONDITION = /(?:"(?:\\.|[^"\\])*"|\S)+/g;
 
 /** Lists the actors that match the filters in the URL. */
 export function ActorList({
@@ -17,7 +20,10 @@ export function ActorList({
   readonly machine: string;
   readonly groups: readonly ActorGroup[];
 }) {
-  const { state, status, prefix } = route.value;
+  const { state, status, prefix, attributes: conditions, stranded } = route.value;
+  const attributes = conditions === undefined ? undefined : attributesIn(conditions.match(CONDITION) ?? []);
+  // The counts of the groups ignore these conditions.
+  const hasCounts = (prefix ?? conditions ?? stranded) === undefined;
   const path = parsePath(state);
   const inState = groups.filter(
     ({ value }) =>
@@ -25,7 +31,14 @@ export function ActorList({
   );
   const countOf = (wanted: string | undefined) =>
     inState.reduce((sum, group) => sum + ((wanted ?? group.status) === group.status ? group.count : 0), 0);
-  const filter = { machine, matches: matchesOf(path), status, idPrefix: prefix };
+  const filter = {
+    machine,
+    matches: matchesOf(path),
+    status,
+    idPrefix: prefix,
+    attributes: attributes && JSON.stringify(attributes),
+    isStranded: stranded,
+  };
   return (
     <>
       <div class="filters">
@@ -37,6 +50,14 @@ export function ActorList({
           value={prefix ?? ''}
           onInput={(event) => changeRoute({ prefix: event.currentTarget.value })}
         />
+        <input
+          type="search"
+          aria-label="Search by attribute"
+          placeholder="Search by attribute, such as customer=c-7"
+          spellcheck={false}
+          value={conditions ?? ''}
+          onInput={(event) => changeRoute({ attributes: event.currentTarget.value })}
+        />
         <fieldset class="segments" aria-label="Status">
           {[[undefined, 'all'] as const, ...Object.entries(STATUS_NAMES)].map(([one, name]) => (
             <button
@@ -46,12 +67,20 @@ export function ActorList({
               aria-pressed={one === status}
               onClick={() => changeRoute({ status: one })}
             >
-              {name} {prefix === undefined ? <b>{countOf(one).toLocaleString()}</b> : null}
+              {name} {hasCounts ? <b>{countOf(one).toLocaleString()}</b> : null}
             </button>
           ))}
         </fieldset>
-        {path.length === 0 ? null : (
-          <div class="chips">
+        <div class="chips">
+          <button
+            type="button"
+            title="Show only the actors that the deployed code cannot load"
+            aria-pressed={stranded !== undefined}
+            onClick={() => changeRoute({ stranded: stranded === undefined ? 'true' : undefined })}
+          >
+            Only stranded
+          </button>
+          {path.length === 0 ? null : (
             <button
               type="button"
               title="Show all states"
@@ -60,15 +89,27 @@ export function ActorList({
             >
               In {path.join('.')} ✕
             </button>
-          </div>
-        )}
+          )}
+        </div>
       </div>
-      <Rows key={JSON.stringify(filter)} filter={filter} />
+      {conditions !== undefined && attributes === undefined ? (
+        <section class="rows" aria-label="Actors">
+          <p class="hint">Write {CONDITION_SYNTAX}.</p>
+        </section>
+      ) : (
+        <Rows key={JSON.stringify(filter)} filter={filter} hint={quotingHint(attributes)} />
+      )}
     </>
   );
 }
 
-function Rows({ filter }: { readonly filter: Readonly<Record<string, string | undefined>> }) {
+interface RowsProps {
+  readonly filter: Readonly<Record<string, string | undefined>>;
+  /** Explains an empty result. */
+  readonly hint: string | undefined;
+}
+
+function Rows({ filter, hint }: RowsProps) {
   const [count, setCount] = useState(PAGE_ACTORS);
   // Reading one further actor shows whether there are more, without counting them.
   const { data: actors, failure } = usePolledLines<ActorSummary>('list', { ...filter, limit: count + 1 });
@@ -76,7 +117,7 @@ function Rows({ filter }: { readonly filter: Readonly<Record<string, string | un
   return (
     <section class="rows" aria-label="Actors">
       <Failure failure={failure} />
-      {actors?.length === 0 ? <p class="hint">No actor matches.</p> : null}
+      {actors?.length === 0 ? <p class="hint">No actor matches.{hint && ` ${hint}.`}</p> : null}
       {actors?.slice(0, count).map(({ id, status, value, enteredAt }) => (
         <a key={id} class={`row row-${status}`} href={linkTo({ id })}>
           <b>{id}</b>

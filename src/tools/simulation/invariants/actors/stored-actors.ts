@@ -5,7 +5,7 @@ import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages
 import { idOf, machineOf } from '../../../../../machines/actor-system/messages/operations.ts';
 import { GROUP_COUNT } from '../../../../../machines/actor-system/messages/summary.ts';
 import { readReplies } from '../../../../../machines/actor-system/shard/responses/stored-replies.ts';
-import { idOfMember, newGroup } from '../../../../../machines/actor-system/shard/state/index-records.ts';
+import { idOfEntry, newGroup } from '../../../../../machines/actor-system/shard/state/index-records.ts';
 import { END, START, type TicketContext, WORK } from '../../protocols/actors/operator/ticket-machine.ts';
 import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
 import type { StoredActor, StoredShard } from '../../protocols/actors/worlds/stored-shard.ts';
@@ -37,7 +37,7 @@ export const theIndexMatchesTheActors: ActorInvariant<StoredShard> = {
         yield `${name} is ${status} in the state ${state}, but its summary is ${JSON.stringify(summary)}`;
     yield* mismatches(
       'the members of the groups',
-      Array.from(journal.range([TABLES.member]), ([key, id]) => `${idOfMember(key, id)} ${key[1]} ${key[2]}`),
+      Array.from(journal.range([TABLES.member]), ([key, id]) => `${idOfEntry(key, id)} ${key[1]} ${key[2]}`),
       actors.map((actor) => `${idOf(actor.key)} ${groupOf(actor)} ${actor.summary?.enteredAt}`),
     );
   },

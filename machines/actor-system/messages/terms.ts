@@ -1,0 +1,34 @@
+import { createHash } from 'node:crypto';
+
+/** A value by which actors can be found. */
+export type AttributeValue = string | number | boolean;
+
+/**
+ * Stands for one value of one attribute of a machine. It is a hash, so it fits into a journal key whatever the length
+ * of the name and the value.
+ */
+export type Term = string;
+
+export function isAttributeValue(value: unknown): value is AttributeValue {
+  return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean';
+}
+
+/** Returns the same term for values that are strictly equal, such as 0 and -0, but not for 1 and '1'. */
+export function termOf(machine: string, name: string, value: AttributeValue): Term {
+  return hashOf([machine, name, typeof value, String(value)]);
+}
+
+/** Returns the term that marks the actors of a machine whose attributes could not all be computed. */
+export function unindexedTermOf(machine: string): Term {
+  return hashOf([machine]);
+}
+
+/** Compares two sorted lists. */
+export function haveSameTerms(terms: readonly Term[] = [], others: readonly Term[] = []): boolean {
+  return terms.length === others.length && terms.every((term, index) => term === others[index]);
+}
+
+/** Returns a hash of 16 characters. */
+export function hashOf(parts: readonly unknown[]): string {
+  return createHash('sha256').update(JSON.stringify(parts)).digest().toString('base64url', 0, 12);
+}

@@ -1,0 +1,209 @@
+import type { WorkerEnd } from '../../../../actors/core/worker.ts';
+import { TABLES } from '../../data/records.ts';
+import { type IndexedReport, type MachineSummary, NO_ENTRY } from '../../messages/executor-messages.ts';
+import type { SearchState } from '../../messages/inquiries.ts';
+import { type ActorKey, machineOf, uniqueName } from '../../messages/operations.ts';
+import { type Term, unindexedTermOf } from '../../messages/terms.ts';
+import type { ShardBackend } from '../backend.ts';
+import type { Executors } from '../executors/executors.ts';
+import type { Directory } from '../state/directory.ts';
+import { holdersOf } from '../state/index-search.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
+import { type MachineRecords, searchStateOf } from '../storage/machine-records.ts';
+import type { Reads } from '../storage/reads.ts';
+import type { Background, Work } from './background.ts';
+
+/** The number of actors between two records of the progress. */
+const ACTORS_PER_PAGE = 256;
+/** Limits the snapshots that are on their way to executors. */
+const BATCH_BYTES_MAX = 1024 * 1024;
+/** After this many actors of a machine have ended their thread, the others count as unreadable without a try. */
+const CULPRITS_MAX = 3;
+
+/** The computation of one actor's terms from its stored snapshot. */
+interface Job {
+  readonly key: ActorKey;
+  readonly incarnation: string;
+  readonly snapshot: Uint8Array | undefined;
+  /** Undefined unless an executor has computed them. */
+  terms: readonly Term[] | undefined;
+}
+
+export interface ReindexOptions {
+  readonly background: Background;
+  readonly directory: Directory;
+  readonly executors: Executors;
+  readonly machines: MachineRecords;
+  readonly records: ActorRecords;
+  readonly reads: Reads;
+  readonly isUpgraded: ShardBackend['isUpgraded'];
+}
+
+/**
+ * Keeps the attributes in the index current. A loaded actor reports its own. When the function of a machine changes,
+ * a pass in the background has executors compute those of all other actors, without loading them.
+ */
+export class Reindex {
+  readonly #options: ReindexOptions;
+  /** By the name of the actor. A report of the actor itself is more recent, and removes its job. */
+  readonly #jobs = new Map<string, Job>();
+  /** The jobs that executors are working on, by the activation number of their task. */
+  readonly #sent = new Map<number, Job>();
+  readonly #culprits = new Map<string, number>();
+  #work: Work | undefined;
+  #hasBegun = false;
+  #isUpgraded = false;
+  #hasIgnoredReports = false;
+
+  constructor(options: ReindexOptions) {
+    this.#options = options;
+  }
+
+  /** Returns whether the index has the attributes of all actors of a machine. */
+  stateOf(machine: string): SearchState {
+    if (this.#waitsForUpgrade(machine)) return { kind: 'upgrading' };
+    return searchStateOf(this.#options.machines.attributesOf(machine));
+  }
+
+  /** Compares the functions of an executor with those that have filled the index. */
+  noteMachines(summaries: readonly MachineSummary[]): void {
+    const { machines } = this.#options;
+    const changed = summaries.filter((summary) => machines.noteAttributes(summary));
+    if (this.#hasBegun && changed.length === 0) return;
+    this.#hasBegun = true;
+    this.#jobs.clear();
+    this.#sent.clear();
+    this.#work = this.#run(
+      summaries.map(({ machine }) => machine).filter((name) => machines.attributesOf(name)),
+    );
+  }
+
+  /** Applies the terms that an actor has reported with its state. */
+  noteTerms({ key, name }: ManagedActor, terms: readonly Term[]): void {
+    this.#jobs.delete(name);
+    if (this.#waitsForUpgrade(machineOf(key))) this.#hasIgnoredReports = true;
+    else this.#options.directory.setTerms(key, terms);
+  }
+
+  noteIndexed({ activation, terms }: IndexedReport): void {
+    const job = this.#sent.get(activation);
+    if (job !== undefined) job.terms = terms;
+    this.#sent.delete(activation);
+  }
+
+  /** Repeats the unfinished jobs, because an executor has lost its tasks. The job that has ended a thread is given up. */
+  interrupt(end?: WorkerEnd): void {
+    const culprit = end && this.#sent.get(end.owner);
+    if (culprit !== undefined) {
+      const machine = machineOf(culprit.key);
+      this.#culprits.set(machine, (this.#culprits.get(machine) ?? 0) + 1);
+    }
+    const jobs = [...this.#sent.values()];
+    this.#sent.clear();
+    for (const job of jobs) if (job !== culprit) this.#send(job);
+  }
+
+  /** Continues the background work. Called on every turn. */
+  advance(): void {
+    if (this.#work?.next().done) this.#work = undefined;
+  }
+
+  /** A shard of an earlier release would leave the records of terms behind. The pass that follows covers all actors. */
+  #waitsForUpgrade(machine: string): boolean {
+    const { machines, isUpgraded } = this.#options;
+    this.#isUpgraded ||= isUpgraded();
+    if (this.#isUpgraded) return false;
+    const pass = machines.attributesOf(machine)?.pass;
+    return pass !== undefined && pass.afterId === undefined;
+  }
+
+  *#run(names: readonly string[]): Work {
+    const { machines } = this.#options;
+    const complete = names.filter((machine) => machines.attributesOf(machine)!.pass === undefined);
+    for (const machine of names) yield* this.#pass(machine);
+    for (const machine of complete) yield* this.#retryUnindexed(machine);
+  }
+
+  *#pass(machine: string): Work {
+    const { background, machines, records } = this.#options;
+    let { pass } = machines.attributesOf(machine)!;
+    if (pass === undefined) return;
+    while (this.#waitsForUpgrade(machine)) yield;
+    // The pass finds only the actors that are on disk.
+    yield* background.untilDurable();
+    records.settle();
+    while (pass !== undefined) {
+      const ids: string[] = yield* background.ids(TABLES.actor, machine, pass.afterId, ACTORS_PER_PAGE);
+      yield* this.#index(machine, ids);
+      pass = ids.length < ACTORS_PER_PAGE ? undefined : { afterId: ids.at(-1)! };
+      machines.noteReindexed(machine, pass);
+    }
+  }
+
+  /** Runs at every start, because a signature does not reveal a corrected migration, codec or imported function. */
+  *#retryUnindexed(machine: string): Work {
+    const { background, reads } = this.#options;
+    for (let from: string | undefined = ''; from !== undefined; ) {
+      const start: string = from;
+      const read = () =>
+        holdersOf(reads.journal, machine, unindexedTermOf(machine), start, ACTORS_PER_PAGE + 1);
+      const holders = yield* background.read(read, ACTORS_PER_PAGE + 1);
+      yield* this.#index(
+        machine,
+        holders.slice(0, ACTORS_PER_PAGE).map(({ id }) => id),
+      );
+      from = holders[ACTORS_PER_PAGE]?.position;
+    }
+  }
+
+  /** Returns when the terms of the actors are durable, so that a query finds them in the journal. */
+  *#index(machine: string, ids: readonly string[]): Work {
+    const { background } = this.#options;
+    for (let next = 0; next < ids.length; ) {
+      const first = next;
+      for (let bytes = 0; next < ids.length && bytes < BATCH_BYTES_MAX; next++) {
+        while (!background.canFind(machine, ids, next)) yield;
+        bytes += this.#begin([machine, ids[next]!]);
+      }
+      while (this.#sent.size > 0) yield;
+      for (let position = first; position < next; position++) {
+        while (!background.canFind(machine, ids, position)) yield;
+        this.#finish([machine, ids[position]!]);
+      }
+      yield* background.untilDurable();
+    }
+  }
+
+  /** Creates the job of an actor that needs one, and returns the size of its snapshot. */
+  #begin(key: ActorKey): number {
+    const { directory, machines } = this.#options;
+    const hasFunction = machines.attributesOf(machineOf(key))!.signature !== undefined;
+    if (hasFunction && !this.#hasIgnoredReports && directory.inMemory(key)?.state === 'running') return 0;
+    const record = directory.recordOf(key);
+    if (record === undefined) return 0;
+    const snapshot = hasFunction ? record.snapshot?.bytes : undefined;
+    const job: Job = { key, incarnation: record.incarnation, snapshot, terms: snapshot ? undefined : [] };
+    this.#jobs.set(uniqueName(key), job);
+    this.#send(job);
+    return snapshot?.byteLength ?? 0;
+  }
+
+  #send(job: Job): void {
+    const { executors } = this.#options;
+    const { key, snapshot } = job;
+    if (snapshot === undefined || (this.#culprits.get(machineOf(key)) ?? 0) >= CULPRITS_MAX) return;
+    const activation = executors.nextActivation();
+    this.#sent.set(activation, job);
+    executors.assign(key, { kind: 'index', activation, sequence: NO_ENTRY, key, snapshot });
+  }
+
+  #finish(key: ActorKey): void {
+    const { directory } = this.#options;
+    const job = this.#jobs.get(uniqueName(key));
+    this.#jobs.delete(uniqueName(key));
+    if (job === undefined || directory.recordOf(key)?.incarnation !== job.incarnation) return;
+    const kept = () => new Set(directory.summaryOf(key)?.terms).add(unindexedTermOf(machineOf(key)));
+    directory.setTerms(key, job.terms ?? [...kept()].sort());
+  }
+}
