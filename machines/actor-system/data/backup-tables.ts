@@ -38,6 +38,9 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   notice: 'shard',
   reported: 'shard',
   permitEpoch: 'dropped',
+  quotaEpoch: 'dropped',
+  rate: 'actor',
+  rateDue: 'due',
   partitions: 'dropped',
 };
 

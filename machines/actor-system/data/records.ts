@@ -15,7 +15,7 @@ export const TABLES = {
   actor: 'actor',
   /** `[machine, id, version]`: a large snapshot of the actor, or a patch for the previous version. See `SnapshotLog`. */
   snapshot: 'dat',
-  /** `[time, machine, id]`: an empty value. The actor must be in memory from this time on. */
+  /** `[time, machine, id]`: the actor must be in memory from this time on. The value is its lane, or empty. */
   due: 'due',
   /** `[machine, id, index]`: a watcher of the actor. */
   watcher: 'by',
@@ -67,6 +67,12 @@ export const TABLES = {
   reported: 'reported',
   /** `[]`: the number of runs in which the shard has exchanged permits with other shards. */
   permitEpoch: 'permitEpoch',
+  /** `[]`: the epoch of the last run in which the shard has exchanged notes about quotas with other shards. */
+  quotaEpoch: 'quotaEpoch',
+  /** `['', quota]`: the recent starts of a quota with a rate. It is placed like an actor with this key. */
+  rate: 'rate',
+  /** `[time, '', quota]`: an empty value. The record in `rate` may have expired by this time. */
+  rateDue: 'rateDue',
   /** `[]`: for each partition, the node, thread and epoch of the executor that it was last assigned to. */
   partitions: 'partitions',
 } as const;

@@ -6,6 +6,7 @@ import type { EventsRead, ReadEvents, ReadsLost } from './emitted-events.ts';
 import { type Encoded, type Format, formatOf, listOf, PLAIN, tupleOf, variantsOf } from './format.ts';
 import type { Inquire, Inquired } from './inquiries.ts';
 import { type ActorKey, type Operation, REVISION, type Revision } from './operations.ts';
+import type { QuotaNotes } from './quota-messages.ts';
 
 // Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.
 
@@ -317,6 +318,7 @@ export type ToShard =
   | BackupRequest
   | Forward
   | Forwarded
+  | QuotaNotes
   | PermitDemand
   | PermitGrant;
 export type FromShard =

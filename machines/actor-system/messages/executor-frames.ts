@@ -67,7 +67,7 @@ const STATE = tupleOf<State>({
   notifications: listOf(tupleOf<StateNotification>({ kind: PLAIN, data: PLAIN })),
   type: PLAIN,
   value: PLAIN,
-  claims: listOf(tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN })),
+  claims: listOf(tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN, quota: mapOf() })),
   hasLosses: PLAIN,
   terms: PLAIN,
 });
@@ -98,6 +98,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       stopped: OF_ACTOR,
       pinned: OF_ACTOR,
       emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT) },
+      started: { ...OF_ACTOR, ticket: PLAIN },
       threw: FAILURE,
       failed: FAILURE,
       indexed: { ...OF_ACTOR, terms: PLAIN },

@@ -3,6 +3,7 @@ import type { EmitBatch, Recording } from './emitted-events.ts';
 import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
 import type { ActorKey, InputOperation, MachineOperation, Operation } from './operations.ts';
+import type { Limits } from './quota-messages.ts';
 import type { StateText } from './summary.ts';
 import type { Term } from './terms.ts';
 import type { TraceContext } from './trace-context.ts';
@@ -167,9 +168,11 @@ export type TaskFrame =
 export interface Claim {
   /** Identifies the attempt within its actor. */
   readonly ticket: string;
-  /** Identifies its logic within the system. */
+  /** Identifies its logic, and its key if it has one, within the system. */
   readonly pool: string;
   readonly limit: number;
+  /** Set if the logic has a key or a rate. */
+  readonly quota?: Pick<Limits, 'rate'> | undefined;
 }
 
 /**
@@ -246,6 +249,8 @@ export type Report =
   | (ForActivation & { readonly kind: 'pinned' })
   /** The events of a step directly precede its {@link StateReport}, so one transaction stores both. */
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
+  /** The attempt of a {@link Claim} with a rate has started. */
+  | (ForActivation & { readonly kind: 'started'; readonly ticket: string })
   | FailureReport
   | IndexedReport
   | (ForActivation & { readonly kind: 'unreadable'; readonly error: Uint8Array })

@@ -155,7 +155,17 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     listener,
     defer,
   );
-  const permits = new Permits({ node, nodes, origin, journal, transaction, executors, clock });
+  const permits = new Permits({
+    node,
+    nodes,
+    origin,
+    journal,
+    reads,
+    records,
+    transaction,
+    executors,
+    clock,
+  });
 
   // lifecycle/
   /** Operations that actors have sent. The shard routes them before it commits. */
@@ -244,7 +254,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
       defer,
       introduce,
       interrupt(lost) {
-        for (const { key } of crashes.interrupt(lost)) wakeUps.noteInterrupted(key);
+        for (const { key, lane } of crashes.interrupt(lost)) wakeUps.noteInterrupted(key, lane);
         reindex.interrupt();
       },
       left: listener.left,
@@ -389,6 +399,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     notices,
     outbox,
     permits.pools,
+    permits.quotas,
     machines,
     stranded,
     keyRecords,

@@ -5,6 +5,7 @@ import { keyOf } from '../messages/operations.ts';
 import type { ShardBackend } from './backend.ts';
 import { Sessions } from './delivery/sessions.ts';
 import { restoredOperationsIn } from './delivery/stored-operations.ts';
+import { firstRateDueMs } from './executors/rate-records.ts';
 import { readReplies } from './responses/stored-replies.ts';
 import { ActorRecords } from './storage/actor-records.ts';
 import { keyHashOf, keyTimesIn } from './storage/key-records.ts';
@@ -24,6 +25,7 @@ const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.indexed],
   [TABLES.reported],
   [TABLES.permitEpoch],
+  [TABLES.quotaEpoch],
   [TABLES.partitions],
   [TABLES.offsetFloor],
   [TABLES.sessionCounters, 'client'],
@@ -36,6 +38,7 @@ export function canRecover(reads: Reads, nodes: readonly string[], { fitsKey }: 
   const records = new ActorRecords(journal);
   const hasFirstActor = reads.isReady(() => records.isEmpty(), 1);
   const hasOldestKey = reads.isReady(() => keyTimesIn(journal).next(), 1);
+  const hasOldestRate = reads.isReady(() => firstRateDueMs(journal), 1);
   const probe = (): void => {
     convertFormat4(journal);
     for (const table of RECOVERED_TABLES) Array.from(journal.range([table]));
@@ -48,7 +51,7 @@ export function canRecover(reads: Reads, nodes: readonly string[], { fitsKey }: 
       if (hash !== undefined) journal.get([TABLES.key, hash]);
     }
   };
-  return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasFirstActor && hasOldestKey;
+  return reads.isReady(probe, Number.POSITIVE_INFINITY) && hasFirstActor && hasOldestKey && hasOldestRate;
 }
 
 /** Returns the writes that upgrade a journal or initialize an empty one, or none if the journal is current. */

@@ -52,6 +52,7 @@ const WORK = [
   'readEvents',
   'permitDemand',
   'permitGrant',
+  'quotaNotes',
   'backupRequest',
 ] as const;
 const OTHERS = ['closeSession', 'poll', 'forwarded', 'count'] as const;

@@ -217,6 +217,9 @@ export class Shard {
       case 'permitGrant':
         permits.pools.receive(nodeOf(message.from), message);
         return;
+      case 'quotaNotes':
+        permits.quotas.receive(nodeOf(message.from), message);
+        return;
       case 'list':
         inquiries.listKeys(message);
         return;
@@ -363,7 +366,7 @@ export class Shard {
     }
     if (balancer === undefined) introduce(link);
     else balancer.noteEnded(link);
-    for (const { key } of crashes.executorEnded(end, link)) wakeUps.noteInterrupted(key);
+    for (const { key, lane } of crashes.executorEnded(end, link)) wakeUps.noteInterrupted(key, lane);
     this.#parts.reindex.interrupt(end);
     this.#noteSettled(link);
   }

@@ -1,5 +1,6 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
+import type { Limits } from '../../messages/quota-messages.ts';
 
 /** The type of the event that carries the result of an attempt to its actor. It is stored in mailboxes. */
 export const ATTEMPT_ENDED = 'synod.retry.ended';
@@ -13,6 +14,14 @@ export interface AttemptTrace {
   end(): void;
 }
 
+/** An attempt that needs a permit. */
+export interface PermitRequest extends Limits {
+  readonly attempt: number;
+  /** Undefined if the limits apply to the logic as a whole. */
+  readonly key: string | undefined;
+  readonly start: () => void;
+}
+
 /** The services that `withRetry` needs, which differ between an actor system and plain XState. */
 export interface AttemptHost {
   /** Starts a timer that does not survive a restart. */
@@ -20,10 +29,10 @@ export interface AttemptHost {
   /** Sends the actor an event from its own asynchronous code. An actor system stores the event first. */
   post(actor: AnyActorRef, event: EventObject): void;
   /**
-   * Calls `start` once fewer than `limit` attempts of the actor's logic hold a permit, but never before it has
-   * returned. The returned function releases the permit, or withdraws the request.
+   * Calls `start` once the limits of the actor's logic and key allow it, but never before it has returned. The
+   * returned function releases the permit, or withdraws the request.
    */
-  acquire(actor: AnyActorRef, attempt: number, limit: number, start: () => void): Cancel;
+  acquire(actor: AnyActorRef, request: PermitRequest): Cancel;
   /** Restarts the back-off of a restored actor by calling `schedule`, or ends it by sending `due`. */
   resumeBackOff(actor: AnyActorRef, schedule: () => void, due: EventObject): void;
   traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;

@@ -5,7 +5,7 @@ import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import { describeThrown } from '../thrown.ts';
 import { ATTEMPT_ENDED, ATTEMPT_STARTED, type AttemptHost, type AttemptTrace } from './attempt-host.ts';
-import type { RetryPolicy } from './policy.ts';
+import { limitKeyOf, type RetryPolicy } from './policy.ts';
 
 /** The function that was passed to `fromPromise`. */
 export type PromiseCreator = (
@@ -75,9 +75,9 @@ export class Attempt {
   }
 
   begin(): void {
-    const { policy, host, scope, number } = this.#options;
-    if (policy.concurrencyMax === Number.POSITIVE_INFINITY) this.#run();
-    else this.#release = host.acquire(scope.self, number, policy.concurrencyMax, () => this.#run());
+    const { concurrencyMax, rate } = this.#options.policy;
+    if (concurrencyMax === Number.POSITIVE_INFINITY && rate === undefined) this.#run();
+    else this.#acquire();
   }
 
   /** Aborts the promise if it is still running, and releases the permit. */
@@ -86,6 +86,29 @@ export class Attempt {
     if (this.#end()) this.#controller?.abort();
     this.#trace?.end();
     this.#release?.();
+  }
+
+  #acquire(): void {
+    const { policy, host, scope, input, number: attempt } = this.#options;
+    const { concurrencyMax, rate } = policy;
+    let key: string | undefined;
+    try {
+      key = limitKeyOf(policy, input);
+    } catch (error) {
+      // Another attempt would have the same input. The actor stays in memory until the result has been posted.
+      this.#controller = new AbortController();
+      void Promise.resolve().then(() =>
+        this.#post({ kind: 'error', lastError: describeError(error), error }),
+      );
+      return;
+    }
+    this.#release = host.acquire(scope.self, {
+      attempt,
+      key,
+      concurrencyMax,
+      rate,
+      start: () => this.#run(),
+    });
   }
 
   #run(): void {

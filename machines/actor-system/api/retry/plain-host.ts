@@ -1,17 +1,26 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
+import { currentDateMs } from '../../../../actors/platform/real-time.ts';
 import { clockOf } from '../../../../actors/xstate/actors.ts';
-import type { AttemptHost } from './attempt-host.ts';
+import type { AttemptHost, PermitRequest } from './attempt-host.ts';
+import { Quota } from './quota.ts';
+import { RateWindow } from './rate-window.ts';
 
-interface Request {
-  readonly start: () => void;
+interface Ticket extends PermitRequest {
+  readonly actor: AnyActorRef;
+}
+
+interface Pool {
+  readonly quota: Quota<Ticket>;
+  readonly window: RateWindow;
+  cancelTimer?: Cancel | undefined;
 }
 
 /** Runs the attempts of one `withRetry` logic under XState's own `createActor`. */
 export class PlainHost implements AttemptHost {
-  /** In order of arrival. */
-  readonly #waiting = new Set<Request>();
-  readonly #holding = new Set<Request>();
+  readonly #pools = new Map<string | undefined, Pool>();
+  /** The number of pools at which to remove the idle ones. Timers for that would keep the process alive. */
+  #sweepSize = 0;
 
   after(actor: AnyActorRef, ms: number, run: () => void): Cancel {
     const clock = clockOf(actor);
@@ -24,14 +33,15 @@ export class PlainHost implements AttemptHost {
     actor.send(event);
   }
 
-  acquire(_actor: AnyActorRef, _attempt: number, limit: number, start: () => void): Cancel {
-    const request = { start };
-    const grantSoon = () => void Promise.resolve().then(() => this.#grant(limit));
-    this.#waiting.add(request);
+  acquire(actor: AnyActorRef, request: PermitRequest): Cancel {
+    const ticket = { ...request, actor };
+    const pool = this.#pools.get(request.key) ?? this.#addPool(ticket);
+    const grantSoon = () => void Promise.resolve().then(() => this.#grant(pool));
+    pool.quota.enqueue(ticket);
     grantSoon();
     return () => {
-      this.#waiting.delete(request);
-      if (this.#holding.delete(request)) grantSoon();
+      pool.quota.remove(ticket);
+      grantSoon();
     };
   }
 
@@ -40,14 +50,37 @@ export class PlainHost implements AttemptHost {
     schedule();
   }
 
-  #grant(limit: number): void {
-    for (const request of this.#waiting) {
-      if (this.#holding.size >= limit) return;
-      this.#waiting.delete(request);
-      this.#holding.add(request);
-      request.start();
+  #addPool({ actor, key, rate }: Ticket): Pool {
+    if (this.#pools.size >= this.#sweepSize) {
+      const nowMs = timeOf(actor);
+      for (const [other, { quota, window }] of this.#pools)
+        if (quota.isEmpty && (window.endMs ?? nowMs) <= nowMs) this.#pools.delete(other);
+      this.#sweepSize = 2 * this.#pools.size;
     }
+    const pool = { quota: new Quota<Ticket>(), window: new RateWindow(rate?.perMs ?? 0) };
+    this.#pools.set(key, pool);
+    return pool;
   }
+
+  #grant(pool: Pool): void {
+    const { quota, window } = pool;
+    pool.cancelTimer?.();
+    pool.cancelTimer = undefined;
+    const actor = quota.first?.actor;
+    if (actor === undefined) return;
+    const dueMs = quota.grant(window, timeOf(actor), (ticket) => {
+      const counts = quota.noteStart(ticket);
+      ticket.start();
+      if (counts) window.add(timeOf(actor), 1);
+    });
+    if (dueMs !== undefined)
+      pool.cancelTimer = this.after(actor, Math.max(0, dueMs - timeOf(actor)), () => this.#grant(pool));
+  }
+}
+
+/** Returns the time that belongs to an actor's timers. Of XState's clocks, only the simulated one has its own. */
+function timeOf(actor: AnyActorRef): number {
+  return (clockOf(actor) as { now?(): number }).now?.() ?? currentDateMs();
 }
 
 /** XState's default clock fires longer delays immediately. */

@@ -1,15 +1,20 @@
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import {
   callback,
+  checkOption,
   checkOptions,
   countMax,
   milliseconds,
   optionsOf,
+  type Rule,
+  required,
+  whole,
   withDefaults,
 } from '../../../../actors/support/options.ts';
+import type { Rate } from '../../messages/quota-messages.ts';
 
-/** Options for `withRetry`. */
-export interface RetryOptions {
+/** Options for `withRetry`. `Input` is the input of the promise, and matters only for `key`. */
+export interface RetryOptions<Input = unknown> {
   /** The maximum number of attempts, including the first. Can be `Infinity`. Defaults to 5. */
   readonly attemptsMax?: number | undefined;
   /**
@@ -30,13 +35,25 @@ export interface RetryOptions {
    */
   readonly retryIf?: ((error: unknown, attempt: number) => boolean | PromiseLike<boolean>) | undefined;
   /**
-   * The maximum number of attempts of this logic that run at the same time in the whole actor system.
-   * Defaults to `Infinity`.
+   * The maximum number of attempts of this logic, or of each `key`, that run at the same time in the whole actor
+   * system. Defaults to `Infinity`.
    */
   readonly concurrencyMax?: number | undefined;
+  /**
+   * Starts at most `count` attempts of this logic, or of each `key`, in any period of `perMs` in the whole actor
+   * system. By default, there is no such limit.
+   */
+  readonly rate?: Rate | undefined;
+  /**
+   * Returns the key to which `concurrencyMax` and `rate` apply, such as a tenant. If it throws, or returns neither a
+   * string nor a number, the invocation fails without an attempt.
+   */
+  readonly key?: ((args: { readonly input: Input }) => string | number) | undefined;
 }
 
-export type RetryPolicy = { readonly [Name in keyof RetryOptions]-?: NonNullable<RetryOptions[Name]> };
+export type RetryPolicy = Pick<RetryOptions, 'rate' | 'key'> & {
+  readonly [Name in Exclude<keyof RetryOptions, 'rate' | 'key'>]: NonNullable<RetryOptions[Name]>;
+};
 
 const DEFAULTS: RetryPolicy = {
   attemptsMax: 5,
@@ -55,6 +72,8 @@ const RETRY_OPTIONS = optionsOf<RetryPolicy>(
     timeoutMs: milliseconds(1, Number.POSITIVE_INFINITY),
     retryIf: callback,
     concurrencyMax: countMax(1),
+    rate: optionsOf<Rate>({ count: required(whole(1)), perMs: required(milliseconds(1)) }),
+    key: callback,
   },
   {
     defaults: DEFAULTS,
@@ -62,14 +81,34 @@ const RETRY_OPTIONS = optionsOf<RetryPolicy>(
   },
 );
 
+const KEY: Rule = {
+  expected: 'the function to return a string or a finite number',
+  isRequired: true,
+  accepts: (value) => typeof value === 'string' || Number.isFinite(value),
+};
+
 /**
  * Returns the options with defaults applied.
  * @throws BadOptionError if an option is invalid.
  */
-export function retryPolicy(options: RetryOptions | undefined): RetryPolicy {
+export function retryPolicy(options: RetryOptions<never> | undefined): RetryPolicy {
   checkOptions(RETRY_OPTIONS, options);
   const backOffMsMax = Math.max(DEFAULTS.backOffMsMax, options?.backOffMs ?? 0);
-  return withDefaults({ ...DEFAULTS, backOffMsMax }, options as Partial<RetryPolicy> | undefined);
+  const policy = withDefaults({ ...DEFAULTS, backOffMsMax }, options as Partial<RetryPolicy> | undefined);
+  const { rate } = policy;
+  // The rate is sent to other threads, so it must be plain data.
+  return { ...policy, rate: rate && { count: rate.count, perMs: rate.perMs } };
+}
+
+/**
+ * Returns the key to which the limits of an invocation apply, or undefined if they apply to the whole logic.
+ * @throws BadOptionError if the `key` function returns an invalid value. Also throws what that function throws.
+ */
+export function limitKeyOf({ key }: RetryPolicy, input: unknown): string | undefined {
+  if (key === undefined) return undefined;
+  const value = key({ input });
+  checkOption(KEY, value, 'key');
+  return String(value);
 }
 
 /**

@@ -79,7 +79,7 @@ const PROMISE_LOGIC: Rule = {
  */
 export function withRetry<Output, Input, Emitted extends EventObject = EventObject>(
   logic: PromiseActorLogic<Output, Input, Emitted>,
-  options?: RetryOptions,
+  options?: RetryOptions<NoInfer<Input>>,
 ): RetryActorLogic<Output, Input, Emitted> {
   checkOption(PROMISE_LOGIC, logic, 'logic');
   const policy = retryPolicy(options);

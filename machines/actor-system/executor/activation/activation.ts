@@ -317,6 +317,10 @@ export class Activation implements InstanceOptions {
     this.#monitor.tracer.noteChild(child, number);
   }
 
+  attemptStarted(ticket: string): void {
+    this.#host.report({ kind: 'started', activation: this.number, ticket });
+  }
+
   traceAttempt(child: AnyActorRef, attempt: number): AttemptTrace {
     return this.#monitor.tracer.traceAttempt(child, attempt);
   }

@@ -1,7 +1,8 @@
+import { createHash } from 'node:crypto';
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
 import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
-import type { AttemptHost, AttemptTrace } from '../../api/retry/attempt-host.ts';
+import type { AttemptHost, AttemptTrace, PermitRequest } from '../../api/retry/attempt-host.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import { machineOf } from '../../messages/operations.ts';
@@ -15,8 +16,13 @@ export interface InstanceAttemptsOptions {
   readonly alarm: Alarm;
   readonly timeMs: () => number;
   arrived(input: Input): void;
+  /** Called after an attempt with a rate has started. */
+  attemptStarted?(ticket: string): void;
   traceAttempt?(child: AnyActorRef, attempt: number): AttemptTrace;
 }
+
+/** The name of a quota is part of journal keys, so a longer one is replaced by its hash. */
+const QUOTA_NAME_LENGTH_MAX = 128;
 
 interface Request {
   readonly claim: Claim;
@@ -47,9 +53,10 @@ export class InstanceAttempts implements AttemptHost {
   grant(ticket: string): void {
     const request = this.#requests.get(ticket);
     if (request === undefined) return;
-    const { start } = request;
+    const { claim, start } = request;
     request.start = undefined;
     start?.();
+    if (claim.quota?.rate !== undefined) this.#options.attemptStarted?.(ticket);
   }
 
   after(_child: AnyActorRef, ms: number, run: () => void): Cancel {
@@ -64,12 +71,14 @@ export class InstanceAttempts implements AttemptHost {
     return this.#options.traceAttempt?.(child, attempt);
   }
 
-  acquire(child: AnyActorRef, attempt: number, limit: number, start: () => void): Cancel {
+  acquire(child: AnyActorRef, { attempt, key, concurrencyMax, rate, start }: PermitRequest): Cancel {
     const ticket = `${this.#family.numberOf(child)}.${attempt}`;
-    this.#requests.set(ticket, {
-      claim: { ticket, pool: this.#poolOf(child), limit },
-      start,
-    });
+    const pool = this.#poolOf(child);
+    const claim: Claim =
+      key === undefined && rate === undefined
+        ? { ticket, pool, limit: concurrencyMax }
+        : { ticket, pool: quotaNameOf(pool, key), limit: concurrencyMax, quota: { rate } };
+    this.#requests.set(ticket, { claim, start });
     return () => void this.#requests.delete(ticket);
   }
 
@@ -94,4 +103,9 @@ export class InstanceAttempts implements AttemptHost {
     const { key, logic } = this.#options;
     return logic.locationOf(logicOf(child)!).place || ['', machineOf(key), ...staticPathOf(child)].join('/');
   }
+}
+
+function quotaNameOf(logic: string, key: string | undefined): string {
+  const name = JSON.stringify([logic, key]);
+  return name.length <= QUOTA_NAME_LENGTH_MAX ? name : createHash('sha256').update(name).digest('base64url');
 }

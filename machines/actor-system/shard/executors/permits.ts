@@ -1,15 +1,21 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
+import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Executors } from './executors.ts';
 import { PermitPools, type PermitPoolsOptions } from './permit-pools.ts';
+import { Quotas, type QuotasOptions } from './quotas.ts';
+
+/** Bounds the length of a lane's name. */
+const LANE_POOLS_MAX = 4;
 
 interface Request {
   readonly claimant: Claimant;
   readonly ticket: string;
   readonly pool: string;
+  readonly isQuota: boolean;
   /** `granted`: the permit is reserved while the actor loads. `sent`: the executor may run the attempt. */
   state: 'waiting' | 'granted' | 'sent';
 }
@@ -23,12 +29,13 @@ interface Claimant {
   cancelAlarm: Cancel | undefined;
 }
 
-export interface PermitsOptions extends PermitPoolsOptions {
+export interface PermitsOptions extends PermitPoolsOptions, QuotasOptions {
   readonly executors: Executors;
 }
 
 /**
- * Enforces the `concurrencyMax` of `withRetry` for the actors of a shard.
+ * Enforces the limits of `withRetry` for the actors of a shard. Logic with a key or a rate gets its permits from
+ * {@link Quotas}. Other logic gets them from {@link PermitPools}, whose messages earlier releases understand too.
  *
  * Permits are not stored, so none can leak in a crash or a failover. Instead, an actor with claims is stored as
  * overdue since it began to wait. The next run of the shard therefore loads these actors in their original
@@ -36,12 +43,14 @@ export interface PermitsOptions extends PermitPoolsOptions {
  */
 export class Permits {
   readonly pools: PermitPools<Request>;
+  readonly quotas: Quotas<Request>;
   readonly #options: PermitsOptions;
   readonly #claimants = new Map<string, Claimant>();
 
   constructor(options: PermitsOptions) {
     this.#options = options;
     this.pools = new PermitPools(options);
+    this.quotas = new Quotas(options);
   }
 
   /** Returns whether an actor is waiting for a permit or holds one. */
@@ -59,6 +68,7 @@ export class Permits {
     claims: readonly Claim[] | undefined,
     dueMs: number | undefined,
   ): number | undefined {
+    actor.lane = dueMs === ALWAYS_DUE ? undefined : claims && laneOf(claims);
     if (claims === undefined) {
       this.#retain(actor, () => false);
       return dueMs;
@@ -69,9 +79,10 @@ export class Permits {
     const claimant = this.#claimants.get(name) ?? { key, requests: [], timerMs: 0, cancelAlarm: undefined };
     this.#claimants.set(name, claimant);
     claimant.timerMs = dueMs;
-    const requests = Array.from(added.values(), ({ ticket, pool, limit }) => {
-      const request: Request = { claimant, ticket, pool, state: 'waiting' };
-      this.pools.request(pool, limit, request);
+    const requests = Array.from(added.values(), ({ ticket, pool, limit, quota }) => {
+      const request: Request = { claimant, ticket, pool, isQuota: quota !== undefined, state: 'waiting' };
+      if (quota === undefined) this.pools.request(pool, limit, request);
+      else this.quotas.request(pool, { concurrencyMax: limit, rate: quota.rate }, request);
       return request;
     });
     claimant.requests = claimant.requests.concat(requests);
@@ -80,12 +91,21 @@ export class Permits {
     return Math.min(dueMs ?? nowMs, record!.dueMs || nowMs, nowMs);
   }
 
+  noteStarted({ name }: ManagedActor, ticket: string): void {
+    const request = this.#claimants.get(name)?.requests.find((other) => other.ticket === ticket);
+    if (request?.isQuota) this.quotas.noteStarted(request);
+  }
+
   /** Releases the permits that an actor cannot use in the lifecycle state that it has entered. */
   noteState(actor: ManagedActor): void {
     const { state } = actor;
     if (state === 'loading' || state === 'running' || state === 'stopping') return;
     // An actor that is evicted, or has lost its executor, keeps its position in the queue.
-    this.#retain(actor, (request) => state === 'evicted' && request.state === 'waiting');
+    this.#retain(actor, (request) => {
+      // The executor may have ended before it could report the start.
+      if (request.isQuota && request.state === 'sent') this.quotas.noteStarted(request);
+      return state === 'evicted' && request.state === 'waiting';
+    });
   }
 
   /**
@@ -106,11 +126,13 @@ export class Permits {
    * records must be read first.
    */
   grant(load: (key: ActorKey) => ManagedActor | undefined): void {
-    this.pools.settle((request) => {
+    const granted = (request: Request): void => {
       request.state = 'granted';
       const actor = load(request.claimant.key);
       if (actor?.state === 'running') this.#send(actor, request);
-    });
+    };
+    this.pools.settle(granted);
+    this.quotas.settle(granted);
   }
 
   #send({ key, activation }: ManagedActor, request: Request): void {
@@ -129,10 +151,16 @@ export class Permits {
     claimant.cancelAlarm?.();
     claimant.cancelAlarm = undefined;
     claimant.requests = claimant.requests.filter((request) => {
-      const isKept = keeps(request);
-      if (!isKept) this.pools.release(request.pool, request);
-      return isKept;
+      if (keeps(request)) return true;
+      if (request.isQuota) this.quotas.release(request);
+      else this.pools.release(request.pool, request);
+      return false;
     });
     if (claimant.requests.length === 0) this.#claimants.delete(name);
   }
+}
+
+function laneOf(claims: readonly Claim[]): string | undefined {
+  const pools = new Set(claims.flatMap(({ pool, quota }) => (quota === undefined ? [] : pool)));
+  return [...pools].slice(0, LANE_POOLS_MAX).join() || undefined;
 }

@@ -54,6 +54,8 @@ export class Reports {
       transaction.hurry();
       runner.change(actor, 'stopped');
       runner.advance(actor);
+    } else if (report.kind === 'started') {
+      if (actor !== undefined) this.#options.permits.noteStarted(actor, report.ticket);
     } else if (actor?.state === 'loading' || actor?.state === 'running') {
       const cause = report.kind === 'stepped' || report.kind === 'threw' ? actor.mailbox.at(0) : undefined;
       if (report.kind !== 'loaded') transaction.hurry();

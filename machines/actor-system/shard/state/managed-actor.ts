@@ -58,6 +58,12 @@ export class ManagedActor {
   isUsed = true;
   /** Whether the stored snapshot lacks values that the executor has, such as functions or class instances. */
   hasLosses = false;
+  /**
+   * Names the quotas that the actor is waiting for. When many such actors must be loaded, their lanes take turns. It
+   * is stored with the due time, and an outdated value only affects that order.
+   */
+  lane: string | undefined;
+  #storedLane: string | undefined;
   /** Describes the auxiliary records that the journal holds for this actor. */
   #stored: { dueMs: number | undefined; watchers: number } & Pick<
     ActorRecord,
@@ -129,17 +135,20 @@ export class ManagedActor {
 
   /** Adds the writes that bring the journal up to date. Returns whether records of a snapshot may have been deleted. */
   collect(writes: JournalWrite[], options: CollectOptions): boolean {
-    const { key, record } = this;
+    const { key, record, lane } = this;
     const { snapshot, dueMs, watchers = [], failedOperation, heldResponses } = record ?? {};
     const stored = this.#stored;
     const replaced = stored.snapshot === snapshot ? undefined : stored.snapshot;
     replaced?.delete(key, writes);
     const isCompacted = snapshot?.collect(key, writes, options) === true;
     writes.push(record === undefined ? remove([TABLES.actor, ...key]) : actorWrite(key, record));
-    if (dueMs !== stored.dueMs) {
-      if (stored.dueMs !== undefined) writes.push(remove(dueKey({ dueMs: stored.dueMs, key })));
-      if (dueMs !== undefined) writes.push({ key: dueKey({ dueMs, key }), value: NOTHING });
+    if (dueMs !== stored.dueMs && stored.dueMs !== undefined)
+      writes.push(remove(dueKey({ dueMs: stored.dueMs, key })));
+    if (dueMs !== undefined && (dueMs !== stored.dueMs || lane !== this.#storedLane)) {
+      const position = dueKey({ dueMs, key });
+      writes.push(lane === undefined ? { key: position, value: NOTHING } : put(position, lane));
     }
+    this.#storedLane = lane;
     if (this.#replacedWatchers !== undefined) {
       for (const index of this.#replacedWatchers)
         if (index < this.#currentWatchers)

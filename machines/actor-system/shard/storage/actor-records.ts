@@ -65,8 +65,9 @@ export class ActorRecords {
    * Yields the actors that have a due time, earliest first. Reflects at least the state at the last
    * {@link settle}.
    */
-  *due(from: DuePosition): IterableIterator<Required<DuePosition>> {
-    for (const [key] of this.#settled.range([TABLES.due], dueKey(from))) yield readDueKey(key);
+  *due(from: DuePosition): IterableIterator<Required<DuePosition> & { readonly lane?: string }> {
+    for (const [key, lane] of this.#settled.range([TABLES.due], dueKey(from)))
+      yield lane.byteLength === 0 ? readDueKey(key) : { ...readDueKey(key), lane: readValue<string>(lane)! };
   }
 
   /** Returns the run of the shard that last failed to load an actor, as of the last {@link settle}. */

@@ -45,6 +45,8 @@ export class WakeUps {
   readonly #options: WakeUpsOptions;
   /** Actors whose executor has crashed, or whose timer became due while they were waiting for a permit. */
   readonly #interrupted = new Queue<ActorKey>();
+  /** Due actors that wait for quotas, by lane and unique name. The first lane has the next turn. */
+  readonly #lanes = new Map<string, Map<string, ActorKey>>();
   /** Due actors whose partition is loading as much as it may, in the order in which they became due. */
   readonly #postponed = new Map<Partition, Queue<ActorKey>>();
   #postponedCount = 0;
@@ -72,8 +74,9 @@ export class WakeUps {
     this.#setAlarm(dueMs);
   }
 
-  noteInterrupted(key: ActorKey): void {
-    this.#interrupted.push(key);
+  noteInterrupted(key: ActorKey, lane?: string): void {
+    if (lane === undefined) this.#interrupted.push(key);
+    else this.#lanes.set(lane, (this.#lanes.get(lane) ?? new Map()).set(uniqueName(key), key));
   }
 
   /**
@@ -83,7 +86,8 @@ export class WakeUps {
   wake(): void {
     const { directory, runner, loads, reads, clock } = this.#options;
     if (directory.unloaded.size === 0) this.#stalledMs = undefined;
-    const hasQueued = this.#interrupted.length > 0 || this.#postponedCount > 0 || this.#unread.size > 0;
+    const hasQueued =
+      this.#interrupted.length + this.#lanes.size + this.#postponedCount + this.#unread.size > 0;
     if (
       loads.isFull ||
       directory.isFull ||
@@ -156,6 +160,10 @@ export class WakeUps {
       }
     if (this.#postponedCount >= POSTPONED_MAX) return;
     for (const key of this.#due()) {
+      if (key === undefined) {
+        yield key;
+        continue;
+      }
       const partition = executors.partitionOf(key);
       if (loads.hasRoomIn(partition)) {
         yield key;
@@ -169,10 +177,22 @@ export class WakeUps {
     }
   }
 
-  *#due(): IterableIterator<ActorKey> {
-    const { directory, permits, records, reads, clock } = this.#options;
+  /** Lanes come last and take turns, so that the backlog of one quota delays neither timers nor other quotas. */
+  *#due(): IterableIterator<ActorKey | undefined> {
     while (this.#interrupted.length > 0) yield this.#interrupted.shift()!;
-    if (!this.#isDue) return;
+    if (this.#isDue) yield* this.#stored();
+    if (this.#isDue) return;
+    for (const [lane, keys] of this.#lanes) {
+      const [name, key] = keys.entries().next().value!;
+      keys.delete(name);
+      this.#lanes.delete(lane);
+      if (keys.size > 0) this.#lanes.set(lane, keys);
+      yield key;
+    }
+  }
+
+  *#stored(): IterableIterator<ActorKey | undefined> {
+    const { directory, permits, records, reads, clock } = this.#options;
     const nowMs = clock.timeMs();
     for (const due of reads.scan(records.due(this.#from))) {
       if (due === undefined) {
@@ -180,14 +200,16 @@ export class WakeUps {
         this.#isMailFirst = true;
         return;
       }
-      const { dueMs, key } = due;
+      const { dueMs, key, lane } = due;
       this.#from = due;
       if (dueMs > nowMs) {
         this.#isDue = false;
         this.#setAlarm(dueMs);
         return;
       }
-      if (directory.inMemory(key) === undefined && !permits.hasClaims(key)) yield key;
+      if (directory.inMemory(key) !== undefined || permits.hasClaims(key)) continue;
+      if (lane !== undefined) this.noteInterrupted(key, lane);
+      yield lane === undefined ? key : undefined;
     }
     this.#isDue = false;
   }

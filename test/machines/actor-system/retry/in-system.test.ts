@@ -11,7 +11,7 @@ import * as machines from './retry-machines.ts';
 const { service, HOUR_MS } = machines;
 const EVICTED_MS = 30_000;
 
-type Name = 'patient' | 'timed' | 'limited' | 'hasty' | 'redeployed' | 'renewal' | 'family';
+type Name = 'patient' | 'timed' | 'limited' | 'keyed' | 'hasty' | 'redeployed' | 'renewal' | 'family';
 
 /** Starts an actor system in virtual time. */
 async function open({
@@ -283,13 +283,18 @@ describe('concurrencyMax in an actor system', () => {
     expect(world.inputs()).to.deep.equal(['a', 'b', 'a']);
   });
 
-  for (const shard of [0, 1])
-    it(`neither leaks nor duplicates a permit when thread ${shard} of an in-memory system restarts`, async () => {
+  for (const [shard, name] of [
+    [0, 'limited'],
+    [1, 'limited'],
+    [0, 'keyed'],
+    [1, 'keyed'],
+  ] as const)
+    it(`neither leaks nor duplicates a permit of ${name} logic when thread ${shard} of an in-memory system restarts`, async () => {
       await using world = await open({ shards: 2, isDurable: false });
-      const holder = await world.start('limited', 'a');
+      const holder = await world.start(name, 'a');
       await world.restart(shard);
       const hasSurvived = await world.until(holder.getSnapshot().then(Boolean, () => false));
-      for (const id of 'bc') await world.start('limited', id);
+      for (const id of ['ab', 'ac']) await world.start(name, id);
       await world.pass();
       expect(world.calls).to.have.length(hasSurvived ? 1 : 2);
     });

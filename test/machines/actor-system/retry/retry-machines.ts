@@ -86,6 +86,7 @@ const single = withRetry(pay, { concurrencyMax: 1, backOffMs: HOUR_MS });
 export const patient = payerWith(slow);
 export const timed = payerWith(withRetry(pay, { attemptsMax: 2, timeoutMs: 60_000, concurrencyMax: 1 }));
 export const limited = payerWith(single);
+export const keyed = payerWith(withRetry(pay, { concurrencyMax: 1, key: ({ input }) => input[0]! }));
 export const hasty = payerWith(single, 60_000);
 
 /** Stands for a deploy that adds or removes the wrapper: the test sets `isWrapped` while the node is down. */

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { assign, createActor, createMachine, fromCallback, fromPromise, SimulatedClock, setup } from 'xstate';
 import { nextTurn } from '../../../../actors/platform/real-time.ts';
 import { backOffAfter, retryPolicy } from '../../../../machines/actor-system/api/retry/policy.ts';
+import { RateWindow } from '../../../../machines/actor-system/api/retry/rate-window.ts';
 import {
   attemptOf,
   idempotencyKey,
@@ -81,6 +82,34 @@ describe('withRetry under createActor', () => {
     expect(started).to.deep.equal([0, 1, 3]);
   });
 
+  it('limits the concurrency and the rate of each key, and counts retries', async () => {
+    const clock = new SimulatedClock();
+    const starts: Record<string, number[]> = { failing: [], hanging: [] };
+    const call = fromPromise<void, string>(({ input }) => {
+      starts[input]!.push(clock.now());
+      return input === 'failing' ? Promise.reject() : new Promise(() => {});
+    });
+    const rate = { count: 2, perMs: 1000 };
+    const logic = withRetry(call, { key: ({ input }) => input, concurrencyMax: 1, rate, backOffMs: 100 });
+    for (const input of ['hanging', 'hanging', 'failing'])
+      createActor(logic, { input, clock })
+        .start()
+        .subscribe({ error: () => {} });
+    for (let step = 0; step < 30; step++) {
+      await nextTurn();
+      clock.increment(100);
+    }
+    expect(starts.hanging).to.deep.equal([0]);
+    expect(starts.failing!.slice(0, 3)).to.deep.equal([0, 100, 1000]);
+    expect(starts.failing![4]).to.be.at.least(2000);
+  });
+
+  it('fails without an attempt if the key is invalid', async () => {
+    const { error, retry } = await run(async () => {}, { key: () => undefined as never, concurrencyMax: 1 });
+    expect(error).to.have.property('code', 'SYNOD_BAD_OPTION');
+    expect(retry?.attempt).to.equal(1);
+  });
+
   it('resumes the back-off of a persisted snapshot', async () => {
     const logic = withRetry(
       fromPromise(async ({ self }) => (attemptOf(self) > 1 ? 'paid' : Promise.reject())),
@@ -111,6 +140,11 @@ describe('withRetry under createActor', () => {
         onDone: { actions: assign({ receipt: ({ event }) => event.output satisfies string }) },
       },
     });
+    withRetry(pay, { key: ({ input }) => input.cents satisfies number });
+    // @ts-expect-error The input has no such property.
+    withRetry(pay, { key: ({ input }) => input.tenant });
+    // @ts-expect-error A key is a string or a number.
+    withRetry(pay, { key: ({ input }) => input });
     machine.provide({ actors: { wrapped: pay, bare: withRetry(pay) } });
     // @ts-expect-error The output has the wrong type.
     machine.provide({ actors: { bare: withRetry(fromPromise<number, { cents: number }>(async () => 1)) } });
@@ -132,6 +166,9 @@ describe('withRetry under createActor', () => {
       { timeoutMs: Number.NaN },
       { backOffMs: 10, backOffMsMax: 5 },
       { retryIf: true },
+      { key: 'tenant' },
+      { rate: { count: 5 } },
+      { rate: { count: 0, perMs: 1 } },
       { maxAttempts: 3 },
     ])
       expect(() => withRetry(pay, options as never))
@@ -155,5 +192,28 @@ describe('the back-off of withRetry', () => {
       expect(Math.max(...waits)).to.be.within(0.95 * fullMs, fullMs);
     }
     expect(backOffAfter(retryPolicy({ backOffMs: 0 }), 'key', 2000)).to.equal(0);
+  });
+});
+
+describe('the window of a rate', () => {
+  it('stays small for a large count, never forgets a start early, and allows almost the full rate', () => {
+    const [count, perMs] = [500, 1000];
+    const window = new RateWindow(perMs);
+    const starts: number[] = [];
+    for (let nowMs = 0; nowMs < 10 * perMs; nowMs++) {
+      window.expire(nowMs);
+      if (window.count === count) continue;
+      window.add(nowMs, 1);
+      starts.push(nowMs);
+    }
+    expect(window.starts.length).to.be.at.most(64);
+    expect(starts.slice(count).filter((atMs, index) => atMs - starts[index]! < perMs)).to.deep.equal([]);
+    expect(starts.length).to.be.above(0.98 * 10 * count);
+  });
+
+  it('keeps a start for only one period after the clock was set back', () => {
+    const window = new RateWindow(1000, [[9000, 2]]);
+    window.expire(100);
+    expect([window.count, window.endMs]).to.deep.equal([2, 1100]);
   });
 });

@@ -1,4 +1,4 @@
-import { POLICY } from '../../protocols/actors/retries/payer-machine.ts';
+import { POLICY, RATE } from '../../protocols/actors/retries/payer-machine.ts';
 import {
   type AttemptRun,
   lastAttemptOf,
@@ -75,12 +75,29 @@ const concurrencyIsLimited: ActorInvariant<Payments> = {
             !history.wasDisruptedBy(endMs) ||
             (payment.interruption === undefined && runsOf(payment, attempt).length === 1),
         )
-        .map((run) => ({ ...run, id: payment.id })),
+        .map((run) => ({ ...run, id: payment.id, tenant: payment.tenant })),
     );
-    for (const { startMs: atMs } of counted) {
-      const active = counted.filter(({ startMs, endMs }) => startMs <= atMs && atMs < endMs);
+    for (const { startMs: atMs, tenant } of counted) {
+      const active = counted.filter(
+        (run) => run.tenant === tenant && run.startMs <= atMs && atMs < run.endMs,
+      );
       if (active.length > POLICY.concurrencyMax)
         yield `${active.map(({ id }) => id).join(', ')} were all calling the service at ${atMs} ms`;
+    }
+  },
+};
+
+/** Every run counts, including one that a crash has interrupted, and its repetition. */
+const ratesAreRespected: ActorInvariant<Payments> = {
+  name: 'Rates are respected',
+  *violations({ payments }) {
+    for (const tenant of new Set(payments.flatMap(({ tenant }) => tenant ?? []))) {
+      const starts = payments
+        .flatMap((payment) => (payment.tenant === tenant ? payment.runs.map(({ startMs }) => startMs) : []))
+        .sort((a, b) => a - b);
+      for (const [index, lastMs] of starts.slice(RATE.count).entries())
+        if (lastMs - starts[index]! + RESOLUTION_MS < RATE.perMs)
+          yield `tenant ${tenant} started ${RATE.count + 1} attempts from ${starts[index]} ms to ${lastMs} ms`;
     }
   },
 };
@@ -108,5 +125,6 @@ export const RETRY_INVARIANTS: readonly ActorInvariant<Payments>[] = [
   attemptsAreLimited,
   backOffIsRespected,
   concurrencyIsLimited,
+  ratesAreRespected,
   retriesFinish,
 ];

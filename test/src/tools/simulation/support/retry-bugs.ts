@@ -6,6 +6,7 @@ import type { InstanceTimers } from '../../../../../machines/actor-system/execut
 import { attemptOf } from '../../../../../machines/actor-system/index.ts';
 import type { PermitLedger } from '../../../../../machines/actor-system/shard/executors/permit-ledger.ts';
 import type { Permits } from '../../../../../machines/actor-system/shard/executors/permits.ts';
+import type { RateRecords } from '../../../../../machines/actor-system/shard/executors/rate-records.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 
@@ -73,6 +74,20 @@ export const RETRY_BUGS: readonly ActorBug[] = [
       return patch(prototype, {
         note(this: PermitLedger, node, demand) {
           note.call(this, node, { ...demand, held: 0 });
+        },
+      });
+    },
+  },
+  {
+    what: 'the window of a rate is not stored',
+    invariants: ['Rates are respected'],
+    settings,
+    async plant() {
+      const prototype = await prototypeOf<RateRecords>('shard/executors/rate-records', 'RateRecords');
+      const { collect } = prototype;
+      return patch(prototype, {
+        collect(this: RateRecords) {
+          collect.call(this, undefined);
         },
       });
     },

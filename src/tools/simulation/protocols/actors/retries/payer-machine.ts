@@ -12,6 +12,9 @@ export const POLICY = {
   concurrencyMax: 2,
 } as const;
 
+/** The rate of each tenant. The window is longer than most restarts take. */
+export const RATE = { count: 4, perMs: 700 } as const;
+
 /** How the payment service responds to an attempt. A `declined` payment is not retried. */
 export type Response = 'paid' | 'unavailable' | 'declined' | 'hang';
 
@@ -19,6 +22,8 @@ export interface PayerInput {
   /** Identifies the workload run to the {@link PaymentService}. */
   readonly run: string;
   readonly id: string;
+  /** The limits apply to each tenant. Payers without one use other logic, which has neither a key nor a rate. */
+  readonly tenant: string | undefined;
   /** The payer leaves its state, or throws, if it has no result after this long. */
   readonly patienceMs: number;
   readonly throws: boolean;
@@ -47,9 +52,24 @@ export function createPayer(serviceOf: (run: string) => PaymentService): Payer {
     serviceOf(run)({ id, key: idempotencyKey(self), attempt: attemptOf(self), signal }),
   );
   const retryIf = (error: unknown): boolean => !String(error).startsWith('declined');
+  const settle = { target: '#payer.settled', actions: 'keepResult' } as const;
+  const invocation = {
+    input: ({ context }: { context: PayerContext }) => context,
+    onDone: settle,
+    onError: settle,
+  };
   return setup({
     types: {} as { context: PayerContext; input: PayerInput; events: EventObject },
-    actors: { pay: withRetry(pay, { ...POLICY, retryIf }) },
+    actors: {
+      pay: withRetry(pay, { ...POLICY, retryIf }),
+      payAsTenant: withRetry(pay, { ...POLICY, retryIf, rate: RATE, key: ({ input }) => input.tenant! }),
+    },
+    actions: {
+      keepResult: assign(({ event }) => {
+        const { output, error } = event as { readonly output?: string; readonly error?: unknown };
+        return { result: output ?? (typeof error === 'string' ? error : 'timeout') };
+      }),
+    },
     delays: { patience: ({ context }) => context.patienceMs },
   }).createMachine({
     id: 'payer',
@@ -57,16 +77,16 @@ export function createPayer(serviceOf: (run: string) => PaymentService): Payer {
     initial: 'paying',
     states: {
       paying: {
-        invoke: {
-          src: 'pay',
-          input: ({ context }) => context,
-          onDone: { target: 'settled', actions: assign({ result: ({ event }) => event.output }) },
-          onError: {
-            target: 'settled',
-            actions: assign({
-              result: ({ event: { error } }) => (typeof error === 'string' ? error : 'timeout'),
-            }),
+        initial: 'choosing',
+        states: {
+          choosing: {
+            always: [
+              { guard: ({ context }) => context.tenant === undefined, target: 'alone' },
+              { target: 'asTenant' },
+            ],
           },
+          alone: { invoke: { src: 'pay', ...invocation } },
+          asTenant: { invoke: { src: 'payAsTenant', ...invocation } },
         },
         after: {
           patience: {

@@ -13,6 +13,7 @@ export interface AttemptRun {
 
 export interface Payment {
   readonly id: string;
+  readonly tenant: string | undefined;
   /** The response to each attempt, and how long it takes. */
   readonly plan: readonly { readonly response: Response; readonly ms: number }[];
   /** How the payer is interrupted if it takes too long, if at all. */

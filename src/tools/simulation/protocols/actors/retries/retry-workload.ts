@@ -25,6 +25,7 @@ const RESPONSES: readonly Response[] = [
   'declined',
   'hang',
 ];
+const TENANTS = [undefined, undefined, 'a', 'a', 'b'];
 const INTERRUPTIONS = ['leave', 'throw', 'stop'] as const;
 
 /** Starts bursts of actors that call an unreliable payment service through `withRetry`. */
@@ -85,10 +86,11 @@ export class RetryWorkload extends OptionalWorkload<RetryClient> {
     }));
     const interruption = random.next() < 0.3 ? INTERRUPTIONS[random.integer(0, 2)] : undefined;
     const afterMs = random.integer(0, PATIENCE_MS_MAX);
-    this.#payments.set(id, { id, plan, interruption, runs: [] });
+    const tenant = TENANTS[random.integer(0, TENANTS.length - 1)];
+    this.#payments.set(id, { id, tenant, plan, interruption, runs: [] });
     const hasTimer = interruption === 'leave' || interruption === 'throw';
     const patienceMs = hasTimer ? afterMs : Number.POSITIVE_INFINITY;
-    const input = { run: this.runName, id, patienceMs, throws: interruption === 'throw' };
+    const input = { run: this.runName, id, tenant, patienceMs, throws: interruption === 'throw' };
     const payer = await this.client.start('payer', { id, input, ...NO_TIMEOUT });
     if (interruption !== 'stop') return;
     await pause(this.clock, afterMs);
