@@ -19,6 +19,7 @@ export const and: typeof xstate.and = exported('and');
 export const assertEvent: typeof xstate.assertEvent = exported('assertEvent');
 export const createActor: typeof xstate.createActor = exported('createActor');
 export const createMachine: typeof xstate.createMachine = exported('createMachine');
+export const emit: typeof xstate.emit = exported('emit');
 export const enqueueActions: typeof xstate.enqueueActions = exported('enqueueActions');
 export const fromCallback: typeof xstate.fromCallback = exported('fromCallback');
 export const fromPromise: typeof xstate.fromPromise = exported('fromPromise');

@@ -96,5 +96,6 @@ export const codecs = {
   },
 };
 
+export { chat } from '../../src/actor-system/streams/machines.ts';
 export { bank, customer, household, starter } from './addressing-machines.ts';
 export { alarm, desk, echo, mailing, worker } from './shard/growth-machines.ts';

@@ -7,7 +7,7 @@ import {
   type PackedEmit,
   type Recording,
 } from '../../messages/emitted-events.ts';
-import { runsOnStart } from '../definitions/logic-kinds.ts';
+import { isPromise, runsOnStart } from '../definitions/logic-kinds.ts';
 import { hasEnded } from './children.ts';
 
 export interface EmitRecorderOptions {
@@ -60,8 +60,8 @@ export class EmitRecorder {
   attach(actor: AnyActorRef, members: Members): void {
     const ordinal = ++this.#attached;
     observeEmits(actor, (event) => {
-      // A promise may keep running after it was aborted.
-      if (this.#isStopped || (!members.isInStep && hasEnded(actor))) return;
+      // A promise may keep running after it was aborted. Other logic can emit in the step that ends it.
+      if (this.#isStopped || (hasEnded(actor) && (!members.isInStep || isPromise(actor)))) return;
       if (typeof event?.type !== 'string')
         throw new TypeError('an emitted event must be an object with a `type`');
       const run = this.#runOf(actor, ordinal, members);

@@ -16,8 +16,8 @@ import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { EventPages } from './event-pages.ts';
 
-/** A client that waits sends a message every second. One that is silent for a whole such period is presumed gone. */
-const SILENT_MS = 30_000;
+/** A client that waits sends a message every second. One that is silent for this long is presumed gone. */
+const SILENT_MS_MAX = 60_000;
 /** Limits the reads that a turn serves, and the records that it requests for them. */
 const READS_PER_TURN_MAX = 256;
 
@@ -32,7 +32,7 @@ export interface EventServerOptions {
 interface Client {
   readonly address: Address;
   readonly waiting: Map<number, Waiting>;
-  isSilent: boolean;
+  contactMs: number;
 }
 
 interface Waiting {
@@ -59,7 +59,7 @@ export class EventServer {
   handle({ from, reads, awaited }: Received<ReadEvents>): void {
     const client = this.#clients.get(from) ?? this.#addClient(from);
     const isInboxRead = this.#options.inbox?.mark();
-    client.isSilent = false;
+    client.contactMs = this.#options.clock.now();
     for (const read of reads.map(EVENT_READ.decode)) {
       if (client.waiting.has(read.id)) continue;
       const waiting = { read, client, isInboxRead };
@@ -107,19 +107,15 @@ export class EventServer {
     }
   }
 
+  /** Also drops the clients that are gone, so their number stays bounded without a timer. */
   #addClient(address: Address): Client {
-    const { clock } = this.#options;
-    const client: Client = { address, waiting: new Map(), isSilent: false };
-    const check = (): void => {
-      if (client.isSilent) {
-        for (const waiting of client.waiting.values()) this.#remove(waiting);
-        this.#clients.delete(address);
-      } else {
-        client.isSilent = true;
-        clock.after(SILENT_MS, check);
-      }
-    };
-    clock.after(SILENT_MS, check);
+    const nowMs = this.#options.clock.now();
+    for (const other of this.#clients.values()) {
+      if (nowMs - other.contactMs <= SILENT_MS_MAX) continue;
+      for (const waiting of other.waiting.values()) this.#remove(waiting);
+      this.#clients.delete(other.address);
+    }
+    const client: Client = { address, waiting: new Map(), contactMs: nowMs };
     this.#clients.set(address, client);
     return client;
   }

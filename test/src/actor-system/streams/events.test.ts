@@ -1,9 +1,8 @@
 import { expect } from 'chai';
-import type { ActorReference, EventsOptions, StreamedEvent } from '../../../../src/index.ts';
+import type { StreamedEvent } from '../../../../src/index.ts';
 import { createTestSystem, type TestSystemOptions } from '../../../../src/tools/testing/index.ts';
+import { follow } from './follow.ts';
 import { chat, executions } from './machines.ts';
-
-type Chat = ActorReference<typeof chat>;
 
 async function start(options: Partial<TestSystemOptions<{ chat: typeof chat }>> = {}) {
   executions.length = 0;
@@ -16,22 +15,6 @@ async function start(options: Partial<TestSystemOptions<{ chat: typeof chat }>> 
   });
   const actor = await system.start('chat', { id: 'c' });
   return Object.assign(system, { actor, settle: () => system.advance(1) });
-}
-
-/** Reads a stream in the background. `end` is `done`, or the code of the error. */
-function follow(actor: Chat, options?: EventsOptions) {
-  const reader = { items: [] as StreamedEvent[], lines: [] as string[], end: undefined as unknown };
-  void (async () => {
-    for await (const item of actor.events(options)) {
-      const { offset, source = 'root', event } = item;
-      reader.items.push(item);
-      reader.lines.push(`${offset} ${source} ${event.type === 'token' ? event.text : event.type}`);
-    }
-  })().then(
-    () => Object.assign(reader, { end: 'done' }),
-    (error) => Object.assign(reader, { end: error.code }),
-  );
-  return reader;
 }
 
 /** Replaces each run with the index of its first event. */
@@ -181,6 +164,15 @@ describe('actor.events', () => {
     await system.close();
     expect([aborted.end, closed.end]).to.deep.equal(['SYNOD_GIVEN_UP', 'SYNOD_CLOSED']);
     expect(await next).to.include({ done: true });
+  });
+
+  it('lets virtual time skip ahead while a reader waits', async () => {
+    await using system = await start();
+    const reader = follow(system.actor);
+    await system.advance(10 * 365 * 24 * 3_600_000);
+    await system.actor.send({ type: 'note' });
+    await system.settle();
+    expect(reader.lines).to.deep.equal(['1 root noted']);
   });
 
   it('rejects invalid options, and a system without the emitted option', async () => {

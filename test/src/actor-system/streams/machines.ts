@@ -7,18 +7,18 @@ export type Token = { type: 'token'; text: unknown };
 export interface Execution {
   emit(...texts: unknown[]): void;
   resolve(text: string): void;
-  reject(error: Error): void;
 }
 
 export const executions: Execution[] = [];
 
 const answer = fromPromise<string, unknown, Token>(
-  ({ emit }) =>
-    new Promise((resolve, reject) => {
+  ({ emit, signal }) =>
+    new Promise((resolve) => {
+      signal.addEventListener('abort', () => emit({ type: 'token', text: 'too late' }));
       const emitAll = (...texts: unknown[]): void => {
         for (const text of texts) emit({ type: 'token', text });
       };
-      executions.push({ emit: emitAll, resolve, reject });
+      executions.push({ emit: emitAll, resolve });
     }),
 );
 
@@ -76,4 +76,33 @@ export const chat = setup({
     },
     ended: { type: 'final' },
   },
+});
+
+let lastNumber = 0;
+
+/** Ends with the tokens of the execution that has produced its result. No two executions have the same tokens. */
+export const prompt = setup({
+  types: { context: {} as { tokens: unknown[] } },
+  actors: {
+    count: withRetry(
+      fromPromise<number[], unknown, Token>(async ({ emit }) => {
+        const tokens = [++lastNumber, ++lastNumber];
+        for (const text of tokens) await emit({ type: 'token', text });
+        return tokens;
+      }),
+    ),
+  },
+}).createMachine({
+  context: { tokens: [] },
+  initial: 'counting',
+  states: {
+    counting: {
+      invoke: {
+        src: 'count',
+        onDone: { target: 'done', actions: assign({ tokens: ({ event }) => event.output }) },
+      },
+    },
+    done: { type: 'final' },
+  },
+  output: ({ context }) => context.tokens,
 });

@@ -1,4 +1,5 @@
 import type { ActorRecord } from '../../../../../machines/actor-system/data/actor-record.ts';
+import { HEAD } from '../../../../../machines/actor-system/data/event-log.ts';
 import { readTable, TABLES } from '../../../../../machines/actor-system/data/records.ts';
 import { INIT } from '../../../../../machines/actor-system/messages/child-events.ts';
 import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages/history.ts';
@@ -107,6 +108,10 @@ const removedActorsLeaveNothing: ActorInvariant<StoredShard> = {
       [TABLES.snapshot]: ({ record }) => Array.from(storedVersionsOf(record), (version) => [version]),
       [TABLES.history]: ({ record: { history } }) =>
         history === undefined ? [] : Array.from(chunksOf(history), ([first]) => [first]),
+      [TABLES.emitted]: ({ record: { emitted: log } }) =>
+        log === undefined
+          ? []
+          : [[HEAD], ...Array.from({ length: log.last - log.first + 1 }, (_, index) => [log.first + index])],
       [TABLES.failedOperation]: ({ record }) => (record.failedOperation === undefined ? [] : [[]]),
       [TABLES.heldResponse]: ({ record }) => numbers(record.heldResponses),
       [TABLES.watcher]: ({ record }) => numbers(record.watchers),

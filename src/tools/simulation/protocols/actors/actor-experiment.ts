@@ -33,6 +33,7 @@ import { RetryWorkload } from './retries/retry-workload.ts';
 import { ScheduleWorkload } from './schedules/schedule-workload.ts';
 import { type ActorExperimentSettings, settingsOf } from './settings.ts';
 import { openRun } from './simulated-machines.ts';
+import { StreamWorkload } from './streams/stream-workload.ts';
 import { type ActorWorld, OWNER } from './worlds/actor-world.ts';
 import { DurableWorld } from './worlds/durable-world.ts';
 import { PostgresWorld } from './worlds/postgres-world.ts';
@@ -88,6 +89,7 @@ const OPTIONAL = {
   restores: RestoreWorkload,
   growth: GrowthWorkload,
   schedules: ScheduleWorkload,
+  streams: StreamWorkload,
   probes: ProbeWorkload,
   inbox: InboxWorkload,
 };
@@ -95,7 +97,15 @@ const OPTIONAL = {
 type OptionalWorkloads = { [Name in keyof typeof OPTIONAL]?: InstanceType<(typeof OPTIONAL)[Name]> };
 
 /** Like the history, these workloads are checked when the system is first idle, and again after the restarts. */
-const CHECKED_WITH_HISTORY = ['addressing', 'retries', 'deploys', 'inbox', 'growth', 'schedules'] as const;
+const CHECKED_WITH_HISTORY = [
+  'addressing',
+  'retries',
+  'deploys',
+  'inbox',
+  'growth',
+  'schedules',
+  'streams',
+] as const;
 /** These workloads are checked each time the system is idle. */
 const CHECKED_AT_REST = ['operator', 'chains', 'restores'] as const;
 
@@ -129,7 +139,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (rollout !== undefined) watchForConfig(this.host, this.violations);
     this.#random = derivedRandom(seed, 'system');
     const length =
-      settings.retention || settings.restores || settings.growth
+      settings.retention || settings.restores || settings.growth || settings.streams
         ? 0
         : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
     this.#actors = Array.from({ length }, (_, index) => `actor-${index}`);
@@ -244,6 +254,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     this.#lateSender = this.violations.watch(this.#connectLate());
     for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
+    if (settings.streams) this.#runInBackground(this.#add('streams').run([...clients.values()]));
     if (settings.growth) this.#runInBackground(this.#add('growth').run([...clients.values()]));
     if (settings.deploys) await this.#add('deploys').start();
     if (this.#postgres !== undefined) this.#workOn(this.#postgres);

@@ -74,6 +74,8 @@ export interface ActorExperimentSettings extends Limits {
   readonly growth: boolean;
   /** Whether further actors follow a cron schedule. No seed draws this workload, and it replaces the drawn ones. */
   readonly schedules: boolean;
+  /** Whether actors stream events to readers. No seed draws this workload, and it runs alone. */
+  readonly streams: boolean;
   /** The longest delay before an executor receives a frame. Only `growth` draws one, and partitions ignore it. */
   readonly lagMs: number;
   /** The number of shards. This and the following settings apply only to `postgres`. */
@@ -111,6 +113,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   restores: flag,
   growth: flag,
   schedules: flag,
+  streams: flag,
   lagMs: milliseconds(0, 15),
   shards: whole(1, 64),
   leaseMs: milliseconds(100, 5000),
@@ -147,6 +150,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     restores: later.next() < 0.15,
     growth: false,
     schedules: false,
+    streams: false,
     lagMs: 0,
     shards: later.integer(1, 4),
     leaseMs: later.integer(300, 700),
@@ -202,7 +206,7 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
     isRequested ?? (drawn.partitioned && !given.restores && isReplicated(given.mode ?? drawn.mode));
   const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
   const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
-  if (settings.schedules) return { ...settings, ...NO_WORKLOADS, growth: false };
+  if (settings.streams || settings.schedules) return { ...settings, ...NO_WORKLOADS, growth: false };
   if (settings.growth) {
     const { lagMs = pick(random, LAGS_MS), restores = settings.restores } = given;
     return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, lagMs, restores };

@@ -28,6 +28,7 @@ import { link, RECOVERY_MACHINES_URL, wallet } from '../recovery-machines.ts';
 import { SCHEDULE_MACHINES_URL, ticker } from '../schedules/schedule-machines.ts';
 import { type ActorExperimentSettings, isReplicated, retentionOf } from '../settings.ts';
 import { MACHINES_URL } from '../simulated-machines.ts';
+import { narrator, STREAM_MACHINES_URL } from '../streams/stream-machines.ts';
 import { laggingExecutors } from './lagging-executors.ts';
 import { SenderLink } from './sender-link.ts';
 import { shortenPages } from './short-pages.ts';
@@ -35,11 +36,12 @@ import { type StoredActor, type StoredShard, storedShardOn } from './stored-shar
 
 /** The machines and codecs of all workloads. */
 export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; readonly codecs: Codecs } = {
-  machines: machinesOf({ ...lastRelease, link, wallet, document, ticker }),
+  machines: machinesOf({ ...lastRelease, link, wallet, document, narrator, ticker }),
   codecs,
 };
 
-function machinesUrlOf({ growth, schedules, chains, restores }: ActorExperimentSettings): string {
+function machinesUrlOf({ growth, schedules, streams, chains, restores }: ActorExperimentSettings): string {
+  if (streams) return STREAM_MACHINES_URL;
   if (schedules) return SCHEDULE_MACHINES_URL;
   if (growth) return GROWTH_MACHINES_URL;
   return chains || restores ? RECOVERY_MACHINES_URL : MACHINES_URL;
@@ -60,6 +62,7 @@ export function programOptions(
       inMemoryMax,
       mailboxMax,
       history: { eventsMax },
+      emitted: settings.streams && { eventsMax: 1000 },
       retention: retentionOf(settings),
     }),
   };

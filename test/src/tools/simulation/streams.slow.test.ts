@@ -1,0 +1,45 @@
+import { expect } from 'chai';
+import type { HeldEmits } from '../../../../machines/actor-system/executor/activation/held-emits.ts';
+import type { EventLogs } from '../../../../machines/actor-system/shard/state/event-logs.ts';
+import { experiment } from '../../../../src/tools/simulation/experiment.ts';
+import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
+import { isLong } from '../../../long.ts';
+import { patch } from './support/actor-bugs.ts';
+import { prototypeOf } from './support/growth-bugs.ts';
+
+const SYSTEMS = [{ mode: 'durable' }, { mode: 'raft', partitioned: true }, { mode: 'postgres' }];
+const SEEDS = isLong ? 300 : SYSTEMS.length;
+
+const run = (seed: number) =>
+  experiment({
+    protocol: actors,
+    seed,
+    settings: { streams: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] },
+  });
+const violatedBy = (seed: number) => run(seed).catch((error: unknown) => error);
+
+describe('the simulation of event streams', () => {
+  for (let seed = 1; seed <= SEEDS; seed++) it(`violates no invariant with seed ${seed}`, () => run(seed));
+
+  it('finds the planted bug: the result of a promise overtakes its last events', async () => {
+    const held = await prototypeOf<HeldEmits>('executor/activation/held-emits', 'HeldEmits');
+    const { hold } = held;
+    let count = 0;
+    using _planted = patch(held, {
+      hold(this: HeldEmits, ...values) {
+        if (++count % 2 === 0) hold.apply(this, values);
+      },
+    });
+    expect(await violatedBy(1)).to.have.property(
+      'invariant',
+      'The last run before a result is its whole output',
+    );
+  });
+
+  it('finds the planted bug: a deleted actor keeps its events', async () => {
+    using _planted = patch(await prototypeOf<EventLogs>('shard/state/event-logs', 'EventLogs'), {
+      clear() {},
+    });
+    expect(await violatedBy(1)).to.have.property('invariant', 'Removed actors leave nothing');
+  });
+});
