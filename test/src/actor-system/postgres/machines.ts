@@ -26,3 +26,22 @@ export const limited = setup({
     done: { type: 'final' },
   },
 });
+
+/** Emits one token, and another once its file is released. */
+export const speaker = setup({
+  types: { input: {} as string, context: {} as { file: string } },
+  actors: {
+    speak: fromPromise<void, string, { type: 'first' | 'last' }>(async ({ input: file, emit, signal }) => {
+      emit({ type: 'first' });
+      while (!existsSync(`${file}.released`)) await sleep(5, undefined, { signal });
+      emit({ type: 'last' });
+    }),
+  },
+}).createMachine({
+  context: ({ input }) => ({ file: input }),
+  initial: 'speaking',
+  states: {
+    speaking: { invoke: { src: 'speak', input: ({ context }) => context.file, onDone: 'done' } },
+    done: { type: 'final' },
+  },
+});

@@ -46,6 +46,24 @@ describe('moving shards between processes on PostgreSQL', () => {
   const server = usePostgres();
   const newPath = temporaryPaths();
 
+  it('continues an event stream in another process when its actor moves', async () => {
+    await using deployment = new Deployment(server());
+    const options = { emitted: { eventsMax: 10 }, closeGraceMs: 0, threads: 1 };
+    const [file, first] = [newPath(), await deployment.open(options)];
+    const speaker = await (await deployment.connect()).start('speaker', { id: 's', input: file, ...PATIENT });
+    const events = speaker.events();
+    const before = (await events.next()).value!;
+    await first.close();
+    release(file);
+    await deployment.open(options);
+    const rest = [];
+    for await (const { offset, event, run } of events) rest.push([offset, event.type, run === before.run]);
+    expect(rest).to.deep.equal([
+      [2, 'first', false],
+      [3, 'last', false],
+    ]);
+  });
+
   it('fails no call in a rolling deploy or its rollback, and moves shards only to the code that joined last', async () => {
     await using deployment = new Deployment(server());
     const { schema } = deployment;

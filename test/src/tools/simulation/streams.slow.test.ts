@@ -7,8 +7,13 @@ import { isLong } from '../../../long.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
 
-const SYSTEMS = [{ mode: 'durable' }, { mode: 'raft', partitioned: true }, { mode: 'postgres' }];
-const SEEDS = isLong ? 300 : SYSTEMS.length;
+const SYSTEMS = [
+  { mode: 'durable' },
+  { mode: 'raft', partitioned: false },
+  { mode: 'postgres' },
+  { mode: 'paxos', partitioned: true },
+];
+const SEEDS = isLong ? 300 : 3;
 
 const run = (seed: number) =>
   experiment({
