@@ -27,7 +27,7 @@ export interface EmitBatch {
   readonly events: readonly PackedEmit[];
 }
 
-/** Tells an activation to report its emitted events. */
+/** How an activation reports its emitted events. */
 export interface Recording {
   readonly eventsMax: number;
   /** The interval at which to report the events that are emitted between steps. */

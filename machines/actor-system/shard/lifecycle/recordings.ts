@@ -11,7 +11,7 @@ const BATCH_MS = 50;
 
 export type RecordingFor = (actor: ManagedActor) => Recording;
 
-/** Returns the function that tells a new activation how to record its emitted events, unless the option is off. */
+/** Returns the function that creates the settings of each new activation, unless the `emitted` option is off. */
 export function recordingsOf(
   { emitted, resultsWaitMs }: ShardSettings,
   nonce: string,

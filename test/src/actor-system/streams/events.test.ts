@@ -27,8 +27,8 @@ describe('actor.events', () => {
     await using system = await start({ emitted: { eventsMax: 100 } });
     const { actor } = system;
     const live = follow(actor);
-    const heard: string[] = [];
-    actor.on('*', ({ type }) => heard.push(type));
+    const handled: string[] = [];
+    actor.on('*', ({ type }) => handled.push(type));
     await actor.send({ type: 'answer' });
     executions[0]!.emit('a', 'b');
     await system.settle();
@@ -39,7 +39,7 @@ describe('actor.events', () => {
     await system.settle();
     expect(replay.lines).to.have.members(['3 writer/greeter hello', '4 writer writing', '5 root noted']);
     expect(live.items.slice(2)).to.deep.equal(replay.items);
-    expect([live.end, replay.end, heard]).to.deep.equal(['done', 'done', ['noted']]);
+    expect([live.end, replay.end, handled]).to.deep.equal(['done', 'done', ['noted']]);
   });
 
   it('changes the run of a promise that is retried, restarted or invoked again, but not that of a machine', async () => {
