@@ -14,6 +14,7 @@ import {
   replaceAction,
 } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
 import { moduleBeside } from '../../../files.ts';
+import { codeOf } from '../harness.ts';
 import * as machines from './large-actor-machines.ts';
 
 const ROLE = programRoleOf(ACTORS);
@@ -70,6 +71,8 @@ async function open(protocol: ProtocolName, earlier: Set<string>) {
       expect(hasNewRecords).to.equal(leader.isUpgraded());
       return leader.isUpgraded();
     },
+    /** Returns the code with which a request with an idempotency key is rejected. The machine handles no such event. */
+    keyedRequest: () => run(codeOf(actor.request({ type: 'unknown' } as never, { idempotencyKey: 'key' }))),
     async upgrade(node: number): Promise<void> {
       await run(cluster.crash(node));
       earlier.delete(String(node));
@@ -101,6 +104,7 @@ for (const protocol of PROTOCOL_NAMES)
       expect(await world.isUpgraded()).to.equal(false);
       await world.run(world.cluster.restart(2));
       expect(await world.isUpgraded()).to.equal(false);
+      expect(await world.keyedRequest()).to.equal('SYNOD_UNSUPPORTED');
       // Idle time is skipped. Otherwise, the heartbeats alone would be many thousands of messages.
       const { messages } = (await world.host.tally('0'))!;
       await world.host.run(world.host.clock.now() + 600_000);
@@ -108,6 +112,7 @@ for (const protocol of PROTOCOL_NAMES)
       // The leader stays, and its requests so far have had no response.
       await world.upgrade(2);
       expect(await world.isUpgraded()).to.equal(true);
+      expect(await world.keyedRequest()).to.equal('SYNOD_UNHANDLED_REQUEST');
     });
 
     if (protocol === 'raft')

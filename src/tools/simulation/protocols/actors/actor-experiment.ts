@@ -16,6 +16,7 @@ import { ChainWorkload } from './chains/chain-workload.ts';
 import { DeployWorkload } from './deploys/deploy-workload.ts';
 import { Rollout } from './deploys/rollout.ts';
 import { GrowthWorkload } from './growth/growth-workload.ts';
+import { KeyWorkload } from './keys/key-workload.ts';
 import { OperatorWorkload } from './operator/operator-workload.ts';
 import { Mover } from './partitions/mover.ts';
 import { ProbeWorkload } from './partitions/probe-workload.ts';
@@ -88,6 +89,7 @@ const OPTIONAL = {
   chains: ChainWorkload,
   restores: RestoreWorkload,
   growth: GrowthWorkload,
+  keys: KeyWorkload,
   schedules: ScheduleWorkload,
   streams: StreamWorkload,
   probes: ProbeWorkload,
@@ -103,6 +105,7 @@ const CHECKED_WITH_HISTORY = [
   'deploys',
   'inbox',
   'growth',
+  'keys',
   'schedules',
   'streams',
 ] as const;
@@ -139,7 +142,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (rollout !== undefined) watchForConfig(this.host, this.violations);
     this.#random = derivedRandom(seed, 'system');
     const length =
-      settings.retention || settings.restores || settings.growth || settings.streams
+      settings.retention || settings.restores || settings.growth || settings.streams || settings.keys
         ? 0
         : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
     this.#actors = Array.from({ length }, (_, index) => `actor-${index}`);
@@ -255,7 +258,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
     if (settings.streams) this.#runInBackground(this.#add('streams').run([...clients.values()]));
-    if (settings.growth) this.#runInBackground(this.#add('growth').run([...clients.values()]));
+    for (const name of ['growth', 'keys'] as const)
+      if (settings[name]) this.#runInBackground(this.#add(name).run([...clients.values()]));
     if (settings.deploys) await this.#add('deploys').start();
     if (this.#postgres !== undefined) this.#workOn(this.#postgres);
     await pause(clock, PROLOGUE_MS);
@@ -398,7 +402,8 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
 
   /** Adds the only sender after the last restore, because a client does not survive one. */
   async #runRestores(): Promise<void> {
-    await (this.world.settings.growth ? this.#add('growth').runWithRestore() : this.#add('restores').run());
+    const name = (['growth', 'keys'] as const).find((name) => this.world.settings[name]);
+    await (name === undefined ? this.#add('restores').run() : this.#add(name).runWithRestore());
     this.#addSender(OWNER, this.world.owner);
   }
 

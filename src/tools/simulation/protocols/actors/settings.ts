@@ -31,7 +31,7 @@ const NO_WORKLOADS = {
 const PREDICTABLE = { mailboxMax: 10_000, restartsMax: 1000, backOffMs: 0, liveRestores: false };
 const LAGS_MS = [0, 2, 5, 15];
 /** Short enough for idempotency keys to expire during a run. */
-export const KEYS_MS = 3000;
+export const KEYS_MS = 6000;
 
 /** The settings of an actor system experiment. */
 export interface ActorExperimentSettings extends Limits {
@@ -76,6 +76,8 @@ export interface ActorExperimentSettings extends Limits {
   readonly schedules: boolean;
   /** Whether actors stream events to readers. No seed draws this workload, and it runs alone. */
   readonly streams: boolean;
+  /** Whether calls are repeated with idempotency keys. Like `growth`, it runs alone, and works with `restores`. */
+  readonly keys: boolean;
   /** The longest delay before an executor receives a frame. Only `growth` draws one, and partitions ignore it. */
   readonly lagMs: number;
   /** The number of shards. This and the following settings apply only to `postgres`. */
@@ -112,6 +114,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   chains: flag,
   restores: flag,
   growth: flag,
+  keys: flag,
   schedules: flag,
   streams: flag,
   lagMs: milliseconds(0, 15),
@@ -149,6 +152,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     chains: later.next() < 0.4,
     restores: later.next() < 0.15,
     growth: false,
+    keys: false,
     schedules: false,
     streams: false,
     lagMs: 0,
@@ -207,6 +211,8 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
   const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
   const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
   if (settings.streams || settings.schedules) return { ...settings, ...NO_WORKLOADS, growth: false };
+  if (settings.keys)
+    return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, growth: false, restores: settings.restores };
   if (settings.growth) {
     const { lagMs = pick(random, LAGS_MS), restores = settings.restores } = given;
     return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, lagMs, restores };

@@ -20,6 +20,7 @@ import * as lastRelease from '../deploys/release-3.ts';
 import type { NodeCode } from '../deploys/rollout.ts';
 import { document, GROWTH_MACHINES_URL } from '../growth/growth-machines.ts';
 import { codecs } from '../growth/random-edits.ts';
+import { KEY_MACHINES_URL, till } from '../keys/key-machines.ts';
 import type { LeaseWatch } from '../partitions/lease-watch.ts';
 import { groupBy } from '../recorder/evidence.ts';
 import { History, type Observed } from '../recorder/history.ts';
@@ -36,13 +37,21 @@ import { type StoredActor, type StoredShard, storedShardOn } from './stored-shar
 
 /** The machines and codecs of all workloads. */
 export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; readonly codecs: Codecs } = {
-  machines: machinesOf({ ...lastRelease, link, wallet, document, narrator, ticker }),
+  machines: machinesOf({ ...lastRelease, link, wallet, document, narrator, ticker, till }),
   codecs,
 };
 
-function machinesUrlOf({ growth, schedules, streams, chains, restores }: ActorExperimentSettings): string {
+function machinesUrlOf({
+  growth,
+  keys,
+  schedules,
+  streams,
+  chains,
+  restores,
+}: ActorExperimentSettings): string {
   if (streams) return STREAM_MACHINES_URL;
   if (schedules) return SCHEDULE_MACHINES_URL;
+  if (keys) return KEY_MACHINES_URL;
   if (growth) return GROWTH_MACHINES_URL;
   return chains || restores ? RECOVERY_MACHINES_URL : MACHINES_URL;
 }
