@@ -8,6 +8,8 @@ import { DataCodec } from './codec/data-codec.ts';
 const HASH_LENGTH = 27;
 /** A longer description of an object is replaced with its hash, so that deep or shared objects take linear time. */
 const DESCRIPTION_LENGTH_MAX = 256;
+/** The label of an array without holes. */
+const LIST = 'List';
 
 /** Stands for a value that has a codec, which may be missing on this thread. */
 class Encoded {
@@ -29,7 +31,7 @@ const codec = new DataCodec(new AnyCodecs());
 interface Frame {
   readonly value: object;
   readonly label: string;
-  /** Alternating keys and values. */
+  /** The elements of a {@link LIST}, or else alternating keys and values. */
   readonly children: readonly unknown[];
   readonly descriptions: string[];
 }
@@ -56,11 +58,7 @@ export function digestOf(data: Uint8Array): string {
       else known.set(child, `^${frames.push(frameOf(child))}`);
       continue;
     }
-    const entries = Array.from(
-      { length: children.length / 2 },
-      (_, index) => `${descriptions[2 * index]}:${descriptions[2 * index + 1]}`,
-    );
-    const description = `${label}{${entries.sort()}}`;
+    const description = label === LIST ? `[${descriptions}]` : `${label}{${sortedPairs(descriptions)}}`;
     frames.pop();
     if (frames.length === 0) return hashOf(description);
     known.set(value, description.length > DESCRIPTION_LENGTH_MAX ? `#${hashOf(description)}` : description);
@@ -72,17 +70,28 @@ function describePrimitive(value: unknown): string {
   return typeof value === 'bigint' ? `${value}n` : String(value);
 }
 
+function sortedPairs(descriptions: readonly string[]): string[] {
+  const pairs: string[] = [];
+  for (let index = 0; index < descriptions.length; index += 2)
+    pairs.push(`${descriptions[index]}:${descriptions[index + 1]}`);
+  return pairs.sort();
+}
+
 function frameOf(value: object): Frame {
-  const label = value instanceof Encoded ? 'Encoded' : Object.prototype.toString.call(value).slice(8, -1);
-  return {
-    value,
-    label: value instanceof RemoteActor ? 'Actor' : label,
-    children: entriesOf(value).flat(),
-    descriptions: [],
-  };
+  if (Array.isArray(value) && Object.values(value).length === value.length)
+    return { value, label: LIST, children: value, descriptions: [] };
+  const children: unknown[] = [];
+  for (const [key, child] of entriesOf(value)) children.push(key, child);
+  return { value, label: labelOf(value), children, descriptions: [] };
+}
+
+function labelOf(value: object): string {
+  if (value instanceof Encoded) return 'Encoded';
+  return value instanceof RemoteActor ? 'Actor' : Object.prototype.toString.call(value).slice(8, -1);
 }
 
 function entriesOf(value: object): (readonly [unknown, unknown])[] {
+  if (value.constructor === Object) return propertiesOf(value, Object.keys(value));
   if (Array.isArray(value)) return [['length', value.length], ...Object.entries(value)];
   if (value instanceof Map || value instanceof Set) return [...value.entries()];
   if (value instanceof RemoteActor) return Object.entries([value.machine, value.id, ...value.path]);
@@ -92,11 +101,13 @@ function entriesOf(value: object): (readonly [unknown, unknown])[] {
   if (value instanceof ArrayBuffer) return [['', hashOf(new Uint8Array(value))]];
   if ([Date, String, Number, Boolean, BigInt].some((type) => value instanceof type))
     return [['', value.valueOf()]];
-  const names = isError(value)
-    ? [...new Set(['name', 'message', ...Object.getOwnPropertyNames(value)])].filter(
-        (name) => name !== 'stack',
-      )
-    : Object.keys(value);
+  if (!isError(value)) return propertiesOf(value, Object.keys(value));
+  const names = new Set(['name', 'message', ...Object.getOwnPropertyNames(value)]);
+  names.delete('stack');
+  return propertiesOf(value, [...names]);
+}
+
+function propertiesOf(value: object, names: readonly string[]): (readonly [string, unknown])[] {
   return names
     .map((name) => [name, Reflect.get(value, name)] as const)
     .filter(([, child]) => child !== undefined);

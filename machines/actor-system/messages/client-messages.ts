@@ -73,7 +73,7 @@ export type Rejection =
  * The reason why a call with an idempotency key was rejected. `notRequested` means that a request has the key of an event
  * that could not be replied to. `keyExpired` is like `forgotten`.
  */
-export type KeyRejection = 'conflict' | 'notRequested' | 'notUpgraded' | 'keyExpired';
+export type KeyRejection = 'conflict' | 'notRequested' | 'notUpgraded' | 'keysFull' | 'keyExpired';
 
 /**
  * The reason why an actor cannot be resumed. `noSnapshot` and `noInput` concern an actor that failed while it

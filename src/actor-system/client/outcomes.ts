@@ -64,6 +64,11 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
         'SYNOD_UNSUPPORTED',
         `${describeOperation(operation)} was rejected, because it has an idempotency key, and a member runs an earlier release of Synod or has never reported its release. Upgrade and start all members, and repeat the call`,
       );
+    case 'keysFull':
+      return new SynodError(
+        'SYNOD_OVERLOADED',
+        `${describeOperation(operation)} was rejected, because its thread has 1 GiB of idempotency keys and replies in memory. Lower retention.keysMs, or set dataDir`,
+      );
     case 'keyExpired':
     case 'forgotten':
       return new SynodError(

@@ -35,6 +35,7 @@ const UNACKNOWLEDGED_BYTES_MAX = 1024 * 1024;
 
 const NO_REPLY =
   'the event is processed once, but the actor has not replied. Check that the machine calls `reply`, or increase timeoutMs';
+const REPEAT = 'it may still take effect. It is safe to repeat it with the same idempotency key';
 
 /** Callbacks for the outcome of an operation. Any call after the first must be ignored. */
 export interface Outcome {
@@ -344,7 +345,7 @@ export class ShardSession implements GatewayUser {
         return false;
       }
       if (submission.hasReply) return true;
-      const advice = isAccepted && isRequest(operation) ? NO_REPLY : undefined;
+      const advice = adviceFor(operation, isAccepted);
       const error = new TimeoutError(describeOperation(operation), timeoutMs, advice);
       const blamedMs = isAccepted ? Math.min(timeoutMs, RECOVERY_MS) : timeoutMs;
       submission.reject(replacement ?? outages.explain(error, blamedMs, [node]));
@@ -398,7 +399,8 @@ export class ShardSession implements GatewayUser {
   }
 }
 
-function isRequest(operation: Operation): boolean {
-  if (operation.kind === 'keyed') return operation.awaits === 'response';
-  return operation.kind === 'ask' && operation.wantsResponse === true;
+/** Returns the advice for a timeout, unless the default applies. */
+function adviceFor(operation: Operation, isAccepted: boolean): string | undefined {
+  if (operation.kind === 'keyed') return isAccepted && operation.awaits === 'response' ? NO_REPLY : REPEAT;
+  return isAccepted && operation.kind === 'ask' && operation.wantsResponse ? NO_REPLY : undefined;
 }

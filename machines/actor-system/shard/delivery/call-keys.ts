@@ -83,6 +83,7 @@ export class CallKeys {
     const record = this.#find(hash);
     if (record === undefined) {
       if (isRepeated) return 'keyExpired';
+      if (this.#options.keyRecords.isFull) return 'keysFull';
       return this.#needsUpgrade(operation) ? 'notUpgraded' : undefined;
     }
     if (record.digest !== digest) {

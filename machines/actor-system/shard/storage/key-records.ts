@@ -1,6 +1,7 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { KEY_RECORD, type KeyRecord, keyTimeKey, keyWrites } from '../../data/key-record.ts';
 import { readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import { bytesOfReply } from '../../messages/client-messages.ts';
 import { keyAddressOf, type Operation } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ActorRecords } from './actor-records.ts';
@@ -9,6 +10,8 @@ import type { Transaction } from './transaction.ts';
 
 /** How long changes stay in memory. Most responses arrive sooner, and then need no read. */
 const CACHED_MS = 1000;
+/** An in-memory shard takes no further key at this size. Each key counts with its id, its reply and an overhead. */
+const IN_MEMORY = { bytesMax: 1024 * 1024 * 1024, overheadBytes: 256 };
 
 /** A record of the `keyTime` table. */
 export interface KeyTime {
@@ -36,9 +39,15 @@ export class KeyRecords {
   /** The changed keys, each with the time under which the journal lists it. */
   readonly #unwritten = new Map<string, number | undefined>();
   #isCaching = false;
+  /** The size of the records of an in-memory shard. */
+  #bytes = 0;
 
   constructor(options: KeyRecordsOptions) {
     this.#options = options;
+  }
+
+  get isFull(): boolean {
+    return this.#bytes >= IN_MEMORY.bytesMax;
   }
 
   get(hash: string): KeyRecord | undefined {
@@ -63,6 +72,7 @@ export class KeyRecords {
   /** @param previousMs The `sinceMs` of the record that is replaced or deleted. */
   set(hash: string, record: KeyRecord | null, previousMs: number | undefined): void {
     const { transaction, isDurable } = this.#options;
+    if (!isDurable) this.#bytes += sizeOf(record) - sizeOf(this.#recent.get(hash));
     if (record === null && !isDurable) this.#recent.delete(hash);
     else this.#recent.set(hash, record);
     if (!isDurable) return;
@@ -100,6 +110,10 @@ export class KeyRecords {
       });
     });
   }
+}
+
+function sizeOf(record: KeyRecord | null | undefined): number {
+  return record ? IN_MEMORY.overheadBytes + record.id.length + bytesOfReply(record.reply ?? null) : 0;
 }
 
 /** Returns the idempotency key that an operation uses or responds to. */

@@ -65,6 +65,6 @@ describe('the digest of an event', () => {
   it('is stable, like the hash of a key, because both are stored', () => {
     const data = codec.pack({ type: 'pay', items: [{ cents: 5n }, 'é'], at: new Date(0) });
     const { hash, digest } = keyedOperation({ machine: 'order', id: 'o-17', data }, 'k', 'acceptance');
-    expect([hash, digest]).to.deep.equal(['xVOUz8HejM_1YlsjAqA9vTuXAzL', '_AfSxomDNpDAe68RhAxb10QeWw3']);
+    expect([hash, digest]).to.deep.equal(['xVOUz8HejM_1YlsjAqA9vTuXAzL', 'pOC0jPxx8k_PlgKea1PU9VnsTWB']);
   });
 });

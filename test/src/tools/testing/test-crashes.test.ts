@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
-import { withRetry } from 'synod/actor';
+import { reply, withRetry } from 'synod/actor';
 import { type TestSystem, testCrashes } from 'synod/testing';
 import { assign, createMachine, fromCallback } from 'xstate';
-import { charging, errorOf, order, paidBy } from './machines.ts';
+import { charging, DAY_MS, errorOf, order, paidBy } from './machines.ts';
 
 type Orders = TestSystem<{ order: typeof order }>;
 
@@ -35,6 +35,29 @@ describe('testCrashes', () => {
       .and.include(`add { crashPoint: ${crashPoint} } to the options`);
     const replayed = await errorOf(testCrashes({ ...paidBy(charge), crashPoint: crashPoint! }, withoutKey));
     expect(replayed.message).to.equal(message);
+  });
+
+  it('passes a repeated request with an idempotency key, which lasts for a day', async () => {
+    const counter = createMachine({
+      context: { count: 0 },
+      on: {
+        count: {
+          actions: [
+            assign({ count: ({ context }) => context.count + 1 }),
+            ({ context, event }) => reply(event, context.count),
+          ],
+        },
+      },
+    });
+    await testCrashes({ machines: { counter } }, async (system) => {
+      const actor = await system.start('counter', { id: 'a' });
+      const count = () => actor.request({ type: 'count' }, { idempotencyKey: 'key' });
+      expect(await count()).to.equal(1);
+      await system.advance(DAY_MS - 60_000);
+      expect(await count()).to.equal(1);
+      await system.advance(60_000);
+      expect(await count()).to.equal(2);
+    });
   });
 
   it('passes a payment with an idempotency key, and counts the runs', async () => {
