@@ -146,7 +146,7 @@ export interface EventOperation extends Addressed {
    * shard adds a `requester` when it passes the operation to an executor.
    */
   readonly wantsResponse?: true | undefined;
-  /** The {@link keyPath} that is told whether the event was processed. */
+  /** The {@link keyPath} that receives the outcome of processing the event. */
   readonly receiptPath?: ChildPath | undefined;
 }
 

@@ -20,7 +20,7 @@ describe('Sweeper', () => {
       reads: new Reads(new MemoryJournal(), () => {}),
     };
     const swept = { keptMs: 0, stored: () => [], probe() {}, remove: () => stored-- };
-    const sweeper = new Sweeper(options as unknown as SweeperOptions, swept);
+    const sweeper = new Sweeper<{ sinceMs: number }>(options as unknown as SweeperOptions, swept);
     for (let round = 0; round < 10; round++) {
       for (let index = 0; index < perSweep; index++) sweeper.note({ sinceMs: 0 });
       stored += perSweep;

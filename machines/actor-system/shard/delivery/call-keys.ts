@@ -38,7 +38,7 @@ export interface CallKeysOptions extends SweeperOptions {
 
 /**
  * Deduplicates the calls that have an idempotency key. A key is stored in the commit that queues its event, and is
- * independent of the life of its actor.
+ * kept even if its actor is deleted.
  *
  * The event belongs to the key, and not to a caller: its outcome is sent to a {@link keyPath}, and stored with the key. All
  * callers, including the first, wait for the key. The outcome is therefore kept even if no caller is left.

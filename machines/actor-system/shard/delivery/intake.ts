@@ -154,7 +154,7 @@ export class Intake {
     const { loads } = activations;
     if (!(loads.isFull || directory.isFull) || directory.inMemory(key) !== undefined) return false;
     const { kind } = operation;
-    // Only an actor in memory tells whether it rejects an event, which must then leave its key free.
+    // A rejected event must leave its key free, and that decision needs the record of the actor.
     if (kind === 'stop' || kind === 'keyed' || directory.isBeingStopped(key)) return false;
     if (loads.bytes <= LOADING_BYTES_MAX && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
     const exists = directory.has(key);

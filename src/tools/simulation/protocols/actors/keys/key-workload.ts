@@ -27,7 +27,7 @@ const TILLS: readonly string[] = ['till-0', 'till-1', 'till-2'];
 const KEYS = 24;
 /** The first calls of the keys are spread over this time, and so are the repetitions of each. */
 const SPREAD_MS = 1200;
-/** A request that has no reply by then is repeated, and has lost its reply if that goes on for many rounds. */
+/** A request that has no reply by then is repeated, and has lost its reply if all attempts time out. */
 const REQUEST = { timeoutMs: 10_000, attemptsMax: 6 };
 
 /** A restore ends the client. */
