@@ -5,10 +5,16 @@ import { INIT } from '../../../../../machines/actor-system/messages/child-events
 import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages/history.ts';
 import { idOf, machineOf } from '../../../../../machines/actor-system/messages/operations.ts';
 import { GROUP_COUNT } from '../../../../../machines/actor-system/messages/summary.ts';
+import { haveSameTerms, termOf } from '../../../../../machines/actor-system/messages/terms.ts';
 import { readReplies } from '../../../../../machines/actor-system/shard/responses/stored-replies.ts';
 import { idOfEntry, newGroup } from '../../../../../machines/actor-system/shard/state/index-records.ts';
+import {
+  readMachineRecords,
+  searchStateOf,
+} from '../../../../../machines/actor-system/shard/storage/machine-records.ts';
 import { END, START, type TicketContext, WORK } from '../../protocols/actors/operator/ticket-machine.ts';
 import { groupBy } from '../../protocols/actors/recorder/evidence.ts';
+import { inLowerCase, inUpperCase, type LabelContext } from '../../protocols/actors/search/label-machine.ts';
 import type { StoredActor, StoredShard } from '../../protocols/actors/worlds/stored-shard.ts';
 import type { ActorInvariant } from './invariant.ts';
 
@@ -58,6 +64,31 @@ export const countsMatchTheActors: ActorInvariant<StoredShard> = {
       }),
     ),
 };
+
+export const searchesAreComplete: ActorInvariant<Record<'found' | 'expected', readonly string[]>> = {
+  name: 'A search is complete',
+  violations: ({ found, expected }) => mismatches('the result', found, expected),
+};
+
+const attributesMatchTheActors: ActorInvariant<StoredShard> = {
+  name: 'The attributes match the actors',
+  *violations({ journal, actors }) {
+    yield* mismatches(
+      'the holders of the terms',
+      Array.from(journal.range([TABLES.term]), ([key, id]) => `${idOfEntry(key, id)} ${key[1]}`),
+      actors.flatMap(({ key, summary }) => summary?.terms?.map((term) => `${idOf(key)} ${term}`) ?? []),
+    );
+    if (searchStateOf(readMachineRecords(journal).get('label')?.attributes).kind !== 'ready') return;
+    const labels = actors.filter(({ key }) => machineOf(key) === 'label');
+    if (![inLowerCase, inUpperCase].some((compute) => labels.every((actor) => isIndexedBy(compute, actor))))
+      yield 'reindexing has finished, but no function returns the stored attributes of all labels';
+  },
+};
+
+function isIndexedBy(compute: typeof inLowerCase, { context, summary }: StoredActor): boolean {
+  const colors = context === undefined ? [] : compute({ context: context as LabelContext }).color;
+  return haveSameTerms(summary?.terms, colors.map((color) => termOf('label', 'color', color)).sort());
+}
 
 export const HISTORIES_MATCH_THE_EVENTS = 'Histories match the events';
 
@@ -142,6 +173,7 @@ const storedRepliesAreComplete: ActorInvariant<StoredShard> = {
 export const STORED_INVARIANTS: readonly ActorInvariant<StoredShard>[] = [
   theIndexMatchesTheActors,
   countsMatchTheActors,
+  attributesMatchTheActors,
   historiesMatchTheEvents,
   removedActorsLeaveNothing,
   storedRepliesAreComplete,

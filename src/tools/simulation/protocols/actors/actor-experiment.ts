@@ -32,6 +32,7 @@ import { Workload } from './recorder/workload.ts';
 import { RestoreWorkload } from './restores/restore-workload.ts';
 import { RetryWorkload } from './retries/retry-workload.ts';
 import { ScheduleWorkload } from './schedules/schedule-workload.ts';
+import { SearchWorkload } from './search/search-workload.ts';
 import { type ActorExperimentSettings, settingsOf } from './settings.ts';
 import { openRun } from './simulated-machines.ts';
 import { StreamWorkload } from './streams/stream-workload.ts';
@@ -92,6 +93,7 @@ const OPTIONAL = {
   keys: KeyWorkload,
   schedules: ScheduleWorkload,
   streams: StreamWorkload,
+  search: SearchWorkload,
   probes: ProbeWorkload,
   inbox: InboxWorkload,
 };
@@ -110,7 +112,7 @@ const CHECKED_WITH_HISTORY = [
   'streams',
 ] as const;
 /** These workloads are checked each time the system is idle. */
-const CHECKED_AT_REST = ['operator', 'chains', 'restores'] as const;
+const CHECKED_AT_REST = ['search', 'operator', 'chains', 'restores'] as const;
 
 /** Runs an actor system under a workload for an experiment. */
 export class ActorExperiment extends WatchedSystem<ActorWorld> implements System {
@@ -135,7 +137,12 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const settings = settingsOf(seed, options.settings);
     const { mode } = settings;
     const rollout = settings.deploys
-      ? new Rollout(options.nodes, mode !== 'durable', derivedRandom(seed, 'rollout'))
+      ? new Rollout(
+          options.nodes,
+          mode !== 'durable',
+          derivedRandom(seed, 'rollout'),
+          settings.search ? 'search' : 'deploys',
+        )
       : undefined;
     super(options, worldOf(options, settings, rollout));
     this.#rollout = rollout;
@@ -261,6 +268,10 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     for (const name of ['growth', 'keys'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run([...clients.values()]));
     if (settings.deploys) await this.#add('deploys').start();
+    if (settings.search) {
+      await this.#add('search').start();
+      this.#runInBackground(this.#optional.search!.run());
+    }
     if (this.#postgres !== undefined) this.#workOn(this.#postgres);
     await pause(clock, PROLOGUE_MS);
     if (leases !== undefined) await this.#movePartitions(this.world as ReplicatedWorld);

@@ -78,6 +78,8 @@ export interface ActorExperimentSettings extends Limits {
   readonly streams: boolean;
   /** Whether calls are repeated with idempotency keys. Like `growth`, it runs alone, and works with `restores`. */
   readonly keys: boolean;
+  /** Whether actors are searched by attribute during deploys. No seed draws this workload, and it implies `deploys`. */
+  readonly search: boolean;
   /** The longest delay before an executor receives a frame. Only `growth` draws one, and partitions ignore it. */
   readonly lagMs: number;
   /** The number of shards. This and the following settings apply only to `postgres`. */
@@ -117,6 +119,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   keys: flag,
   schedules: flag,
   streams: flag,
+  search: flag,
   lagMs: milliseconds(0, 15),
   shards: whole(1, 64),
   leaseMs: milliseconds(100, 5000),
@@ -155,6 +158,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     keys: false,
     schedules: false,
     streams: false,
+    search: false,
     lagMs: 0,
     shards: later.integer(1, 4),
     leaseMs: later.integer(300, 700),
@@ -213,6 +217,7 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
   if (settings.streams || settings.schedules) return { ...settings, ...NO_WORKLOADS, growth: false };
   if (settings.keys)
     return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, growth: false, restores: settings.restores };
+  if (settings.search) return { ...settings, ...NO_WORKLOADS, growth: false, deploys: true };
   if (settings.growth) {
     const { lagMs = pick(random, LAGS_MS), restores = settings.restores } = given;
     return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, lagMs, restores };

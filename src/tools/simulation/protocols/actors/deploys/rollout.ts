@@ -18,12 +18,17 @@ export class Rollout {
   readonly #releases: Map<string, number>;
   readonly #isRolling: boolean;
   readonly #random: Random;
+  readonly #folder: string;
 
-  /** @param isRolling Whether nodes are deployed one at a time. The shards of a durable system share a process. */
-  constructor(nodes: readonly string[], isRolling: boolean, random: Random) {
+  /**
+   * @param isRolling Whether nodes are deployed one at a time. The shards of a durable system share a process.
+   * @param folder The folder that has the modules of the releases.
+   */
+  constructor(nodes: readonly string[], isRolling: boolean, random: Random, folder: 'deploys' | 'search') {
     this.#releases = new Map(nodes.map((node) => [node, 1]));
     this.#isRolling = isRolling;
     this.#random = random;
+    this.#folder = folder;
   }
 
   get isComplete(): boolean {
@@ -33,7 +38,7 @@ export class Rollout {
   /** A new node starts with the oldest release that is in use. */
   codeOf(node: string): NodeCode {
     if (!this.#releases.has(node)) this.#releases.set(node, Math.min(...this.#releases.values()));
-    const file = `./release-${this.#releases.get(node)}${extname(import.meta.url)}`;
+    const file = `../${this.#folder}/release-${this.#releases.get(node)}${extname(import.meta.url)}`;
     return { machines: new URL(file, import.meta.url).href, config: packConfig(CONFIG, provide as never) };
   }
 

@@ -27,6 +27,7 @@ import { History, type Observed } from '../recorder/history.ts';
 import type { ActorClient } from '../recorder/sender.ts';
 import { link, RECOVERY_MACHINES_URL, wallet } from '../recovery-machines.ts';
 import { SCHEDULE_MACHINES_URL, ticker } from '../schedules/schedule-machines.ts';
+import { label } from '../search/label-machine.ts';
 import { type ActorExperimentSettings, isReplicated, retentionOf } from '../settings.ts';
 import { MACHINES_URL } from '../simulated-machines.ts';
 import { narrator, STREAM_MACHINES_URL } from '../streams/stream-machines.ts';
@@ -37,7 +38,7 @@ import { type StoredActor, type StoredShard, storedShardOn } from './stored-shar
 
 /** The machines and codecs of all workloads. */
 export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; readonly codecs: Codecs } = {
-  machines: machinesOf({ ...lastRelease, link, wallet, document, narrator, ticker, till }),
+  machines: machinesOf({ ...lastRelease, link, wallet, document, label, narrator, ticker, till }),
   codecs,
 };
 
