@@ -1,3 +1,4 @@
+import { withNames } from '../messages/terms.ts';
 import { type VersionHistory, withDeployed } from '../messages/versions.ts';
 import type { IndexedAttributes, MachineRecord } from '../shard/storage/machine-records.ts';
 
@@ -29,7 +30,13 @@ function mergeAttributes(all: readonly (IndexedAttributes | undefined)[]): Index
   const first = all.find((attributes) => attributes !== undefined);
   if (first === undefined) return undefined;
   const isComplete = all.every((other) => other && other.signature === first.signature && !other.pass);
-  return { signature: first.signature, pass: isComplete ? undefined : {} };
+  const names = isComplete
+    ? withNames(
+        [],
+        all.flatMap((other) => other!.names),
+      )
+    : [];
+  return { signature: first.signature, pass: isComplete ? undefined : {}, names };
 }
 
 /** Inserts each missing version after the version that precedes it in `other`. */

@@ -136,7 +136,9 @@ export class Executor implements WorkerProgram, ActivationHost {
     );
     const warn = (warning: SynodError) => this.warn(warning);
     this.data = new UserData({ codecs: code.codecs, strictData, outgoing: this, warn });
-    this.attributes = new AttributeFunctions(code, warn);
+    this.attributes = new AttributeFunctions(code, warn, (machine, names) =>
+      this.report({ kind: 'attributeNames', machine, names }),
+    );
     const machines = [...code.machines];
     for (const [name, machine] of machines)
       this.#machines.set(name, { machine, pureEvents: new PureEvents(machine), warned: new Set() });
@@ -274,7 +276,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       // The executor serves a new leader, so the last drain was not for its own host.
       this.#hasCleanups = false;
       for (const warning of checkMigrations(this.code)) this.warn(warning);
-      this.attributes.check();
+      if (this.isDurable) this.attributes.restart();
       this.report({ kind: 'machines', machines: this.versions.resume(task.histories) });
       return true;
     }

@@ -110,6 +110,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       waiting: { sequence: PLAIN },
       warning: { code: PLAIN, message: PLAIN },
       machines: { machines: listOf(MACHINE_SUMMARY) },
+      attributeNames: { machine: PLAIN, names: PLAIN },
       earlierVersion: { machine: PLAIN, version: PLAIN },
       totals: { totals: TOTALS },
       released: { partitions: PLAIN },

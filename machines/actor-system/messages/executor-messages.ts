@@ -266,6 +266,8 @@ export type Report =
   | { readonly kind: 'waiting'; readonly sequence: number }
   | { readonly kind: 'warning'; readonly code: `SYNOD_${string}`; readonly message: string }
   | { readonly kind: 'machines'; readonly machines: readonly MachineSummary[] }
+  /** The `attributes` function of a machine has returned a name for the first time. */
+  | { readonly kind: 'attributeNames'; readonly machine: string; readonly names: readonly string[] }
   /** A snapshot has a version that is older than the history of its machine. */
   | { readonly kind: 'earlierVersion'; readonly machine: string; readonly version: string | undefined }
   /** What the executor has counted since its last frame. */

@@ -31,6 +31,8 @@ export type SearchState =
       readonly kind: 'ready';
       /** Identifies the function that has computed the attributes. */
       readonly signature?: string | undefined;
+      /** The names that this function has returned so far. See `withNames`. */
+      readonly names?: readonly string[] | undefined;
       /** An actor whose attributes could not be computed. Only the first page has it. */
       readonly unindexedId?: string | undefined;
     }

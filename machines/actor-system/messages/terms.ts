@@ -9,6 +9,20 @@ export type AttributeValue = string | number | boolean;
  */
 export type Term = string;
 
+/** The names of a machine's attributes are recorded up to these limits. A full list stands for any name. */
+const NAMES = { countMax: 64, lengthMax: 64 } as const;
+
+/** Returns a list of attribute names with further ones. Returns the same list if that adds nothing. */
+export function withNames(names: readonly string[], added: readonly string[]): readonly string[] {
+  if (added.every((name) => mayHaveName(names, name))) return names;
+  const all = new Set([...names, ...added.map((name) => name.slice(0, NAMES.lengthMax))]);
+  return [...all].slice(0, NAMES.countMax);
+}
+
+export function mayHaveName(names: readonly string[], name: string): boolean {
+  return names.length === NAMES.countMax || names.includes(name.slice(0, NAMES.lengthMax));
+}
+
 export function isAttributeValue(value: unknown): value is AttributeValue {
   return typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean';
 }

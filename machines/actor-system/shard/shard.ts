@@ -341,6 +341,9 @@ export class Shard {
         // Only the leader's own machines count as deployed.
         if (balancer?.noteMachines(link, report.machines) ?? true) deploys.noteMachines(report.machines);
         return;
+      case 'attributeNames':
+        machines.noteNames(report.machine, report.names);
+        return;
       case 'earlierVersion':
         machines.noteEarlier(report.machine, report.version);
         return;

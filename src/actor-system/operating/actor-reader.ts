@@ -23,7 +23,7 @@ import type { WaitOptions } from '../client/types.ts';
 import { countsOf } from './counts.ts';
 import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf } from './decoding.ts';
 import { checkFilter, DEAD_LETTER_FILTER, declaresStates, summaryFilterOf } from './filters.ts';
-import { Searches } from './searches.ts';
+import { SearchCheck, withoutRepeats } from './searches.ts';
 import type {
   ActorCounts,
   ActorDescription,
@@ -55,17 +55,17 @@ export interface ActorReaderOptions {
 /** Finds and explains actors across all shards. See `ActorOperations` for the behaviour of each method. */
 export class ActorReader {
   readonly #options: ActorReaderOptions;
-  readonly #searches: Searches;
+  readonly #warn: ActorReaderOptions['warn'];
 
   constructor(options: ActorReaderOptions) {
     this.#options = options;
-    this.#searches = new Searches(options.warn);
+    this.#warn = withoutRepeats(options.warn);
   }
 
   async *list(filter?: ActorFilter, options?: WaitOptions): AsyncGenerator<ActorSummary> {
     const limits = limitsOf(options);
     const wanted = await this.#resolve(filter, limits);
-    for await (const page of this.#pages(wanted, filter?.limit, limits))
+    for await (const page of this.#pages(wanted, filter ?? {}, limits))
       for (const actor of page) yield summaryOf(actor);
   }
 
@@ -80,7 +80,7 @@ export class ActorReader {
     if ((wanted.enteredBefore ?? wanted.idPrefix ?? filter?.limit) === undefined && !isSearch(wanted))
       return this.#storedGroups(wanted, limits);
     const groups = new Map<string, GroupCount>();
-    for await (const page of this.#pages(wanted, filter?.limit, limits))
+    for await (const page of this.#pages(wanted, filter ?? {}, limits))
       for (const { machine, status, state } of page) {
         const name = `${status} ${uniqueName([machine, state])}`;
         groups.set(name, { machine, status, state, count: (groups.get(name)?.count ?? 0) + 1 });
@@ -130,11 +130,11 @@ export class ActorReader {
 
   async *#pages(
     filter: SummaryFilter,
-    limit: number | undefined,
+    given: ActorFilter,
     limits: CallLimits,
   ): AsyncGenerator<readonly ListedActor[]> {
-    let remaining = limit ?? Number.POSITIVE_INFINITY;
-    const check = isSearch(filter) ? this.#searches.begin(filter) : undefined;
+    let remaining = given.limit ?? Number.POSITIVE_INFINITY;
+    const check = isSearch(filter) ? new SearchCheck(given, this.#warn) : undefined;
     for (const shard of this.#options.shards) {
       // In time order, an actor reappears if its state changes during the listing.
       const seen = new Set<string>();
@@ -143,7 +143,7 @@ export class ActorReader {
         if (remaining === 0) return;
         const countMax = Math.min(remaining, from === undefined ? FIRST_PAGE_ACTORS_MAX : PAGE_ACTORS_MAX);
         const result = await shard.inquire(limits, { kind: 'list', filter, from, countMax });
-        check?.(result);
+        check?.add(result);
         const { actors, next } = result;
         const mayRepeat = (from ?? next)?.kind === 'time';
         const page = actors.filter((actor) => !mayRepeat || addNew(seen, uniqueName(keyOf(actor))));
@@ -152,6 +152,7 @@ export class ActorReader {
         from = next;
       } while (from !== undefined);
     }
+    check?.finish();
   }
 
   async #storedGroups(filter: SummaryFilter, limits: CallLimits): Promise<GroupCount[]> {

@@ -1,7 +1,10 @@
 import { SynodError } from '../../../actors/support/errors.ts';
 import type { ActorPage } from '../../../machines/actor-system/messages/inquiries.ts';
-import type { SummaryFilter } from '../../../machines/actor-system/messages/summary.ts';
+import { mayHaveName, withNames } from '../../../machines/actor-system/messages/terms.ts';
 import { BadOptionError } from '../../errors.ts';
+import type { ActorFilter } from './types.ts';
+
+const WARNINGS_KEPT_MAX = 100;
 
 const CAUSES = {
   indexing:
@@ -29,43 +32,72 @@ class UnindexedActorsError extends SynodError {
   }
 }
 
+/** Not an error, because a function may return a name for only some actors. */
+class UnknownAttributeError extends SynodError {
+  constructor(machine: string, name: string, known: readonly string[]) {
+    super(
+      'SYNOD_UNKNOWN_ATTRIBUTE',
+      `a search found nothing, because the deployed attributes.${machine} has never returned '${name}', only ` +
+        `'${known.toSorted().join("', '")}'. Correct the name, or finish the deploy that adds it`,
+    );
+  }
+}
+
 /** Returns whether a shard may be able to answer a search if it is asked again. */
 export function isPending({ search }: ActorPage): boolean {
   return search?.kind !== 'ready' && search?.kind !== 'noFunction';
 }
 
-/** Checks that the pages of searches add up to complete results. */
-export class Searches {
-  readonly #warn: (warning: Error) => void;
-  /** For each machine, the actor that the last warning has named. */
-  readonly #warned = new Map<string, string>();
+/** Checks that the pages of one search add up to a complete result, and warns if they may not. */
+export class SearchCheck {
+  readonly #machine: string;
+  readonly #attributes: readonly string[];
+  readonly #warn: (warning: SynodError) => void;
+  #signature: string | undefined;
+  /** The attributes that the deployed function has returned for any actor. */
+  #known: readonly string[] = [];
+  #hasUnindexed = false;
 
-  constructor(warn: (warning: Error) => void) {
+  constructor({ machine = '', attributes = {} }: ActorFilter, warn: (warning: SynodError) => void) {
+    this.#machine = machine;
+    this.#attributes = Object.keys(attributes);
     this.#warn = warn;
   }
 
-  /** Returns a function to call with each page of one search. It throws unless the page belongs to the result. */
-  begin({ machine = '' }: SummaryFilter): (page: ActorPage) => void {
-    let signature: string | undefined;
-    let hasUnindexed = false;
-    return ({ search = { kind: 'upgrading' } }) => {
-      if (search.kind === 'noFunction' && signature === undefined)
-        throw new BadOptionError(
-          'attributes',
-          undefined,
-          '',
-          `attributes: the deployed code has no attributes function for the machine '${machine}'. Export one as ` +
-            `attributes.${machine} from the machines module (docs/operating-actors.md#search-by-attribute)`,
-        );
-      if (search.kind !== 'ready')
-        throw new IndexNotReadyError(search.kind === 'noFunction' ? 'mixed' : search.kind);
-      signature ??= search.signature;
-      if (search.signature !== signature) throw new IndexNotReadyError('mixed');
-      if (search.unindexedId === undefined || hasUnindexed) return;
-      hasUnindexed = true;
-      if (this.#warned.get(machine) !== search.unindexedId)
-        this.#warn(new UnindexedActorsError(machine, search.unindexedId));
-      this.#warned.set(machine, search.unindexedId);
-    };
+  /** @throws IndexNotReadyError or BadOptionError if the page does not belong to the result. */
+  add({ search = { kind: 'upgrading' } }: ActorPage): void {
+    const machine = this.#machine;
+    if (search.kind === 'noFunction' && this.#signature === undefined) {
+      const message =
+        `attributes: the deployed code has no attributes function for the machine '${machine}'. Export one as ` +
+        `attributes.${machine} from the machines module (docs/operating-actors.md#search-by-attribute)`;
+      throw new BadOptionError('attributes', undefined, '', message);
+    }
+    if (search.kind !== 'ready')
+      throw new IndexNotReadyError(search.kind === 'noFunction' ? 'mixed' : search.kind);
+    this.#signature ??= search.signature;
+    if (search.signature !== this.#signature) throw new IndexNotReadyError('mixed');
+    this.#known = withNames(this.#known, search.names ?? []);
+    if (search.unindexedId === undefined || this.#hasUnindexed) return;
+    this.#hasUnindexed = true;
+    this.#warn(new UnindexedActorsError(machine, search.unindexedId));
   }
+
+  /** Called after the last page of the last shard. */
+  finish(): void {
+    const unknown = this.#attributes.find((name) => !mayHaveName(this.#known, name));
+    if (unknown !== undefined && this.#known.length > 0)
+      this.#warn(new UnknownAttributeError(this.#machine, unknown, this.#known));
+  }
+}
+
+/** Returns a function that passes on each distinct warning once, because an application may search all the time. */
+export function withoutRepeats(warn: (warning: Error) => void): (warning: Error) => void {
+  const messages = new Set<string>();
+  return (warning) => {
+    if (messages.has(warning.message)) return;
+    if (messages.size === WARNINGS_KEPT_MAX) messages.clear();
+    messages.add(warning.message);
+    warn(warning);
+  };
 }

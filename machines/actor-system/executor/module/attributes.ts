@@ -12,6 +12,7 @@ import {
   type Term,
   termOf,
   unindexedTermOf,
+  withNames,
 } from '../../messages/terms.ts';
 import { describeType } from './config.ts';
 
@@ -103,14 +104,20 @@ function checkAttributes(code: AttributeCode): BadAttributesError[] {
 /** Returns the sorted terms of an actor's snapshot, or undefined if they are those of the previous call. Never throws. */
 export type TermTracker = (snapshot: AnyMachineSnapshot) => readonly Term[] | undefined;
 
+type NamesListener = (machine: string, names: readonly string[]) => void;
+
 /** Calls the functions of the `attributes` export, and warns once of each kind of problem with a machine. */
 export class AttributeFunctions {
   readonly #code: AttributeCode;
   readonly #warn: (warning: SynodError) => void;
+  readonly #onNames: NamesListener | undefined;
+  readonly #names = new Map<string, readonly string[]>();
   readonly #warned = new Set<string>();
   #isChecked = false;
 
-  constructor(code: AttributeCode, warn: (warning: SynodError) => void) {
+  /** @param onNames Called with all names that the function of a machine has returned, whenever there is a new one. */
+  constructor(code: AttributeCode, warn: (warning: SynodError) => void, onNames?: NamesListener) {
+    this.#onNames = onNames;
     this.#code = code;
     this.#warn = warn;
   }
@@ -119,6 +126,14 @@ export class AttributeFunctions {
   check(): void {
     if (!this.#isChecked) for (const warning of checkAttributes(this.#code)) this.#warn(warning);
     this.#isChecked = true;
+  }
+
+  /** Repeats all warnings and names, because another run of the shard receives them from now on. */
+  restart(): void {
+    this.#names.clear();
+    this.#warned.clear();
+    this.#isChecked = false;
+    this.check();
   }
 
   has(machine: string): boolean {
@@ -156,7 +171,9 @@ export class AttributeFunctions {
     const values: Computed['values'] = [];
     let isComplete = true;
     try {
-      for (const [name, given] of Object.entries(resultOf(compute, snapshot))) {
+      const result = resultOf(compute, snapshot);
+      this.#noteNames(machineOf(key), Object.keys(result));
+      for (const [name, given] of Object.entries(result)) {
         const elements: readonly unknown[] = Array.isArray(given) ? given : [given];
         if (values.length + elements.length > VALUES_MAX) {
           isComplete = false;
@@ -182,6 +199,14 @@ export class AttributeFunctions {
       );
       return { values: [], isComplete: false };
     }
+  }
+
+  #noteNames(machine: string, returned: readonly string[]): void {
+    const known = this.#names.get(machine) ?? [];
+    const names = withNames(known, returned);
+    if (names === known) return;
+    this.#names.set(machine, names);
+    this.#onNames?.(machine, names);
   }
 
   #warnOnce(key: ActorKey, topic: string, problem: string): void {

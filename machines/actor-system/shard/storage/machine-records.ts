@@ -3,6 +3,7 @@ import { fitsJournal, put, readTable, TABLES, type Writes } from '../../data/rec
 import type { MachineHistory, MachineSummary } from '../../messages/executor-messages.ts';
 import { mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { SearchState } from '../../messages/inquiries.ts';
+import { withNames } from '../../messages/terms.ts';
 import { VERSION_HISTORY, type VersionHistory, withDeployed, withEarlier } from '../../messages/versions.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -22,12 +23,14 @@ export interface IndexedAttributes {
   readonly signature: string | undefined;
   /** Set while the index may have results of another function. */
   readonly pass: Reload | undefined;
+  /** The names that the function has returned. They reveal a search by an attribute that it lacks. */
+  readonly names: readonly string[];
 }
 
 export function searchStateOf(attributes: IndexedAttributes | undefined): SearchState {
   if (attributes?.signature === undefined) return { kind: 'noFunction' };
   return attributes.pass === undefined
-    ? { kind: 'ready', signature: attributes.signature }
+    ? { kind: 'ready', signature: attributes.signature, names: attributes.names }
     : { kind: 'indexing' };
 }
 
@@ -48,7 +51,7 @@ const PROGRESS = tupleOf<Reload>({ afterId: PLAIN });
 const STORED_MACHINE = mapOf<StoredMachine>({
   history: VERSION_HISTORY,
   reloadAfter: PROGRESS,
-  attributes: tupleOf<IndexedAttributes>({ signature: PLAIN, pass: PROGRESS }),
+  attributes: tupleOf<IndexedAttributes>({ signature: PLAIN, pass: PROGRESS, names: PLAIN }),
 });
 
 export function machineWrite(machine: string, record: MachineRecord): JournalWrite {
@@ -112,16 +115,24 @@ export class MachineRecords {
   noteAttributes({ machine, attributes: signature }: MachineSummary): boolean {
     const known = this.#records.get(machine);
     if (known === undefined || known.attributes?.signature === signature) return false;
-    this.#set(machine, { ...known, attributes: { signature, pass: {} } });
+    this.#set(machine, { ...known, attributes: { signature, pass: {}, names: [] } });
     return true;
+  }
+
+  noteNames(machine: string, added: readonly string[]): void {
+    const known = this.#records.get(machine);
+    if (known?.attributes === undefined) return;
+    const names = withNames(known.attributes.names, added);
+    if (names !== known.attributes.names)
+      this.#set(machine, { ...known, attributes: { ...known.attributes, names } });
   }
 
   noteReindexed(machine: string, pass: IndexedAttributes['pass']): void {
     const known = this.#records.get(machine)!;
-    const { signature } = known.attributes!;
+    const { signature, names } = known.attributes!;
     this.#set(machine, {
       ...known,
-      attributes: (signature ?? pass) === undefined ? undefined : { signature, pass },
+      attributes: (signature ?? pass) === undefined ? undefined : { signature, pass, names },
     });
   }
 

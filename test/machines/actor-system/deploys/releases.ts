@@ -32,7 +32,7 @@ export function releaseOf({
   state = 'open',
   delayMs,
   migrate,
-}: ReleaseOptions = {}): Required<Omit<Release, 'provide'>> {
+}: ReleaseOptions = {}): Required<Omit<Release, 'provide' | 'attributes'>> {
   const account = createMachine({
     ...(version !== undefined && { version }),
     context: { items: [], migrated: [] } as AccountContext,
@@ -55,7 +55,10 @@ export function releaseOf({
 }
 
 /** Returns a release whose migration records itself in the context, whichever version it is called with. */
-export function migrating(version: string, options: ReleaseOptions = {}): Required<Omit<Release, 'provide'>> {
+export function migrating(
+  version: string,
+  options: ReleaseOptions = {},
+): Required<Omit<Release, 'provide' | 'attributes'>> {
   const migrate: Migrate = (snapshot) => {
     const { context } = snapshot as { readonly context: AccountContext };
     return { ...(snapshot as object), context: { ...context, migrated: [...context.migrated, version] } };

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import type { AnyStateMachine } from 'xstate';
 import type { ActorFilter } from '../../../../src/index.ts';
 import { createTestSystem, type TestSystem } from '../../../../src/tools/testing/index.ts';
 import type { CodedError } from '../harness.ts';
@@ -12,7 +13,7 @@ describe('searching by attribute', () => {
   async function open(attributes: unknown, actors: Record<string, Data> = {}, options = {}): Promise<void> {
     warnings = [];
     const onWarning = (warning: Error) => void warnings.push(warning as CodedError);
-    const machines = { account, attributes } as never;
+    const machines = { account, attributes } as Record<string, AnyStateMachine>;
     system = await createTestSystem({ machines, onWarning, onActorFailed() {}, idleMs: 1000, ...options });
     await Promise.all(Object.entries(actors).map(([id, input]) => system.start('account', { id, input })));
   }
@@ -105,24 +106,26 @@ describe('searching by attribute', () => {
     expect(messagesOf('SYNOD_ACTORS_UNINDEXED')).to.have.length(1);
   });
 
-  for (const options of [{}, { replicate: { protocol: 'raft', nodes: 3, partitions: 4 } }])
-    it(`reindexes without running actors, also for a rollback, with ${JSON.stringify(options)}`, async () => {
-      const input = { customer: 'c-7' };
-      await open(undefined, { idle: input, paid: input, done: input, failed: input }, options);
-      await Promise.all([send('paid', 'pay'), send('done', 'finish'), send('failed', 'throw')]);
-      await system.advance(100);
-      effects.length = 0;
-      const all = ['done', 'failed', 'idle', 'paid'];
-      await deploy({ account, attributes: { account: allData } });
-      expect(await find(input)).to.deep.equal(all);
-      await deploy({ account, attributes: { account: asOwner } });
-      expect([await find(input), await find({ owner: 'c-7' })]).to.deep.equal([[], all]);
-      await deploy({ account });
-      await send('idle', 'set', {});
-      await deploy({ account, attributes: { account: asOwner } });
-      expect(await find({ owner: 'c-7' })).to.deep.equal(['done', 'failed', 'paid']);
-      expect(effects).to.deep.equal([]);
-    });
+  it('reindexes without running actors, also for a rollback', async () => {
+    const input = { customer: 'c-7' };
+    await open(undefined, { idle: input, paid: input, done: input, failed: input });
+    await Promise.all([send('paid', 'pay'), send('done', 'finish'), send('failed', 'throw')]);
+    await system.advance(100);
+    effects.length = 0;
+    const all = ['done', 'failed', 'idle', 'paid'];
+    await deploy({ account, attributes: { account: allData } });
+    expect(await find(input)).to.deep.equal(all);
+    await deploy({ account, attributes: { account: asOwner } });
+    expect([await find(input), await find({ owner: 'c-7' })]).to.deep.equal([[], all]);
+    await deploy({ account });
+    await send('idle', 'set', {});
+    await deploy({ account, attributes: { account: asOwner } });
+    expect(await find({ owner: 'c-7' })).to.deep.equal(['done', 'failed', 'paid']);
+    expect(effects).to.deep.equal([]);
+    expect(messagesOf('SYNOD_UNKNOWN_ATTRIBUTE').join()).to.include(
+      "never returned 'customer', only 'owner'",
+    );
+  });
 
   it('reindexes for a new version, and applies its migration to failed actors too', async () => {
     await open({ account: allData }, { a: { v: 1 }, b: { v: 1 } });

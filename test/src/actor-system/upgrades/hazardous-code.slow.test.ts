@@ -62,4 +62,11 @@ describe('code that ends its thread while actors are adapted to it', () => {
     for (const id of IDS)
       expect((await system.get('counter', id).ask({ type: 'add' }, PATIENT)).context.count).to.equal(2);
   });
+
+  it('reindexes the other actors if the attributes function ends the thread for one', async () => {
+    await using system = await open('exiting attributes');
+    const filter = { machine: 'counter', attributes: { count: 2 } } as never;
+    expect((await system.count(filter, PATIENT)).total).to.equal(IDS.length - 1);
+    expect([threadEnds, (await system.count({ status: 'error' })).total]).to.deep.equal([1, 0]);
+  });
 });

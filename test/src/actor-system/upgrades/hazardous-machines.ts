@@ -17,3 +17,12 @@ export const migrations = {
     return snapshot;
   },
 };
+
+export const attributes = release.endsWith('attributes')
+  ? {
+      counter({ context }: { readonly context: { readonly isOdd: boolean; readonly count: number } }) {
+        if (release === 'exiting attributes' && context.isOdd) process.exit(1);
+        return { count: context.count };
+      },
+    }
+  : undefined;

@@ -33,6 +33,12 @@ export function conversationOf(count: number): Conversation {
   return Array.from({ length: count }, (_, number) => number).reduce(withMessage, empty());
 }
 
+export const attributes = {
+  conversation: ({ context }: { readonly context: Conversation }) => ({
+    author: [...context.authors.keys()],
+  }),
+};
+
 export const conversation = setup({
   types: { context: {} as Conversation, events: {} as { type: 'say'; number: number } | { type: 'block' } },
 }).createMachine({

@@ -69,6 +69,13 @@ async function open(protocol: ProtocolName, earlier: Set<string>) {
       expect(context).to.deep.equal(machines.conversationOf(count));
       const hasNewRecords = [...leader.journal.range([TABLES.snapshot])].length > 0;
       expect(hasNewRecords).to.equal(leader.isUpgraded());
+      const filter = { machine: 'conversation', attributes: { author: 'author 3' } } as const;
+      const counted = system.count(filter, { timeoutMs: 500 }).then(
+        ({ total }) => total,
+        ({ code }) => code,
+      );
+      expect(await run(counted)).to.equal(hasNewRecords ? 1 : 'SYNOD_INDEX_NOT_READY');
+      expect([...leader.journal.range([TABLES.term])]).to.have.length(hasNewRecords ? 7 : 0);
       return leader.isUpgraded();
     },
     /** Returns the code with which a request with an idempotency key is rejected. The machine handles no such event. */

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { createActorSystem, joinCluster, openActors } from 'synod';
+import { createActorSystem, joinCluster, openActors, restoreBackup } from 'synod';
 import { type InspectorServer, openInspector } from 'synod/inspector';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { ROOT } from '../../../files.ts';
@@ -62,6 +62,21 @@ describe('synod actors --url', () => {
       stderr: 'No actors match.\n',
     });
     expect((await run('show note t-1')).stdout).to.match(/Timers\n.*\(in \w+\) +xstate\.after/);
+  });
+
+  it('searches by attribute, and tells numbers and booleans from strings', async () => {
+    const values = { 'v-number': 7, 'v-text': '7', 'v-padded': '007', 'v-flag': true, 'v-sign': 'a=b' };
+    for (const [id, value] of Object.entries(values)) await (await start(id))[0]!.ask({ type: 'set', value });
+    const found: string[] = [];
+    for (const value of ['7', '"7"', '007', 'true', 'a=b']) {
+      const { stdout } = await run(
+        `list --json --machine note --attribute kind=note --attribute value=${value}`,
+      );
+      found.push(...jsonLines(stdout).map(({ id }) => id));
+    }
+    expect(found).to.deep.equal(Object.keys(values));
+    expect((await run('count --machine note --attribute value=8')).stderr).to.include('write value="8"');
+    expect((await run('list --stranded')).stderr).to.equal('No actors match.\n');
   });
 
   it('keeps ids, event types, payloads and errors inert in all output', async () => {
@@ -187,6 +202,9 @@ describe('synod actors --url', () => {
       ['show nte a', 2, 'synod: machine: expected'],
       ['send --all xstate.init', 2, 'event.type: expected'],
       [`show note missing --url ${inspector.url}api`, 1, '`synod actors list`'],
+      ['list --attribute value=1', 2, '--attribute needs --machine'],
+      ['stop --yes --machine note --attribute value=', 2, '--attribute: expected name=value'],
+      ['list --machine order --attribute value=1', 2, 'no attributes function'],
       ['retry --status done', 2, '--status: expected'],
       ['send note a {"secret"', 2, 'not valid JSON'],
       [`list --url ${new URL('/secret/', inspector.url)}`, 1, 'SYNOD_UNAUTHORIZED'],
@@ -206,6 +224,7 @@ describe('synod actors --data', () => {
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');
     const lines = ['list --status error', 'history note b', 'dead-letters', 'count', 'show note a', 'list'];
+    lines.push('list --machine note --attribute kind=note --status error');
     const outputs = (...source: string[]) =>
       lines.reduce<Promise<string[]>>(
         async (earlier, line) => [
@@ -214,6 +233,7 @@ describe('synod actors --data', () => {
         ],
         Promise.resolve([]),
       );
+    const [file, restored] = [join(workplace.path, 'backup'), join(workplace.path, 'restored')];
     let live: string[];
     {
       await using system = await openShop({ dataDir, threads: 2 });
@@ -222,9 +242,19 @@ describe('synod actors --data', () => {
       await a!.ask({ type: 'set', value: new Map([[1n, b]]) });
       await b!.ask({ type: 'throw', message: 'bug' }).catch(() => {});
       live = await outputs('--url', inspector.url);
+      await system.backUp(file);
     }
     expect(live).not.to.include('');
     expect(await outputs('--data', dataDir)).to.deep.equal(live);
+    await restoreBackup({ file, dataDir: restored, threads: 3 });
+    expect((await runActors([...words(lines.at(-1)!), '--json', '--data', restored])).stdout).to.equal(
+      live.at(-1),
+    );
+    const misspelled = await runActors([
+      ...words('list --machine note --attribute knd=note --data'),
+      dataDir,
+    ]);
+    expect(misspelled.stderr).to.include('SYNOD_UNKNOWN_ATTRIBUTE');
     expect((await runActors(['list', '--machine', 'nte', '--data', dataDir])).stderr).to.equal(
       'No actors match.\nsynod: warning: no actor has the machine nte. The machines that have actors are: note\n',
     );
@@ -263,7 +293,9 @@ describe('synod actors --connect', () => {
       });
       {
         await using client = await cluster.client();
-        await openActors(client, notes).start({ id: 'n', ...PATIENT });
+        const actors = openActors(client, notes);
+        await (await actors.start({ id: 'n', ...PATIENT })).getSnapshot(PATIENT);
+        expect((await actors.count({ attributes: { kind: 'note' } }, PATIENT)).total).to.equal(1);
       }
       expect((await run('send --all --yes {"type":"throw"}')).stdout).to.include('0 sent, 1 failed\n');
       expect((await run('retry notes n --skip')).stdout).to.equal(
@@ -284,6 +316,8 @@ describe('synod actors --connect', () => {
       await until(() => failed.includes('n'));
     }
     const { stdout } = await runActors(['list', '--json', '--application', 'notes', '--data', dataDir]);
+    const search = words('list --json --application notes --machine notes --attribute kind=note --data');
+    expect((await runActors([...search, dataDir])).stdout).to.equal(stdout);
     expect(JSON.parse(stdout)).to.include({ machine: 'notes', id: 'n', status: 'active' });
   });
 

@@ -1,4 +1,8 @@
 import { fromMachine } from 'synod';
-import { note } from './shop-machines.ts';
+import { attributes, note } from './shop-machines.ts';
 
-export const notes = fromMachine(note, { name: 'notes', module: import.meta.url });
+export const notes = fromMachine(note, {
+  name: 'notes',
+  module: import.meta.url,
+  attributes: attributes.note,
+});

@@ -68,6 +68,7 @@ describe('the command line on PostgreSQL', () => {
     const postgres = { ...options().postgres, schema: 'copy' };
     await using copy = await createActorSystem<Machines>({ ...options(), postgres });
     expect((await copy.count({}, PATIENT)).total).to.equal(4);
+    expect((await copy.count({ machine: 'note', attributes: { kind: 'note' } }, PATIENT)).total).to.equal(3);
   });
 
   it('serves the HTTP API from a running and from a connected system', async () => {
@@ -87,6 +88,7 @@ describe('the command line on PostgreSQL', () => {
       return stdout + stderr;
     };
     expect(await run('list', '--machine', 'nte')).to.include('have actors are: note, order');
+    expect(await run('count', '--machine', 'note', '--attribute', 'kind=note')).to.include('3 actors');
     expect(await run('show', 'order', 'o')).to.include('unknown coupon x');
     expect(await run('retry', 'order', 'o', '--skip')).to.include('order');
     expect(await run('send', 'note', 'a', 'file')).to.include('now in state filed');

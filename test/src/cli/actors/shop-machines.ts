@@ -60,3 +60,10 @@ export function provide({ isFixed = false, ledger }: Config = {}) {
   });
   return { order: { actors: { charge }, actions: isFixed ? { printReceipt: () => {} } : {} } };
 }
+
+export const attributes = {
+  note: ({ context: { value } }: { readonly context: Readonly<Record<string, unknown>> }) => ({
+    value: value instanceof Map ? undefined : (value as string | number | boolean | undefined),
+    kind: 'note',
+  }),
+};

@@ -81,3 +81,10 @@ export const note = createMachine({
     },
   },
 });
+
+export const attributes = {
+  subscription(snapshot: { matches(value: object): boolean }) {
+    const isLate = snapshot.matches({ paying: 'overdue' });
+    return { isLate, label: isLate ? 'late payer' : undefined };
+  },
+};

@@ -144,6 +144,20 @@ describe('the actor console, on a restarted system', () => {
     expect(await listed(page, 3)).to.deep.equal(['late-0', 'late-1', 'late-2']);
   });
 
+  it('searches by attribute, and lists stranded actors', async () => {
+    await go({ machine: 'subscription' });
+    const search = page.getByLabel('Search by attribute');
+    await search.fill('plan');
+    await shows(page, 'Write name=value');
+    await search.fill('label="late payer" isLate=true');
+    expect(await listed(page, 3)).to.deep.equal(['late-0', 'late-1', 'late-2']);
+    await search.fill('label=7');
+    await shows(page, 'For a string, write label="7"');
+    await search.fill('');
+    await button(page, 'Only stranded').click();
+    expect(await listed(page, 1)).to.deep.equal(['old-0']);
+  });
+
   it('lists the actors in a state that the machine no longer has', async () => {
     await go({ machine: 'subscription' });
     await button(region(page, 'States that only stored actors have'), /^paused 1/).click();
