@@ -196,7 +196,7 @@ export class Executor implements WorkerProgram, ActivationHost {
   }
 
   report(report: Report): void {
-    this.heldEmits.release();
+    this.heldEmits.releaseBefore(report);
     this.#reports.push(report);
     this.#schedule();
   }
@@ -318,6 +318,10 @@ export class Executor implements WorkerProgram, ActivationHost {
         this.#deliver(activation, task, queue),
       );
     }
+    if (task.kind === 'receipt') {
+      activation.recorder!.noteReceipt();
+      return true;
+    }
     if (task.kind === 'permit') {
       this.#context.runAs(number, NO_ENTRY, () => activation.grant(task.ticket));
       return true;
@@ -432,7 +436,7 @@ export class Executor implements WorkerProgram, ActivationHost {
    */
   #beginEpoch(epoch: number): void {
     this.#stopAll();
-    this.heldEmits.release();
+    this.heldEmits.clear();
     this.#reports = [];
     this.#epoch = epoch;
     this.deployedMs = undefined;

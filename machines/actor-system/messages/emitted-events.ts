@@ -25,6 +25,8 @@ export interface EmitBatch {
   /** The number of events that precede these, and that `eventsMax` has already displaced. */
   readonly dropped: number;
   readonly events: readonly PackedEmit[];
+  /** Whether the shard must send a `receipt` task once the events are durable. */
+  readonly wantsReceipt?: boolean;
 }
 
 /** How an activation reports its emitted events. */

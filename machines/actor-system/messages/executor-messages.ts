@@ -123,6 +123,8 @@ export type Task =
   /** Computes the attributes of a stored actor, under a number that no activation has. The response is `indexed`. */
   | (ActorTask & { readonly kind: 'index'; readonly key: ActorKey; readonly snapshot: Uint8Array })
   | (ActorTask & { readonly kind: 'stop' | 'unload' })
+  /** Confirms that an {@link EmitBatch} is durable. */
+  | (ActorTask & { readonly kind: 'receipt' })
   /** Grants the permit for the {@link Claim} with this ticket. */
   | (ActorTask & { readonly kind: 'permit'; readonly ticket: string })
   /**

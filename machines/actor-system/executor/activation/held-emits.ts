@@ -20,31 +20,48 @@ export class HeldEmits {
     this.#report = report;
   }
 
-  /** Reports the events of a recorder `intervalMs` after the previous release, at the latest. */
+  /** Reports the events of a recorder `intervalMs` after the previous release, unless it waits for a receipt. */
   hold(activation: number, recorder: EmitRecorder, intervalMs: number): void {
     this.#recorders.set(activation, recorder);
-    if (this.#isDueSoon) return;
+    if (this.#isDueSoon || recorder.awaitsReceipt) return;
     const waitMs = this.#releasedMs + intervalMs - this.#clock.now();
     if (waitMs > 0) {
-      this.#cancelTimer ??= this.#clock.after(waitMs, () => this.release());
+      this.#cancelTimer ??= this.#clock.after(waitMs, () => this.#release());
       return;
     }
     this.#isDueSoon = true;
     this.#clock.soon(() => {
       this.#isDueSoon = false;
-      this.release();
+      this.#release();
     });
   }
 
-  /** Reports all held events. Call it before any other report, which may reveal what has followed them. */
-  release(): void {
-    if (this.#recorders.size === 0) return;
-    const recorders = [...this.#recorders];
+  /**
+   * Reports the held events ahead of another report, which may reveal what has followed them. A recorder that waits for
+   * a receipt keeps its events if that report concerns another actor.
+   */
+  releaseBefore(report: Report): void {
+    if (this.#recorders.size > 0) this.#release('activation' in report ? report.activation : 'all');
+  }
+
+  /** Drops all held events, because the shard no longer accepts them. */
+  clear(): void {
     this.#recorders.clear();
+  }
+
+  /** @param forced The activations whose events do not wait for a receipt. */
+  #release(forced?: number | 'all'): void {
+    const due = [...this.#recorders].filter(
+      ([activation, { awaitsReceipt }]) => !awaitsReceipt || forced === 'all' || forced === activation,
+    );
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    this.#releasedMs = this.#clock.now();
-    for (const [activation, recorder] of recorders)
-      this.#report({ kind: 'emitted', activation, ...recorder.takeBetweenSteps()! });
+    for (const [activation] of due) this.#recorders.delete(activation);
+    for (const [activation, recorder] of due) {
+      const batch = recorder.takeBetweenSteps();
+      if (batch === undefined) continue;
+      this.#releasedMs = this.#clock.now();
+      this.#report({ kind: 'emitted', activation, ...batch });
+    }
   }
 }

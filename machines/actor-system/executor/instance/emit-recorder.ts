@@ -3,6 +3,7 @@ import { observeEmits, parentOf } from '../../../../actors/xstate/actors.ts';
 import { Queue } from '../../../shared/queue.ts';
 import {
   attemptName,
+  bytesOfEmit,
   type EmitBatch,
   type PackedEmit,
   type Recording,
@@ -10,10 +11,18 @@ import {
 import { isPromise, runsOnStart } from '../definitions/logic-kinds.ts';
 import { hasEnded } from './children.ts';
 
+/**
+ * After reporting this much between steps, a recorder waits until the shard has stored it. `emit` cannot wait, so
+ * faster code displaces its own events in memory, instead of delaying the other actors of its shard.
+ */
+const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
+/** What storing an event costs in addition to its size. */
+const EVENT_BYTES = 256;
+
 export interface EmitRecorderOptions {
   /** @throws Error if the event cannot be stored. */
   pack(event: EventObject): Uint8Array;
-  /** Called after each event between steps. `isUrgent` means that more events would soon displace the first. */
+  /** Called when there may be events between steps to report. `isUrgent` means that they should not wait for more. */
   emittedBetweenSteps(isUrgent: boolean): void;
 }
 
@@ -49,11 +58,16 @@ export class EmitRecorder {
   readonly #inStep = new EmitBuffer();
   readonly #betweenSteps = new EmitBuffer();
   #attached = 0;
+  #unconfirmedBytes = 0;
   #isStopped = false;
 
   constructor(recording: Recording, options: EmitRecorderOptions) {
     this.#recording = recording;
     this.#options = options;
+  }
+
+  get awaitsReceipt(): boolean {
+    return this.#unconfirmedBytes >= UNCONFIRMED_BYTES_MAX;
   }
 
   /** Records the events of an actor that has not started. Its `emit` throws if an event cannot be stored. */
@@ -79,7 +93,15 @@ export class EmitRecorder {
   }
 
   takeBetweenSteps(): EmitBatch | undefined {
-    return this.#betweenSteps.take();
+    const batch = this.#betweenSteps.take();
+    if (batch === undefined) return undefined;
+    for (const event of batch.events) this.#unconfirmedBytes += EVENT_BYTES + bytesOfEmit(event);
+    return { ...batch, wantsReceipt: this.awaitsReceipt };
+  }
+
+  noteReceipt(): void {
+    this.#unconfirmedBytes = 0;
+    this.#options.emittedBetweenSteps(true);
   }
 
   stop(): void {

@@ -96,6 +96,10 @@ export class Activations {
     actor.activation = undefined;
   }
 
+  sendReceipt({ key }: ManagedActor, activation: number): void {
+    this.#options.executors.assign(key, { kind: 'receipt', activation, sequence: NO_ENTRY });
+  }
+
   stop({ key, activation, mailbox }: ManagedActor): void {
     this.#options.executors.assign(key, {
       kind: 'stop',

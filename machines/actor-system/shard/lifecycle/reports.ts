@@ -46,8 +46,10 @@ export class Reports {
     const { activations, runner, watchers, transaction } = this.#options;
     const actor = activations.actorOf(report.activation);
     if (report.kind === 'emitted') {
-      if (actor?.state === 'loading' || actor?.state === 'running')
-        this.#options.directory.addEmitted(actor, report);
+      if (actor?.state !== 'loading' && actor?.state !== 'running') return;
+      this.#options.directory.addEmitted(actor, report);
+      const { activation, wantsReceipt } = report;
+      if (wantsReceipt) transaction.afterDurable(() => activations.sendReceipt(actor, activation));
     } else if (report.kind === 'indexed') {
       this.#options.reindex.noteIndexed(report);
     } else if (report.kind === 'stopped' && actor?.state === 'stopping') {

@@ -126,6 +126,24 @@ describe('the log of emitted events', () => {
       expect(lines).to.deep.equal(['1 answer eventsRead', '2 answer readEvents', '3 answer last']);
   });
 
+  it('stores only the last events of a promise that emits faster than the disk flushes', async () => {
+    await using world = await answering({ emitted: { eventsMax: 4 } });
+    const disk = world.host.diskOf('0');
+    const write = disk.write.bind(disk);
+    let stored = 0;
+    disk.write = (change) => {
+      if ('key' in change && change.key[0] === TABLES.emitted && change.value !== undefined) stored += 1;
+      write(change);
+    };
+    const text = '.'.repeat(300_000);
+    for (const index of range(100)) world.host.clock.after(index / 1000, () => executions.at(-1)!.emit(text));
+    await world.pass(100);
+    const reader = follow(world.actor);
+    await world.pass(100);
+    expect(reader.items.map(({ offset }) => offset)).to.deep.equal([97, 98, 99, 100]);
+    expect(stored).to.be.below(30);
+  });
+
   it('deletes a large log over several commits, and finishes that after a crash', async () => {
     await using world = await answering({ emitted: { eventsMax: 11_000 } });
     await world.emit(...range(12_000));
