@@ -27,6 +27,23 @@ function fail(): never {
   throw new Error('broken');
 }
 
+describe('checking the attributes of actors', () => {
+  it('warns once if the function throws, and strands no actor', async () => {
+    const order = createMachine({ initial: 'open', states: { open: {} } });
+    const snapshot = new SnapshotLog(new DataCodec().pack([null, 'open', {}, [0, 0]]));
+    const keys = () => ['a', 'b'].map((id) => ['order', id]);
+    const shard = { keys, record: () => ({ ...newRecord('first'), snapshot }), histories: () => [] };
+    const warnings: string[] = [];
+    const { unchanged } = await checkActors([shard as unknown as StoredShard], {
+      codeOf: () => userCodeOf({ order, attributes: { order: fail } }),
+      nowMs: 0,
+      onWarning: ({ message }) => warnings.push(message),
+    });
+    expect([unchanged, warnings.length]).to.deep.equal([2, 1]);
+    expect(warnings[0]).to.match(/^order\/a: attributes\.order failed: .*broken/);
+  });
+});
+
 describe('checking the step that adapts an actor', () => {
   const broken = createMachine({ context: fail });
   const greeter = createMachine({ entry: sendParent({ type: 'hello' }) });

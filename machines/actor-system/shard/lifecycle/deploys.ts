@@ -46,6 +46,7 @@ export class Deploys {
   /** The machines of the deployed code, by name. Undefined until an executor has described them. */
   #deployed: ReadonlyMap<string, MachineSummary> | undefined;
   #work: Work | undefined;
+  #isSettled = true;
 
   constructor(options: DeploysOptions) {
     this.#options = options;
@@ -56,9 +57,13 @@ export class Deploys {
     return this.#deployed;
   }
 
-  /** Whether some actors may be stranded without having been found yet. */
-  get isReloading(): boolean {
-    return this.#work !== undefined;
+  /** Returns whether the journal has the marks of all actors that the deployed code has stranded. If not, ask again. */
+  hasFoundStranded(): boolean {
+    if (this.#work === undefined && !this.#isSettled)
+      this.#options.transaction.afterDurable(() => {
+        this.#isSettled = this.#work === undefined;
+      });
+    return this.#isSettled;
   }
 
   /**
@@ -76,7 +81,9 @@ export class Deploys {
     if (!isDurable) return;
     const changed = summaries.filter((summary) => machines.noteDeployed(summary));
     reindex.noteMachines(summaries);
-    if (isFirst || changed.length > 0) this.#work = this.#applyDeploy(new Set(this.#deployed.keys()));
+    if (!isFirst && changed.length === 0) return;
+    this.#isSettled = false;
+    this.#work = this.#applyDeploy(new Set(this.#deployed.keys()));
   }
 
   /** Continues the background work. Called on every turn. */

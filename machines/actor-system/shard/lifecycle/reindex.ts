@@ -18,6 +18,8 @@ import type { Background, Work } from './background.ts';
 const ACTORS_PER_PAGE = 256;
 /** Limits the snapshots that are on their way to executors. */
 const BATCH_BYTES_MAX = 1024 * 1024;
+/** A transaction ends after about this many terms, because a large one delays all other actors. */
+const TERMS_PER_COMMIT = 4096;
 /** After this many actors of a machine have ended their thread, the others count as unreadable without a try. */
 const CULPRITS_MAX = 3;
 
@@ -167,11 +169,11 @@ export class Reindex {
         bytes += this.#begin([machine, ids[next]!]);
       }
       while (this.#sent.size > 0) yield;
-      for (let position = first; position < next; position++) {
-        while (!background.canFind(machine, ids, position)) yield;
-        this.#finish([machine, ids[position]!]);
-      }
-      yield* background.untilDurable();
+      for (let position = first; position < next; yield* background.untilDurable())
+        for (let terms = 0; position < next && terms < TERMS_PER_COMMIT; position++) {
+          while (!background.canFind(machine, ids, position)) yield;
+          terms += this.#finish([machine, ids[position]!]);
+        }
     }
   }
 
@@ -198,12 +200,15 @@ export class Reindex {
     executors.assign(key, { kind: 'index', activation, sequence: NO_ENTRY, key, snapshot });
   }
 
-  #finish(key: ActorKey): void {
+  /** Stores the result of an actor's job, and returns the number of terms that this may have changed. */
+  #finish(key: ActorKey): number {
     const { directory } = this.#options;
     const job = this.#jobs.get(uniqueName(key));
     this.#jobs.delete(uniqueName(key));
-    if (job === undefined || directory.recordOf(key)?.incarnation !== job.incarnation) return;
-    const kept = () => new Set(directory.summaryOf(key)?.terms).add(unindexedTermOf(machineOf(key)));
-    directory.setTerms(key, job.terms ?? [...kept()].sort());
+    if (job === undefined || directory.recordOf(key)?.incarnation !== job.incarnation) return 0;
+    const earlier = directory.summaryOf(key)?.terms ?? [];
+    const terms = job.terms ?? [...new Set(earlier).add(unindexedTermOf(machineOf(key)))].sort();
+    directory.setTerms(key, terms);
+    return earlier.length + terms.length;
   }
 }

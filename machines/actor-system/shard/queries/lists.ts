@@ -73,8 +73,7 @@ export class Lists {
     const { deployed } = deploys;
     // Only a search makes an in-memory shard ask for the machines.
     if (deployed === undefined && !isDurable) deploys.introduce([...executors.links][0]!);
-    if (deployed === undefined || (isStranded && deploys.isReloading))
-      return { kind: terms === undefined || deployed !== undefined ? 'reloading' : 'indexing' };
+    if (deployed === undefined || (isStranded && !deploys.hasFoundStranded())) return { kind: 'reloading' };
     if (terms === undefined) return { kind: 'ready' };
     if (deployed.get(machine!)?.attributes === undefined) return { kind: 'noFunction' };
     const state: SearchState = isDurable ? reindex.stateOf(machine!) : { kind: 'ready' };

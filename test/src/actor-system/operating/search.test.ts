@@ -136,6 +136,14 @@ describe('searching by attribute', () => {
     expect(await find({ v: 2 })).to.deep.equal(['a', 'b']);
   });
 
+  it('reindexes actors with the most values over several transactions', async () => {
+    const customer = Array.from({ length: 1000 }, (_, index) => index);
+    const ids = [...'abcdef'];
+    await open(undefined, Object.fromEntries(ids.map((id) => [id, { customer }])));
+    await deploy({ account, attributes: { account: asOwner } });
+    expect(await find({ owner: 999 })).to.deep.equal(ids);
+  });
+
   it('tries unindexed actors again at the next start', async () => {
     let helper = (_: Snapshot): Data => expect.fail('not written yet');
     await open({ account: (snapshot: Snapshot) => helper(snapshot) }, { a: { v: 1 } });
