@@ -1,4 +1,5 @@
 import type { AnyActorRef, EventObject } from 'xstate';
+import { SynodError } from '../../../../actors/support/errors.ts';
 import { observeEmits, parentOf } from '../../../../actors/xstate/actors.ts';
 import { Queue } from '../../../shared/queue.ts';
 import {
@@ -18,6 +19,8 @@ import { hasEnded } from './children.ts';
 const UNCONFIRMED_BYTES_MAX = 1024 * 1024;
 /** What storing an event costs in addition to its size. */
 const EVENT_BYTES = 256;
+/** One transaction stores all events of a buffer, so its size is limited too. */
+const BUFFER_BYTES_MAX = 32 * 1024 * 1024;
 
 export interface EmitRecorderOptions {
   /** @throws Error if the event cannot be stored. */
@@ -35,10 +38,19 @@ interface Members {
 class EmitBuffer {
   readonly events = new Queue<PackedEmit>();
   #dropped = 0;
+  #bytes = 0;
 
   add(event: PackedEmit, eventsMax: number): void {
+    const displaced = this.events.length < eventsMax ? undefined : this.events.at(0);
+    const bytes = this.#bytes + event.data.byteLength - (displaced?.data.byteLength ?? 0);
+    if (bytes > BUFFER_BYTES_MAX)
+      throw new SynodError(
+        'SYNOD_OVERLOADED',
+        'the event was not emitted: its actor has 32 MiB of emitted events that are not stored yet. Emit less at a time',
+      );
+    this.#bytes = bytes;
     this.events.push(event);
-    if (this.events.length <= eventsMax) return;
+    if (displaced === undefined) return;
     this.events.shift();
     this.#dropped += 1;
   }
@@ -47,6 +59,7 @@ class EmitBuffer {
     if (this.events.length === 0) return undefined;
     const batch = { dropped: this.#dropped, events: this.events.takeAll() };
     this.#dropped = 0;
+    this.#bytes = 0;
     return batch;
   }
 }

@@ -144,6 +144,18 @@ describe('the log of emitted events', () => {
     expect(stored).to.be.below(30);
   });
 
+  it('rejects an event while 32 MiB are waiting to be stored, and keeps the earlier ones', async () => {
+    await using world = await answering({ isDurable: false });
+    const bytes = new Uint8Array(12 * 1024 * 1024);
+    expect(() => executions.at(-1)!.emit(bytes, bytes, bytes))
+      .to.throw()
+      .with.property('code', 'SYNOD_OVERLOADED');
+    await world.emit('small');
+    const reader = follow(world.actor, { after: 2 });
+    await world.pass(100);
+    expect(reader.lines).to.deep.equal(['3 answer small']);
+  });
+
   it('deletes a large log over several commits, and finishes that after a crash', async () => {
     await using world = await answering({ emitted: { eventsMax: 11_000 } });
     await world.emit(...range(12_000));
