@@ -177,6 +177,11 @@ export interface Claim {
   readonly quota?: Pick<Limits, 'rate'> | undefined;
 }
 
+/** Returns the ticket for an attempt of the child with this number. */
+export function ticketOf(child: number, attempt: number): string {
+  return `${child}.${attempt}`;
+}
+
 /**
  * A notification for subscribers. Undefined data refers to the snapshot of its {@link State}. The snapshots of the
  * notifications, and then that of the state, may each be a patch for the one before.

@@ -58,6 +58,8 @@ export interface PackedDescription {
   /** The time of the next supervised restart, if the actor is waiting for one. */
   readonly restartAt: number | undefined;
   readonly mailboxDepth: number;
+  /** The tickets of the attempts that are waiting for a permit. */
+  readonly waiting?: readonly string[] | undefined;
 }
 
 export interface DeadLetterPage {

@@ -45,6 +45,8 @@ export interface Measurement {
   readonly inMemory: number;
   readonly mailboxDepth: number;
   readonly mailboxDepthMax: number;
+  /** The number of attempts that are waiting for a permit. Earlier releases do not report it. */
+  readonly attemptsWaiting?: number | undefined;
   /** Set if the members share the actors. */
   readonly partitions?: readonly PartitionCount[] | undefined;
 }

@@ -348,6 +348,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     index,
     lists,
     notices,
+    permits,
     records,
     journal,
     history,
@@ -355,7 +356,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     isDurable,
     fitsKey,
   });
-  const meter = new Meter({ directory, entries, monitor, notices, balancer, run, timeMs });
+  const meter = new Meter({ directory, entries, monitor, notices, permits, balancer, run, timeMs });
   const inquiries = new InquiryServer({
     answers,
     meter,

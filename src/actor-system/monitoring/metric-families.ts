@@ -49,6 +49,9 @@ export const FAMILIES: readonly MetricFamily[] = [
     'Number of unprocessed operations in the fullest mailbox',
     ({ shards }) => shards?.reduce((max, { mailboxDepthMax }) => Math.max(max, mailboxDepthMax), 0),
   ),
+  gauge('synod_actor_attempts_waiting', 'Number of attempts that are waiting for a permit', ({ shards }) =>
+    shards?.reduce((sum, { attemptsWaiting = 0 }) => sum + attemptsWaiting, 0),
+  ),
   {
     name: 'synod_actor_partitions',
     help: 'Number of partitions that each node runs',

@@ -1,9 +1,14 @@
 import type { StateValue } from 'xstate';
 import type { RetryProgress } from '../../../machines/actor-system/api/retry/with-retry.ts';
-import { runningChildrenOf, type SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
+import {
+  runningChildrenOf,
+  type SavedInstance,
+  type SavedMachine,
+} from '../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
+import { ticketOf } from '../../../machines/actor-system/messages/executor-messages.ts';
 import type { Step } from '../../../machines/actor-system/messages/history.ts';
 import type { ListedActor, PackedDescription } from '../../../machines/actor-system/messages/inquiries.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
@@ -67,13 +72,15 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
         dueAt: Math.ceil(dueMs),
         ...(source.length > 0 && { child: source }),
       })),
-    invocations: isDone || saved === undefined ? [] : [...invocationsOf(saved)],
+    invocations: isDone || saved === undefined ? [] : [...invocationsOf(stored!, packed.waiting ?? [])],
     mailboxDepth,
   };
 }
 
-function* invocationsOf(saved: SavedMachine): Iterable<InvocationDescription> {
-  for (const { key, child, path } of runningChildrenOf(saved)) {
+function* invocationsOf(stored: SavedInstance, waiting: readonly string[]): Iterable<InvocationDescription> {
+  const tickets = new Set(waiting);
+  const numbers = new Map(stored.children?.map(([path, number]) => [JSON.stringify(path), number]));
+  for (const { key, child, path } of runningChildrenOf(stored.snapshot as SavedMachine)) {
     const { src, snapshot } = child;
     const {
       attempt = 1,
@@ -86,6 +93,9 @@ function* invocationsOf(saved: SavedMachine): Iterable<InvocationDescription> {
       src: typeof src === 'string' ? src : undefined,
       attempt,
       isBackingOff,
+      ...(tickets.has(ticketOf(numbers.get(JSON.stringify(path)) ?? 0, attempt)) && {
+        isWaitingForPermit: true,
+      }),
       lastError,
       ...(snapshot.value !== undefined && { value: snapshot.value as StateValue, context: snapshot.context }),
     };

@@ -115,6 +115,8 @@ export interface InvocationDescription {
   /** The number of the current attempt, or of the next one during a back-off. Always 1 without `withRetry`. */
   readonly attempt: number;
   readonly isBackingOff: boolean;
+  /** Set while `concurrencyMax` or `rate` keeps the attempt from starting. */
+  readonly isWaitingForPermit?: true;
   readonly lastError: AttemptError | undefined;
   /** The state value and the context of a child machine. */
   readonly value?: StateValue;

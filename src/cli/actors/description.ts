@@ -16,12 +16,16 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
     ...(restartAt === undefined ? [] : [['Restart', timeText(restartAt)]]),
   ];
   const timers = actor.timers.map(({ dueAt, event, child }) => [timeText(dueAt), eventText(event, child)]);
-  const invocations = actor.invocations.map(({ path, src, attempt, isBackingOff, lastError, value }) => [
-    path.map(nameText).join('/'),
-    nameText(src ?? '-'),
-    value === undefined ? `${isBackingOff ? 'waiting for ' : ''}attempt ${attempt}` : stateText(value),
-    lastError === undefined ? '' : `last error: ${lastError.message}`,
-  ]);
+  const invocations = actor.invocations.map(
+    ({ path, src, attempt, isBackingOff, isWaitingForPermit, lastError, value }) => [
+      path.map(nameText).join('/'),
+      nameText(src ?? '-'),
+      value === undefined
+        ? `${isBackingOff ? 'waiting for ' : ''}attempt ${attempt}${isWaitingForPermit ? ', waiting for a permit' : ''}`
+        : stateText(value),
+      lastError === undefined ? '' : `last error: ${lastError.message}`,
+    ],
+  );
   const suspended = status === 'error' ? ' (suspended)' : '';
   return [
     ...aligned(facts),

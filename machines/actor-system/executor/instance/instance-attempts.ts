@@ -3,7 +3,7 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import type { Alarm, Cancel } from '../../../../actors/core/world.ts';
 import { logicOf, scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
 import type { AttemptHost, AttemptTrace, PermitRequest } from '../../api/retry/attempt-host.ts';
-import type { Claim } from '../../messages/executor-messages.ts';
+import { type Claim, ticketOf } from '../../messages/executor-messages.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import { machineOf } from '../../messages/operations.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
@@ -72,7 +72,7 @@ export class InstanceAttempts implements AttemptHost {
   }
 
   acquire(child: AnyActorRef, { attempt, key, concurrencyMax, rate, start }: PermitRequest): Cancel {
-    const ticket = `${this.#family.numberOf(child)}.${attempt}`;
+    const ticket = ticketOf(this.#family.numberOf(child), attempt);
     const pool = this.#poolOf(child);
     const claim: Claim =
       key === undefined && rate === undefined

@@ -58,6 +58,19 @@ export class Permits {
     return this.#claimants.size > 0 && this.#claimants.has(uniqueName(key));
   }
 
+  /** The number of attempts that are waiting for a permit. */
+  get waitingCount(): number {
+    let count = 0;
+    for (const claimant of this.#claimants.values()) count += waitingIn(claimant).length;
+    return count;
+  }
+
+  /** Returns the tickets of the attempts of an actor that are waiting for a permit, or undefined if it has no claims. */
+  waitingTicketsOf(key: ActorKey): string[] | undefined {
+    const claimant = this.#claimants.get(uniqueName(key));
+    return claimant && waitingIn(claimant).map(({ ticket }) => ticket);
+  }
+
   isHeldBy({ name }: ManagedActor): boolean {
     return this.#claimants.get(name)?.requests.some(({ state }) => state !== 'waiting') === true;
   }
@@ -158,6 +171,10 @@ export class Permits {
     });
     if (claimant.requests.length === 0) this.#claimants.delete(name);
   }
+}
+
+function waitingIn({ requests }: Claimant): Request[] {
+  return requests.filter(({ state }) => state === 'waiting');
 }
 
 function laneOf(claims: readonly Claim[]): string | undefined {

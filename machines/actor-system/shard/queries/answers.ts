@@ -15,6 +15,7 @@ import type {
 import type { ActorKey, Revision } from '../../messages/operations.ts';
 import type { GroupCount, Summary, SummaryFilter } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
+import type { Permits } from '../executors/permits.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { HistorySettings } from '../settings.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
@@ -28,6 +29,7 @@ export interface AnswersOptions {
   readonly index: ActorIndex;
   readonly lists: Lists;
   readonly notices: Notices;
+  readonly permits: Permits;
   readonly records: ActorRecords;
   readonly journal: JournalView;
   readonly history: HistorySettings | false;
@@ -65,6 +67,7 @@ export class Answers implements Inquiries {
       summary: actor === undefined ? records.summary(key) : actor.summary,
       isStranded: this.#options.lists.isStranded(key),
       mailboxDepth: directory.mailboxDepthOf(key),
+      waiting: this.#options.permits.waitingTicketsOf(key),
       nowMs: timeMs(),
     });
   }
@@ -87,7 +90,7 @@ export class Answers implements Inquiries {
   }
 }
 
-export interface DescriptionParts extends Pick<PackedDescription, 'isStranded' | 'mailboxDepth'> {
+export interface DescriptionParts extends Pick<PackedDescription, 'isStranded' | 'mailboxDepth' | 'waiting'> {
   /** Undefined if the actor has not been indexed yet. */
   readonly summary: Summary | undefined;
   readonly nowMs: number;
@@ -95,7 +98,7 @@ export interface DescriptionParts extends Pick<PackedDescription, 'isStranded' |
 
 export function describeRecord(
   record: ActorRecord,
-  { nowMs, summary = summaryOfStored(record, nowMs), isStranded, mailboxDepth }: DescriptionParts,
+  { nowMs, summary = summaryOfStored(record, nowMs), isStranded, mailboxDepth, waiting }: DescriptionParts,
 ): PackedDescription {
   const { snapshot, error, failedOperation: failed, restartMs } = record;
   return {
@@ -111,5 +114,6 @@ export function describeRecord(
     isStranded,
     restartAt: error === undefined && restartMs > nowMs ? restartMs : undefined,
     mailboxDepth,
+    ...(waiting && { waiting }),
   };
 }

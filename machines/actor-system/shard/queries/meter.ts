@@ -1,5 +1,6 @@
 import type { Measurement } from '../../messages/measurements.ts';
 import type { Balancer } from '../executors/balancer.ts';
+import type { Permits } from '../executors/permits.ts';
 import type { Monitor } from '../lifecycle/monitor.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Directory } from '../state/directory.ts';
@@ -10,6 +11,7 @@ export interface MeterOptions {
   readonly entries: MailboxEntries;
   readonly monitor: Monitor;
   readonly notices: Notices;
+  readonly permits: Permits;
   readonly balancer: Balancer | undefined;
   readonly run: number;
   readonly timeMs: () => number;
@@ -25,7 +27,7 @@ export class Meter {
   }
 
   measure(groups: Measurement['groups']): Measurement {
-    const { directory, entries, monitor, notices, balancer, run, timeMs } = this.#options;
+    const { directory, entries, monitor, notices, permits, balancer, run, timeMs } = this.#options;
     this.#epoch ??= `${run} ${timeMs()}`;
     let mailboxDepthMax = 0;
     for (const { mailbox, parked } of directory.all)
@@ -38,6 +40,7 @@ export class Meter {
       inMemory: directory.size,
       mailboxDepth: entries.size,
       mailboxDepthMax,
+      attemptsWaiting: permits.waitingCount,
       groups,
       partitions: balancer?.status.map(({ node, partitions }) => ({ node, count: partitions })),
     };

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { Registry } from 'prom-client';
 import { assign, fromPromise, setup } from 'xstate';
 import { type RetryOptions, withRetry } from '../../../../machines/actor-system/index.ts';
 import { type TestSystem, testCrashes } from '../../../../src/tools/testing/index.ts';
@@ -153,6 +154,19 @@ describe('limits per key and rates in an actor system', () => {
     await cancelled!.send({ type: 'cancel' });
     await world.system.advance(DAY_MS);
     expect([world.timesOf('b'), world.timesOf('c')]).to.deep.equal([[], [HOUR_MS]]);
+  });
+
+  it('show the waiting attempts in describe and in the metrics, also after their eviction', async () => {
+    await using world = await open({ key, concurrencyMax: 1 }, { threads: 2 });
+    const registry = new Registry();
+    world.system.registerMetrics(registry);
+    const actors = [...(await world.start('a', 1, 'hang')), ...(await world.start('a', 2))];
+    await world.system.advance(HOUR_MS);
+    const descriptions = await Promise.all(actors.map((actor) => actor.describe()));
+    const waits = descriptions.map(({ invocations }) => invocations[0]!.isWaitingForPermit);
+    expect(waits).to.deep.equal([undefined, true, true]);
+    const [metrics] = await Promise.all([registry.metrics(), world.system.advance(0)]);
+    expect(metrics).to.include('synod_actor_attempts_waiting 2').and.include('synod_actors_in_memory 1');
   });
 
   it('apply the rate of a deploy to the starts so far, and to the waiting actors', async () => {

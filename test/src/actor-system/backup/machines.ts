@@ -6,6 +6,7 @@ import {
   fromRequest,
   idempotencyKey,
   reply,
+  withRetry,
 } from '../../../../machines/actor-system/index.ts';
 
 export const PLAYERS = 9;
@@ -100,6 +101,22 @@ export const order = setup({
     following: {
       invoke: { src: 'wait', input: ({ self }) => ({ to: actorOf(self, 'bank', 'b') }), onDone: 'done' },
     },
+    done: { type: 'final' },
+  },
+});
+
+/** Finishes once its attempt has started. The ids with the same first letter share two attempts a day. */
+export const limited = setup({
+  actors: {
+    call: withRetry(
+      fromPromise<void, string>(async () => {}),
+      { key: ({ input }) => input, rate: { count: 2, perMs: 86_400_000 } },
+    ),
+  },
+}).createMachine({
+  initial: 'calling',
+  states: {
+    calling: { invoke: { src: 'call', input: ({ self }) => self.id[0]!, onDone: 'done' } },
     done: { type: 'final' },
   },
 });

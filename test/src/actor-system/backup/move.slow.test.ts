@@ -136,6 +136,25 @@ describe('moving an actor system with a backup', () => {
     expect(new Set(linesOf(keys)).size).to.equal(1);
   });
 
+  it('keeps the windows of rates and their unused budget on another number of threads', async () => {
+    const [file, source, dataDir] = [newPath(), newPath(), newPath()];
+    const call = (system: ActorSystem<Machines>, number: number) =>
+      Promise.all([...'abcd'].map((key) => system.start('limited', { id: `${key}${number}`, ...PATIENT })));
+    {
+      await using system = await createActorSystem<Machines>({ ...COMMON, dataDir: source, threads: 1 });
+      for (const actor of await call(system, 1)) await actor.output(PATIENT);
+      await system.backUp(file, PATIENT);
+    }
+    await restoreBackup({ file, dataDir, threads: 2 });
+    await using system = await createActorSystem<Machines>({ ...COMMON, dataDir });
+    for (const actor of await call(system, 2)) await actor.output(PATIENT);
+    const waiting = await call(system, 3);
+    // The shards serve these later attempts only after they have considered the waiting ones.
+    for (const key of 'efgh') await (await system.start('limited', { id: key, ...PATIENT })).output(PATIENT);
+    for (const actor of waiting)
+      expect((await actor.describe(PATIENT)).invocations[0]).to.include({ isWaitingForPermit: true });
+  });
+
   it('leaves nothing behind if an id is too long, the file is damaged, or the restore is aborted', async () => {
     const [source, file, parent] = [newPath(), newPath(), newPath()];
     // This character takes two bytes in a replicated key.

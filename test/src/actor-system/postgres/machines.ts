@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withRetry } from 'synod/actor';
+import { type RetryOptions, withRetry } from 'synod/actor';
 import { fromPromise, setup } from 'xstate';
 
 export { codecs, ledger, task, tenant, timer, upload, vault } from '../acceptance-machines.ts';
@@ -15,17 +15,21 @@ const attempt = fromPromise<void, string>(async ({ input: file }) => {
 });
 
 /** Holds one of two permits until its file is released. */
-export const limited = setup({
-  types: { input: {} as string, context: {} as { file: string } },
-  actors: { attempt: withRetry(attempt, { concurrencyMax: 2 }) },
-}).createMachine({
-  context: ({ input }) => ({ file: input }),
-  initial: 'working',
-  states: {
-    working: { invoke: { src: 'attempt', input: ({ context }) => context.file, onDone: 'done' } },
-    done: { type: 'final' },
-  },
-});
+const limitedBy = (options: RetryOptions<string>) =>
+  setup({
+    types: { input: {} as string, context: {} as { file: string } },
+    actors: { attempt: withRetry(attempt, { concurrencyMax: 2, ...options }) },
+  }).createMachine({
+    context: ({ input }) => ({ file: input }),
+    initial: 'working',
+    states: {
+      working: { invoke: { src: 'attempt', input: ({ context }) => context.file, onDone: 'done' } },
+      done: { type: 'final' },
+    },
+  });
+
+export const limited = limitedBy({});
+export const keyed = limitedBy({ key: ({ input }) => input, rate: { count: 4, perMs: 50 } });
 
 /** Emits one token, and another once its file is released. */
 export const speaker = setup({

@@ -65,27 +65,33 @@ describe('systems that share PostgreSQL', () => {
     expect(deployment.warnings).to.deep.equal([]);
   });
 
-  it('share the permits of concurrencyMax, and lose none when one of them crashes', async () => {
+  it('share the permits of concurrencyMax, also per key, and lose none when one of them crashes', async () => {
     await using deployment = new Deployment(server());
     const [first, second] = await openTwo(deployment, { onNodeEnded() {} });
+    const names = ['limited', 'keyed'] as const;
+    /** Returns the lines that the attempts of each machine have written. */
     const run = async (prefix: string, meanwhile: () => Promise<void>) => {
-      const file = newPath();
-      const ids = [...idsByShard('limited', `${prefix}a`), ...idsByShard('limited', `${prefix}b`)];
+      const files = names.map(() => newPath());
       const actors = await Promise.all(
-        ids.map((id) => second.start('limited', { id, input: file, ...PATIENT })),
+        names.flatMap((name, index) =>
+          [...idsByShard(name, `${prefix}a`), ...idsByShard(name, `${prefix}b`)].map((id) =>
+            second.start(name, { id, input: files[index]!, ...PATIENT }),
+          ),
+        ),
       );
-      await until(() => linesOf(file).length >= 2);
+      await until(() => files.every((file) => linesOf(file).length >= 2));
       await meanwhile();
-      release(file);
+      for (const file of files) release(file);
       await Promise.all(actors.map((actor) => actor.output(PATIENT)));
-      return linesOf(file);
+      return files.map((file) => linesOf(file));
     };
-    let running = 0;
-    const concurrency = (await run('steady', async () => {})).map(
-      (line) => (running += line === 'begin' ? 1 : -1),
-    );
-    expect([Math.max(...concurrency), concurrency.length]).to.deep.equal([2, 4 * SHARDS]);
-    expect((await run('moving', () => first.crash(0).then(() => first.restart(0)))).at(-1)).to.equal('end');
+    for (const lines of await run('steady', async () => {})) {
+      let running = 0;
+      const concurrency = lines.map((line) => (running += line === 'begin' ? 1 : -1));
+      expect([Math.max(...concurrency), concurrency.length]).to.deep.equal([2, 4 * SHARDS]);
+    }
+    for (const lines of await run('moving', () => first.crash(0).then(() => first.restart(0))))
+      expect(lines.at(-1)).to.equal('end');
   });
 
   it('list, count, retry and expire the actors of all of them', async () => {

@@ -85,6 +85,7 @@ function Invocation({
   src,
   attempt,
   isBackingOff,
+  isWaitingForPermit,
   lastError,
   value,
   context,
@@ -96,6 +97,7 @@ function Invocation({
       <p>
         {src === undefined || src === path.at(-1) || src.startsWith('xstate.') ? '' : `${src}, `}
         {value === undefined ? progress : `in ${stateText(value)}`}
+        {isWaitingForPermit && ', waiting for a permit'}
       </p>
       {lastError && <p class="failing">Last error: {lastError.message}</p>}
       {context === undefined ? null : <ValueTree json={context} />}
