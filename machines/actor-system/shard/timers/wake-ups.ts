@@ -17,6 +17,8 @@ const POSTPONED_MAX = 100_000;
 const ACTORS_PER_TURN_MAX = 1000;
 /** The number of actors whose records are requested from the journal together. */
 const UNREAD_MAX = 256;
+/** The attempts of other quotas wait behind the loads from lanes, so only this many are in flight. */
+const LANE_LOADS_MAX = 16;
 
 /** A backlog of more mailboxes than this waits while actors that cannot be evicted fill the memory. */
 const BACKLOG_MIN = 16;
@@ -47,6 +49,7 @@ export class WakeUps {
   readonly #interrupted = new Queue<ActorKey>();
   /** Due actors that wait for quotas, by lane and unique name. The first lane has the next turn. */
   readonly #lanes = new Map<string, Map<string, ActorKey>>();
+  #laneLoads: ActorKey[] = [];
   /** Due actors whose partition is loading as much as it may, in the order in which they became due. */
   readonly #postponed = new Map<Partition, Queue<ActorKey>>();
   #postponedCount = 0;
@@ -181,13 +184,18 @@ export class WakeUps {
   *#due(): IterableIterator<ActorKey | undefined> {
     while (this.#interrupted.length > 0) yield this.#interrupted.shift()!;
     if (this.#isDue) yield* this.#stored();
-    if (this.#isDue) return;
+    if (this.#isDue || this.#lanes.size === 0) return;
+    const isLoading = (key: ActorKey): boolean =>
+      this.#unread.has(uniqueName(key)) || this.#options.directory.inMemory(key)?.state === 'loading';
+    this.#laneLoads = this.#laneLoads.filter(isLoading);
     for (const [lane, keys] of this.#lanes) {
+      if (this.#laneLoads.length >= LANE_LOADS_MAX) return;
       const [name, key] = keys.entries().next().value!;
       keys.delete(name);
       this.#lanes.delete(lane);
       if (keys.size > 0) this.#lanes.set(lane, keys);
       yield key;
+      if (isLoading(key)) this.#laneLoads.push(key);
     }
   }
 

@@ -1,4 +1,4 @@
-import { POLICY, RATE } from '../../protocols/actors/retries/payer-machine.ts';
+import { POLICY, TENANT_LIMITS } from '../../protocols/actors/retries/payer-machine.ts';
 import {
   type AttemptRun,
   lastAttemptOf,
@@ -81,7 +81,7 @@ const concurrencyIsLimited: ActorInvariant<Payments> = {
       const active = counted.filter(
         (run) => run.tenant === tenant && run.startMs <= atMs && atMs < run.endMs,
       );
-      if (active.length > POLICY.concurrencyMax)
+      if (active.length > (tenant === undefined ? POLICY : TENANT_LIMITS).concurrencyMax)
         yield `${active.map(({ id }) => id).join(', ')} were all calling the service at ${atMs} ms`;
     }
   },
@@ -91,13 +91,14 @@ const concurrencyIsLimited: ActorInvariant<Payments> = {
 const ratesAreRespected: ActorInvariant<Payments> = {
   name: 'Rates are respected',
   *violations({ payments }) {
+    const { count, perMs } = TENANT_LIMITS.rate;
     for (const tenant of new Set(payments.flatMap(({ tenant }) => tenant ?? []))) {
       const starts = payments
         .flatMap((payment) => (payment.tenant === tenant ? payment.runs.map(({ startMs }) => startMs) : []))
         .sort((a, b) => a - b);
-      for (const [index, lastMs] of starts.slice(RATE.count).entries())
-        if (lastMs - starts[index]! + RESOLUTION_MS < RATE.perMs)
-          yield `tenant ${tenant} started ${RATE.count + 1} attempts from ${starts[index]} ms to ${lastMs} ms`;
+      for (const [index, lastMs] of starts.slice(count).entries())
+        if (lastMs - starts[index]! + RESOLUTION_MS < perMs)
+          yield `tenant ${tenant} started ${count + 1} attempts from ${starts[index]} ms to ${lastMs} ms`;
     }
   },
 };

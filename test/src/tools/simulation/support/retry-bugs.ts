@@ -101,11 +101,15 @@ export const RETRY_BUGS: readonly ActorBug[] = [
       const { noteState } = prototype;
       return patch(prototype, {
         noteState(this: Permits, actor) {
-          const { pools } = this;
+          const { pools, quotas } = this;
           const { release } = pools;
+          const { release: releaseQuota } = quotas;
           using _leak = patch(pools, {
             release: (name, request) =>
               void (request.state === 'waiting' && release.call(pools, name, request)),
+          });
+          using _quotaLeak = patch(quotas, {
+            release: (request) => void (request.state === 'waiting' && releaseQuota.call(quotas, request)),
           });
           noteState.call(this, actor);
         },

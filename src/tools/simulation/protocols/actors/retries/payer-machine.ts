@@ -12,8 +12,8 @@ export const POLICY = {
   concurrencyMax: 2,
 } as const;
 
-/** The rate of each tenant. The window is longer than most restarts take. */
-export const RATE = { count: 4, perMs: 700 } as const;
+/** One leaked permit stops a tenant, and the window is longer than most restarts take. */
+export const TENANT_LIMITS = { concurrencyMax: 1, rate: { count: 4, perMs: 600 } } as const;
 
 /** How the payment service responds to an attempt. A `declined` payment is not retried. */
 export type Response = 'paid' | 'unavailable' | 'declined' | 'hang';
@@ -62,7 +62,12 @@ export function createPayer(serviceOf: (run: string) => PaymentService): Payer {
     types: {} as { context: PayerContext; input: PayerInput; events: EventObject },
     actors: {
       pay: withRetry(pay, { ...POLICY, retryIf }),
-      payAsTenant: withRetry(pay, { ...POLICY, retryIf, rate: RATE, key: ({ input }) => input.tenant! }),
+      payAsTenant: withRetry(pay, {
+        ...POLICY,
+        ...TENANT_LIMITS,
+        retryIf,
+        key: ({ input }) => input.tenant!,
+      }),
     },
     actions: {
       keepResult: assign(({ event }) => {

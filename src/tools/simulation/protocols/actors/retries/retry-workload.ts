@@ -52,7 +52,9 @@ export class RetryWorkload extends OptionalWorkload<RetryClient> {
   async run(): Promise<void> {
     const calls: Promise<void>[] = [];
     while (!this.isStopped && this.#payments.size < PAYMENTS_MAX) {
-      for (let left = this.random.integer(1, BURST_MAX); left > 0; left--) calls.push(this.#startPayer());
+      const tenant = TENANTS[this.random.integer(0, TENANTS.length - 1)];
+      for (let left = this.random.integer(1, BURST_MAX); left > 0; left--)
+        calls.push(this.#startPayer(tenant));
       await pause(this.clock, this.random.integer(0, PAUSE_MS_MAX));
     }
     await Promise.all(calls);
@@ -77,7 +79,7 @@ export class RetryWorkload extends OptionalWorkload<RetryClient> {
     assertInvariants(RETRY_INVARIANTS, { payments, history: world.history });
   }
 
-  async #startPayer(): Promise<void> {
+  async #startPayer(tenant: string | undefined): Promise<void> {
     const { random } = this;
     const id = `payer-${this.#payments.size}`;
     const plan = Array.from({ length: POLICY.attemptsMax }, () => ({
@@ -86,7 +88,6 @@ export class RetryWorkload extends OptionalWorkload<RetryClient> {
     }));
     const interruption = random.next() < 0.3 ? INTERRUPTIONS[random.integer(0, 2)] : undefined;
     const afterMs = random.integer(0, PATIENCE_MS_MAX);
-    const tenant = TENANTS[random.integer(0, TENANTS.length - 1)];
     this.#payments.set(id, { id, tenant, plan, interruption, runs: [] });
     const hasTimer = interruption === 'leave' || interruption === 'throw';
     const patienceMs = hasTimer ? afterMs : Number.POSITIVE_INFINITY;
