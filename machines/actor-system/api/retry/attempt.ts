@@ -1,11 +1,12 @@
 import type { AnyActorScope, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
+import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { announceAction } from '../../../../actors/xstate/actors.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import { describeThrown } from '../thrown.ts';
 import { ATTEMPT_ENDED, ATTEMPT_STARTED, type AttemptHost, type AttemptTrace } from './attempt-host.ts';
-import { limitKeyOf, type RetryPolicy } from './policy.ts';
+import type { RetryPolicy } from './policy.ts';
 
 /** The function that was passed to `fromPromise`. */
 export type PromiseCreator = (
@@ -194,4 +195,21 @@ export function isRejection(event: EventObject | undefined): boolean {
   if (event === undefined) return false;
   if (isLastResult(event)) return (event as AttemptEnded).result.kind === 'error';
   return event.type.startsWith('xstate.error.actor.');
+}
+
+const KEY: Rule = {
+  expected: 'the function to return a string or a finite number',
+  isRequired: true,
+  accepts: (value) => typeof value === 'string' || Number.isFinite(value),
+};
+
+/**
+ * Returns the key to which the limits of an invocation apply, or undefined if they apply to the whole logic.
+ * @throws BadOptionError if the `key` function returns an invalid value. Also throws what that function throws.
+ */
+function limitKeyOf({ key }: RetryPolicy, input: unknown): string | undefined {
+  if (key === undefined) return undefined;
+  const value = key({ input });
+  checkOption(KEY, value, 'key');
+  return String(value);
 }

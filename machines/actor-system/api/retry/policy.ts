@@ -1,12 +1,10 @@
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import {
   callback,
-  checkOption,
   checkOptions,
   countMax,
   milliseconds,
   optionsOf,
-  type Rule,
   required,
   whole,
   withDefaults,
@@ -81,12 +79,6 @@ const RETRY_OPTIONS = optionsOf<RetryPolicy>(
   },
 );
 
-const KEY: Rule = {
-  expected: 'the function to return a string or a finite number',
-  isRequired: true,
-  accepts: (value) => typeof value === 'string' || Number.isFinite(value),
-};
-
 /**
  * Returns the options with defaults applied.
  * @throws BadOptionError if an option is invalid.
@@ -98,17 +90,6 @@ export function retryPolicy(options: RetryOptions<never> | undefined): RetryPoli
   const { rate } = policy;
   // The rate is sent to other threads, so it must be plain data.
   return { ...policy, rate: rate && { count: rate.count, perMs: rate.perMs } };
-}
-
-/**
- * Returns the key to which the limits of an invocation apply, or undefined if they apply to the whole logic.
- * @throws BadOptionError if the `key` function returns an invalid value. Also throws what that function throws.
- */
-export function limitKeyOf({ key }: RetryPolicy, input: unknown): string | undefined {
-  if (key === undefined) return undefined;
-  const value = key({ input });
-  checkOption(KEY, value, 'key');
-  return String(value);
 }
 
 /**

@@ -1,9 +1,12 @@
 /* The syntax of attribute conditions on the command line and in the console. The page imports this file too. */
 
-export const CONDITION_SYNTAX = 'name=value with each name once, such as customer=c-7, items=3, paid=true or zip="10115"';
+export const CONDITION_SYNTAX =
+  'name=value with each name once, such as customer=c-7, items=3, paid=true or zip="10115"';
 
 /** Parses conditions of the form `name=value`. Returns undefined if one is invalid. */
-export function attributesIn(conditions: readonly string[]): Record<string, string | number | boolean> | undefined {
+export function attributesIn(
+  conditions: readonly string[],
+): Record<string, string | number | boolean> | undefined {
   const attributes = new Map<string, string | number | boolean>();
   for (const condition of conditions) {
     const [, name, text = ''] = /^([^=]+)=(.+)$/s.exec(condition) ?? [];
@@ -29,5 +32,7 @@ function valueIn(text: string): string | number | boolean | undefined {
 /** Returns a hint for a search without results, if one of its values may have been meant as a string. */
 export function quotingHint(attributes: Readonly<Record<string, unknown>> = {}): string | undefined {
   const [name, value] = Object.entries(attributes).find(([, given]) => typeof given !== 'string') ?? [];
-  return name && `${name} was compared with the ${typeof value} ${value}. For a string, write ${name}="${value}"`;
+  return (
+    name && `${name} was compared with the ${typeof value} ${value}. For a string, write ${name}="${value}"`
+  );
 }

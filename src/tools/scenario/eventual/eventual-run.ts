@@ -50,8 +50,8 @@ interface ScriptClient {
 /**
  * The state of a running script for the eventually consistent store.
  *
- * Puts print nothing, so many can be in flight without affecting the output. The puts of one client, and of
- * all clients of one server, are applied in order. A command that prints, or that changes a link or a server,
+ * Puts print nothing, so many can be in flight without affecting the output. The puts of one client are applied in
+ * order, and so are those of all clients of one server, unless a frame is lost. A command that prints, or that changes a link or a server,
  * first waits until all puts are on disk.
  */
 export class EventualRun implements ScenarioRun {

@@ -92,8 +92,12 @@ async function check({ seed, inFlightMax, network, early, steps }: Script): Prom
   const order = new PutOrder();
   const joined = new Set([first!]);
   let behind = 0;
+  let lastWriter: number | undefined;
 
   const put = async (id: number, name: string, value: string | undefined) => {
+    // Each client resends its own writes, so a lost frame would let the put of another client overtake them.
+    if ('clientLossProbability' in network && id !== lastWriter) await act(run.writesDone());
+    lastWriter = id;
     const end =
       name === DELETED ? undefined : recorder.invoke({ process: id, f: 'put', key: name, value: value! });
     const lines = await act(value === undefined ? run.delete(id, name) : run.put(id, name, value));
