@@ -147,6 +147,7 @@ export function drawRows(rows: readonly AnyRow[]): string {
       ['status', ({ queryMs }) => queryMs.status.toFixed(1)],
       ['enteredBefore', ({ queryMs }) => queryMs.enteredBefore.toFixed(1)],
       ['idPrefix', ({ queryMs }) => queryMs.idPrefix.toFixed(1)],
+      ['attributes', ({ queryMs }) => queryMs.attributes.toFixed(1)],
       ['count, ms', ({ queryMs }) => queryMs.count.toFixed(1)],
     ]),
   ].join('');

@@ -8,7 +8,7 @@ const ROUNDS = 5;
 
 /** The median milliseconds until `list` has yielded its first actor, by filter, and until `count` has resolved. */
 export type QueryTimes = Readonly<
-  Record<'list' | 'matches' | 'status' | 'enteredBefore' | 'idPrefix' | 'count', number>
+  Record<'list' | 'matches' | 'status' | 'enteredBefore' | 'idPrefix' | 'attributes' | 'count', number>
 >;
 
 /**
@@ -27,6 +27,7 @@ export async function measureQueries(system: System, earlyMs: number, idPrefix: 
     status: await firstPageMs({ status: 'error' }),
     enteredBefore: await firstPageMs({ enteredBefore: earlyMs }),
     idPrefix: await firstPageMs({ idPrefix }),
+    attributes: await firstPageMs({ machine: 'sleeper', attributes: { hasTimer: true } }),
     count: await medianMs(() => system.count()),
   };
 }

@@ -162,6 +162,8 @@ export const sleeper: Statechart<MachineContext, AnyEventObject> = setup({}).cre
   states: { asleep: { after: { 86400000: 'awake' } }, awake: {} },
 });
 
+export const attributes = { sleeper: (): { hasTimer: boolean } => ({ hasTimer: true }) };
+
 /** A machine that fails on any event. */
 export const faulty: Statechart<MachineContext, AnyEventObject> = setup({}).createMachine({
   on: {

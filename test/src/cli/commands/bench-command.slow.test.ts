@@ -160,7 +160,15 @@ describe('synod bench', function () {
     const { status, stdout, stderr } = await workplace.run(args);
     expect([stderr, status]).to.deep.equal(['', 0]);
     const many: Record<string, unknown> = JSON.parse(stdout);
-    expect(many.queryMs).to.have.keys('list', 'matches', 'status', 'enteredBefore', 'idPrefix', 'count');
+    expect(many.queryMs).to.have.keys(
+      'list',
+      'matches',
+      'status',
+      'enteredBefore',
+      'idPrefix',
+      'attributes',
+      'count',
+    );
     expect(many).to.include({ operation: 'many', actors: 300, timers: 30 });
     for (const measured of ['startedPerSecond', 'openedS', 'perSecond', 'startingMb', 'activeMb', 'mappedMb'])
       expect(many[measured]).to.be.above(0);
