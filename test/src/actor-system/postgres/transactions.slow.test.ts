@@ -213,7 +213,8 @@ describe("operations in the application's transactions", () => {
     expect(await entriesOf('keyed')).to.deep.equal(
       ['direct', 'é', 'option', 'no key'].map((name) => eventOf(name).value),
     );
-    await until(() => deadLetters.filter((letter) => letter === 'ledger/keyed add: conflict').length === 2);
+    await until(() => deadLetters.length >= 2);
+    expect(deadLetters.splice(0)).to.deep.equal(Array(2).fill('ledger/keyed add: conflict'));
   });
 
   it('keep all data types with the `transaction` option', async () => {
