@@ -94,6 +94,12 @@ const FIRST_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a leader serves reads without a round of heartbeats': [5044, 5047, 5093],
   'a follower appends entries without checking the previous term': [5002, 5006],
   'a joining node overwrites a newer value with an older one': [5016, 5017],
+  'a server votes twice in a term': [5017],
+  'a candidate counts votes of earlier terms': [5017],
+  'a sync counts as complete after its first piece': [5007],
+  'a follower promises to abort without recording it': [5021],
+  'a follower in doubt responds with ABORT': [5000],
+  'a follower sends its store before earlier groups have ended': [5008],
 };
 
 /** The faults and settings that each rare bug needs. The rest is drawn at random. */
