@@ -4,7 +4,7 @@ import { currentDateMs } from '../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../actors/support/errors.ts';
 import { checkOption, checkOptions, optionsOf, required, text } from '../../../actors/support/options.ts';
 import { gates } from './gated-machine.ts';
-import { SCHEDULE } from './schedule.ts';
+import { OCCURS_AFTER, SCHEDULE } from './schedule.ts';
 import { describeThrown } from './thrown.ts';
 
 /** Options for {@link cron}. */
@@ -48,10 +48,11 @@ export function cron(expression: string, options?: CronOptions): CronDelay {
   const schedule = parse(expression, timeZone);
   const nextMs = (afterMs: number): number => schedule.nextRun(new Date(afterMs))!.getTime();
   const delay: CronDelay = (args) => {
-    const gate = gates.get((args?.self as AnyActorRef | undefined)?.system as object);
+    const self = args?.self as (AnyActorRef & { readonly [OCCURS_AFTER]?: number }) | undefined;
+    const gate = gates.get(self?.system as object);
     if (gate !== undefined) return gate.untilOccurrence(nextMs);
     const nowMs = currentDateMs();
-    return nextMs(nowMs + EARLY_MS_MAX) - nowMs;
+    return nextMs(self?.[OCCURS_AFTER] ?? nowMs + EARLY_MS_MAX) - nowMs;
   };
   const name = `${expression.trim().split(/\s+/).join(' ')} ${timeZone}`;
   return Object.assign(delay, { [SCHEDULE]: { name, nextMs } });

@@ -31,6 +31,11 @@ function jobOn(schedule: CronDelay | number, { workMs = 0, version = '1' } = {})
   });
 }
 
+const wrapped =
+  (expression: string): CronDelay =>
+  (args) =>
+    cron(expression)(args);
+
 async function start(job: ReturnType<typeof jobOn>, time: string) {
   const system = await createTestSystem({ machines: { job }, startMs: at(time) });
   const actor = await system.start('job', { id: 'a' });
@@ -96,6 +101,7 @@ describe('cron', () => {
     ['a later time', cron('0 14 * * *'), cron('0 16 * * *'), '06-01T16:00'],
     ['the same digits', cron('11 1 * * *'), cron('1 11 * * *'), '06-02T11:01'],
     ['another time zone', cron('0 13 * * *'), cron('0 13 * * *', BERLIN), '06-02T11:00'],
+    ['a schedule that a function creates', 5 * DAY, wrapped('0 3 * * *'), '06-02T03:00'],
     ['a schedule instead of a duration', 5 * DAY, cron('0 3 * * *'), '06-02T03:00'],
   ] as const)
     it(`waits for the first occurrence after a deploy with ${title}`, async () => {
@@ -106,13 +112,19 @@ describe('cron', () => {
       expect(await system.runs()).to.deep.equal([expected]);
     });
 
-  it('fires once after downtime, even if the version has changed meanwhile', async () => {
-    const actor = new DeployedActor().start({ main: jobOn(cron('0 * * * *')) }).stop();
-    await actor.pass(5.5 * HOUR);
-    actor.deploy({ main: jobOn(cron('0 * * * *'), { version: '2' }) });
-    await actor.pass(MINUTE);
-    expect(actor.snapshot.context.runs).to.have.length(1);
-  });
+  for (const [title, before, after] of [
+    ['the version', cron('0 * * * *'), cron('0 * * * *')],
+    ['the version of a function that creates the schedule', wrapped('0 * * * *'), wrapped('0 * * * *')],
+    ['the spelling of the expression', cron('0 * * * *'), cron('@hourly')],
+    ['the set of other occurrences', cron('0 * * * *'), cron('0,10 * * * *')],
+  ] as const)
+    it(`fires once after downtime, even if ${title} has changed meanwhile`, async () => {
+      const actor = new DeployedActor().start({ main: jobOn(before) }).stop();
+      await actor.pass(5.5 * HOUR);
+      actor.deploy({ main: jobOn(after, { version: '2' }) });
+      await actor.pass(MINUTE);
+      expect(actor.snapshot.context.runs).to.have.length(1);
+    });
 
   it('does not skip an occurrence between a deploy and the load of an actor', async () => {
     const actor = new DeployedActor().start({ main: jobOn(cron('0 9 * * *')) }).stop();

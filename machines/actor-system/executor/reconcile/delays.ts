@@ -1,6 +1,6 @@
 import type { AnyStateNode } from 'xstate';
 import { UnsafeEditError } from '../../api/errors.ts';
-import { scheduleOf } from '../../api/schedule.ts';
+import { OCCURS_AFTER } from '../../api/schedule.ts';
 import type { SavedTimer } from '../../data/saved-machine.ts';
 import { durationOf } from '../definitions/declarations.ts';
 import { type NewDelay, type OldDelay, pairDelays } from './delay-pairs.ts';
@@ -82,9 +82,9 @@ class MachineDelays {
     const { key, state } = delay;
     const [timer] = old.timers as [SavedTimer];
     checkIsImplemented(delay);
-    const ms = this.#changedMsOf(old, delay);
+    const ms = this.#changedMsOf(old, delay, timer);
     const type = delayEventOf(key, state.id);
-    if (ms !== undefined && Math.abs(this.#enteredMsOf(state) + ms - timer.dueMs) >= 1) {
+    if (ms !== undefined) {
       this.#plan.replaceTimers(old.timers, []);
       this.#schedule(delay, ms);
       this.#plan.note(path, `reschedules the delay ${key} of ${describeState(state)}`);
@@ -98,24 +98,32 @@ class MachineDelays {
   }
 
   /** Returns the current duration of a running delay, or undefined if the delay keeps its due time. */
-  #changedMsOf(old: OldDelay, delay: NewDelay): number | undefined {
+  #changedMsOf(old: OldDelay, delay: NewDelay, { dueMs }: SavedTimer): number | undefined {
     if (old.duration === delay.duration) return undefined;
     const { saved, past } = this.#comparison;
     const wasComputed = old.duration.startsWith('f') && delay.duration.startsWith('f');
     // The function may only have been rebuilt. So its result counts only if it would have been the same on entry.
     const context = wasComputed ? withoutProperties(saved.context, past.changedContext ?? []) : saved.context;
     const ms = this.#msOf(delay, context);
-    return typeof ms === 'number' && (!wasComputed || ms === this.#msOf(delay, context)) ? ms : undefined;
+    if (typeof ms !== 'number' || (wasComputed && ms !== this.#msOf(delay, context))) return undefined;
+    const enteredMs = this.#enteredMsOf(delay.state);
+    // An occurrence that both schedules have still fires if it became due before the deploy.
+    const earlier = [enteredMs, Math.min(dueMs - 1, this.#plan.deployedMs)];
+    const durations = [ms, ...earlier.map((afterMs) => this.#msOf(delay, context, afterMs))];
+    const isKept = durations.some(
+      (each) => typeof each === 'number' && Math.abs(enteredMs + each - dueMs) < 1,
+    );
+    return isKept ? undefined : ms;
   }
 
-  /** Returns the duration of a delay, or the reason why it is unknown. */
-  #msOf({ state, key }: NewDelay, context: unknown): number | Failure {
-    const [duration, enteredMs] = [durationOf(state, key), this.#enteredMsOf(state)];
-    const schedule = scheduleOf(duration);
-    // The occurrences of a new schedule that precede its deploy were never due.
-    if (schedule !== undefined)
-      return schedule.nextMs(Math.max(enteredMs, this.#plan.deployedMs)) - enteredMs;
-    const result = asOf(enteredMs, () => evaluate(duration, context));
+  /**
+   * Returns the duration of a delay, or the reason why it is unknown.
+   * @param afterMs Schedules skip the occurrences up to this time. Those of a new schedule were not due before its deploy.
+   */
+  #msOf({ state, key }: NewDelay, context: unknown, afterMs = this.#plan.deployedMs): number | Failure {
+    const enteredMs = this.#enteredMsOf(state);
+    const self = { [OCCURS_AFTER]: Math.max(enteredMs, afterMs) };
+    const result = asOf(enteredMs, () => evaluate(durationOf(state, key), context, self));
     if ('problem' in result) return result;
     const { value } = result;
     if (typeof value === 'number' && !Number.isNaN(value)) return Math.max(0, value);

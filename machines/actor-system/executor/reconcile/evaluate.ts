@@ -13,13 +13,13 @@ export interface Failure {
 export type Evaluation = { readonly value: unknown } | Failure;
 
 /** Calls an `input` or delay function without a running actor, and without the event that entered its state. */
-export function evaluate(compute: unknown, context: unknown): Evaluation {
+export function evaluate(compute: unknown, context: unknown, self: object = {}): Evaluation {
   if (typeof compute !== 'function') return { value: compute };
   let needsEvent = false;
   let needsActor = false;
   const standIn = () => {
     needsActor = true;
-    return {};
+    return self;
   };
   const args = {
     context,
