@@ -19,7 +19,7 @@ export interface EventLogsOptions {
   readonly journal: ShardJournal;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
-  /** Undefined without the `emitted` option. The logs of earlier runs are then only deleted with their actors. */
+  /** Undefined without the `emitted` option. See {@link EventLogs.noteStep} for the logs of earlier runs. */
   readonly eventsMax: number | undefined;
   readonly isDurable: boolean;
   /** Unique across all runs of all shards. */
@@ -88,6 +88,17 @@ export class EventLogs {
     actor.isUsed = true;
     transaction.hurry();
     this.onChange(actor.name);
+  }
+
+  /**
+   * Deletes the log of an actor whose step was not recorded, because its readers could not detect the gap otherwise.
+   * Returns whether the actor's record has changed.
+   */
+  noteStep(actor: ManagedActor): boolean {
+    if (this.#options.eventsMax !== undefined || actor.record?.emitted === undefined) return false;
+    this.clear(actor);
+    actor.record.emitted = undefined;
+    return true;
   }
 
   /** Deletes the log of an actor that is being removed. */

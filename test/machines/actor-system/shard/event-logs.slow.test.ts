@@ -30,6 +30,11 @@ function recordsOf({ host }: ShardWorld) {
   return Array.from(host.diskOf('0').records.from(''), ({ key, value }) => ({ key, value }));
 }
 
+/** The clients of all worlds have the same id, so a copied session would deduplicate their calls. */
+function recordsToCopy(world: ShardWorld) {
+  return recordsOf(world).filter(({ key }) => key[0] !== TABLES.session);
+}
+
 async function rewrite(world: ShardWorld, writes: readonly JournalWrite[], shard = 0): Promise<void> {
   await world.until(world.system.crash(shard));
   for (const write of writes) world.host.diskOf(String(shard)).write(write);
@@ -240,6 +245,23 @@ describe('the log of emitted events', () => {
     expect(world.recordsIn(TABLES.emitted)).to.equal(2);
   });
 
+  it('does not continue a log after its actor has run without the option', async () => {
+    await using first = await answering();
+    await first.emit('a', 'b');
+    await using second = await ShardWorld.start({ emitted: false });
+    await rewrite(second, recordsToCopy(first));
+    await second.until(second.system.get('chat', 'c').ask({ type: 'note' }));
+    await second.pass(100);
+    expect(second.recordsIn(TABLES.emitted)).to.equal(0);
+    await using third = await ShardWorld.start({ emitted: { eventsMax: 1000 } });
+    await rewrite(third, recordsToCopy(second));
+    const actor: Chat = third.system.get('chat', 'c');
+    await third.until(actor.ask({ type: 'note' }));
+    const [stale, fresh] = [follow(actor, { after: 2 }), follow(actor)];
+    await third.pass(100);
+    expect([stale.end, fresh.lines]).to.deep.equal(['SYNOD_EVENTS_GONE', ['4 root noted']]);
+  });
+
   for (const [emitted, remaining] of [
     [{ eventsMax: 2 }, 3],
     [false, 6],
@@ -248,10 +270,7 @@ describe('the log of emitted events', () => {
       await using before = await answering();
       await before.emit(...range(5));
       await using world = await ShardWorld.start({ emitted });
-      await rewrite(
-        world,
-        recordsOf(before).filter(({ key }) => key[0] !== TABLES.session),
-      );
+      await rewrite(world, recordsToCopy(before));
       executions.at(-1)!.emit('next');
       await world.pass(100);
       expect(world.recordsIn(TABLES.emitted)).to.equal(remaining);
