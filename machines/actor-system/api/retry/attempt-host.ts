@@ -19,6 +19,7 @@ export interface PermitRequest extends Limits {
   readonly attempt: number;
   /** Undefined if the limits apply to the logic as a whole. */
   readonly key: string | undefined;
+  readonly limitName: string | undefined;
   readonly start: () => void;
 }
 

@@ -91,7 +91,7 @@ export class Attempt {
 
   #acquire(): void {
     const { policy, host, scope, input, number: attempt } = this.#options;
-    const { concurrencyMax, rate } = policy;
+    const { concurrencyMax, rate, limitName } = policy;
     let key: string | undefined;
     try {
       key = limitKeyOf(policy, input);
@@ -106,6 +106,7 @@ export class Attempt {
     this.#release = host.acquire(scope.self, {
       attempt,
       key,
+      limitName,
       concurrencyMax,
       rate,
       start: () => this.#run(),

@@ -6,6 +6,7 @@ import {
   milliseconds,
   optionsOf,
   required,
+  text,
   whole,
   withDefaults,
 } from '../../../../actors/support/options.ts';
@@ -47,10 +48,17 @@ export interface RetryOptions<Input = unknown> {
    * string nor a number, the invocation fails without an attempt.
    */
   readonly key?: ((args: { readonly input: Input }) => string | number) | undefined;
+  /**
+   * Identifies the limits across deploys. By default, the first location of the logic in the machines module does, which
+   * a deploy can change. In an actor system, all logic with one name shares its limits.
+   */
+  readonly limitName?: string | undefined;
 }
 
-export type RetryPolicy = Pick<RetryOptions, 'rate' | 'key'> & {
-  readonly [Name in Exclude<keyof RetryOptions, 'rate' | 'key'>]: NonNullable<RetryOptions[Name]>;
+export type RetryPolicy = Pick<RetryOptions, 'rate' | 'key' | 'limitName'> & {
+  readonly [Name in Exclude<keyof RetryOptions, 'rate' | 'key' | 'limitName'>]: NonNullable<
+    RetryOptions[Name]
+  >;
 };
 
 const DEFAULTS: RetryPolicy = {
@@ -72,6 +80,7 @@ const RETRY_OPTIONS = optionsOf<RetryPolicy>(
     concurrencyMax: countMax(1),
     rate: optionsOf<Rate>({ count: required(whole(1)), perMs: required(milliseconds(1)) }),
     key: callback,
+    limitName: text,
   },
   {
     defaults: DEFAULTS,

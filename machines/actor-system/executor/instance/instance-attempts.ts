@@ -71,11 +71,12 @@ export class InstanceAttempts implements AttemptHost {
     return this.#options.traceAttempt?.(child, attempt);
   }
 
-  acquire(child: AnyActorRef, { attempt, key, concurrencyMax, rate, start }: PermitRequest): Cancel {
+  acquire(child: AnyActorRef, request: PermitRequest): Cancel {
+    const { attempt, key, limitName, concurrencyMax, rate, start } = request;
     const ticket = ticketOf(this.#family.numberOf(child), attempt);
-    const pool = this.#poolOf(child);
+    const pool = limitName === undefined ? this.#poolOf(child) : `#${limitName}`;
     const claim: Claim =
-      key === undefined && rate === undefined
+      key === undefined && rate === undefined && limitName === undefined
         ? { ticket, pool, limit: concurrencyMax }
         : { ticket, pool: quotaNameOf(pool, key), limit: concurrencyMax, quota: { rate } };
     this.#requests.set(ticket, { claim, start });

@@ -178,6 +178,30 @@ describe('limits per key and rates in an actor system', () => {
     expect(world.records()).to.equal(0);
   });
 
+  it('stay with a limitName when a deploy exposes the logic under another machine first', async () => {
+    const limits = { limitName: 'shop', rate: { count: 1, perMs: HOUR_MS } };
+    await using world = await open(limits);
+    await world.start('a', 2);
+    const next = job.provide(codeWith(limits, world.starts).provide.job);
+    await world.system.deploy({ machines: { aaa: next, job: next } });
+    await world.system.advance(DAY_MS);
+    expect(world.timesOf('a').map((ms) => Math.floor(ms / HOUR_MS))).to.deep.equal([0, 1]);
+  });
+
+  it('are shared by all logic with one limitName', async () => {
+    const starts: Start[] = [];
+    const provided = () => codeWith({ limitName: 'shop', concurrencyMax: 1 }, starts).provide.job;
+    const machines = { job: job.provide(provided()), other: job.provide(provided()) };
+    await using world = await open({}, { machines, provide: {} });
+    await world.start('a', 1, 'hang');
+    await world.system.start('other' as 'job', { id: 'o', input: { tenant: 'b' } });
+    await world.system.advance(1000);
+    expect(starts.map(({ tenant }) => tenant)).to.deep.equal(['a']);
+    await world.system.get('job', '1').send({ type: 'cancel' });
+    await world.system.advance(1000);
+    expect(starts.map(({ tenant }) => tenant)).to.deep.equal(['a', 'b']);
+  });
+
   it('load the waiting actors of all keys in turns when the system restarts', async () => {
     const loaded: string[] = [];
     const noteLoad = ({ input: { tenant } }: { input: Job }) => {
