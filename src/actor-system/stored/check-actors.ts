@@ -34,7 +34,7 @@ export interface ActorsReport {
   readonly unchanged: number;
   readonly changed: number;
   readonly stranded: number;
-  /** Actors that had already failed permanently. They are never loaded. */
+  /** Actors that had already failed permanently. They are loaded only by a retry, whose effects are among the `changes`. */
   readonly failed: number;
   readonly causes: readonly ActorGroup<Cause>[];
   readonly changes: readonly ActorGroup<Change>[];
@@ -92,18 +92,23 @@ export async function checkParts(
     for (const key of shard.keys()) {
       const [machine, id] = key;
       const record = shard.record(key)!;
-      const verdict = record.error === undefined ? tryLoad(key, record) : undefined;
-      if (record.snapshot !== undefined && !(verdict && 'cause' in verdict))
+      const verdict = tryLoad(key, record);
+      const hasFailed = record.error !== undefined;
+      if (record.snapshot !== undefined && (hasFailed || !('cause' in verdict)))
         dryRun.index(key, record.snapshot.bytes, attributes);
-      if (verdict === undefined) {
+      const addChange = (change: string) =>
+        changes.add(id, { machine, change }, { machine, change: 'other changes' });
+      if (hasFailed) {
         counts.failed += 1;
+        // A failed actor misses every migration until it is retried.
+        const effects = 'cause' in verdict ? [`is stranded: ${verdict.cause}`] : verdict.changes;
+        for (const effect of new Set(effects)) addChange(`has failed; once retried, ${effect}`);
       } else if ('cause' in verdict) {
         counts.stranded += 1;
         causes.add(id, verdict, { ...verdict, state: null, version: null, cause: 'other causes' });
       } else {
         counts[verdict.changes.length === 0 ? 'unchanged' : 'changed'] += 1;
-        for (const change of new Set(verdict.changes))
-          changes.add(id, { machine, change }, { machine, change: 'other changes' });
+        for (const change of new Set(verdict.changes)) addChange(change);
       }
       counts.actors += 1;
       if (slices.isOver) await slices.pause(counts.actors, total);

@@ -44,6 +44,25 @@ describe('checking the attributes of actors', () => {
   });
 });
 
+describe('checking failed actors', () => {
+  it('lists what a retry would do, and counts them only as failed', async () => {
+    const order = createMachine({ version: '2', initial: 'new', states: { new: {} } });
+    const snapshot = new SnapshotLog(new DataCodec().pack([null, 'open', {}, [0, 0]]));
+    const record = { ...newRecord('first'), snapshot, error: new Uint8Array(1) };
+    const shard = { keys: () => [['order', 'a']], record: () => record, histories: () => [] };
+    const migrations = { order: (stored: object) => ({ ...stored, value: 'new' }) };
+    for (const [module, expected] of [
+      [{ order, migrations }, /^has failed; once retried, .*migrat/],
+      [{ order }, /^has failed; once retried, is stranded: .*open/],
+    ] as const) {
+      const options = { codeOf: () => userCodeOf(module), nowMs: 0 };
+      const report = await checkActors([shard as unknown as StoredShard], options);
+      expect(report).to.include({ failed: 1, changed: 0, stranded: 0 });
+      expect(report.changes[0]!.change).to.match(expected);
+    }
+  });
+});
+
 describe('checking the step that adapts an actor', () => {
   const broken = createMachine({ context: fail });
   const greeter = createMachine({ entry: sendParent({ type: 'hello' }) });
