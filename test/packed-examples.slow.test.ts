@@ -187,7 +187,7 @@ function testAgent(folder: () => string): void {
   it('type-checks without skipLibCheck', () => void npmRunIn(folder(), 'check'));
 
   it('passes its own tests', () => {
-    expect(npmRunIn(folder(), 'test')).to.match(/pass 4\b/);
+    expect(npmRunIn(folder(), 'test')).to.match(/pass 5\b/);
   });
 
   it('ends with one correct answer if the service is killed in the middle of it', async () => {
@@ -243,6 +243,10 @@ function testAgent(folder: () => string): void {
       'The order arrives tomorrow.',
       ANSWER,
     ]);
+    // A reader that has all events gets its response without waiting for another.
+    const idle = await fetch(`${second}/events`, { headers: { 'Last-Event-ID': String(ids.at(-1)) } });
+    expect(idle.status).to.equal(200);
+    await idle.body!.cancel();
     service!.kill('SIGTERM');
     expect(await once(service!, 'exit')).to.deep.equal([0, null]);
   });

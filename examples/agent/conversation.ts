@@ -16,11 +16,19 @@ export const conversation = setup({
   types: {
     input: {} as { tenant: string },
     context: {} as Context,
-    events: {} as { type: 'message'; text: string } | { type: 'approve' } | { type: 'reject' },
-    emitted: {} as Token | { type: 'answered' | 'needsApproval'; text: string } | { type: 'unavailable' },
+    events: {} as { type: 'message'; text: string } | { type: 'approve' | 'reject'; call: string },
+    emitted: {} as
+      | Token
+      | { type: 'answered'; text: string }
+      | { type: 'needsApproval'; call: string; text: string }
+      | { type: 'unavailable' },
   },
   actors,
   delays: { patience: 3 * 24 * 60 * 60 * 1000 },
+  guards: {
+    // A decision names its call, so that a late or repeated one cannot apply to the next refund.
+    isForThisCall: ({ context, event }) => 'call' in event && event.call === context.calls[0]!.id,
+  },
   actions: {
     addResult: assign(({ context: { messages, calls } }, content: string) => ({
       messages: [...messages, { role: 'tool' as const, tool_call_id: calls[0]!.id, content }],
@@ -86,10 +94,18 @@ export const conversation = setup({
       ],
     },
     approval: {
-      entry: emit(({ context }) => ({ type: 'needsApproval', text: context.calls[0]!.function.arguments })),
+      entry: emit(({ context: { calls } }) => ({
+        type: 'needsApproval',
+        call: calls[0]!.id,
+        text: calls[0]!.function.arguments,
+      })),
       on: {
-        approve: 'calling',
-        reject: { target: 'nextCall', actions: { type: 'addResult', params: 'The refund was rejected.' } },
+        approve: { guard: 'isForThisCall', target: 'calling' },
+        reject: {
+          guard: 'isForThisCall',
+          target: 'nextCall',
+          actions: { type: 'addResult', params: 'The refund was rejected.' },
+        },
       },
       after: {
         patience: {

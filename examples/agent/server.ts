@@ -35,7 +35,7 @@ async function handle(request: IncomingMessage, response: ServerResponse): Promi
     await system.start('conversation', { id, input: { tenant } });
     await conversation.send({ type: 'message', text: await text(request) }, keyed);
   } else if (request.method === 'POST' && (action === 'approve' || action === 'reject')) {
-    await conversation.send({ type: action }, keyed);
+    await conversation.send({ type: action, call: await text(request) }, keyed);
   } else if (route === 'GET history') {
     const { value, context } = await conversation.getSnapshot();
     return { state: value, messages: context.messages };
@@ -53,9 +53,13 @@ async function handle(request: IncomingMessage, response: ServerResponse): Promi
 
 async function streamEvents(id: string, lastId: unknown, response: ServerResponse): Promise<void> {
   const closed = new AbortController();
-  response.on('close', () => closed.abort()).setHeader('Content-Type', 'text/event-stream');
+  response.on('close', () => closed.abort());
   const options = { after: lastId === undefined ? undefined : Number(lastId), signal: closed.signal };
-  for await (const { offset, event, run } of system.get('conversation', id).events(options))
+  const conversation = system.get('conversation', id);
+  const events = conversation.events(options);
+  await conversation.describe(); // Rejects if the conversation does not exist.
+  response.writeHead(200, { 'Content-Type': 'text/event-stream' }).flushHeaders();
+  for await (const { offset, event, run } of events)
     if (!response.write(`id: ${offset}\ndata: ${JSON.stringify({ ...event, run })}\n\n`))
       await once(response, 'drain', options);
 }
@@ -64,14 +68,15 @@ const STATUSES: Record<string, number> = {
   SYNOD_BAD_OPTION: 400,
   SYNOD_NO_SUCH_ACTOR: 404,
   SYNOD_IDEMPOTENCY_CONFLICT: 409,
-  SYNOD_EVENTS_GONE: 410,
+  SYNOD_RECORD_TOO_LARGE: 413,
 };
 
 const server = createServer((request, response) => {
   handle(request, response).then(
     (body) => response.end(body === undefined ? undefined : `${JSON.stringify(body, undefined, 2)}\n`),
     (error: Error & { code?: string }) => {
-      if (response.headersSent || response.destroyed) return void response.destroy();
+      if (response.destroyed) return;
+      if (response.headersSent) return void response.end(`event: failure\ndata: ${error.code}\n\n`);
       const status = STATUSES[error.code ?? ''];
       if (status === undefined) console.error(error);
       response.writeHead(status ?? 500).end(status === undefined ? undefined : `${error.message}\n`);

@@ -42,7 +42,7 @@ test('a crash at any point leaves one refund and one complete answer', async () 
     const actor = await say(system, 'acme/1', 'Please refund o-1');
     await say(system, 'acme/1', 'Please refund o-1');
     await actor.waitFor((snapshot) => snapshot.matches('approval'));
-    await actor.send({ type: 'approve' });
+    await actor.send({ type: 'approve', call: 'call-1' });
 
     let shown = { run: '', text: '' };
     for await (const { event, run } of actor.events()) {
@@ -66,6 +66,17 @@ test('a refund waits three days for its approval', async () => {
   await system.advance(3 * DAY_MS);
   assert.match((await actor.getSnapshot()).context.messages.at(-1)!.content!, /^Nobody approved/);
   assert.deepEqual(effects(), []);
+});
+
+test('a repeated approval does not apply to the next refund', async () => {
+  await using system = await createTestSystem(options());
+  for (const order of ['o-1', 'o-2']) {
+    const actor = await say(system, 'acme/1', `Please refund ${order}`);
+    await actor.waitFor((snapshot) => snapshot.matches('approval'));
+    await actor.send({ type: 'approve', call: 'call-1' });
+    await system.advance(1000);
+  }
+  assert.deepEqual(effects(), ['refund {"order":"o-1"}']);
 });
 
 test('a busy tenant gets five calls a second, and does not delay another', async () => {
