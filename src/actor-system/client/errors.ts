@@ -39,7 +39,7 @@ export class IdempotencyConflictError extends SynodError {
       'SYNOD_IDEMPOTENCY_CONFLICT',
       isSameEvent
         ? `${actor} has accepted the event with this idempotency key from \`send\`, so there is no reply: use \`request\` for every call with the key`
-        : `${actor} has accepted a different event with this idempotency key: repeat that event unchanged, or use a new key`,
+        : `${actor} has accepted a different event with this idempotency key: repeat that event unchanged. Use a new key only if both events should take effect`,
     );
   }
 }

@@ -12,7 +12,8 @@ const CAUSES = {
   reloading: 'the actors are being reloaded after a start or a deploy. Try again later, or raise timeoutMs',
   upgrading:
     'a member runs an earlier release of Synod, or has not responded yet. Start and upgrade all members',
-  mixed: 'a deploy is changing the attributes function. Try again when all processes run the same code',
+  mixed:
+    'a deploy is changing the attributes function, or the version or migration of its machine. Try again when all processes run the same code',
 };
 
 /** A search was rejected, because its result could be incomplete. It is safe to repeat it. */
