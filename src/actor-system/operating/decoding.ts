@@ -7,6 +7,7 @@ import {
 } from '../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
+import { decodeDeclaration } from '../../../machines/actor-system/executor/definitions/declarations.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import { ticketOf } from '../../../machines/actor-system/messages/executor-messages.ts';
 import type { Step } from '../../../machines/actor-system/messages/history.ts';
@@ -21,6 +22,7 @@ import type {
   HistoryEntry,
   InvocationDescription,
   RecordedEvent,
+  TimerDescription,
 } from './types.ts';
 
 // Converts the results of inquiries into the values that users receive. A value whose codec is missing stays in
@@ -57,6 +59,7 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
   const stored = snapshot && fromStored(data.unpack(snapshot, true));
   const saved = stored?.snapshot as SavedMachine | undefined;
   const isDone = summary.status === 'done';
+  const delays = saved && stored!.timers.length > 0 ? namedDelaysOf(saved) : undefined;
   return {
     ...summaryOf({ ...namesOf(key), ...summary }),
     context: saved?.context,
@@ -70,11 +73,34 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
       .map(({ event, dueMs, source }) => ({
         event: event as RecordedEvent,
         dueAt: Math.ceil(dueMs),
+        ...delays?.get(JSON.stringify([source, event.type])),
         ...(source.length > 0 && { child: source }),
       })),
     invocations: isDone || saved === undefined ? [] : [...invocationsOf(stored!, packed.waiting ?? [])],
     mailboxDepth,
   };
+}
+
+type NamedDelay = Pick<TimerDescription, 'delayMs' | 'schedule'>;
+
+/**
+ * Returns what the names of the active delays stand for, by the machine's path and the event type. The stored
+ * declarations are used because the exported machines lack the delays from `provide`.
+ */
+function namedDelaysOf(root: SavedMachine): Map<string, NamedDelay> {
+  const found = new Map<string, NamedDelay>();
+  const add = (path: readonly string[], { declared = [] }: SavedMachine): void => {
+    for (const { id, delays } of declared.map(decodeDeclaration))
+      for (const { key, duration } of delays) {
+        const name = JSON.stringify([path, `xstate.after.${key}.${id}`]);
+        if (duration.startsWith('c')) found.set(name, { schedule: duration.slice(1) });
+        else if (Number.isNaN(Number(key)) && Number.isFinite(Number(duration)))
+          found.set(name, { delayMs: Number(duration) });
+      }
+  };
+  add([], root);
+  for (const { path, child } of runningChildrenOf(root)) add(path, child.snapshot);
+  return found;
 }
 
 function* invocationsOf(stored: SavedInstance, waiting: readonly string[]): Iterable<InvocationDescription> {

@@ -101,6 +101,10 @@ export interface HistoryEntry {
 export interface TimerDescription {
   readonly event: RecordedEvent;
   readonly dueAt: number;
+  /** The duration of a named delay in `after`, unless a function computes it. */
+  readonly delayMs?: number;
+  /** The expression and the time zone of a `cron` delay, such as `0 2 * * * Europe/Berlin`. */
+  readonly schedule?: string;
   /** The ids that lead to the child that has started the delay. Absent if the actor itself has. */
   readonly child?: readonly string[];
 }

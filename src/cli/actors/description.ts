@@ -15,7 +15,10 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
     ...(failedEvent === undefined ? [] : [['Failed event', eventText(failedEvent)]]),
     ...(restartAt === undefined ? [] : [['Restart', timeText(restartAt)]]),
   ];
-  const timers = actor.timers.map(({ dueAt, event, child }) => [timeText(dueAt), eventText(event, child)]);
+  const timers = actor.timers.map(({ dueAt, event, child, ...delay }) => [
+    timeText(dueAt),
+    eventText(event, child, delay),
+  ]);
   const invocations = actor.invocations.map(
     ({ path, src, attempt, isBackingOff, isWaitingForPermit, lastError, value }) => [
       path.map(nameText).join('/'),

@@ -1,7 +1,9 @@
 import type { StateValue } from 'xstate';
 import { leafPathsOf } from '../../actor-system/operating/counts.ts';
+import type { TimerDescription } from '../../actor-system/operating/types.ts';
 import type { Json, JsonObject } from '../../tools/inspector/api/json-values.ts';
 import type { ActorName, JsonEvent } from '../../tools/inspector/api/operator.ts';
+import { timerText } from '../../tools/inspector/drawing/timer-text.ts';
 
 const INLINE_LENGTH_MAX = 120;
 const AGE_UNITS = [
@@ -51,10 +53,16 @@ export function timeText(timeMs: number): string {
   return `${clockText(timeMs)} (${timeMs > Date.now() ? `in ${ageText(timeMs)}` : `${ageText(timeMs)} ago`})`;
 }
 
-/** Formats an event as its type, followed by the start of its payload. */
-export function eventText(event: JsonEvent, child?: readonly string[]): string {
+/** Formats an event as its type, followed by the start of its payload. The event of a timer is put in words. */
+export function eventText(
+  event: JsonEvent,
+  child?: readonly string[],
+  delay?: Pick<TimerDescription, 'delayMs' | 'schedule'>,
+): string {
   const receiver = child === undefined ? '' : `(child ${child.map(nameText).join('/')})`;
-  return [nameText(event.type), payloadText(event), receiver].filter(Boolean).join(' ');
+  return [timerText(event.type, delay) ?? nameText(event.type), payloadText(event), receiver]
+    .filter(Boolean)
+    .join(' ');
 }
 
 export function payloadText({ type: _, ...payload }: JsonEvent): string {

@@ -20,9 +20,12 @@ export function toJson(value: unknown, bytesMax: number = VALUE_BYTES_DEFAULT): 
 class JsonWriter {
   readonly #ancestors: object[] = [];
   #bytesLeft: number;
+  /** Additional room for the properties that follow a truncated value, which a long array would otherwise hide. */
+  #reserveBytes: number;
 
   constructor(bytesMax: number) {
     this.#bytesLeft = bytesMax;
+    this.#reserveBytes = bytesMax / 4;
   }
 
   write(value: unknown): Json {
@@ -99,14 +102,30 @@ class JsonWriter {
     const entries = Object.entries(value);
     const json: [string, Json][] = [];
     for (const [key, item] of entries) {
-      if (this.#bytesLeft <= key.length) {
-        json.push(['$truncated', entries.length - json.length]);
+      const name = key.startsWith('$') ? `$${key}` : key;
+      const remaining = entries.length - json.length;
+      // Half of the reserve is left to the objects that contain this one.
+      const shareBytes = Math.floor(this.#reserveBytes / 2 / remaining);
+      if (this.#bytesLeft > key.length) {
+        this.#bytesLeft -= key.length;
+        json.push([name, this.write(item)]);
+      } else if (shareBytes > key.length + VALUE_BYTES) {
+        json.push([name, this.#writeFromReserve(item, key.length, shareBytes)]);
+      } else {
+        json.push(['$truncated', remaining]);
         break;
       }
-      this.#bytesLeft -= key.length;
-      json.push([key.startsWith('$') ? `$${key}` : key, this.write(item)]);
     }
     return Object.fromEntries(json);
+  }
+
+  /** Writes a property within its share of the reserve, and gives back what the property has not used. */
+  #writeFromReserve(item: unknown, keyBytes: number, shareBytes: number): Json {
+    const othersBytes = this.#reserveBytes - shareBytes;
+    [this.#bytesLeft, this.#reserveBytes] = [shareBytes - keyBytes, 0];
+    const json = this.write(item);
+    [this.#bytesLeft, this.#reserveBytes] = [0, othersBytes + this.#bytesLeft];
+    return json;
   }
 }
 

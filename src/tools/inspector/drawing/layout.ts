@@ -12,7 +12,7 @@ import {
 import { aroundStates } from './graph.ts';
 import { layered } from './layered.ts';
 import { linksOf } from './links.ts';
-import { type Detail, LINE_HEIGHT, type Measure, printable, rowsOf, widthOfAll } from './text.ts';
+import { type Detail, LINE_HEIGHT, type Line, type Measure, printable, rowsOf, widthOfAll } from './text.ts';
 
 export interface LayoutOptions {
   readonly measure: Measure;
@@ -29,14 +29,18 @@ const REGION_GAP = 10;
 /**
  * Returns layouts of a chart in different proportions, for {@link bestFit} to choose from. A state whose
  * border no arrow crosses is laid out separately, so that it can run in a different direction than its parent.
+ * A user's machine has only one layout, which runs downwards, so that it looks the same in every view and window.
  */
 export async function layoutsOf(chart: Chart, options: LayoutOptions): Promise<Drawing[]> {
   const { measure, detail } = options;
+  // Labels are wider than they are high, so most machines are more compact downwards.
+  const directions = chart.isHosted ? [true] : [true, false];
   const top = aroundStates(chart, detail);
   const links = linksOf(top, detail);
   const open = new Set(links.flatMap(({ crossed }) => crossed));
   const regions = new Set(regionsIn(top));
-  const boxOf = (state: ChartState) => emptyBox(state, regions.has(state), options);
+  const boxOf = (state: ChartState) =>
+    emptyBox(state, rowsOf(state, detail, chart.isHosted), regions.has(state), options);
   const membersOf = (state: ChartState): ChartState[] =>
     state.states.flatMap((child) => [child, ...(open.has(child) ? membersOf(child) : [])]);
 
@@ -60,7 +64,7 @@ export async function layoutsOf(chart: Chart, options: LayoutOptions): Promise<D
     const found: Drawing[] = [];
     for (const index of hasChoice ? [0, -1] : [0]) {
       const closed = new Map([...inner].map(([state, drawings]) => [state, drawings.at(index)!]));
-      for (const down of [true, false])
+      for (const down of directions)
         found.push(
           isUnconnected
             ? shelves([...closed.values()], down ? 1.2 : 4)
@@ -88,10 +92,10 @@ function regionsIn(state: ChartState): ChartState[] {
 
 function emptyBox(
   state: ChartState,
+  rows: readonly Line[],
   isRegion: boolean,
-  { measure, detail, tokens = 2 }: LayoutOptions,
+  { measure, tokens = 2 }: LayoutOptions,
 ): StateBox {
-  const rows = rowsOf(state, detail);
   const title =
     measure(printable(state.key), 'title') +
     (tokens === 0 ? 0 : 8 + Math.min(tokens, TOKENS_MAX) * TOKEN_WIDTH);

@@ -1,4 +1,5 @@
 import type { ChartState, ChartTransition } from '../../../../actors/core/inspection/chart.ts';
+import { durationText } from './timer-text.ts';
 
 /** The kind of a text span, which determines its colour. */
 export type PartKind = 'plain' | 'event' | 'guard' | 'action';
@@ -25,13 +26,6 @@ export const LINE_HEIGHT = 16;
 const LINES_MAX = 8;
 /** Events in an arrow label share a line up to this many characters. */
 const CHARACTERS_MAX = 28;
-
-const DELAY_UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-  ['s', 1000],
-] as const;
 
 /**
  * Replaces control characters and invalid code points with JavaScript escape sequences. XML forbids most of
@@ -90,23 +84,33 @@ function eventParts({ trigger, label }: ChartTransition): Part[] {
 
 /** Converts a delay such as `120000 ms` to the largest unit that divides it. Leaves a named delay unchanged. */
 function delayText(label: string): string {
-  const ms = Number(/^(\d+) ms$/.exec(label)?.[1]);
-  const unit = DELAY_UNITS.find(([, size]) => ms > 0 && ms % size === 0);
-  return unit === undefined ? label : `${ms / unit[1]} ${unit[0]}`;
+  const [, ms] = /^(\d+) ms$/.exec(label) ?? [];
+  return ms === undefined ? label : durationText(Number(ms));
 }
 
 export function textOf(line: Line): string {
   return line.map(({ text }) => text).join('');
 }
 
-/** Returns the lines shown below the name of a state. */
-export function rowsOf(state: ChartState, detail: Detail): Line[] {
+/**
+ * Returns the lines shown below the name of a state.
+ * @param withHandlers Whether `events` includes the transitions without a target. Protocol roles have too many.
+ */
+export function rowsOf(state: ChartState, detail: Detail, withHandlers = false): Line[] {
   if (state.type === 'history') return [[plain(state.history === 'deep' ? 'deep history' : 'history')]];
   if (detail === 'states') return [];
   const selfTransitions = state.transitions.filter(({ target }) => target?.every((id) => id === state.id));
   const runs: Line[] = state.invoke.length === 0 ? [] : [[plain('runs '), actions(state.invoke)]];
-  if (detail === 'events')
-    return [...runs, ...eventLines(selfTransitions).map((line) => [plain('↻ '), ...line])];
+  if (detail === 'events') {
+    const handlers = withHandlers ? state.transitions.filter(({ target }) => target === undefined) : [];
+    const events = handlers.filter(({ trigger }) => trigger === 'event');
+    return [
+      ...runs,
+      ...eventLines(events).map((line) => [plain('on '), ...line]),
+      ...eventLines(handlers.filter((handler) => !events.includes(handler))),
+      ...eventLines(selfTransitions).map((line) => [plain('↻ '), ...line]),
+    ];
+  }
   return [
     ...(state.entry.length === 0 ? [] : [[plain('entry '), actions(state.entry)]]),
     ...(state.exit.length === 0 ? [] : [[plain('exit '), actions(state.exit)]]),

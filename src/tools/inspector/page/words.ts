@@ -1,4 +1,5 @@
 import type { ChartState } from '../../../../actors/core/inspection/chart.ts';
+import { timerText } from '../drawing/timer-text.ts';
 import type { HistoryRecord } from '../messages.ts';
 import { activeStates } from './chart/taken-transitions.ts';
 import type { StateChange } from './timeline/timeline.ts';
@@ -53,13 +54,11 @@ function regionsWithin(
   return inner === undefined ? [] : regionsWithin(inner, was![key], is![key]);
 }
 
-/** Describes the event that caused a change, such as `heartbeat` or `after electionTimeoutMs`. */
+/** Describes the event that caused a change, such as `heartbeat` or `after 2 s in waiting`. */
 export function eventInWords(type: string): string {
   if (type === 'xstate.init') return 'started';
   if (type === 'xstate.stop') return 'stopped';
-  const [, delay] = /^xstate\.after\.([^.]+)\./.exec(type) ?? [];
-  if (delay !== undefined) return `after ${/^\d+$/.test(delay) ? `${delay} ms` : delay}`;
-  return type.replace(/^xstate\.(done|error)\.(?:actor|state)\./, '$1 ');
+  return timerText(type) ?? type.replace(/^xstate\.(done|error)\.(?:actor|state)\./, '$1 ');
 }
 
 /** Describes a history record, or returns undefined if the record is not displayed. */

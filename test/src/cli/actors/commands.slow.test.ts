@@ -61,7 +61,7 @@ describe('synod actors --url', () => {
       stdout: '',
       stderr: 'No actors match.\n',
     });
-    expect((await run('show note t-1')).stdout).to.match(/Timers\n.*\(in \w+\) +xstate\.after/);
+    expect((await run('show note t-1')).stdout).to.match(/Timers\n.*\(in \w+\) +after \d+ \w+ in open/);
   });
 
   it('searches by attribute, and tells numbers and booleans from strings', async () => {

@@ -33,6 +33,7 @@ export const subscription = setup({
     ...(input as object),
   }),
   initial: 'trial',
+  on: { changePlan: { actions: assign({ plan: 'enterprise' }) } },
   states: {
     trial: { on: { subscribe: 'paying' } },
     paying: {
@@ -56,7 +57,6 @@ export const subscription = setup({
 
 /** Has markup wherever a user can put text, parallel states, and an inline child machine. */
 export const note = createMachine({
-  id: 'note',
   context: ({ input }) => ({ ...(input as object) }),
   type: 'parallel',
   states: {
@@ -71,7 +71,7 @@ export const note = createMachine({
         },
       },
     },
-    right: { initial: 'idle', states: { idle: {} } },
+    right: { initial: 'new', states: { new: { after: { 1: 'idle' } }, idle: {} } },
   },
   on: {
     [MARKUP]: {

@@ -116,8 +116,8 @@ describe('the actor console, on a restarted system', () => {
     await go({ machine: 'subscription' });
     for (const name of [
       'trial: 60',
-      'paying: 25, 2 failed',
-      'current: 22, 2 failed',
+      'paying: 25, 2 in error',
+      'current: 22, 2 in error',
       'overdue: 3',
       'cancelled: 4',
     ])
@@ -137,7 +137,7 @@ describe('the actor console, on a restarted system', () => {
     await listed(page, 60);
     await clickState(page, 'subscription.paying');
     await listed(page, 25);
-    await button(page, 'failed 2').click();
+    await button(page, 'error 2').click();
     expect(await listed(page, 2)).to.deep.equal(['broken-0', 'broken-1']);
     await button(page, 'all 25').click();
     await page.getByLabel('Search by id').fill('late');
@@ -171,7 +171,11 @@ describe('the actor console, on a restarted system', () => {
     await shows(region(page, 'Context'), '4900n');
     await button(page, 'seats Map(1)').click();
     await shows(region(page, 'Context'), '"owner"');
-    await shows(region(page, 'Timers'), 'xstate.after.grace');
+    expect(await region(page, 'Timers').locator('b').allTextContents()).to.have.members([
+      'after the back-off',
+      'after 1 d in reminded',
+      'after 7 d in paying.overdue',
+    ]);
     await shows(region(page, 'Invocations'), 'waiting for attempt 2');
     await shows(region(page, 'Invocations'), 'the mail server is down');
     await button(page, 'pay').click();
@@ -195,6 +199,10 @@ describe('the actor console, on a restarted system', () => {
     const startedAt = (await system.get('subscription', 'broken-0').history().next()).value.at;
     await go({ machine: 'subscription', id: 'broken-0' });
     await shows(region(page, 'Error'), /at book .*console-machines/);
+    const library = region(page, 'Error').locator('details').first();
+    expect(await library.innerText()).to.match(/^\d+ library frames?$/);
+    await library.click();
+    await shows(library, /node_modules.xstate/);
     const history = region(page, 'History');
     await history
       .locator(`time[datetime="${new Date(startedAt).toJSON()}"]`)
@@ -209,6 +217,58 @@ describe('the actor console, on a restarted system', () => {
     await isActive(page, 'subscription.trial');
     await page.keyboard.press('Escape');
     await isActive(page, 'subscription.paying.current');
+  });
+
+  it('folds repeated history rows, and steps over or through them', async () => {
+    const actor = system.get('subscription', 'paid-1');
+    for (const seats of [1, 2, 3]) await actor.ask({ type: 'changePlan', seats });
+    await go({ machine: 'subscription', id: 'paid-1' });
+    const history = region(page, 'History');
+    await button(history, '3 times').waitFor();
+    await button(history, /changePlan/).click();
+    await page.keyboard.press('ArrowDown');
+    await shows(history.locator('[aria-current="true"]'), 'subscribe');
+    await button(history, '3 times').click();
+    await button(history, /changePlan/)
+      .nth(2)
+      .waitFor();
+    await page.keyboard.press('ArrowDown');
+    await history.locator('li:nth-child(2) > [aria-current="true"]').waitFor();
+    await button(history, '3 times').click();
+    await button(history, /changePlan/)
+      .nth(1)
+      .waitFor({ state: 'detached' });
+  });
+
+  it('puts a timer that has fired in words', async () => {
+    await (await system.start('note', { id: 'timed' })).getSnapshot();
+    await go({ machine: 'note', id: 'timed' });
+    await shows(region(page, 'History'), 'after 1 ms in right.new');
+    await system.get('note', 'timed').stop();
+  });
+
+  it('draws the handlers of the root, under the name of a machine that has no id', async () => {
+    await go({ machine: 'note' });
+    const texts = page.locator('[data-state="(machine)"] text');
+    await texts.first().waitFor();
+    expect(await texts.allTextContents()).to.deep.equal(['note', `on ${MARKUP}`]);
+  });
+
+  it('draws a machine in one direction in a tall and in a flat window', async () => {
+    const viewport = page.viewportSize()!;
+    const boxOf = async (key: string) =>
+      (await page.locator(`[data-state="subscription.${key}"]`).boundingBox())!;
+    for (const [height, route] of [
+      [1200, { machine: 'subscription' }],
+      [400, { machine: 'subscription', id: 'paid-0' }],
+    ] as const) {
+      await page.setViewportSize({ ...viewport, height });
+      await go(route);
+      await region(page, 'id' in route ? 'History' : 'Actors').waitFor();
+      const [trial, paying] = [await boxOf('trial'), await boxOf('paying')];
+      expect(paying.y).to.be.above(trial.y + trial.height);
+    }
+    await page.setViewportSize(viewport);
   });
 
   it('refuses to skip another event than the one that it has shown', async () => {
@@ -229,27 +289,29 @@ describe('the actor console, on a restarted system', () => {
 
   it('removes its controls when the inspector becomes read-only', async () => {
     await go({ machine: 'subscription', id: 'broken-1' });
-    await button(page, 'Stop').waitFor();
+    await button(page, 'Delete').waitFor();
     await page.route('**/features', (route) =>
       route.fulfill({ json: { hasConsole: true, isReadOnly: true } }),
     );
-    await button(page, 'Stop').waitFor({ state: 'detached' });
+    await button(page, 'Delete').waitFor({ state: 'detached' });
     await page.unroute('**/features');
   });
 
-  it('retries, skips and stops only after a confirmation', async () => {
+  it('retries, skips and deletes only after a confirmation', async () => {
     const actor = system.get('subscription', 'broken-1');
     await go({ machine: 'subscription', id: 'broken-1' });
+    const leftOf = async (name: string) => (await button(page, name).boundingBox())!.x;
+    expect((await leftOf('Delete')) - (await leftOf('Skip'))).to.be.above(300);
     await confirm(page, 'Retry');
     await shows(page.getByRole('dialog'), 'the ledger rejected the refund');
     await page.keyboard.press('Escape');
     await confirm(page, 'Skip');
     await page.locator('.actor-bar .status-active').waitFor();
-    await button(page, 'Stop').click();
+    await button(page, 'Delete').click();
     await button(page, 'Cancel').click();
     expect((await actor.describe()).status).to.equal('active');
-    await confirm(page, 'Stop');
-    await button(page, 'failed 1').waitFor();
+    await confirm(page, 'Delete');
+    await button(page, 'error 1').waitFor();
     expect((await system.count({ idPrefix: 'broken-1' })).total).to.equal(0);
   });
 
@@ -263,7 +325,7 @@ describe('the actor console, on a restarted system', () => {
     expect(await page.locator('img').count()).to.equal(0);
     await page.getByRole('link', { name: 'Actors' }).click();
     // An actor counts once in each of its parallel regions.
-    for (const name of ['left', 'right', MARKUP]) await button(page, `${name}: 2, 1 failed`).waitFor();
+    for (const name of ['left', 'right', MARKUP]) await button(page, `${name}: 2, 1 in error`).waitFor();
     await page.locator('a.row-error').click();
     await page.getByRole('heading', { name: `${MARKUP}/#&é` }).waitFor();
     for (const name of ['Error', 'Failed event', 'Context', 'History', 'Invocations'])
@@ -278,10 +340,11 @@ describe('the actor console, on a restarted system', () => {
     expect((await (await response).body()).byteLength).to.be.below(50_000);
     await button(page, /^loop/).click();
     await shows(page, '[Circular, 1 up]');
-    await button(page, 'Load more (1 omitted)').click();
     await shows(page, '"the end"');
     await button(page, /^rows Array/).click();
     await shows(page, 'row 49 ');
+    await button(page, /^Load more/).click();
+    await button(page, 'Show more (9,950 left)').waitFor();
     expect(await page.locator('*').count()).to.be.below(1000);
   });
 
@@ -298,6 +361,7 @@ describe('the actor console, on a restarted system', () => {
     const events = page.waitForRequest(/events$/);
     await page.getByRole('link', { name: 'Timeline' }).click();
     await page.getByLabel('Command').waitFor();
+    await page.locator('.node span').waitFor();
     expect(await page.locator('.node span').allTextContents()).to.deep.equal(['up']);
     const closed = page.waitForEvent('requestfailed', async (request) => request === (await events));
     await page.getByRole('link', { name: 'Console' }).click();
@@ -324,7 +388,7 @@ describe('the actor console, on a restarted system', () => {
     expect(await other.evaluate('counts')).to.equal(1);
     await shows(other.locator('h1'), 'stale');
     await other.evaluate('isHidden = true; release()');
-    await shows(other, '1 failed');
+    await shows(other, '1 in error');
     await other.clock.fastForward(60_000);
     expect(await other.evaluate('counts')).to.equal(1);
     await other.evaluate(`isHidden = false; document.dispatchEvent(new Event('visibilitychange'))`);

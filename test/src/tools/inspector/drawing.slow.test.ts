@@ -23,6 +23,7 @@ describe('chart layout', () => {
   for (const [name, machine] of Object.entries(drawn))
     it(`draws the ${name} machine legibly`, async () => {
       expect(await faultsIn(chartOf(machine))).to.deep.equal([]);
+      expect(await faultsIn({ ...chartOf(machine), isHosted: true }, ['events'])).to.deep.equal([]);
     });
 
   it('separates lines that the first layout lets coincide', async () => {

@@ -42,8 +42,9 @@ export function StateChart(props: StateChartProps) {
     props.counts === undefined ? 0 : BADGE_TOKENS,
     'events',
   );
+  const isTall = drawing !== undefined && drawing.height > drawing.width;
   return (
-    <div class="state-chart" ref={area}>
+    <div class={isTall ? 'state-chart tall' : 'state-chart'} ref={area}>
       {problem === undefined ? null : <p role="alert">{problem}</p>}
       {drawing === undefined ? null : <Canvas {...props} drawing={drawing} size={size} />}
     </div>
@@ -112,7 +113,7 @@ function Canvas(props: StateChartProps & { readonly drawing: Drawing; readonly s
 
 function describe(name: string, count: StateCount | undefined): string {
   if (count === undefined) return name;
-  const failed = count.failed === 0 ? '' : `, ${count.failed.toLocaleString('en')} failed`;
+  const failed = count.failed === 0 ? '' : `, ${count.failed.toLocaleString('en')} in error`;
   return `${name}: ${count.total.toLocaleString('en')}${failed}`;
 }
 
@@ -121,7 +122,7 @@ function Badges({ box, count }: { readonly box: StateBox; readonly count: StateC
   if (count === undefined || count.total + count.failed === 0) return null;
   const badges = [
     { kind: 'total', text: COMPACT.format(count.total) },
-    ...(count.failed === 0 ? [] : [{ kind: 'failed', text: `${COMPACT.format(count.failed)} failed` }]),
+    ...(count.failed === 0 ? [] : [{ kind: 'failed', text: `${COMPACT.format(count.failed)} in error` }]),
   ];
   let x = box.x + (box.state.states.length === 0 ? box.width : box.head.width) - 2;
   return (

@@ -1,9 +1,11 @@
 import type { ComponentChildren } from 'preact';
 import type { Json, JsonObject } from '../../api/json-values.ts';
 import type { JsonDescription } from '../../api/operator.ts';
+import { delayNameOf, timerText } from '../../drawing/timer-text.ts';
+import { foldFrames } from './folding.ts';
 import { Paged, Time } from './parts.tsx';
 import { stateText } from './states.ts';
-import { ValueTree } from './value-tree.tsx';
+import { EventTree, ValueTree } from './value-tree.tsx';
 
 /** Shows the current description of an actor. */
 export function ActorDetails({ actor }: { readonly actor: JsonDescription }) {
@@ -35,7 +37,7 @@ export function ActorDetails({ actor }: { readonly actor: JsonDescription }) {
         {isStranded ? <p class="notice">The stored snapshot does not fit the current code.</p> : null}
       </section>
       <Part title="Error">{error !== undefined && <Thrown json={error} />}</Part>
-      <Part title="Failed event">{failedEvent && <ValueTree json={failedEvent} />}</Part>
+      <Part title="Failed event">{failedEvent && <EventTree event={failedEvent} />}</Part>
       <Part title="Context">{context !== undefined && <ValueTree json={context} />}</Part>
       <Part title="Output">{output !== undefined && <ValueTree json={output} />}</Part>
       <Part title="Timers">
@@ -43,15 +45,7 @@ export function ActorDetails({ actor }: { readonly actor: JsonDescription }) {
           <>
             {suspended}
             <Paged items={actor.timers} step={10}>
-              {({ event, dueAt, child }, index) => (
-                <div key={index} class="item">
-                  <b>{event.type}</b>
-                  <p>
-                    due <Time at={dueAt} />
-                    {child && `, in ${child.join(' › ')}`}
-                  </p>
-                </div>
-              )}
+              {(timer, index) => <Timer key={index} {...timer} />}
             </Paged>
           </>
         )}
@@ -78,6 +72,21 @@ function Part({ title, children }: { readonly title: string; readonly children: 
       {children}
     </section>
   ) : null;
+}
+
+function Timer(timer: JsonDescription['timers'][number]) {
+  const { event, dueAt, child, delayMs, schedule } = timer;
+  // The chart and the history show the name.
+  const name = (delayMs ?? schedule) === undefined ? undefined : delayNameOf(event.type);
+  return (
+    <div class="item">
+      <b title={event.type}>{timerText(event.type, timer) ?? event.type}</b>
+      <p>
+        {name && `${name}, `}due <Time at={dueAt} />
+        {child && `, child ${child.join(' › ')}`}
+      </p>
+    </div>
+  );
 }
 
 function Invocation({
@@ -110,12 +119,25 @@ function Thrown({ json }: { readonly json: Json }) {
   const { name, message, stack, ...others } = ((json as JsonObject | null)?.$error ?? {}) as JsonObject;
   if (typeof message !== 'string' || typeof (stack ?? '') !== 'string') return <ValueTree json={json} />;
   const title = `${name}: ${message}`;
-  const frames = `${stack ?? ''}`.replace(`${title}\n`, '').replace(/^ +/gm, '');
+  const groups = foldFrames(`${stack ?? ''}\n`.replace(`${title}\n`, ''));
   return (
     <>
       <div class="notice">
         <b>{title}</b>
-        {frames === '' ? null : <pre>{frames}</pre>}
+        <div class="stack">
+          {groups.map(({ isLibrary, lines }, index) =>
+            isLibrary ? (
+              <details key={index}>
+                <summary>
+                  {lines.length} library {lines.length === 1 ? 'frame' : 'frames'}
+                </summary>
+                <pre>{lines.join('\n')}</pre>
+              </details>
+            ) : (
+              <pre key={index}>{lines.join('\n')}</pre>
+            ),
+          )}
+        </div>
       </div>
       {Object.keys(others).length > 0 ? <ValueTree json={others} /> : null}
     </>

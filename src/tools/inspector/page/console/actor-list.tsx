@@ -4,11 +4,12 @@ import { attributesIn, CONDITION_SYNTAX, quotingHint } from '../../api/attribute
 import type { ActorGroup } from '../../api/operator.ts';
 import { changeRoute, linkTo, route } from '../route.ts';
 import { usePolledLines } from './api.ts';
-import { Failure, More, STATUS_NAMES, Status, Time } from './parts.tsx';
+import { Failure, More, Status, Time } from './parts.tsx';
 import { leavesOf, matchesOf, parsePath, stateText } from './states.ts';
 
 const PAGE_ACTORS = 50;
 const ACTORS_MAX = 500;
+const STATUS_FILTERS = [undefined, 'active', 'done', 'error'] as const;
 /** Spaces separate conditions, except within quotes. */
 const CONDITION = /(?:"(?:\\.|[^"\\])*"|\S)+/g;
 
@@ -59,15 +60,15 @@ export function ActorList({
           onInput={(event) => changeRoute({ attributes: event.currentTarget.value })}
         />
         <fieldset class="segments" aria-label="Status">
-          {[[undefined, 'all'] as const, ...Object.entries(STATUS_NAMES)].map(([one, name]) => (
+          {STATUS_FILTERS.map((one) => (
             <button
-              key={name}
+              key={one ?? 'all'}
               type="button"
               class={one === 'error' && countOf(one) > 0 ? 'failing' : ''}
               aria-pressed={one === status}
               onClick={() => changeRoute({ status: one })}
             >
-              {name} {hasCounts ? <b>{countOf(one).toLocaleString()}</b> : null}
+              {one ?? 'all'} {hasCounts ? <b>{countOf(one).toLocaleString()}</b> : null}
             </button>
           ))}
         </fieldset>

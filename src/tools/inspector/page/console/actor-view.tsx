@@ -50,11 +50,16 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
           </a>
           <h2>{id}</h2>
           {actor && <Status status={actor.status} />}
-          {canChange ? <Repairs actor={actor} valueBytesMax={VALUE_BYTES[level]} /> : null}
+          {canChange ? (
+            <Repairs repairs={['Retry', 'Skip']} actor={actor} valueBytesMax={VALUE_BYTES[level]} />
+          ) : null}
+          {canChange ? (
+            <Repairs repairs={['Delete']} actor={actor} valueBytesMax={VALUE_BYTES[level]} />
+          ) : null}
         </div>
         <Failure failure={failure} />
         {actor && (
-          <>
+          <div class="actor-body">
             <div class="canvas" data-testid="actor-chart">
               {chart === undefined ? (
                 <p class="hint blank">The machines module does not export {machine}.</p>
@@ -62,11 +67,11 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
                 <StateChart chart={chart} active={active} taken={taken} />
               )}
             </div>
-            <div class="below">
+            <div class="beside-chart">
               <History machine={machine} id={id} moment={moment} onSelect={setMoment} />
               <Children actor={actor} charts={charts} />
             </div>
-          </>
+          </div>
         )}
       </main>
       <aside class="details">

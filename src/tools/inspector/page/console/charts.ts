@@ -1,7 +1,22 @@
 import type { MachineCharts } from '../../api/machine-charts.ts';
 import type { JsonDescription } from '../../api/operator.ts';
+import { UNNAMED_MACHINE } from '../../drawing/timer-text.ts';
 
 export type MachineChart = MachineCharts['charts'][number];
+
+/** Marks the charts as those of a user's machines, and titles a machine that has no id with its name. */
+export function hostedCharts({ machines, charts }: MachineCharts): MachineCharts {
+  const names = [machines, ...charts.map(({ children }) => children)].flatMap(Object.entries);
+  const nameOf = (index: number): string | undefined =>
+    names.find(([name, named]) => named === index && !name.startsWith('xstate.'))?.[0];
+  return {
+    machines,
+    charts: charts.map(({ chart, children }, index) => {
+      const key = chart.key === UNNAMED_MACHINE ? (nameOf(index) ?? chart.key) : chart.key;
+      return { chart: { ...chart, key, isHosted: true }, children };
+    }),
+  };
+}
 
 export function machineChart(all: MachineCharts, machine: string): MachineChart | undefined {
   return chartIn(all, all.machines, machine);

@@ -1,4 +1,4 @@
-import { useEffect } from 'preact/hooks';
+import { useEffect, useMemo } from 'preact/hooks';
 import type { MachineCharts } from '../../api/machine-charts.ts';
 import type { ActorGroup, GroupedCounts } from '../../api/operator.ts';
 import { features } from '../features.ts';
@@ -7,7 +7,7 @@ import { Theme } from '../theme.tsx';
 import { ViewTabs } from '../view-tabs.tsx';
 import { ActorView } from './actor-view.tsx';
 import { isConnectionLost, overduePolls, usePolled, usePolledFeatures } from './api.ts';
-import { machineChart } from './charts.ts';
+import { hostedCharts, machineChart } from './charts.ts';
 import { Overview } from './overview.tsx';
 
 /** Charts change only when the system restarts. */
@@ -16,19 +16,17 @@ const CHARTS_INTERVAL_MS = 30_000;
 /** Finds, explains and repairs the actors of a system, through its HTTP API. */
 export function Console() {
   usePolledFeatures();
-  const charts = usePolled<MachineCharts>('machines', {}, CHARTS_INTERVAL_MS);
+  const machines = usePolled<MachineCharts>('machines', {}, CHARTS_INTERVAL_MS);
+  const charts = useMemo(() => machines.data && hostedCharts(machines.data), [machines.data]);
   const counts = usePolled<GroupedCounts>('count', {});
   const groups = counts.data?.groups;
   // Stored actors can belong to a machine that the code no longer has.
   const names = [
-    ...new Set([
-      ...Object.keys(charts.data?.machines ?? {}),
-      ...(groups ?? []).map((group) => group.machine),
-    ]),
+    ...new Set([...Object.keys(charts?.machines ?? {}), ...(groups ?? []).map((group) => group.machine)]),
   ];
   const groupsOf = (name: string) => groups?.filter((group) => group.machine === name) ?? [];
   const { machine, id } = route.value;
-  const first = charts.data && groups && (names.find((name) => groupsOf(name).length > 0) ?? names[0]);
+  const first = charts && groups && (names.find((name) => groupsOf(name).length > 0) ?? names[0]);
   useEffect(() => {
     if (machine === undefined && first !== undefined) defaultToMachine(first);
     document.title = `${[machine ?? 'Actors', id ?? []].flat().join(' ')} · Synod`;
@@ -37,7 +35,7 @@ export function Console() {
     ? 'Connection lost. Retrying…'
     : overduePolls.value > 0
       ? 'Waiting for the system. The data may be out of date.'
-      : (counts.failure ?? charts.failure)?.message;
+      : (counts.failure ?? machines.failure)?.message;
   const mode = features.value.isReadOnly ? 'read-only' : 'live';
   return (
     <>
@@ -55,17 +53,17 @@ export function Console() {
         <Theme />
       </header>
       <div class={problem === undefined ? 'console' : 'console stale'}>
-        {charts.data === undefined || machine === undefined ? (
+        {charts === undefined || machine === undefined ? (
           <p class="hint blank">Loading…</p>
         ) : id === undefined ? (
           <Overview
             key={machine}
             machine={machine}
-            chart={machineChart(charts.data, machine)?.chart}
+            chart={machineChart(charts, machine)?.chart}
             groups={groupsOf(machine)}
           />
         ) : (
-          <ActorView key={JSON.stringify([machine, id])} machine={machine} id={id} charts={charts.data} />
+          <ActorView key={JSON.stringify([machine, id])} machine={machine} id={id} charts={charts} />
         )}
       </div>
     </>
@@ -84,7 +82,7 @@ function MachineLink({
   return (
     <a href={`#${new URLSearchParams({ machine: name })}`} aria-current={name === route.value.machine}>
       <b>{name}</b> <span>{total?.toLocaleString()}</span>{' '}
-      {failed ? <span class="status status-error">{failed.toLocaleString()} failed</span> : null}
+      {failed ? <span class="status status-error">{failed.toLocaleString()} in error</span> : null}
     </a>
   );
 }

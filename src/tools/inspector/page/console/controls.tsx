@@ -2,6 +2,7 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
 import type { JsonDescription } from '../../api/operator.ts';
+import { timerText } from '../../drawing/timer-text.ts';
 import { changeRoute } from '../route.ts';
 import { post, readOnce } from './api.ts';
 import { payloadOf } from './payload.ts';
@@ -11,7 +12,7 @@ import { ValueTree } from './value-tree.tsx';
 const REPAIRS = {
   Retry: 'The actor resumes from its last good state, and processes the failed event again.',
   Skip: 'The actor resumes from its last good state, and the failed event is dropped.',
-  Stop: 'The actor, its state and its history are deleted. This cannot be undone.',
+  Delete: 'The actor, its state and its history are deleted. This cannot be undone.',
 } as const;
 type Repair = keyof typeof REPAIRS;
 
@@ -42,12 +43,17 @@ function useChange() {
   return { run, outcome: <output class={hasFailed ? 'failing' : ''}>{message}</output> };
 }
 
-export function Repairs({ actor, valueBytesMax }: RepairsProps) {
+/** Shows a button for each of `repairs` that applies to the actor. */
+export function Repairs({
+  repairs,
+  actor,
+  valueBytesMax,
+}: RepairsProps & { readonly repairs: readonly Repair[] }) {
   const [asked, setAsked] = useState<Repair | undefined>(undefined);
-  const isOffered = { Retry: actor.status === 'error', Skip: actor.failedEvent !== undefined, Stop: true };
+  const isOffered = { Retry: actor.status === 'error', Skip: actor.failedEvent !== undefined, Delete: true };
   return (
     <div class="repairs">
-      {(Object.keys(REPAIRS) as Repair[])
+      {repairs
         .filter((repair) => isOffered[repair])
         .map((repair) => (
           <button
@@ -86,25 +92,26 @@ function Confirmation({
   const { machine, id } = actor;
   // Another caller can resume the actor while the dialog is open, and it can then fail on another event.
   const [skipped] = useState(repair === 'Skip' ? actor.failedEvent : undefined);
+  const timer = skipped && timerText(skipped.type);
   const hasChanged = ({ failedEvent }: JsonDescription) =>
     JSON.stringify(failedEvent) !== JSON.stringify(skipped);
   const change = async () => {
     if (skipped && hasChanged(await readOnce<JsonDescription>('show', { machine, id, valueBytesMax })))
       throw new Error(FAILURE_CHANGED);
-    if (repair === 'Stop') await post('stop', { machine, id });
+    if (repair === 'Delete') await post('stop', { machine, id });
     else await post('retry', { machine, id, skip: repair === 'Skip' });
     // The user may have closed the dialog and moved on to another actor.
-    if (repair === 'Stop' && dialog.current?.open) changeRoute({ id: undefined });
+    if (repair === 'Delete' && dialog.current?.open) changeRoute({ id: undefined });
     dialog.current?.close();
     return '';
   };
   return (
     <dialog ref={dialog} aria-labelledby="question" onClose={onClose}>
       <h2 id="question">
-        {repair === 'Skip' ? `Skip the failed event ${skipped?.type} of` : repair} {machine} {id}?
+        {skipped ? `Skip the failed event ${timer ?? skipped.type} of` : repair} {machine} {id}?
       </h2>
       <p>{REPAIRS[repair]}</p>
-      {skipped && <ValueTree json={skipped} />}
+      {skipped && timer === undefined && <ValueTree json={skipped} />}
       {outcome}
       <div class="repairs">
         <button type="button" class="command" onClick={() => dialog.current!.close()}>

@@ -2,7 +2,7 @@ import type { JsonDeadLetter } from '../../api/operator.ts';
 import { linkTo } from '../route.ts';
 import { usePolledLines } from './api.ts';
 import { Failure, Paged, Time } from './parts.tsx';
-import { ValueTree } from './value-tree.tsx';
+import { EventTree } from './value-tree.tsx';
 
 const INTERVAL_MS = 3000;
 const EVENT_BYTES_MAX = 1000;
@@ -36,7 +36,7 @@ export function DeadLetters() {
               {machine} <b>{id}</b>
             </a>
             <span class="status status-error">{REASONS[reason]}</span>
-            <ValueTree json={event} />
+            <EventTree event={event} />
             <Time at={at} />
           </div>
         )}

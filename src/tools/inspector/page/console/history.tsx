@@ -1,13 +1,13 @@
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Json, JsonObject } from '../../api/json-values.ts';
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { ActorName, JsonHistoryEntry } from '../../api/operator.ts';
+import { timerText } from '../../drawing/timer-text.ts';
 import { usePolledLines } from './api.ts';
+import { foldHistory, messageOf } from './folding.ts';
 import { Failure, More, Time } from './parts.tsx';
 import { stateText } from './states.ts';
-import { previewOf, shapeOf } from './value-shapes.ts';
 import { ValueTree } from './value-tree.tsx';
 
-const PAGE_ENTRIES = 100;
+const PAGE_ROWS = 100;
 const EVENT_BYTES_MAX = 2000;
 const STEPS: Readonly<Record<string, number>> = { ArrowUp: 1, ArrowRight: 1, ArrowDown: -1, ArrowLeft: -1 };
 
@@ -15,6 +15,8 @@ const STEPS: Readonly<Record<string, number>> = { ArrowUp: 1, ArrowRight: 1, Arr
 export interface Moment {
   readonly entries: readonly JsonHistoryEntry[];
   readonly index: number;
+  /** The index of the last entry of the run of repeated entries that is unfolded. */
+  readonly unfolded: number | undefined;
 }
 
 interface HistoryProps extends ActorName {
@@ -30,9 +32,18 @@ export function History({ machine, id, moment, onSelect }: HistoryProps) {
     valueBytesMax: EVENT_BYTES_MAX,
   });
   const entries = moment?.entries ?? data ?? [];
-  const [count, setCount] = useState(PAGE_ENTRIES);
-  const first = Math.max(0, Math.min(entries.length - count, moment?.index ?? entries.length));
-  const current = moment?.index ?? entries.length - 1;
+  const runs = useMemo(() => foldHistory(entries), [entries]);
+  const unfolded = moment?.unfolded;
+  // A folded run shows its latest entry.
+  const rows = runs.flatMap((run) =>
+    run.last === unfolded
+      ? Array.from({ length: run.last - run.first + 1 }, (_, offset) => ({ run, index: run.first + offset }))
+      : [{ run, index: run.last }],
+  );
+  const [count, setCount] = useState(PAGE_ROWS);
+  const current =
+    moment === undefined ? rows.length - 1 : rows.findIndex(({ index }) => index === moment.index);
+  const first = Math.max(0, Math.min(rows.length - count, current));
   const selected = useRef<HTMLButtonElement>(null);
   useLayoutEffect(() => {
     if (moment !== undefined) selected.current?.focus();
@@ -42,33 +53,46 @@ export function History({ machine, id, moment, onSelect }: HistoryProps) {
     const step = STEPS[event.key];
     if (step === undefined || event.altKey || event.metaKey) return;
     event.preventDefault();
-    const index = moment === undefined ? current : current + step;
-    if (index >= 0 && index < entries.length) onSelect({ entries, index });
+    const row = rows[moment === undefined ? current : current + step];
+    if (row !== undefined) onSelect({ entries, index: row.index, unfolded });
   };
-  const rows = entries.slice(first).map((entry, offset) => {
-    const index = first + offset;
+  const items = rows.slice(first).map(({ run, index }, offset) => {
+    const entry = entries[index]!;
     const isSelected = index === moment?.index;
     const { type, ...payload } = entry.event;
+    const tabIndex = first + offset === current ? 0 : -1;
+    const isUnfolded = run.last === unfolded;
     return (
-      <li key={index}>
+      <li key={index} class={isUnfolded ? 'unfolded' : ''}>
         <button
           type="button"
           ref={isSelected ? selected : null}
-          class={'error' in entry ? 'failing' : ''}
-          tabIndex={index === current ? 0 : -1}
+          class={'error' in entry ? 'entry failing' : 'entry'}
+          tabIndex={tabIndex}
           aria-current={isSelected}
-          onClick={() => onSelect({ entries, index })}
+          onClick={() => onSelect({ entries, index, unfolded })}
           onKeyDown={onKeyDown}
         >
           <Time at={entry.at} isExact />
           <b title={type}>
-            {type}
-            {entry.child && ` to ${entry.child.join(' › ')}`}
+            {timerText(type) ?? type}
+            {entry.child && ` (child ${entry.child.join(' › ')})`}
           </b>
           <span>
             {entry.error === undefined ? `→ ${stateText(entry.value)}` : `threw: ${messageOf(entry.error)}`}
           </span>
         </button>
+        {index === run.last && run.first < run.last ? (
+          <button
+            type="button"
+            class="repeats"
+            tabIndex={tabIndex}
+            aria-expanded={isUnfolded}
+            onClick={() => onSelect({ entries, index, unfolded: isUnfolded ? undefined : index })}
+          >
+            {(run.last - run.first + 1).toLocaleString()} times
+          </button>
+        ) : null}
         {isSelected && Object.keys(payload).length > 0 ? <ValueTree json={payload} /> : null}
       </li>
     );
@@ -86,14 +110,9 @@ export function History({ machine, id, moment, onSelect }: HistoryProps) {
       <div>
         <Failure failure={failure} />
         {data?.length === 0 ? <p class="hint">No events are recorded for this actor.</p> : null}
-        <ol>{rows.reverse()}</ol>
-        {first > 0 ? <More onClick={() => setCount(entries.length - first + PAGE_ENTRIES)} /> : null}
+        <ol>{items.reverse()}</ol>
+        {first > 0 ? <More onClick={() => setCount(rows.length - first + PAGE_ROWS)} /> : null}
       </div>
     </section>
   );
-}
-
-function messageOf(error: Json): string {
-  const { message } = ((error as JsonObject | null)?.$error ?? {}) as JsonObject;
-  return typeof message === 'string' ? message : previewOf(shapeOf(message ?? error));
 }

@@ -44,7 +44,7 @@ export function Overview({ machine, chart, groups }: OverviewProps) {
                 <button key={path} type="button" aria-pressed={path === state} onClick={() => select(path)}>
                   {parsePath(path).join('.')} <b>{total.toLocaleString()}</b>{' '}
                   {failed > 0 ? (
-                    <span class="status status-error">{failed.toLocaleString()} failed</span>
+                    <span class="status status-error">{failed.toLocaleString()} in error</span>
                   ) : null}
                 </button>
               )}

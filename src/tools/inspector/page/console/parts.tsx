@@ -4,12 +4,6 @@ import { useState } from 'preact/hooks';
 import type { ActorStatus } from '../../../../../machines/actor-system/messages/summary.ts';
 import type { ApiFailure } from './api.ts';
 
-export const STATUS_NAMES: Readonly<Record<ActorStatus, string>> = {
-  active: 'active',
-  done: 'done',
-  error: 'failed',
-};
-
 const DAY_AND_TIME = {
   year: 'numeric',
   month: 'short',
@@ -23,7 +17,7 @@ const SECONDS = new Intl.DateTimeFormat(undefined, DAY_AND_TIME);
 const MILLISECONDS = new Intl.DateTimeFormat(undefined, { ...DAY_AND_TIME, fractionalSecondDigits: 3 });
 
 export function Status({ status }: { readonly status: ActorStatus }) {
-  return <span class={`status status-${status}`}>{STATUS_NAMES[status]}</span>;
+  return <span class={`status status-${status}`}>{status}</span>;
 }
 
 /** Shows a time in the browser's time zone, and in UTC as a tooltip. */

@@ -1,6 +1,8 @@
 import { createContext } from 'preact';
 import { useContext, useMemo, useState } from 'preact/hooks';
 import type { Json } from '../../api/json-values.ts';
+import type { JsonEvent } from '../../api/operator.ts';
+import { timerText } from '../../drawing/timer-text.ts';
 import { More, Paged } from './parts.tsx';
 import { previewOf, type Shape, shapeOf } from './value-shapes.ts';
 
@@ -15,6 +17,12 @@ export function ValueTree({ json }: { readonly json: Json }) {
   const shape = useMemo(() => shapeOf(json), [json]);
   const isPlain = shape.text === '' && (shape.entries?.length ?? 0) > 0;
   return <div class="tree">{isPlain ? <Entries shape={shape} /> : <Entry json={json} />}</div>;
+}
+
+/** Shows an event as a tree, or in words if it is that of a timer, which has no payload. */
+export function EventTree({ event }: { readonly event: JsonEvent }) {
+  const timer = timerText(event.type);
+  return timer === undefined ? <ValueTree json={event} /> : <div title={event.type}>{timer}</div>;
 }
 
 function Entries({ shape }: { readonly shape: Shape }) {

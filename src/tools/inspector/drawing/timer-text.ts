@@ -1,0 +1,46 @@
+/* The wording of delays, which the charts, the page and `synod actors` share. */
+import type { TimerDescription } from '../../../actor-system/operating/types.ts';
+
+const DELAY_UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1000],
+] as const;
+
+/** XState builds the type from the key in `after` and the id of the state. */
+const AFTER = /^xstate\.after\.(\d+(?:\.\d+)?|[^.]+)\.(.+)$/s;
+/** The timer of `withRetry`, whose module the page cannot load. */
+const BACK_OFF_ENDED = 'synod.retry.due';
+/** The id that XState gives a machine without one. */
+export const UNNAMED_MACHINE = '(machine)';
+
+/** Formats a duration in the largest unit that divides it, such as `2 min`. */
+export function durationText(ms: number): string {
+  const [unit, size] = DELAY_UNITS.find(([, size]) => ms > 0 && ms % size === 0) ?? ['ms', 1];
+  return `${ms / size} ${unit}`;
+}
+
+/**
+ * Describes the event of a timer, such as `after 3 d in approval`. Returns undefined for other events.
+ * A named delay keeps its name unless the second argument says what the name stands for.
+ */
+export function timerText(
+  type: string,
+  { delayMs, schedule }: Pick<TimerDescription, 'delayMs' | 'schedule'> = {},
+): string | undefined {
+  if (type === BACK_OFF_ENDED) return 'after the back-off';
+  const [, key, id] = AFTER.exec(type) ?? [];
+  if (key === undefined || id === undefined) return undefined;
+  // An id starts with that of the machine, unless the state has an id of its own.
+  const state = id === UNNAMED_MACHINE ? 'any state' : id.slice(id.indexOf('.') + 1);
+  if (schedule !== undefined) return `on schedule ${schedule.replace(/\S+$/, '($&)')} in ${state}`;
+  const ms = delayMs ?? Number(key);
+  return `after ${Number.isNaN(ms) ? key : durationText(ms)} in ${state}`;
+}
+
+/** Returns the name of the delay that an event type belongs to, if it has one. */
+export function delayNameOf(type: string): string | undefined {
+  const [, key] = AFTER.exec(type) ?? [];
+  return Number.isNaN(Number(key)) ? key : undefined;
+}
