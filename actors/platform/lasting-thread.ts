@@ -1,6 +1,8 @@
+import { createRequire } from 'node:module';
 import type { ResourceLimits, Transferable, Worker } from 'node:worker_threads';
-import { Piscina } from 'piscina';
+import type { Piscina } from 'piscina';
 import { ExitGate } from './exit-gate.ts';
+import { ensureSupportedRuntime } from './runtime.ts';
 
 /** Options for running a task. */
 interface TaskOptions {
@@ -27,7 +29,10 @@ export class LastingThread {
 
   /** Creates the pool. The thread starts with its first task. */
   constructor(filename: string, resourceLimits: ResourceLimits) {
-    this.#pool = new Piscina({
+    ensureSupportedRuntime();
+    // Inside an ES module bundle, an imported Piscina would throw before Synod could explain the cause.
+    const piscina = createRequire(import.meta.url)('piscina') as typeof import('piscina');
+    this.#pool = new piscina.Piscina({
       filename,
       minThreads: 0,
       maxThreads: 1,

@@ -61,7 +61,12 @@ export function usageOf(thread: Worker): {
   readonly active: number;
   readonly processMs: number;
 } {
-  const { idle, active } = thread.performance.eventLoopUtilization();
+  // Bun does not measure event loops, and prints a stack trace when asked. All time counts as idle there, so
+  // that a waiting thread is never mistaken for a hung one.
+  const { idle, active } =
+    process.versions.bun === undefined
+      ? thread.performance.eventLoopUtilization()
+      : { idle: performance.now(), active: 0 };
   const { user, system } = process.cpuUsage();
   return { idle, active, processMs: (user + system) / 1000 };
 }

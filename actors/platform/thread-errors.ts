@@ -88,10 +88,38 @@ const SHARE =
   'serve its HTTP API, or run it as a cluster member and call connectActorSystem or connectCluster in the other ' +
   'processes (docs/errors.md#share-a-system-between-processes)';
 
+export const OPENED_TWICE: string =
+  'That is this process, so open the system once and share it, or close it first. If a framework evaluates the ' +
+  'module again, add `withSynod` from synod/next or the plugin from synod/vite, and write the option as ' +
+  "`machines: new URL('./machines.ts', import.meta.url)` (docs/frameworks.md)";
+
 /** Another process or cluster has the data folder open. */
 export class FolderInUseError extends SynodError {
   constructor(folder: string, owner: string, remedy = SHARE) {
     super('SYNOD_FOLDER_IN_USE', `the data folder ${folder} is in use by ${owner}. ${remedy}`);
+  }
+}
+
+/** A process warning: only process ids protect the data folder from a second process. */
+export class NoFileLockError extends SynodError {
+  constructor(folder: string, cause: unknown) {
+    super(
+      'SYNOD_NO_FILE_LOCK',
+      `the data folder ${folder} cannot be locked (${messageOf(cause).split('\n')[0]}). Synod checks process ids instead, so a ` +
+        'process in another container or on another host could open the folder too, and corrupt it. Use a local disk and a ' +
+        'platform that fs-native-extensions supports, such as Linux with glibc',
+      { cause },
+    );
+  }
+}
+
+/** The JavaScript runtime cannot run Synod's threads or storage. */
+export class UnsupportedRuntimeError extends SynodError {
+  constructor(runtime: string, reason: string) {
+    super(
+      'SYNOD_UNSUPPORTED_RUNTIME',
+      `Synod cannot run on ${runtime}: ${reason}. Run this program with Node.js or Bun`,
+    );
   }
 }
 

@@ -1,10 +1,10 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { CorruptFolderError, messageOf } from '../../platform/thread-errors.ts';
 import { isError } from '../../support/realms.ts';
 import { diskErrorOf } from '../disk/disk-errors.ts';
-import { flushFile, flushNames } from './files.ts';
+import { flushFile, flushNames, renameWithRetry } from './files.ts';
 
 /** The content of a JSON file, without its checksum. */
 export interface CheckedJson {
@@ -45,7 +45,7 @@ export function writeCheckedJson(path: string, content: object): void {
   try {
     writeFileSync(draft, `${JSON.stringify({ ...content, checksum: checksumOf(content) }, undefined, 2)}\n`);
     flushFile(draft);
-    renameSync(draft, path);
+    renameWithRetry(draft, path);
     flushNames(dirname(path));
   } catch (cause) {
     throw diskErrorOf(path, cause);

@@ -3,12 +3,18 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { freshId } from '../../platform/real-time.ts';
-import { CorruptFolderError, FolderInUseError, WrongFolderError } from '../../platform/thread-errors.ts';
+import { ensureSupportedRuntime } from '../../platform/runtime.ts';
+import {
+  CorruptFolderError,
+  FolderInUseError,
+  OPENED_TWICE,
+  WrongFolderError,
+} from '../../platform/thread-errors.ts';
 import { diskErrorOf } from '../disk/disk-errors.ts';
 import { closedIncarnation, type Incarnations, nextIncarnation } from '../lmdb/incarnation.ts';
 import { type ClusterFile, folderNameOf, readClusterFile, writeClusterFile } from './cluster-file.ts';
 import { flushNames, makeFolder, pathExists } from './files.ts';
-import { claimFolder, type FolderClaim } from './folder-lock.ts';
+import { claimFolder, type FolderClaim, nameOfThisProcess } from './folder-lock.ts';
 
 /** Identifies the cluster that a data folder belongs to. */
 export interface ClusterIdentity {
@@ -176,6 +182,7 @@ export class DataFolder implements AsyncDisposable {
 }
 
 function claim(directory: string): { path: string; claimed: FolderClaim } {
+  ensureSupportedRuntime();
   let path = directory;
   let claimed: ReturnType<typeof claimFolder>;
   try {
@@ -185,7 +192,12 @@ function claim(directory: string): { path: string; claimed: FolderClaim } {
   } catch (cause) {
     throw diskErrorOf(path, cause);
   }
-  if ('owner' in claimed) throw new FolderInUseError(path, claimed.owner);
+  if ('owner' in claimed)
+    throw new FolderInUseError(
+      path,
+      claimed.owner,
+      claimed.owner === nameOfThisProcess() ? OPENED_TWICE : undefined,
+    );
   return { path, claimed };
 }
 

@@ -99,7 +99,7 @@ export function setAside(folder: string): string | undefined {
   let number = 1;
   while (pathExists(`${folder}.damaged-${number}`)) number += 1;
   const aside = `${folder}.damaged-${number}`;
-  renameFolder(folder, aside);
+  renameWithRetry(folder, aside);
   flushNames(dirname(folder));
   return aside;
 }
@@ -108,10 +108,12 @@ const RENAME_ATTEMPTS_MAX = 40;
 const RENAME_RETRY_MS = 50;
 
 /**
- * Windows does not rename a folder while a file in it is open. Tables are closed in the background, a stopped thread releases its
- * files a moment later, and virus scanners open files briefly, so the rename is retried there.
+ * Renames a file or folder. Windows rejects a rename while the source, the target or a file in them is open.
+ * Tables are closed in the background, a stopped thread releases its files a moment later, and virus scanners
+ * open new files briefly, so the rename is retried there for two seconds.
+ * @throws file system errors.
  */
-function renameFolder(from: string, to: string): void {
+export function renameWithRetry(from: string, to: string): void {
   for (let attempt = 1; ; attempt++) {
     try {
       renameSync(from, to);

@@ -1,6 +1,7 @@
 import { closeSync, fstatSync, openSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { NoFileLockError } from '../../platform/thread-errors.ts';
 import { lockFile } from './kernel-lock.ts';
 import { leaveRecord, recordedOwner, removeRecord } from './process-records.ts';
 
@@ -35,7 +36,7 @@ export function claimFolder(folder: string): FolderClaim | { readonly owner: str
       unlock();
       return left;
     }
-    if (lock !== undefined) writeFileSync(path, `process ${process.pid} on ${hostname()}`);
+    if (lock !== undefined) writeFileSync(path, nameOfThisProcess());
     return {
       release: () => {
         removeRecord(left.record);
@@ -69,6 +70,10 @@ export function folderOwner(folder: string): string | undefined {
   }
 }
 
+export function nameOfThisProcess(): string {
+  return `process ${process.pid} on ${hostname()}`;
+}
+
 function ownerIn(path: string): string {
   try {
     return readFileSync(path, 'utf8') || 'another process';
@@ -79,8 +84,8 @@ function ownerIn(path: string): string {
 }
 
 /**
- * Opens and locks a file. @returns the descriptor, false if the file is already locked, or undefined if locks
- * are not supported.
+ * Opens and locks a file. @returns the descriptor, false if the file is already locked, or undefined, after a
+ * process warning, if locks are not supported.
  */
 function openLocked(path: string): number | false | undefined {
   for (;;) {
@@ -88,7 +93,10 @@ function openLocked(path: string): number | false | undefined {
     const isLocked = lockFile(file);
     if (isLocked === true && isAt(path, file)) return file;
     closeSync(file);
-    if (isLocked !== true) return isLocked;
+    if (isLocked === false) return false;
+    if (isLocked === true) continue;
+    process.emitWarning(new NoFileLockError(dirname(path), isLocked.cause));
+    return undefined;
   }
 }
 

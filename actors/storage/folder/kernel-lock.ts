@@ -1,5 +1,6 @@
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import { ensureSupportedRuntime } from '../../platform/runtime.ts';
 import { isError } from '../../support/realms.ts';
 
 /*
@@ -22,19 +23,21 @@ const TAKEN = ['EAGAIN', 'EACCES', 'EBUSY'];
 /** Returns false, or throws an error in {@link TAKEN}, if the lock is already held. */
 type TryLock = (file: number, offset: number, length: number) => boolean;
 
-let loaded: { readonly tryLock: TryLock | undefined } | undefined;
+let tryLock: TryLock | undefined;
 
 /**
  * Locks an open file until it is closed.
- * @returns false if the file is already locked, or undefined if the platform or file system does not support
+ * @returns false if the file is already locked, or the cause if the platform or file system does not support
  * locks.
  */
-export function lockFile(file: number): boolean | undefined {
-  loaded ??= { tryLock: loadPackage() ?? loadBinary() };
+export function lockFile(file: number): boolean | { readonly cause: unknown } {
+  // Deno would exit inside the native call.
+  ensureSupportedRuntime();
   try {
-    return loaded.tryLock?.(file, OFFSET, LENGTH);
+    tryLock ??= loadPackage() ?? loadBinary();
+    return tryLock(file, OFFSET, LENGTH);
   } catch (error) {
-    return isError(error) && 'code' in error && TAKEN.includes(String(error.code)) ? false : undefined;
+    return isError(error) && 'code' in error && TAKEN.includes(String(error.code)) ? false : { cause: error };
   }
 }
 
@@ -49,24 +52,17 @@ function loadPackage(): TryLock | undefined {
 
 /**
  * Loads the package's native binary directly. On Alpine Linux the package looks for a musl build that it does
- * not ship, but its regular Linux build works there.
+ * not ship, so this tries its regular Linux build.
+ * @throws if the binary is missing or cannot be loaded.
  */
-export function loadBinary(): TryLock | undefined {
+export function loadBinary(): TryLock {
   const require = createRequire(import.meta.url);
-  try {
-    const folder = join(
-      dirname(require.resolve(PACKAGE)),
-      'prebuilds',
-      `${process.platform}-${process.arch}`,
-    );
-    const { tryLock } = require(join(folder, `${PACKAGE}.node`)) as {
-      readonly tryLock: (file: number, offset: number, length: number, isExclusive: boolean) => void;
-    };
-    return (file, offset, length) => {
-      tryLock(file, offset, length, true);
-      return true;
-    };
-  } catch {
-    return undefined;
-  }
+  const folder = join(dirname(require.resolve(PACKAGE)), 'prebuilds', `${process.platform}-${process.arch}`);
+  const { tryLock } = require(join(folder, `${PACKAGE}.node`)) as {
+    readonly tryLock: (file: number, offset: number, length: number, isExclusive: boolean) => void;
+  };
+  return (file, offset, length) => {
+    tryLock(file, offset, length, true);
+    return true;
+  };
 }

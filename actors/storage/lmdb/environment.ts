@@ -1,4 +1,4 @@
-import { closeSync, fstatSync, openSync, rmSync } from 'node:fs';
+import { closeSync, fstatSync, fsyncSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { boundsBelowBytes } from '../../encoding/key-bytes.ts';
 import { putsAnything, WriteCursor } from '../../encoding/packed-writes.ts';
@@ -252,6 +252,9 @@ export class Environment {
       this.#change = undefined;
     }
     this.#fileBytes = fstatSync(this.#file).size;
+    // LMDB writes its meta page with O_DSYNC, which on macOS leaves it in the drive's cache. Node.js flushes
+    // with F_FULLFSYNC there, so neither the receipt nor a reuse of the log can overtake the commit.
+    if (process.platform === 'darwin') fsyncSync(this.#file);
     this.#receipt.write(transaction);
   }
 

@@ -1,11 +1,11 @@
 import { createHash, type Hash, randomUUID } from 'node:crypto';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { type FileHandle, open, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { Roster } from '../../../actors/network/identity/roster.ts';
 import { FolderNotWritableError } from '../../../actors/platform/thread-errors.ts';
 import { diskErrorOf } from '../../../actors/storage/disk/disk-errors.ts';
-import { flushFolder } from '../../../actors/storage/folder/files.ts';
+import { flushFolder, renameWithRetry } from '../../../actors/storage/folder/files.ts';
 import { isError } from '../../../actors/support/realms.ts';
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { BadBackupError, BadOptionError } from '../../errors.ts';
@@ -90,7 +90,7 @@ export async function writeBackup(
     await file.sync();
     await file.close();
     throwIfAborted(signal, 'backup');
-    await rename(draft, path);
+    renameWithRetry(draft, path);
     flushFolder(dirname(path));
   } catch (error) {
     // Closing can fail on a full disk, which must not leave the draft behind.

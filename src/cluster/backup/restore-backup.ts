@@ -1,5 +1,5 @@
 import { readdirSync, statSync } from 'node:fs';
-import { rename, rm, rmdir } from 'node:fs/promises';
+import { rm, rmdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { JOURNAL_BYTES_MAX } from '../../../actors/hosts/threads/thread-host-options.ts';
 import {
@@ -10,7 +10,7 @@ import {
 import { clusterIdOf, type Roster, sortedNames } from '../../../actors/network/identity/roster.ts';
 import { DiskStorage } from '../../../actors/storage/disk/disk-storage.ts';
 import { folderNameOf } from '../../../actors/storage/folder/cluster-file.ts';
-import { flushNames, makeFolder, pathExists } from '../../../actors/storage/folder/files.ts';
+import { flushNames, makeFolder, pathExists, renameWithRetry } from '../../../actors/storage/folder/files.ts';
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { BulkWriter } from '../../../actors/storage/lmdb/bulk-writer.ts';
 import {
@@ -213,7 +213,7 @@ async function createFolder(
   try {
     await write(draft);
     throwIfAborted(signal, 'restore');
-    for (const name of names) await rename(join(draft, name), join(folder, name));
+    for (const name of names) renameWithRetry(join(draft, name), join(folder, name));
     flushNames(folder);
   } catch (error) {
     await removeDraft();

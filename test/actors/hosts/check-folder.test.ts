@@ -1,5 +1,5 @@
 import { cpSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join, relative, sep } from 'node:path';
 import { expect } from 'chai';
 import { joinCluster, kv } from 'synod';
 import { pack } from '../../../actors/encoding/codec.ts';
@@ -24,7 +24,9 @@ describe('checkFolder', () => {
 
   const failures = async () =>
     (await checkFolder(folder())).flatMap(({ path, error }) =>
-      error === undefined ? [] : [`${relative(folder(), path)} ${(error as Error & { code: string }).code}`],
+      error === undefined
+        ? []
+        : [`${relative(folder(), path).replaceAll(sep, '/')} ${(error as Error & { code: string }).code}`],
     );
   const stamps = () =>
     ['.', ...readdirSync(folder(), { recursive: true, encoding: 'utf8' })].map(

@@ -1,4 +1,5 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { renameWithRetry } from '../../../../actors/storage/folder/files.ts';
 import { BadOptionError } from '../../../errors.ts';
 import type { RecordedStrike } from '../../../traces/experiment-record.ts';
 import type { WholeSchedule } from './mutation.ts';
@@ -46,7 +47,7 @@ export function writeKeptRuns(file: string, protocol: string, runs: readonly Who
   const lines = [header, ...runs].map((value) => JSON.stringify(value, rounded));
   const unfinished = `${file}.new`;
   writeFileSync(unfinished, `${lines.join('\n')}\n`);
-  renameSync(unfinished, file);
+  renameWithRetry(unfinished, file);
 }
 
 function rounded(_name: string, value: unknown): unknown {

@@ -18,6 +18,7 @@ import { realClock } from '../../../../actors/platform/real-time.ts';
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import { loadCertificates } from '../../../../src/cluster/network/certificates.ts';
 import { credentialsOf, writeCredentials } from '../../../certificate-files.ts';
+import { needs } from '../../../requirements.ts';
 
 interface Side {
   readonly transport: TcpTransport;
@@ -230,7 +231,8 @@ describe('direct connections', () => {
       expect(listener.warnings).to.deep.equal([]);
     });
 
-    it('follow a symbolic link that is swapped, as in a Kubernetes secret volume', async () => {
+    it('follow a symbolic link that is swapped, as in a Kubernetes secret volume', async function () {
+      needs(this, 'a POSIX system', process.platform !== 'win32');
       writeCredentials(join(folder, '..1'), credentialsOf('expired'));
       symlinkSync('..1', join(folder, '..data'));
       for (const file of ['ca.pem', 'cert.pem', 'key.pem']) symlinkSync(`..data/${file}`, join(folder, file));

@@ -1,18 +1,23 @@
-import fs, { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import fs, { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { keyBytes } from '../../../../actors/encoding/key-bytes.ts';
 import { recordOf } from '../../../../actors/encoding/packed-writes.ts';
 import { diskErrorOf, freeBytesOf } from '../../../../actors/storage/disk/disk-errors.ts';
+import { readCheckedJson, writeCheckedJson } from '../../../../actors/storage/folder/checked-json.ts';
 import { setAside } from '../../../../actors/storage/folder/files.ts';
+import { claimFolder } from '../../../../actors/storage/folder/folder-lock.ts';
 import { LmdbFile } from '../../../../actors/storage/integrity/lmdb-file.ts';
+import { DATA_RECEIPT, readReceipt } from '../../../../actors/storage/integrity/receipt.ts';
 import { verifyRecords } from '../../../../actors/storage/integrity/verify-records.ts';
+import { Environment } from '../../../../actors/storage/lmdb/environment.ts';
 import { useTemporaryFolder } from '../../../temporary-folder.ts';
 import { withFs } from '../changed-fs.ts';
 
-async function asOnWindows<Result>(run: () => Result): Promise<Awaited<Result>> {
+async function asOn<Result>(other: NodeJS.Platform, run: () => Result): Promise<Awaited<Result>> {
   const { platform } = process;
-  Object.defineProperty(process, 'platform', { value: 'win32' });
+  Object.defineProperty(process, 'platform', { value: other });
   try {
     return await run();
   } finally {
@@ -36,7 +41,7 @@ describe('storage on other platforms', () => {
   it('interprets LMDB error numbers as Windows error codes on Windows', async () => {
     const codeOf = (code: number) =>
       (diskErrorOf(folder(), Object.assign(new Error('failed'), { code })) as Error & { code: string }).code;
-    expect(await asOnWindows(() => [112, 5, 8, 28, -30796].map(codeOf))).to.deep.equal([
+    expect(await asOn('win32', () => [112, 5, 8, 28, -30796].map(codeOf))).to.deep.equal([
       'SYNOD_DISK_FULL',
       'SYNOD_FOLDER_NOT_WRITABLE',
       'SYNOD_PROCESS_LIMIT',
@@ -54,8 +59,62 @@ describe('storage on other platforms', () => {
       if (++attempts === 1) throw Object.assign(new Error('in use'), { code: 'EPERM' });
       rename(from, to);
     };
-    await asOnWindows(() => withFs({ renameSync }, async () => setAside(path)));
+    await asOn('win32', () => withFs({ renameSync }, async () => setAside(path)));
     expect(existsSync(`${path}.damaged-1`)).to.equal(true);
+  });
+
+  it('retries replacing a JSON file on Windows while another program has it open', async () => {
+    const path = join(folder(), 'cluster.json');
+    const rename = fs.renameSync;
+    let attempts = 0;
+    const renameSync: typeof rename = (from, to) => {
+      if (++attempts < 3) throw Object.assign(new Error('in use'), { code: 'EPERM' });
+      rename(from, to);
+    };
+    await asOn('win32', () => withFs({ renameSync }, async () => writeCheckedJson(path, { format: 1 })));
+    expect(readCheckedJson(path)).to.deep.equal({ content: { format: 1 }, checksum: 'valid' });
+  });
+
+  it('flushes the LMDB file on macOS after a commit and before its receipt', async () => {
+    const environment = new Environment(folder(), { journalBytesMax: 2 ** 26 });
+    const data = join(folder(), 'data.mdb');
+    const receipt = () => readReceipt(join(folder(), DATA_RECEIPT.name), DATA_RECEIPT.salt);
+    const flushes: object[] = [];
+    const fsyncSync = (file: number) => {
+      flushes.push({ inode: fs.fstatSync(file).ino, content: readFileSync(data), receipt: receipt() });
+    };
+    try {
+      await asOn('darwin', () => withFs({ fsyncSync }, async () => environment.claim('owner', {})));
+      expect(flushes).to.deep.equal([
+        { inode: fs.statSync(data).ino, content: readFileSync(data), receipt: undefined },
+      ]);
+      expect(receipt()).to.be.above(0);
+    } finally {
+      await environment.close();
+    }
+  });
+
+  it('warns with the cause if the kernel cannot lock a folder, and still rejects a second claim', async () => {
+    const warned = once(process, 'warning');
+    // The kernel rejects a lock on this descriptor, as it does on a file system without locks.
+    const unlockable = 2 ** 20;
+    const open = fs.openSync;
+    const close = fs.closeSync;
+    const claim = () =>
+      withFs(
+        {
+          openSync: (path, ...others) =>
+            String(path).endsWith('in-use.lock') ? unlockable : open(path, ...others),
+          closeSync: (file) => (file === unlockable ? undefined : close(file)),
+        },
+        async () => claimFolder(folder()),
+      );
+    const first = await claim();
+    expect(await claim()).to.have.property('owner');
+    if ('release' in first) first.release();
+    const [warning] = await warned;
+    expect(warning).to.include({ code: 'SYNOD_NO_FILE_LOCK' });
+    expect(warning.message).to.include(folder()).and.include(warning.cause.message);
   });
 
   it('verifies an LMDB file with a 32-bit layout', () => {

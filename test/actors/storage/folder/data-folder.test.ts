@@ -1,4 +1,13 @@
-import { cpSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  cpSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { openDataFolder } from '../../../../actors/storage/folder/data-folder.ts';
@@ -226,14 +235,22 @@ describe('data folder', () => {
   });
 
   it('takes a kernel lock through both the package and its native binary', () => {
-    const path = join(folder(), 'file');
-    expect(lockFile(openSync(path, 'a+'))).to.equal(true);
-    expect(lockFile(openSync(path, 'a+'))).to.equal(false);
-    const tryLock = loadBinary();
-    expect(() => tryLock?.(openSync(path, 'a+'), 0, 0))
-      .to.throw()
-      .with.property('code', 'EAGAIN');
-    expect(tryLock?.(openSync(join(folder(), 'another'), 'a+'), 0, 0)).to.equal(true);
+    const [first, second, other] = ['file', 'file', 'other'].map((name) =>
+      openSync(join(folder(), name), 'a+'),
+    ) as [number, number, number];
+    try {
+      expect(lockFile(first)).to.equal(true);
+      expect(lockFile(second)).to.equal(false);
+      const tryLock = loadBinary();
+      // A length of 0 is the rest of the file, which includes the byte that is locked on Windows.
+      expect(() => tryLock(second, 0, 0))
+        .to.throw()
+        .with.property('code')
+        .that.is.oneOf(['EAGAIN', 'EBUSY']);
+      expect(tryLock(other, 0, 0)).to.equal(true);
+    } finally {
+      for (const file of [first, second, other]) closeSync(file);
+    }
   });
 
   it("opens a folder whose previous owner's pid has been reused", async function () {

@@ -1,7 +1,12 @@
 import { expect } from 'chai';
 import { replayCommandFor } from '../../../../../src/tools/simulation/swarm/commands.ts';
+import { needs } from '../../../../requirements.ts';
 
 describe('the command that replays a finding', () => {
+  before(function () {
+    needs(this, 'a POSIX system, whose shell the expected commands are for', process.platform !== 'win32');
+  });
+
   const { execArgv, env } = process;
   beforeEach(() => Object.assign(process, { execArgv: ['--import', 'tsx', '--inspect'], env: {} }));
   afterEach(() => Object.assign(process, { execArgv, env }));
