@@ -1,11 +1,15 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { expect } from 'chai';
+import { isLong } from '../long.ts';
 import { isInstalled, needs } from '../requirements.ts';
 import { useTemporaryFolder } from '../temporary-folder.ts';
 import { podNames } from './deployment.ts';
 import { type Pod, Pods } from './pods.ts';
 import { Shoppers } from './shoppers.ts';
+
+/** The first three orders put each pod in each position, and form a majority from each pair. */
+const START_ORDERS = ['012', '120', '201', '021', '102', '210'].slice(0, isLong ? 6 : 3);
 
 describe('the orders example as the pods of a StatefulSet', () => {
   const folder = useTemporaryFolder();
@@ -110,12 +114,12 @@ describe('the orders example as the pods of a StatefulSet', () => {
   );
 
   it(
-    'starts in each order after all pods were killed and their addresses changed',
+    'starts with any pod first after all pods were killed and their addresses changed',
     withPods(async () => {
       await startAll();
       await shoppers.during(async () => {});
       await shoppers.verify();
-      for (const order of ['012', '021', '102', '120', '201', '210']) {
+      for (const order of START_ORDERS) {
         await Promise.all(running.map((pod) => pod.stop('SIGKILL')));
         shoppers.endpoints.clear();
         const [first, second, third] = [...order].map(Number) as [number, number, number];
