@@ -55,7 +55,7 @@ const LAYERS = [
   'src/applications/',
   ...within(
     'src/actor-system/',
-    'client/ operating/ references/ monitoring/ inspection/ system/ stored/ backends/',
+    'client/ operating/ references/ monitoring/ inspection/ system/ opening/ stored/ backends/',
   ),
   ...within('src/actor-system/', 'create-actor-system.ts connect-actor-system.ts open-actors.ts'),
   'src/on-demand.ts',

@@ -1,6 +1,5 @@
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -8,6 +7,7 @@ import { build as esbuild } from 'esbuild';
 import { build as vite } from 'vite';
 import webpack from 'webpack';
 import { ROOT } from './files.ts';
+import { useTemporaryFolder } from './temporary-folder.ts';
 
 const SOURCES = {
   'package.json': '{ "type": "module" }',
@@ -59,45 +59,77 @@ const BUNDLERS: Readonly<Record<string, (folder: string) => Promise<unknown>>> =
         rollupOptions: { input: ['server.js', 'machines.js'].map((file) => join(folder, file)) },
       },
     }),
-  webpack: async (folder) => {
-    const configuration: webpack.Configuration = {
-      context: folder,
-      mode: 'production',
-      target: 'node20',
-      entry: { server: './server.js', machines: './machines.js' },
-      output: { path: join(folder, 'out'), filename: '[name].js', module: true, library: { type: 'module' } },
-      externalsType: 'module',
-      externals: [/^(synod|xstate)/],
-      module: { parser: { javascript: { url: false, importMeta: false } } },
-    };
-    const compiler = webpack(configuration);
-    const errors = await new Promise<unknown>((resolve) =>
-      compiler?.run((error, stats) => resolve(error ?? stats?.toJson().errors)),
-    );
-    expect(errors).to.deep.equal([]);
-  },
+  webpack: withWebpack,
 };
 
+const FIX = /Keep the package `synod` external.*SYNOD_MODULE_FAILED/s;
+
+async function withWebpack(folder: string, changes: webpack.Configuration = {}): Promise<void> {
+  const compiler = webpack({
+    context: folder,
+    mode: 'production',
+    target: 'node20',
+    entry: { server: './server.js', machines: './machines.js' },
+    output: { path: join(folder, 'out'), filename: '[name].js', module: true, library: { type: 'module' } },
+    externalsType: 'module',
+    externals: [/^(synod|xstate)/],
+    module: { parser: { javascript: { url: false, importMeta: false } } },
+    ...changes,
+  });
+  const errors = await new Promise<unknown>((resolve) =>
+    compiler?.run((error, stats) => resolve(error ?? stats?.toJson().errors)),
+  );
+  expect(errors).to.deep.equal([]);
+}
+
 describe('a program with an actor system', () => {
+  const folder = useTemporaryFolder();
+  const run = () => spawnSync(process.execPath, ['out/server.js'], { cwd: folder(), encoding: 'utf8' });
+
+  beforeEach(() => {
+    for (const [file, text] of Object.entries(SOURCES)) writeFileSync(join(folder(), file), text);
+    const modules = join(folder(), 'node_modules');
+    mkdirSync(modules);
+    const root = fileURLToPath(ROOT);
+    symlinkSync(root, join(modules, 'synod'));
+    for (const name of readdirSync(join(root, 'node_modules')))
+      if (!name.startsWith('.')) symlinkSync(join(root, 'node_modules', name), join(modules, name));
+  });
+
   for (const [name, bundle] of Object.entries(BUNDLERS))
     it(`runs after being bundled by ${name}`, async () => {
-      const folder = mkdtempSync(join(tmpdir(), 'synod-test-'));
-      try {
-        for (const [file, text] of Object.entries(SOURCES)) writeFileSync(join(folder, file), text);
-        const modules = join(folder, 'node_modules');
-        mkdirSync(modules);
-        const root = fileURLToPath(ROOT);
-        symlinkSync(root, join(modules, 'synod'));
-        for (const name of readdirSync(join(root, 'node_modules')))
-          if (!name.startsWith('.')) symlinkSync(join(root, 'node_modules', name), join(modules, name));
-        await bundle(folder);
-        expect(readdirSync(join(folder, 'out'))).to.include.members(['server.js', 'machines.js']);
-        // The bundle must run without its sources.
-        for (const file of ['server.js', 'machines.js', 'prices.js']) rmSync(join(folder, file));
-        const stdout = execFileSync(process.execPath, ['out/server.js'], { cwd: folder, encoding: 'utf8' });
-        expect(stdout.trim()).to.equal('4');
-      } finally {
-        rmSync(folder, { recursive: true, force: true });
-      }
+      await bundle(folder());
+      expect(readdirSync(join(folder(), 'out'))).to.include.members(['server.js', 'machines.js']);
+      // The bundle must run without its sources.
+      for (const file of ['server.js', 'machines.js', 'prices.js']) rmSync(join(folder(), file));
+      const { status, stdout, stderr } = run();
+      expect(status, stderr).to.equal(0);
+      expect(stdout.trim()).to.equal('4');
     });
+
+  for (const format of ['esm', 'cjs'] as const)
+    it(`fails with the fix if its ${format} bundle includes Synod`, async () => {
+      writeFileSync(
+        join(folder(), 'package.json'),
+        JSON.stringify({ type: format === 'esm' ? 'module' : 'commonjs' }),
+      );
+      const program =
+        "import { createActorSystem } from 'synod'; createActorSystem({ machines: 'out/machines.js' });";
+      writeFileSync(join(folder(), 'server.js'), program);
+      await esbuild({
+        absWorkingDir: folder(),
+        entryPoints: ['server.js', 'machines.js'],
+        bundle: true,
+        platform: 'node',
+        format,
+        outdir: 'out',
+        logLevel: 'error',
+      });
+      expect(run().stderr).to.match(FIX);
+    });
+
+  it('fails with the fix if webpack includes Synod', async () => {
+    await withWebpack(folder(), { mode: 'none', externals: [/^(?!synod|\.)/], module: {} });
+    expect(run().stderr).to.match(FIX);
+  });
 });

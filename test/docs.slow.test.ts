@@ -8,7 +8,7 @@ import { EVENTUAL_DEFAULTS } from '../machines/eventual/settings.ts';
 import { PAXOS_DEFAULTS } from '../machines/paxos/settings.ts';
 import { RAFT_DEFAULTS } from '../machines/raft/settings.ts';
 import { TWO_PHASE_COMMIT_DEFAULTS } from '../machines/two-phase-commit/settings.ts';
-import { brokenLinks, filesUnder, hasTarget, pagesIn } from './doc-links.ts';
+import { brokenLinks, filesUnder, hasTarget, packedFiles, pagesIn } from './doc-links.ts';
 import {
   type Block,
   blocksOf,
@@ -152,6 +152,12 @@ describe('the pages of the docs', function () {
   it('have no broken relative links', () => {
     const files = new Set(filesUnder('.'));
     expect(brokenLinks([...PAGES, ...pagesIn(filesUnder('examples'))], files)).to.deep.equal([]);
+  });
+
+  it('link only to files that the package contains', () => {
+    const files = packedFiles();
+    expect(files).to.include('README.md');
+    expect(brokenLinks(pagesIn(files), new Set(files))).to.deep.equal([]);
   });
 
   it('have every page and heading that the source cites', () => {

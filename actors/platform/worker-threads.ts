@@ -1,5 +1,7 @@
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { bundledPackageError } from '../support/bundled-package.ts';
+import { isFile } from '../support/module-files.ts';
 
 /**
  * A promise with its `resolve` and `reject` functions. A rejection that is never awaited does not count as
@@ -25,7 +27,11 @@ export function deferred<T = void>(): Deferred<T> {
 /**
  * Returns the path of a thread's module next to `besideUrl`, with the same extension, so that it works in
  * both source and built form.
+ *
+ * @throws ModuleFailedError if the file is missing, as it is when a bundler has included this package.
  */
 export function threadFile(name: string, besideUrl: string): string {
-  return fileURLToPath(new URL(`./${name}${extname(fileURLToPath(besideUrl))}`, besideUrl));
+  const file = fileURLToPath(new URL(`./${name}${extname(fileURLToPath(besideUrl))}`, besideUrl));
+  if (isFile(file)) return file;
+  throw bundledPackageError(file);
 }

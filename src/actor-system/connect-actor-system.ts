@@ -15,6 +15,7 @@ import { openReplicated, type ReplicatedActorSystem } from './backends/replicate
 import { loadMachines, URL_RULE } from './client/machines-module.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
+import { type OnOpenOption, openSystem } from './opening/open-system.ts';
 import type { ActorSystemEvents, SystemOptions } from './system/base-actor-system.ts';
 
 /** Options for {@link connectActorSystem}. */
@@ -43,11 +44,12 @@ const CLIENT_RULES = {
   machines: required(URL_RULE),
   onActorFailed: callback,
   onDeadLetter: callback,
+  onOpen: callback,
   strictData: flag,
   listenMetrics: LISTEN_METRICS,
 };
 
-const POSTGRES_OPTIONS = optionsOf<ConnectPostgresActorSystemOptions>({
+const POSTGRES_OPTIONS = optionsOf<ConnectPostgresActorSystemOptions & OnOpenOption<never>>({
   ...CLIENT_RULES,
   onWarning: callback,
   ref: flag,
@@ -74,28 +76,37 @@ const POSTGRES_OPTIONS = optionsOf<ConnectPostgresActorSystemOptions>({
  * await system.get('order', 'o-17').send({ type: 'pay', card: '4242' });
  */
 export function connectActorSystem<Module>(
-  options: ConnectPostgresActorSystemOptions,
+  options: ConnectPostgresActorSystemOptions & OnOpenOption<PostgresActorSystem<Module>>,
 ): Promise<PostgresActorSystem<Module>>;
 export function connectActorSystem<Module>(
-  options: ConnectActorSystemOptions,
+  options: ConnectActorSystemOptions & OnOpenOption<ReplicatedActorSystem<Module>>,
 ): Promise<ReplicatedActorSystem<Module>>;
 export async function connectActorSystem<Module>(
   options: ConnectActorSystemOptions | ConnectPostgresActorSystemOptions,
 ): Promise<ReplicatedActorSystem<Module> | PostgresActorSystem<Module>> {
+  return openSystem(options, connect<Module>);
+}
+
+async function connect<Module>(
+  options: ConnectActorSystemOptions | ConnectPostgresActorSystemOptions,
+): Promise<ReplicatedActorSystem<Module> | PostgresActorSystem<Module>> {
   if (!('postgres' in Object(options))) return connectReplicated(options as ConnectActorSystemOptions);
   checkOptions(POSTGRES_OPTIONS, options);
-  const { postgres, ...host } = options as ConnectPostgresActorSystemOptions;
+  const { postgres, onOpen: _, ...host } = options as ConnectPostgresActorSystemOptions & OnOpenOption<never>;
   const system = await systemOptionsOf(host);
   const { connectPostgres } = await import('./backends/postgres/start-postgres.ts');
   return connectPostgres({ host, system }, postgres);
 }
 
 async function connectReplicated<Module>(
-  options: ConnectActorSystemOptions,
+  options: ConnectActorSystemOptions & OnOpenOption<never>,
 ): Promise<ReplicatedActorSystem<Module>> {
   const { protocol: _, ...rules } = connectRules(options);
-  checkOptions(required(optionsOf<ConnectActorSystemOptions>({ ...rules, ...CLIENT_RULES })), options);
-  const { machines, onActorFailed, onDeadLetter, strictData, listenMetrics, ...connection } = options;
+  checkOptions(
+    required(optionsOf<ConnectActorSystemOptions & OnOpenOption<never>>({ ...rules, ...CLIENT_RULES })),
+    options,
+  );
+  const { machines, onActorFailed, onDeadLetter, strictData, listenMetrics, onOpen, ...connection } = options;
   const system = await systemOptionsOf(options);
   // Do not follow a restore: it would roll back the actors behind existing references and subscriptions.
   const cluster = await connectAny(connection, {

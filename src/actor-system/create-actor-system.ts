@@ -32,6 +32,7 @@ import { INSPECT_RULE, type Inspect, ObserverAdapter } from './inspection/observ
 import { InspectionReceiver } from './inspection/receiver.ts';
 import { LISTEN_METRICS } from './monitoring/system-metrics.ts';
 import type { ListenMetricsOptions } from './monitoring/types.ts';
+import { type OnOpenOption, openSystem } from './opening/open-system.ts';
 import { ActorSystem } from './system/actor-system.ts';
 import type { ActorSystemEvents } from './system/base-actor-system.ts';
 
@@ -79,6 +80,7 @@ export interface CreatePostgresActorSystemOptions<Config = never>
 }
 
 type AnyOptions<Config> = CreateActorSystemOptions<Config> &
+  OnOpenOption<never> &
   Partial<CreateReplicatedActorSystemOptions<Config> & CreatePostgresActorSystemOptions<Config>>;
 
 const loadPostgres = () => import('./backends/postgres/start-postgres.ts');
@@ -91,6 +93,7 @@ const optionsRule = (replicate: Rule): Rule =>
       ...GROUP_RULES,
       onActorFailed: callback,
       onDeadLetter: callback,
+      onOpen: callback,
       dataDir: THREAD_RULES.dataDir,
       journalBytesMax: THREAD_RULES.journalBytesMax,
       memoryMbMax: THREAD_RULES.memoryMbMax,
@@ -132,22 +135,27 @@ const optionsRule = (replicate: Rule): Rule =>
  * await order.send({ type: 'pay', card: '4242' });
  */
 export function createActorSystem<Module>(
-  options: CreateReplicatedActorSystemOptions<ConfigOf<Module>>,
+  options: CreateReplicatedActorSystemOptions<ConfigOf<Module>> & OnOpenOption<ReplicatedActorSystem<Module>>,
 ): Promise<ReplicatedActorSystem<Module>>;
 export function createActorSystem<Module>(
-  options: CreatePostgresActorSystemOptions<ConfigOf<Module>>,
+  options: CreatePostgresActorSystemOptions<ConfigOf<Module>> & OnOpenOption<PostgresActorSystem<Module>>,
 ): Promise<PostgresActorSystem<Module>>;
 export function createActorSystem<Module>(
-  options: CreateActorSystemOptions<ConfigOf<Module>>,
+  options: CreateActorSystemOptions<ConfigOf<Module>> & OnOpenOption<ActorSystem<Module>>,
 ): Promise<ActorSystem<Module>>;
 export async function createActorSystem<Module>(
   given: AnyOptions<unknown>,
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
   assertNotOnNodeThread();
-  const copy = shallowCopyOf(given);
-  const replicateRule = copy?.replicate === undefined ? anything : (await loadReplication()).REPLICATE_RULE;
-  checkOptions(optionsRule(replicateRule), copy);
-  const { inspect, ...options } = copy;
+  return openSystem(shallowCopyOf(given), create<Module>);
+}
+
+async function create<Module>(
+  given: AnyOptions<unknown>,
+): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
+  const replicateRule = given?.replicate === undefined ? anything : (await loadReplication()).REPLICATE_RULE;
+  checkOptions(optionsRule(replicateRule), given);
+  const { inspect, onOpen: _, ...options } = given;
   const module = await loadMachines(options.machines);
   const receiver = new InspectionReceiver(options.onWarning);
   if (inspect !== undefined) {

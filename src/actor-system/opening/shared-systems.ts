@@ -1,0 +1,110 @@
+/*
+ * The systems of the modules that a framework's plugin has transformed. A framework evaluates such a module more
+ * than once in a process: for several routes, and after each change.
+ */
+import { basename } from 'node:path';
+import { inspect } from 'node:util';
+import type { MachinesBundle } from '../../support/frameworks/inline-machines.ts';
+import { temporaryFolder } from '../../support/temporary-folder.ts';
+import { type AnySystem, afterClose } from './after-close.ts';
+import { writeBundleFile } from './bundle-file.ts';
+
+type BundledUrl = URL & { readonly bundle: MachinesBundle };
+
+export interface BundledOptions {
+  readonly machines: BundledUrl;
+  readonly dataDir?: unknown;
+  readonly postgres?: unknown;
+}
+
+interface SharedSystem {
+  readonly opener: string;
+  readonly revision: string;
+  /** The options as text, because each evaluation has its own copies of objects and callbacks. */
+  readonly settings: string;
+  readonly storage: string;
+  /** The evaluations that have received the system. */
+  readonly evaluations: WeakSet<object>;
+  readonly system: AnySystem;
+}
+
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+
+const systems = new Set<SharedSystem>();
+/** The last call of each module. Evaluations overlap, and each must see the system that the previous one opens. */
+const lastCalls = new Map<string, Promise<unknown>>();
+
+/** Returns whether a framework's plugin has attached a bundle to the `machines` option. */
+export function isBundled(machines: unknown): machines is BundledUrl {
+  return typeof machines === 'object' && machines !== null && 'bundle' in machines;
+}
+
+/**
+ * Returns the system that another evaluation of the same code has opened with the same options. Otherwise opens
+ * one, and in development first closes the systems that it supersedes. Two calls from one evaluation never
+ * share a system, so opening a folder twice by mistake still fails.
+ */
+export function openShared<Options extends BundledOptions, System extends AnySystem>(
+  options: Options,
+  open: (options: Options) => Promise<System>,
+): Promise<System> {
+  const { opener } = options.machines.bundle;
+  const next = () => findOrOpen(options, open);
+  const call = (lastCalls.get(opener) ?? Promise.resolve()).then(next, next);
+  lastCalls.set(opener, call);
+  return call;
+}
+
+async function findOrOpen<Options extends BundledOptions, System extends AnySystem>(
+  options: Options,
+  open: (options: Options) => Promise<System>,
+): Promise<System> {
+  const { machines, ...rest } = options;
+  const { code, opener, revision, evaluation, isDevelopment } = machines.bundle;
+  const settings = textOf({ ...rest, machines: basename(machines.pathname), inspect: undefined });
+  const storage = textOf([options.dataDir, options.postgres]);
+  const others = [...systems].filter(
+    (other) => other.opener === opener && !other.evaluations.has(evaluation),
+  );
+  const same = others.find((other) => other.revision === revision && other.settings === settings);
+  if (same !== undefined) {
+    same.evaluations.add(evaluation);
+    return same.system as System;
+  }
+  if (isDevelopment)
+    for (const other of others)
+      if (other.revision !== revision || other.storage === storage) await other.system.close();
+  // The application's own folder may be read-only, and a new path bypasses the module cache of Node.js.
+  const folder = await temporaryFolder();
+  try {
+    const system = await open({ ...options, machines: writeBundleFile(folder.path, machines, code) });
+    afterClose(system, () => folder[Symbol.asyncDispose]());
+    share({ opener, revision, settings, storage, evaluations: new WeakSet([evaluation]), system });
+    return system;
+  } catch (error) {
+    await folder[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+function share(shared: SharedSystem): void {
+  // The listener runs first and removes itself, so that the others decide whether the signal ends the process. That
+  // of the temporary folder ends it if no server handles the signal.
+  if (systems.size === 0) for (const signal of SIGNALS) process.prependOnceListener(signal, closeAll);
+  systems.add(shared);
+  afterClose(shared.system, () => {
+    systems.delete(shared);
+    if (systems.size === 0) for (const signal of SIGNALS) process.off(signal, closeAll);
+  });
+}
+
+/** A server that shuts down gracefully would otherwise wait for the open streams and the threads, and never exit. */
+function closeAll(): void {
+  void Promise.allSettled([...systems].map(({ system }) => system.close()));
+}
+
+/** Omits the names of functions, which a bundler chooses for each copy of a module. */
+function textOf(value: unknown): string {
+  const text = inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null, compact: false });
+  return text.replace(/\[(?:\w*Function|class)[: ][^\]\n]*\]/g, 'function');
+}

@@ -1,0 +1,74 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+import { blocksOf } from './doc-pages.ts';
+import { ROOT } from './files.ts';
+import { needsNetworkNamespace, withOnlyLoopback } from './network-namespace.ts';
+import { installPackage, packPackage } from './packed-package.ts';
+import { useFolderOnce } from './temporary-folder.ts';
+
+const root = fileURLToPath(ROOT);
+const TIMEOUT_MS = 280_000;
+
+/** Replaces the links of {@link installPackage} with copies, because Next.js reads nothing outside a project. */
+function copyPackages(linked: string, project: string): void {
+  const lock: { packages: Record<string, { dev?: boolean }> } = JSON.parse(
+    readFileSync(join(root, 'package-lock.json'), 'utf8'),
+  );
+  const paths = Object.entries(lock.packages)
+    .filter(
+      ([path, { dev }]) => path.startsWith('node_modules/') && (!dev || /\/@?(esbuild|xstate)\b/.test(path)),
+    )
+    .map(([path]) => path);
+  for (const path of ['node_modules/synod', ...paths])
+    if (existsSync(join(linked, path)) && !existsSync(join(project, path)))
+      cpSync(join(linked, path), join(project, path), { recursive: true, dereference: true });
+}
+
+/** Runs the scenarios in fixtures/frameworks. */
+describe('the packed package in a framework', () => {
+  before(function () {
+    needsNetworkNamespace(this);
+  });
+
+  const folder = useFolderOnce(async (parent) => {
+    const tarball = packPackage(parent);
+    const filter = (path: string): boolean => basename(path) !== 'node_modules';
+    for (const project of ['next', 'hono', 'vite'])
+      cpSync(join(root, 'fixtures/frameworks'), join(parent, project), { recursive: true, filter });
+    for (const project of ['hono', 'vite']) installPackage(tarball, join(parent, project));
+    const flags = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', '--no-update-notifier'];
+    execFileSync('npm', ['ci', ...flags], { cwd: join(parent, 'next'), timeout: TIMEOUT_MS });
+    copyPackages(join(parent, 'hono'), join(parent, 'next'));
+  });
+
+  function run(project: string, ...args: readonly string[]): void {
+    // `timeout` signals its whole process group, so no server outlives a scenario that hangs.
+    const command = withOnlyLoopback('timeout', String(TIMEOUT_MS / 1000), process.execPath, ...args);
+    const { status, stdout, stderr } = spawnSync(...command, {
+      cwd: join(folder(), project),
+      encoding: 'utf8',
+    });
+    expect(status, stdout + stderr).to.equal(0);
+  }
+
+  it('streams snapshots from Next.js, and picks up changed machines in a hot reload', () => {
+    run('next', 'check.js', 'reload');
+  });
+
+  it('builds with Next.js without opening the data, and runs from a copy of the standalone output', () => {
+    run('next', 'check.js', 'standalone');
+  });
+
+  it("serves the README's live page from Hono, and applies an event that was sent during a restart", () => {
+    for (const { file, text } of blocksOf('README.md'))
+      if (file !== undefined) writeFileSync(join(folder(), 'hono', file), text);
+    run('hono', 'check.js', 'readme');
+  });
+
+  it('shares or replaces systems when Vite reloads their module, and runs from a build', () => {
+    run('vite', 'vite.js');
+  });
+});
