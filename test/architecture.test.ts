@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative, resolve } from 'node:path';
+import { join, posix, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { ROOT } from './files.ts';
@@ -100,7 +100,7 @@ const MAY_BE_IMPURE = ['actors/platform/real-time.ts', 'actors/platform/real-tim
 function sourcesOf(folder: string): string[] {
   return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
     .filter((file) => /\.tsx?$/.test(file))
-    .map((file) => join(folder, file));
+    .map((file) => posix.join(folder, file.replaceAll(sep, '/')));
 }
 
 function codeOf(file: string): string {
@@ -111,7 +111,7 @@ function codeOf(file: string): string {
 /** Returns the project files that a file imports. */
 function importsOf(file: string, code = codeOf(file)): string[] {
   return [...code.matchAll(/(?:from|import)\s*\(?\s*'(\.[^']+)'/g)].map(([, path]) =>
-    relative(root, resolve(root, dirname(file), path!)),
+    posix.join(posix.dirname(file), path!),
   );
 }
 
@@ -138,7 +138,7 @@ describe('architecture', () => {
 
   it(`has no source folder with more than ${FILES_PER_FOLDER_MAX} files`, () => {
     const counts = new Map<string, number>();
-    for (const folder of SOURCE_FOLDERS.flatMap(sourcesOf).map(dirname))
+    for (const folder of SOURCE_FOLDERS.flatMap(sourcesOf).map(posix.dirname))
       counts.set(folder, (counts.get(folder) ?? 0) + 1);
     expect([...counts].filter(([, count]) => count > FILES_PER_FOLDER_MAX)).to.deep.equal([]);
   });

@@ -129,7 +129,7 @@ describe('a program with an actor system', () => {
     });
 
   it('fails with the fix if webpack includes Synod', async () => {
-    await withWebpack(folder(), { mode: 'none', externals: [/^(?!synod|\.)/], module: {} });
+    await withWebpack(folder(), { mode: 'none', externals: [/^(?!synod|\.)/] });
     expect(run().stderr).to.match(FIX);
   });
 });

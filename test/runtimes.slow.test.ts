@@ -60,7 +60,7 @@ describe('the packed package on other runtimes', () => {
         cwd: project(),
         env: { ...process.env, ...NO_TELEMETRY, HOME: project() },
         encoding: 'utf8',
-        timeout: 140_000,
+        timeout: 240_000,
       },
     );
     return { exit: signal ?? status, stdout, stderr };

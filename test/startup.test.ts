@@ -25,7 +25,7 @@ function importsOf(entry: URL): { readonly files: string[]; readonly libraries: 
 const sourcesOf = (module: string): string[] => importsOf(new URL(`${module}.ts`, ROOT)).files;
 
 const ENTRY_POINTS: Readonly<Record<string, readonly string[]>> = {
-  'src/index': ['msgpackr', 'piscina', 'pure-rand', 'xstate'],
+  'src/index': ['msgpackr', 'pure-rand', 'xstate'],
   'src/cli/main': ['commander'],
   'actors/storage/disk/disk-thread': ['msgpackr'],
   'actors/hosts/threads/nodes/node-thread': ['msgpackr', 'pure-rand'],

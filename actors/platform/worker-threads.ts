@@ -1,7 +1,7 @@
+import { existsSync } from 'node:fs';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundledPackageError } from '../support/bundled-package.ts';
-import { isFile } from '../support/module-files.ts';
+import { bundledPackageError } from '../support/errors.ts';
 
 /**
  * A promise with its `resolve` and `reject` functions. A rejection that is never awaited does not count as
@@ -32,6 +32,6 @@ export function deferred<T = void>(): Deferred<T> {
  */
 export function threadFile(name: string, besideUrl: string): string {
   const file = fileURLToPath(new URL(`./${name}${extname(fileURLToPath(besideUrl))}`, besideUrl));
-  if (isFile(file)) return file;
+  if (existsSync(file)) return file;
   throw bundledPackageError(file);
 }

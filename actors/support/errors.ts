@@ -196,6 +196,24 @@ export class ModuleFailedError extends SynodError {
   }
 }
 
+/** Returns the error for a module that cannot be loaded because a bundler has included this package. */
+export function bundledPackageError(module: string, cause?: unknown): ModuleFailedError {
+  return new ModuleFailedError(
+    module,
+    cause,
+    "a bundler has included Synod's code, but Synod's threads need its own files. Keep the package `synod` " +
+      'external: use `withSynod` from synod/next, the plugin from synod/vite, or `--external:synod` for esbuild ' +
+      '(docs/frameworks.md)',
+  );
+}
+
+// A CommonJS bundle has no `import.meta`. This module loads before those that would fail less clearly.
+try {
+  new URL(import.meta.url);
+} catch (cause) {
+  throw bundledPackageError('synod', cause);
+}
+
 /** A node's thread exited or hung while loading its program. */
 export class StartFailedError extends SynodError {
   constructor(node: string, cause: unknown) {

@@ -1,16 +1,12 @@
 import { createRequire } from 'node:module';
 import { extname, isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundledPackageError, isInChunk } from './bundled-package.ts';
 import { isSynodError } from './errors.ts';
 import { moduleFailure } from './module-failure.ts';
 import { counterpartOf, moduleUrlOf } from './module-files.ts';
 import { isError, isObject, isObjectLiteral } from './realms.ts';
 
 type Module = Record<string, unknown>;
-
-// A CommonJS bundle has no `import.meta`, which other modules would report less clearly.
-if (import.meta.url === undefined) throw bundledPackageError('synod');
 
 const require = createRequire(import.meta.url);
 
@@ -33,7 +29,6 @@ export function importModule(module: string): Promise<Module> {
   if (known !== undefined) return known;
   const importing = importOrRequire(url).catch((error: unknown) => {
     if (isSynodError(error)) throw error;
-    if (isInChunk()) throw bundledPackageError(url, error);
     const counterpart = counterpartOf(url);
     if (counterpart === undefined) throw moduleFailure(url, error);
     return importModule(counterpart);

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { unescape as decodePath } from 'node:querystring';
 import { isMainThread } from 'node:worker_threads';
-import { ModuleFailedError } from './errors.ts';
+import { bundledPackageError, ModuleFailedError } from './errors.ts';
 import { counterpartOf, isFile, isTypeScript, pathOf } from './module-files.ts';
 import { isError } from './realms.ts';
 
@@ -15,11 +15,17 @@ interface LoadError extends Error {
 
 type Diagnosis = readonly [problem: string, remedy: string];
 
+// These bundlers keep `import.meta.url`, but replace `import()` with a function that knows only their own chunks.
+declare const __webpack_require__: unknown;
+declare const __turbopack_context__: unknown;
+
 const COMPILE_OR_LOADER =
   'compile it with tsc and name the compiled file, or start Node.js with a loader, as in `node --import tsx`';
 
 /** Returns the error for a failed import, with the cause and the fix if they can be determined. */
 export function moduleFailure(url: string, cause: unknown): ModuleFailedError {
+  if (typeof __webpack_require__ !== 'undefined' || typeof __turbopack_context__ !== 'undefined')
+    return bundledPackageError(url, cause);
   const diagnosis = isError(cause) ? (missingFile(url, cause) ?? problemInFile(url, cause)) : undefined;
   return new ModuleFailedError(url, cause, diagnosis?.join('. '));
 }

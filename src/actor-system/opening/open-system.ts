@@ -1,3 +1,4 @@
+import { ensureSupportedRuntime } from '../../../actors/platform/runtime.ts';
 import { type AnySystem, afterClose } from './after-close.ts';
 import { type BundledOptions, isBundled, openShared } from './shared-systems.ts';
 import { isAnalysingRoutes, standInSystem } from './stand-in.ts';
@@ -19,6 +20,7 @@ export async function openSystem<
   Options extends OnOpenOption<never> & { readonly machines: URL | string },
   System extends AnySystem,
 >(options: Options, open: (options: Options) => Promise<System>): Promise<System> {
+  ensureSupportedRuntime();
   const openAndPrepare = async (given: Options): Promise<System> => {
     const system = await open(given);
     try {

@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { expect } from 'chai';
 import { Command } from 'commander';
 import { withConfigFile } from '../../../src/cli/config-file.ts';
@@ -47,7 +47,7 @@ describe('--config', () => {
   it('allows comments in the file', () => {
     const config =
       '{\n  // Where its data is.\n  "data": "/node",\n  "members": "0=host0:7400", /* alone */\n}';
-    expect(parse(config).data).to.equal('/node');
+    expect(parse(config).data).to.equal(resolve('/node'));
   });
 
   it('accepts arrays and numbers for flags that take lists and ports', () => {

@@ -1,3 +1,4 @@
+import { mock } from 'node:test';
 import { useSelector } from '@xstate/react';
 import { expect } from 'chai';
 import fc from 'fast-check';
@@ -44,6 +45,38 @@ describe('connectActor', () => {
     connected.push(connectActor({ url: BASE, machine: 'cart', id, fetch, ...options }));
     return connected.at(-1)!;
   }
+
+  it('keeps an idle stream while its heartbeats arrive, and gives it up after 30 s of silence', async () => {
+    await system().start('cart', { id: 'idle' });
+    const handler = serve(system());
+    let isCut = false;
+    const link = new TransformStream({ transform: (chunk, out) => void (isCut || out.enqueue(chunk)) });
+    const advance = async (seconds: number) => {
+      for (let second = 0; second < seconds; second++) {
+        // Between the handler and the client there are only promises, which have all settled by then.
+        await new Promise(setImmediate);
+        mock.timers.tick(1000);
+      }
+      await new Promise(setImmediate);
+    };
+    mock.timers.enable({ apis: ['setTimeout', 'setInterval'] });
+    try {
+      const actor = connect('idle', async (request) => {
+        const response = await handler(request);
+        return new Response(response.body!.pipeThrough(link), response);
+      });
+      await isOpen(actor);
+      await advance(100);
+      isCut = true;
+      await advance(29);
+      expect(actor.getSnapshot().connection).to.equal('open');
+      await advance(1);
+      expect(actor.getSnapshot().connection).to.equal('reconnecting');
+      actor.stop();
+    } finally {
+      mock.timers.reset();
+    }
+  });
 
   it('is an XState actor that mirrors the snapshots until the actor is done', async () => {
     await system().start('cart', { id: 'a/b ü?' });

@@ -8,7 +8,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { expect } from 'chai';
 import { openDataFolder } from '../../../../actors/storage/folder/data-folder.ts';
 import { loadBinary, lockFile } from '../../../../actors/storage/folder/kernel-lock.ts';
@@ -63,7 +63,7 @@ describe('data folder', () => {
   it('escapes node names into distinct, portable folder names', async () => {
     await using opened = await openDataFolder(folder(), IDENTITY);
     for (const name of ['.', '..', 'a.b', 'a b', 'ä', 'a\\b', 'CON:']) {
-      expect(opened.nodeFolder(name)).to.match(/\/[\w%-]+$/);
+      expect(relative(folder(), opened.nodeFolder(name))).to.match(/^[\w%-]+$/);
     }
     expect(opened.nodeFolder('a.b')).not.to.equal(opened.nodeFolder('a%2Eb'));
   });

@@ -7,7 +7,7 @@ try {
     nodes: 3,
     journal: 'memory',
     application: kv,
-    memoryMbMax: 1,
+    memoryMbMax: 4,
   });
 } catch (error) {
   const { code, message } = error as SynodError;
