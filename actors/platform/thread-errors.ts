@@ -8,6 +8,7 @@ import {
   RoleFailedError,
   RoleUnsupportedError,
   SynodError,
+  USE_PLUGIN,
 } from '../support/errors.ts';
 import { isError } from '../support/realms.ts';
 
@@ -88,10 +89,7 @@ const SHARE =
   'serve its HTTP API, or run it as a cluster member and call connectActorSystem or connectCluster in the other ' +
   'processes (docs/errors.md#share-a-system-between-processes)';
 
-export const OPENED_TWICE: string =
-  'That is this process, so open the system once and share it, or close it first. If a framework evaluates the ' +
-  'module again, add `withSynod` from synod/next or the plugin from synod/vite, and write the option as ' +
-  "`machines: new URL('./machines.ts', import.meta.url)` (docs/frameworks.md)";
+export const OPENED_TWICE: string = `That is this process, so open the system once and share it, or close it first. ${USE_PLUGIN}`;
 
 /** Another process or cluster has the data folder open. */
 export class FolderInUseError extends SynodError {

@@ -196,6 +196,11 @@ export class ModuleFailedError extends SynodError {
   }
 }
 
+/** The remedy for the errors that a framework causes when it compiles or reloads the module that opens a system. */
+export const USE_PLUGIN: string =
+  'In Next.js or Vite, add `withSynod` from synod/next or the plugin from synod/vite, and write the option exactly ' +
+  "as `machines: new URL('./machines.ts', import.meta.url)` (docs/frameworks.md)";
+
 /** Returns the error for a module that cannot be loaded because a bundler has included this package. */
 export function bundledPackageError(module: string, cause?: unknown): ModuleFailedError {
   return new ModuleFailedError(

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { unescape as decodePath } from 'node:querystring';
 import { isMainThread } from 'node:worker_threads';
-import { bundledPackageError, ModuleFailedError } from './errors.ts';
+import { bundledPackageError, ModuleFailedError, USE_PLUGIN } from './errors.ts';
 import { counterpartOf, isFile, isTypeScript, pathOf } from './module-files.ts';
 import { isError } from './realms.ts';
 
@@ -49,7 +49,7 @@ function missingFile(url: string, { code, message }: LoadError): Diagnosis | und
   return [
     `the file ${path} does not exist`,
     'Check the path, which is relative to the working directory unless it is absolute or a URL. If the ' +
-      'program is compiled or bundled, emit this module as a file of its own',
+      `program is compiled or bundled, emit this module as a file of its own. ${USE_PLUGIN}`,
   ];
 }
 
@@ -62,7 +62,7 @@ function problemInFile(url: string, error: LoadError): Diagnosis | undefined {
       const orStrip = file.endsWith('x') ? '' : ', or use the type stripping of Node.js 22.18 or later';
       return [
         `${file} is TypeScript, and Node.js ${process.versions.node} has no loader for it here`,
-        `Either ${COMPILE_OR_LOADER}${orStrip}. The transforms of a test runner do not apply to this module`,
+        `Either ${COMPILE_OR_LOADER}${orStrip}. The transforms of a test runner do not apply to this module. ${USE_PLUGIN}`,
       ];
     }
     case 'ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX':

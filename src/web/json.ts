@@ -132,6 +132,8 @@ export function toPublicJson(value: unknown, invalid: (expected: string) => Erro
     if (kind === 'Uint8Array')
       return { $bytes: btoa(Array.from(value as Uint8Array, (byte) => String.fromCharCode(byte)).join('')) };
     if ('toJSON' in value && typeof value.toJSON === 'function') return inner(value.toJSON());
+    // The content of a built-in object, such as a Blob, is not in its fields.
+    if (kind !== 'Object') throw invalid(`data, not ${kind}. Use a Uint8Array for bytes`);
     const fields = Object.entries(value).filter(([, item]) => item !== undefined);
     return Object.fromEntries(fields.map(([key, item]) => [key.replace(/^\$/, '$$$$'), inner(item)]));
   }

@@ -2,12 +2,16 @@
  * The systems of the modules that a framework's plugin has transformed. A framework evaluates such a module more
  * than once in a process: for several routes, and after each change.
  */
+import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
+import { isSynodError } from '../../../actors/support/errors.ts';
 import type { MachinesBundle } from '../../support/frameworks/inline-machines.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { type AnySystem, afterClose } from './after-close.ts';
 import { writeBundleFile } from './bundle-file.ts';
+import { closeAtShutdown } from './shutdown.ts';
 
 type BundledUrl = URL & { readonly bundle: MachinesBundle };
 
@@ -27,8 +31,6 @@ interface SharedSystem {
   readonly evaluations: WeakSet<object>;
   readonly system: AnySystem;
 }
-
-const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 const systems = new Set<SharedSystem>();
 /** The last call of each module. Evaluations overlap, and each must see the system that the previous one opens. */
@@ -60,7 +62,7 @@ async function findOrOpen<Options extends BundledOptions, System extends AnySyst
   open: (options: Options) => Promise<System>,
 ): Promise<System> {
   const { machines, ...rest } = options;
-  const { code, opener, revision, evaluation, isDevelopment } = machines.bundle;
+  const { opener, revision, evaluation, isDevelopment } = machines.bundle;
   const settings = textOf({ ...rest, machines: basename(machines.pathname), inspect: undefined });
   const storage = textOf([options.dataDir, options.postgres]);
   const others = [...systems].filter(
@@ -71,36 +73,36 @@ async function findOrOpen<Options extends BundledOptions, System extends AnySyst
     same.evaluations.add(evaluation);
     return same.system as System;
   }
-  if (isDevelopment)
-    for (const other of others)
-      if (other.revision !== revision || other.storage === storage) await other.system.close();
+  if (isDevelopment) {
+    const superseded = others.filter((other) => other.revision !== revision || other.storage === storage);
+    const renamed = [...systems].filter((other) => !existsSync(other.opener));
+    for (const { system } of [...superseded, ...renamed]) await system.close();
+  }
+  const system = await openBundle(options, open);
+  const shared = { opener, revision, settings, storage, evaluations: new WeakSet([evaluation]), system };
+  systems.add(shared);
+  afterClose(system, () => systems.delete(shared));
+  closeAtShutdown(system);
+  return system;
+}
+
+async function openBundle<Options extends BundledOptions, System extends AnySystem>(
+  options: Options,
+  open: (options: Options) => Promise<System>,
+): Promise<System> {
+  const { machines } = options;
   // The application's own folder may be read-only, and a new path bypasses the module cache of Node.js.
   const folder = await temporaryFolder();
+  const url = pathToFileURL(writeBundleFile(folder.path, machines, machines.bundle.code)).href;
   try {
-    const system = await open({ ...options, machines: writeBundleFile(folder.path, machines, code) });
+    const system = await open({ ...options, machines: url });
     afterClose(system, () => folder[Symbol.asyncDispose]());
-    share({ opener, revision, settings, storage, evaluations: new WeakSet([evaluation]), system });
     return system;
   } catch (error) {
     await folder[Symbol.asyncDispose]();
+    if (isSynodError(error)) error.message = error.message.replace(url, machines.href);
     throw error;
   }
-}
-
-function share(shared: SharedSystem): void {
-  // The listener runs first and removes itself, so that the others decide whether the signal ends the process. That
-  // of the temporary folder ends it if no server handles the signal.
-  if (systems.size === 0) for (const signal of SIGNALS) process.prependOnceListener(signal, closeAll);
-  systems.add(shared);
-  afterClose(shared.system, () => {
-    systems.delete(shared);
-    if (systems.size === 0) for (const signal of SIGNALS) process.off(signal, closeAll);
-  });
-}
-
-/** A server that shuts down gracefully would otherwise wait for the open streams and the threads, and never exit. */
-function closeAll(): void {
-  void Promise.allSettled([...systems].map(({ system }) => system.close()));
 }
 
 /** Omits the names of functions, which a bundler chooses for each copy of a module. */

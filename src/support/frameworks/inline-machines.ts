@@ -3,10 +3,10 @@
  * machines as a module for Node.js. So the plugins bundle the machines module separately, and embed the result
  * in the module that opens the system. It then travels with that module through every cache and adapter.
  */
-import { createHash } from 'node:crypto';
-import { basename, dirname, resolve } from 'node:path';
-import { ModuleFailedError } from '../../../actors/support/errors.ts';
+import { createHash, randomUUID } from 'node:crypto';
+import { dirname, resolve } from 'node:path';
 import { moduleExists } from '../../../actors/support/module-files.ts';
+import { bundleMachines } from './bundle-machines.ts';
 
 /** What a plugin attaches, as `bundle`, to the URL in the `machines` option. */
 export interface MachinesBundle {
@@ -29,11 +29,7 @@ export interface InlineOptions {
 
 /** Matches the option, or a variable of its name. */
 export const MACHINES_OPTION: RegExp =
-  /(\b\w*[mM]achines\w*\s*[:=]\s*)new URL\(\s*['"](\.[^'"]*)['"],\s*import\.meta\.url,?\s*\)/;
-
-/** Bundled CommonJS packages need `require` for the modules of Node.js. */
-const BANNER =
-  "import { createRequire as __synodRequire } from 'node:module'; const require = __synodRequire(import.meta.url);";
+  /(\b\w*[mM]achines\w*['"]?\s*[:=]\s*)new URL\(\s*['"`]([^'"`]+\.[cm]?[jt]sx?)['"`],\s*import\.meta\.url,?\s*\)(?:\.href\b)?/;
 
 /**
  * Attaches a {@link MachinesBundle} to each `machines: new URL('./file', import.meta.url)` in a module. Lines
@@ -50,11 +46,17 @@ export async function inlineMachines(
 ): Promise<string | undefined> {
   const option = new RegExp(MACHINES_OPTION, 'g');
   const bundles = new Map<string, string>();
+  const onSource = (file: string): void => {
+    if (file === resolve(opener))
+      throw new Error(
+        `the machines must not import ${opener}, which opens the system. Keep them in separate modules`,
+      );
+    watch(file);
+  };
   for (const [, , path] of source.matchAll(option)) {
     const file = resolve(dirname(opener), path!);
     // The match may be in a comment. If it is not, opening the system reports the missing file.
-    if (/\.[cm]?[jt]sx?$/.test(file) && moduleExists(file))
-      bundles.set(path!, await bundle(file, external, watch));
+    if (moduleExists(file)) bundles.set(path!, await bundleMachines(file, external, onSource));
   }
   if (bundles.size === 0) return undefined;
   const revision = createHash('sha256')
@@ -69,45 +71,7 @@ export async function inlineMachines(
     const lineBreaks = match.slice(name.length).replace(/[^\n]/g, '');
     return `${name}Object.assign(${url}, { bundle: { ...${data}, evaluation: __synodEvaluation } })${lineBreaks}`;
   });
-  return `${inlined}\nfunction __synodEvaluation() {}\n`;
-}
-
-async function bundle(
-  file: string,
-  external: readonly string[],
-  watch: (file: string) => void,
-): Promise<string> {
-  const esbuild = await import('esbuild').catch((cause: unknown) => {
-    const diagnosis = 'bundling it needs the package esbuild. Run `npm install --save-dev esbuild`';
-    throw new ModuleFailedError(file, cause, diagnosis);
-  });
-  const { outputFiles } = await esbuild.build({
-    absWorkingDir: dirname(file),
-    entryPoints: [`./${basename(file)}`],
-    bundle: true,
-    write: false,
-    platform: 'node',
-    format: 'esm',
-    target: 'node20',
-    // Bundling renames classes and functions whose names collide, and machines may depend on an error's name.
-    keepNames: true,
-    external: ['synod', 'xstate', ...external],
-    banner: { js: BANNER },
-    logLevel: 'silent',
-    plugins: [
-      {
-        name: 'synod',
-        setup(build) {
-          // Next.js supplies this marker itself. The package of that name throws outside of React's server.
-          build.onResolve({ filter: /^server-only$/ }, ({ path }) => ({ path, namespace: 'empty' }));
-          build.onLoad({ filter: /./ }, ({ path, namespace }) => {
-            if (namespace === 'empty') return { contents: '' };
-            if (!path.includes('node_modules')) watch(path);
-            return undefined;
-          });
-        },
-      },
-    ],
-  });
-  return outputFiles[0]!.text;
+  // After an undo, a route would otherwise see its old code again, and keep the system that has since been closed.
+  const unique = isDevelopment ? `return '${randomUUID()}';` : '';
+  return `${inlined}\nfunction __synodEvaluation() {${unique}}\n`;
 }

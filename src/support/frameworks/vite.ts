@@ -9,6 +9,10 @@ export interface SynodVitePlugin {
     readonly command: string;
     readonly ssr: { readonly external?: readonly string[] | true };
   }): void;
+  configureServer(server: {
+    readonly watcher: { on(event: 'all', listener: () => void): unknown };
+    readonly moduleGraph: { onFileChange(file: string): void };
+  }): void;
   transform(
     this: { addWatchFile(file: string): void },
     source: string,
@@ -27,6 +31,8 @@ export interface SynodVitePlugin {
  */
 export function synod(): SynodVitePlugin {
   let settings: InlineOptions;
+  /** Vite records no dependencies for a module whose transform fails, so any change may be the fix. */
+  const failed = new Set<string>();
   return {
     name: 'synod',
     enforce: 'pre',
@@ -34,10 +40,17 @@ export function synod(): SynodVitePlugin {
     configResolved({ command, ssr: { external } }) {
       settings = { external: Array.isArray(external) ? external : [], isDevelopment: command === 'serve' };
     },
+    configureServer({ watcher, moduleGraph }) {
+      watcher.on('all', () => {
+        for (const id of failed) moduleGraph.onFileChange(id);
+      });
+    },
     async transform(source, id, options) {
       if (options?.ssr !== true || !/\.m?[jt]sx?$/.test(id) || id.includes('/node_modules/'))
         return undefined;
+      failed.add(id);
       const code = await inlineMachines(source, id, settings, (file) => this.addWatchFile(file));
+      failed.delete(id);
       return code === undefined ? undefined : { code, map: null };
     },
   };

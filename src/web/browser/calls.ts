@@ -1,6 +1,6 @@
 import type { EventObject } from 'xstate';
 import { toPublicJson } from '../json.ts';
-import { type Endpoint, isTemporary, parse, pause } from './endpoint.ts';
+import { type Endpoint, isTemporary, parse, pause, unexpected } from './endpoint.ts';
 import { badOption, ConnectedActorError, givenUp } from './errors.ts';
 import type { CallOptions } from './types.ts';
 
@@ -38,7 +38,9 @@ export class Calls {
     const result = repeat(earlier, timeoutMs, options.signal, async (signal) => {
       let text = '';
       for await (const part of this.#endpoint.exchange(route, init, signal)) text += part;
-      return parse<{ reply?: unknown }>(text).reply;
+      const { reply, ...others } = Object(parse(text));
+      if (Object.keys(others).length > 0) throw unexpected('is not the result of a call');
+      return reply;
     });
     // The reply to a request may depend on a later event, which therefore cannot wait for it.
     if (route === 'send') this.#sent = earlier.then(() => result).catch(() => {});

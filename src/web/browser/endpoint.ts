@@ -16,7 +16,7 @@ const read = jsonReader({
   invalid: (path) => unexpected(`has invalid data at ${path}`),
 });
 
-function unexpected(problem: string, status = 200): ConnectedActorError {
+export function unexpected(problem: string, status = 200): ConnectedActorError {
   const message = `the response ${problem}. Check that url leads to createHandler, and includes its basePath`;
   return new ConnectedActorError('SYNOD_BAD_RESPONSE', message, { status });
 }
@@ -75,6 +75,7 @@ export class Endpoint {
     const attempt = new AbortController();
     const abort = (): void => attempt.abort();
     let timer = setTimeout(abort, SILENCE_MS);
+    let problem = 'was not called, because the `headers` option failed';
     signal.addEventListener('abort', abort);
     try {
       signal.throwIfAborted();
@@ -82,6 +83,7 @@ export class Endpoint {
       url.pathname += `/${route}`;
       const all = new Headers(typeof headers === 'function' ? await headers() : headers);
       for (const [name, value] of Object.entries(init.headers)) all.set(name, value);
+      problem = 'does not respond, or does not allow the origin of this page';
       const response = await fetch(url.href, {
         ...init,
         method: init.body === undefined ? 'GET' : 'POST',
@@ -115,8 +117,7 @@ export class Endpoint {
       }
     } catch (cause) {
       if (cause instanceof ConnectedActorError) throw cause;
-      const message = `${this.#url!.origin} does not respond, or does not allow the origin of this page`;
-      throw new ConnectedActorError('SYNOD_NOT_REACHED', message, { cause });
+      throw new ConnectedActorError('SYNOD_NOT_REACHED', `${this.#url!.origin} ${problem}`, { cause });
     } finally {
       clearTimeout(timer);
       signal.removeEventListener('abort', abort);

@@ -27,7 +27,8 @@ export function publicSnapshotOf(
 ): Json {
   const { value, status, tags } = snapshot;
   // An actor that has failed at its start has no context.
-  const select = Object.hasOwn(view, machine) && snapshot.context !== undefined ? view[machine] : undefined;
+  const hasContext = status !== 'error' || Object.keys(snapshot.context ?? {}).length > 0;
+  const select = hasContext && Object.hasOwn(view, machine) ? view[machine] : undefined;
   const context = select?.(snapshot) ?? {};
   const visible = { value, status, tags: [...tags], context } as PublicSnapshot;
   return publicJsonOf(visible, `the result of view.${machine}`);

@@ -283,6 +283,14 @@ describe('connectActor', () => {
       );
       expect(error.message).to.include('basePath');
     }
+    const other = connect('c', async () => Response.json({ ok: true }));
+    expect(await codeOf(other.send({ type: 'pay' }))).to.equal('SYNOD_BAD_RESPONSE');
+  });
+
+  it('blames a `headers` function that throws, and not the server', async () => {
+    const actor = connect('c', undefined, { headers: () => Promise.reject(new Error('no token')) });
+    const { connectionError } = await waitFor(actor, ({ connection }) => connection === 'reconnecting');
+    expect(connectionError?.message).to.include('`headers`');
   });
 
   it('receives the events that a local machine sends to it', async () => {

@@ -163,6 +163,11 @@ describe('toPublicJson', () => {
     });
   });
 
+  it('rejects built-in objects whose content would be lost', () => {
+    for (const value of [new ArrayBuffer(1), new Blob(['a']), new FormData(), new Float32Array(1), /a/])
+      expect(() => toPublicJson({ value }, invalid)).to.throw(`data, not ${value.constructor.name}`);
+  });
+
   it('rejects an object that shares its parts exponentially often', () => {
     const shared = Array.from({ length: 50 }).reduce((part) => [part, part], 0);
     expect(() => toPublicJson(shared, invalid)).to.throw('at most 1000000 values');

@@ -26,7 +26,10 @@ export function serve(
   return createHandler(system, {
     basePath: '/api/actors',
     authorize: () => true,
-    view: { cart: ({ context }) => ({ items: context.items }), broken: () => ({ shown: true }) },
+    view: {
+      cart: ({ context }) => ({ items: context.items }),
+      broken: ({ context }) => ({ total: (context as { items: unknown[] }).items.length }),
+    },
     ...options,
   });
 }

@@ -1,0 +1,48 @@
+/*
+ * Closes the systems of a framework's server when the process is told to stop. A server that shuts down gracefully
+ * would otherwise wait for the open streams and for Synod's threads, and never exit.
+ */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { realClock } from '../../../actors/platform/real-time.ts';
+import { type AnySystem, afterClose } from './after-close.ts';
+
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+const REQUEST_STARTED = 'http.server.request.start';
+/** How long the requests in flight may still use the systems. */
+const DRAIN_MS = 10_000;
+
+const systems = new Set<AnySystem>();
+const requests = new Set<Promise<void>>();
+
+/** Closes a system after SIGINT or SIGTERM, once the HTTP requests in flight have finished. */
+export function closeAtShutdown(system: AnySystem): void {
+  if (systems.size === 0) {
+    subscribe(REQUEST_STARTED, track);
+    // The listener runs first and removes itself, so that the others decide whether the signal ends the process.
+    // That of the bundle's temporary folder ends it if no server handles the signal.
+    for (const signal of SIGNALS) process.prependOnceListener(signal, closeAll);
+  }
+  systems.add(system);
+  afterClose(system, () => {
+    systems.delete(system);
+    if (systems.size > 0) return;
+    unsubscribe(REQUEST_STARTED, track);
+    for (const signal of SIGNALS) process.off(signal, closeAll);
+  });
+}
+
+function track(message: unknown): void {
+  const { request, response } = message as { request: IncomingMessage; response: ServerResponse };
+  // A stream ends only when its system closes.
+  if (request.headers.accept?.includes('text/event-stream')) return;
+  const finished = new Promise<void>((resolve) => response.once('close', resolve));
+  requests.add(finished);
+  void finished.then(() => requests.delete(finished));
+}
+
+async function closeAll(): Promise<void> {
+  const deadline = new Promise<void>((resolve) => realClock.after(DRAIN_MS, resolve, false));
+  await Promise.race([Promise.all(requests), deadline]);
+  await Promise.allSettled([...systems].map((system) => system.close()));
+}
