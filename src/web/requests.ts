@@ -60,7 +60,8 @@ export async function bodyOf(body: AsyncIterable<Uint8Array>, bytesMax = BODY_BY
   try {
     return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)));
   } catch {
-    throw new BadRequestError(400, 'the request body must be JSON, in UTF-8');
+    const hint = bytes === 0 ? '. It is empty, or a body parser of the server has consumed it' : '';
+    throw new BadRequestError(400, `the request body must be JSON, in UTF-8${hint}`);
   }
 }
 

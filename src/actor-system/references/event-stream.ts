@@ -42,8 +42,8 @@ export function streamEvents<Event>(
       const page = await read.page.finally(() => signal?.removeEventListener('abort', interrupt));
       if (page === undefined) continue;
       if (page.kind !== 'events') throw errorOf(page.kind, name, cursor);
-      if (cursor.writer === undefined) onOpen?.();
       let offset = page.next.after - page.events.length;
+      if (cursor.writer === undefined) onOpen?.(offset);
       for (const { data, source, run } of page.events) {
         checkSignal();
         yield { offset: ++offset, event: client.unpack(data) as Event, source: source ?? undefined, run };

@@ -10,8 +10,11 @@ export interface EventsOptions {
   readonly after?: number | undefined;
   /** Makes the iterator throw `GivenUpError` when aborted. */
   readonly signal?: AbortSignal | undefined;
-  /** Called once, before the first event, when the actor and the offset have been found. That event may take any time. */
-  readonly onOpen?: (() => void) | undefined;
+  /**
+   * Called once, before the first event, which may take any time. A later reader that passes the argument as
+   * `after` starts at the same position.
+   */
+  readonly onOpen?: ((after: number) => void) | undefined;
 }
 
 /** An event that an actor or one of its descendants has emitted. */

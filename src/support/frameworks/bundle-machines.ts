@@ -12,12 +12,13 @@ const UNRESOLVED =
 /**
  * Returns a machines module and its imports as one ES module.
  *
+ * @param external The packages to leave out, besides Synod and XState.
  * @param onSource Called with each file outside `node_modules` before it is read. It may throw.
  * @throws ModuleFailedError
  */
 export async function bundleMachines(
   file: string,
-  external: readonly string[],
+  external: readonly string[] | 'all',
   onSource: (file: string) => void,
 ): Promise<string> {
   const esbuild = await import('esbuild').catch((cause: unknown) => {
@@ -35,7 +36,7 @@ export async function bundleMachines(
       target: 'node20',
       // Bundling renames classes and functions whose names collide, and machines may depend on an error's name.
       keepNames: true,
-      external: ['synod', 'xstate', ...external],
+      ...(external === 'all' ? { packages: 'external' } : { external: ['synod', 'xstate', ...external] }),
       banner: { js: BANNER },
       logLevel: 'silent',
       plugins: [

@@ -14,7 +14,7 @@ export interface MachinesBundle {
   readonly code: string;
   /** The path of the module that opens the system. */
   readonly opener: string;
-  /** A hash of the opener's source and of its machines. */
+  /** A hash of the opener and of the files that it depends on. */
   readonly revision: string;
   /** A value that is unique to each evaluation of the opener. */
   readonly evaluation: object;
@@ -59,8 +59,10 @@ export async function inlineMachines(
     if (moduleExists(file)) bundles.set(path!, await bundleMachines(file, external, onSource));
   }
   if (bundles.size === 0) return undefined;
+  // The options can contain callbacks from other files. Only the framework reports errors in those.
+  const imported = isDevelopment ? await bundleMachines(opener, 'all', watch).catch(() => '') : '';
   const revision = createHash('sha256')
-    .update(JSON.stringify([source, ...bundles]))
+    .update(JSON.stringify([source, imported, ...bundles]))
     .digest('hex');
   const inlined = source.replace(option, (match, name: string, path: string) => {
     const code = bundles.get(path);

@@ -1,12 +1,18 @@
 import type { ActorLogic, AnyEventObject, AnyStateMachine, ContextFrom } from 'xstate';
 import { createActor, matchesState } from '../../../actors/xstate/browser.ts';
-import type { EventsOptions, StreamedEvent } from '../../actor-system/references/event-types.ts';
+import type { StreamedEvent } from '../../actor-system/references/event-types.ts';
 import type { PublicSnapshot } from '../protocol.ts';
 import { Calls } from './calls.ts';
 import { Endpoint } from './endpoint.ts';
 import { ConnectedActorError, givenUp } from './errors.ts';
 import { follow } from './follow.ts';
-import type { CallOptions, ConnectActorOptions, ConnectedActor, ConnectedSnapshot } from './types.ts';
+import type {
+  CallOptions,
+  ConnectActorOptions,
+  ConnectedActor,
+  ConnectedSnapshot,
+  EventsOptions,
+} from './types.ts';
 
 const CHANGED = 'synod.changed';
 const CLOSED = { connection: 'closed', connectionError: undefined } as const;

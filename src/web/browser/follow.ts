@@ -39,7 +39,7 @@ export async function* follow<Message>(
           if (signal.aborted || event === 'end') return;
           if (event === 'failure') throw errorOf(parse(data));
           lastId = id ?? lastId;
-          yield parse(data);
+          if (event !== 'position') yield parse(data);
         }
       }
       // Only the status 204 has no data. Otherwise, the server wants a new request, which is not an interruption.

@@ -1,6 +1,5 @@
 /** Connects a page, or any program that has `fetch`, to an actor that `synod/http` serves. See docs/web.md. */
 export type {
-  EventsOptions,
   StreamedEvent,
   StreamedFrom,
 } from '../../actor-system/references/event-types.ts';
@@ -12,4 +11,5 @@ export type {
   ConnectedActor,
   ConnectedSnapshot,
   ConnectionState,
+  EventsOptions,
 } from './types.ts';

@@ -1,6 +1,6 @@
 import type { ActorRef, AnyStateMachine, ContextFrom, EventFromLogic, SnapshotFrom } from 'xstate';
 import type {
-  EventsOptions,
+  EventsOptions as ServerEventsOptions,
   StreamedEvent,
   StreamedFrom,
 } from '../../actor-system/references/event-types.ts';
@@ -19,6 +19,11 @@ export interface ConnectActorOptions {
     | (() => Record<string, string> | Promise<Record<string, string>>);
   /** Replaces the global `fetch`. */
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
+}
+
+export interface EventsOptions extends ServerEventsOptions {
+  /** Called once, when the stream has found its position. */
+  readonly onOpen?: (() => void) | undefined;
 }
 
 /** Options for `send` and `request`. */

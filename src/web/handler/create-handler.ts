@@ -68,13 +68,14 @@ export function createHandler<Module>(
   ): Promise<Response> {
     const { actor } = call;
     const { signal } = request;
+    const probe = (stream: AbortSignal) => actor.getSnapshot({ signal: stream });
     switch (call.route) {
       case 'snapshot':
         return Response.json(publicSnapshotOf(actor, await actor.getSnapshot({ signal }), settings));
       case 'snapshots':
-        return streams.open(request, snapshotsOf(actor, settings), describe);
+        return streams.open(request, snapshotsOf(actor, settings), probe, describe);
       case 'events':
-        return streams.open(request, eventsOf(actor, call.after), describe);
+        return streams.open(request, eventsOf(actor, call.after), probe, describe);
       case 'send':
         await actor.send(call.event, { idempotencyKey: call.idempotencyKey, signal });
         return Response.json({});

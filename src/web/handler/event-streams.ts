@@ -15,15 +15,14 @@ const HEADERS = {
 };
 
 const HEARTBEAT = ':\n\n';
+/** A stream that has been idle for this many heartbeats checks that its actor can be reached. */
+const HEARTBEATS_PER_PROBE = 2;
 
 /**
  * Yields the messages of a stream, and returns true if the actor has finished. The response waits for the first message,
- * which may be {@link OPENED}, so that an earlier error gets its own status. A source ends soon after its signal is aborted.
+ * so that an earlier error gets its own status. A source ends soon after its signal is aborted.
  */
 export type Source = (signal: AbortSignal) => AsyncGenerator<string, boolean>;
-
-/** The first message of a stream that has nothing to send yet. */
-export const OPENED = HEARTBEAT;
 
 export function messageOf(data: Json, id?: number): string {
   return `${id === undefined ? '' : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`;
@@ -40,9 +39,16 @@ export class EventStreams {
 
   /**
    * Resolves with a response that streams the messages of a source as fast as the client reads them.
+   * @param probe Rejects if the actor cannot be reached. A source waits silently through an outage, so the stream
+   * then ends, and the client's next request fails or reaches another replica.
    * @throws Refusal if too many streams are open, or the source has no message in time.
    */
-  async open(request: Request, source: Source, describe: (error: unknown) => Failure): Promise<Response> {
+  async open(
+    request: Request,
+    source: Source,
+    probe: (signal: AbortSignal) => Promise<unknown>,
+    describe: (error: unknown) => Failure,
+  ): Promise<Response> {
     const { streamsMax, streamMs, stallMs } = this.#settings;
     if (this.#count >= streamsMax) throw new Refusal('SYNOD_OVERLOADED');
     const stopper = new AbortController();
@@ -97,7 +103,9 @@ export class EventStreams {
         async pull(controller) {
           clearTimeout(timer);
           if (unsent.byteLength === 0) {
+            let heartbeats = 0;
             timer = setInterval(() => {
+              if (++heartbeats % HEARTBEATS_PER_PROBE === 0) probe(signal).catch(stop);
               if (controller.desiredSize === 0) controller.enqueue(Buffer.from(HEARTBEAT));
             }, HEARTBEAT_MS);
             const message = await nextMessage();

@@ -57,7 +57,7 @@ export async function parseCall(request: Request, system: ServedSystem, settings
   if (machine === undefined || id === undefined)
     throw new BadRequestError(
       404,
-      `unknown path; use ${basePath}MACHINE/ID, optionally followed by /snapshots, /events, /send or /request`,
+      `unknown path ${pathname}; use ${basePath}MACHINE/ID, optionally followed by /snapshots, /events, /send or /request`,
     );
   const route = (last ?? 'snapshot') as Call['route'];
   const method = route === 'send' || route === 'request' ? 'POST' : 'GET';

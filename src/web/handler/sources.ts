@@ -1,11 +1,11 @@
 /* The messages of the two streams of an actor. */
 import { setImmediate } from 'node:timers/promises';
 import type { AnyMachineSnapshot } from 'xstate';
-import { BadOptionError, isSynodError } from '../../../actors/support/errors.ts';
+import { BadOptionError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
 import type { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { type Json, toPublicJson } from '../json.ts';
 import type { PublicSnapshot } from '../protocol.ts';
-import { messageOf, OPENED, type Source } from './event-streams.ts';
+import { messageOf, type Source } from './event-streams.ts';
 import { Refusal } from './failures.ts';
 import type { Settings } from './options.ts';
 
@@ -81,16 +81,21 @@ function isAboutActor(error: unknown): boolean {
 
 export function eventsOf(actor: ActorReference, after: number | undefined): Source {
   return async function* (signal) {
-    let onOpen = (): void => {};
-    const opened = new Promise<void>((resolve) => (onOpen = resolve));
+    let onOpen = (_after: number): void => {};
+    const opened = new Promise<number>((resolve) => (onOpen = resolve));
     const events = actor.events({ after, signal, onOpen });
     const first = events.next();
     try {
       await Promise.race([opened, first]);
-      // If there are events already, or the stream has ended, `first` settles without any I/O.
-      if ((await Promise.race([first, setImmediate('idle')])) === 'idle') yield OPENED;
+      // If there are events already, or the stream has ended, `first` settles without any I/O. Otherwise the client
+      // needs the position, or it could not notice that it has missed events while it reconnected.
+      if ((await Promise.race([first, setImmediate('idle')])) === 'idle')
+        yield `event: position\n${messageOf({}, await opened)}`;
+      // Unlike an unexpected error, this one makes the client stop reconnecting.
+      const invalid = (expected: string): Error =>
+        new SynodError('SYNOD_UNSUPPORTED', `an emitted event of ${actor.machine}: expected ${expected}`);
       for (let next = await first; !next.done; next = await events.next())
-        yield messageOf(publicJsonOf(next.value, `an emitted event of ${actor.machine}`), next.value.offset);
+        yield messageOf(toPublicJson(next.value, invalid), next.value.offset);
       return true;
     } finally {
       void events.return();

@@ -271,6 +271,28 @@ describe('connectActor', () => {
     expect(await all(returned)).to.deep.equal([]);
   });
 
+  it('reports a gap if it misses events before it has received its first', async () => {
+    const cart = await newCart();
+    const handler = serve(system(), { streamMs: 200 });
+    let hasOpened = false;
+    const actor = connect(cart.id, async (request) => {
+      if (hasOpened && request.url.endsWith('/events'))
+        await cart.ask({ type: 'shout', count: EVENTS_MAX + 1 });
+      return handler(request);
+    });
+    const events = actor.events({ onOpen: () => (hasOpened = true) });
+    expect(await codeOf(events.next())).to.equal('SYNOD_EVENTS_GONE');
+  });
+
+  it('stops reading at an emitted event that has no JSON form', async () => {
+    const cart = await newCart();
+    await cart.ask({ type: 'add', item: /a/ });
+    const logged: unknown[] = [];
+    const actor = connect(cart.id, serve(system(), { view: {}, onError: (error) => logged.push(error) }));
+    expect(await codeOf(actor.events().next())).to.equal('SYNOD_UNSUPPORTED');
+    expect(String(logged)).to.include('not RegExp');
+  });
+
   it('explains a URL that does not lead to the handler', async () => {
     for (const status of [200, 404]) {
       const actor = connect(

@@ -1,3 +1,4 @@
+import { mock } from 'node:test';
 import { expect } from 'chai';
 import type { ActorSystem } from 'synod';
 import { until } from '../actor-system/harness.ts';
@@ -37,6 +38,24 @@ function counting(system: ActorSystem<Machines>): ActorSystem<Machines> & { open
 describe('the streams of createHandler', () => {
   const { system, newCart } = useSystem();
 
+  for (const route of ['snapshots', 'events'])
+    it(`ends an idle stream of ${route} when its actor cannot be reached`, async () => {
+      const cart = await newCart();
+      mock.timers.enable({ apis: ['setInterval'] });
+      try {
+        const messages = messagesOf(await serve(system())(get(`cart/${cart.id}/${route}`)));
+        await messages.next();
+        const next = messages.next();
+        mock.method(Object.getPrototypeOf(cart), 'getSnapshot', () => Promise.reject(new Error('timed out')));
+        await new Promise(setImmediate);
+        mock.timers.tick(20_000);
+        expect((await next).done).to.equal(true);
+      } finally {
+        mock.timers.reset();
+        mock.restoreAll();
+      }
+    });
+
   it('sends the current snapshot and each visible change, and ends with the actor', async () => {
     const cart = await newCart();
     const response = await serve(system())(get(`cart/${cart.id}/snapshots`));
@@ -75,7 +94,7 @@ describe('the streams of createHandler', () => {
     const live = await read('');
     await cart.send({ type: 'shout', count: 3 });
     await cart.send({ type: 'close' });
-    expect(await idsOf(live)).to.deep.equal(['1', '2', '3', 'end']);
+    expect(await idsOf(live)).to.deep.equal(['0', '1', '2', '3', 'end']);
     expect(await idsOf(await read('?after=1'))).to.deep.equal(['2', '3', 'end']);
     expect(await idsOf(await read('?after=1', { 'last-event-id': '2' }))).to.deep.equal(['3', 'end']);
     expect(await outcomeOf(read('', { 'last-event-id': '3' }))).to.equal('204');
@@ -141,7 +160,9 @@ describe('the streams of createHandler', () => {
 
       it('ends a stream after streamMs, and does not count waiting for the actor as a stall', async () => {
         const { response, untilFreed } = await openStream({ streamMs: 600, stallMs: 200 });
-        expect((await all(messagesOf(response))).filter(({ event }) => event)).to.deep.equal([]);
+        expect(
+          (await all(messagesOf(response))).filter(({ event }) => event === 'failure' || event === 'end'),
+        ).to.deep.equal([]);
         await untilFreed();
       });
     });
