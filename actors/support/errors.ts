@@ -207,8 +207,8 @@ export function bundledPackageError(module: string, cause?: unknown): ModuleFail
     module,
     cause,
     "a bundler has included Synod's code, but Synod's threads need its own files. Keep the package `synod` " +
-      'external: use `withSynod` from synod/next, the plugin from synod/vite, or `--external:synod` for esbuild ' +
-      '(docs/frameworks.md)',
+      'external: use `withSynod` from synod/next, the plugin from synod/vite, or `--external:synod` for esbuild, and ' +
+      'list it under `dependencies` in package.json (docs/frameworks.md)',
   );
 }
 

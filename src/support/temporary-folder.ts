@@ -18,6 +18,12 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const RETRIES = 5;
 
 const paths = new Set<string>();
+let exitDelay: Promise<unknown> | undefined;
+
+/** Makes a signal that nothing else handles wait for a promise before it removes the folders and ends the process. */
+export function delayExitUntil(promise: Promise<unknown>): void {
+  exitDelay = promise;
+}
 
 /**
  * Creates a uniquely named folder inside `parent`, which defaults to the system's temporary folder.
@@ -66,8 +72,12 @@ function onSignal(signal: NodeJS.Signals): void {
     });
     return;
   }
-  removeAll();
-  raiseSignal(signal);
+  const exit = (): void => {
+    removeAll();
+    raiseSignal(signal);
+  };
+  if (exitDelay === undefined) exit();
+  else void exitDelay.then(exit);
 }
 
 function removeAll(): void {

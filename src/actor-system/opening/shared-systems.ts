@@ -7,6 +7,7 @@ import { basename } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { isSynodError } from '../../../actors/support/errors.ts';
+import { KEEP_EXTERNAL } from '../../support/frameworks/bundle-machines.ts';
 import type { MachinesBundle } from '../../support/frameworks/inline-machines.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import { type AnySystem, afterClose } from './after-close.ts';
@@ -100,7 +101,8 @@ async function openBundle<Options extends BundledOptions, System extends AnySyst
     return system;
   } catch (error) {
     await folder[Symbol.asyncDispose]();
-    if (isSynodError(error)) error.message = error.message.replace(url, machines.href);
+    if (isSynodError(error) && error.message.includes(url))
+      error.message = `${error.message.replace(url, machines.href)}. ${KEEP_EXTERNAL}`;
     throw error;
   }
 }

@@ -5,6 +5,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { realClock } from '../../../actors/platform/real-time.ts';
+import { delayExitUntil } from '../../support/temporary-folder.ts';
 import { type AnySystem, afterClose } from './after-close.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
@@ -21,14 +22,14 @@ export function closeAtShutdown(system: AnySystem): void {
     subscribe(REQUEST_STARTED, track);
     // The listener runs first and removes itself, so that the others decide whether the signal ends the process.
     // That of the bundle's temporary folder ends it if no server handles the signal.
-    for (const signal of SIGNALS) process.prependOnceListener(signal, closeAll);
+    for (const signal of SIGNALS) process.prependOnceListener(signal, onSignal);
   }
   systems.add(system);
   afterClose(system, () => {
     systems.delete(system);
     if (systems.size > 0) return;
     unsubscribe(REQUEST_STARTED, track);
-    for (const signal of SIGNALS) process.off(signal, closeAll);
+    for (const signal of SIGNALS) process.off(signal, onSignal);
   });
 }
 
@@ -39,6 +40,10 @@ function track(message: unknown): void {
   const finished = new Promise<void>((resolve) => response.once('close', resolve));
   requests.add(finished);
   void finished.then(() => requests.delete(finished));
+}
+
+function onSignal(): void {
+  delayExitUntil(closeAll());
 }
 
 async function closeAll(): Promise<void> {

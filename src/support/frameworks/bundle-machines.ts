@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module';
 import { basename, dirname } from 'node:path';
 import { ModuleFailedError } from '../../../actors/support/errors.ts';
 
@@ -5,9 +6,21 @@ import { ModuleFailedError } from '../../../actors/support/errors.ts';
 const BANNER =
   "import { createRequire as __synodRequire } from 'node:module'; const require = __synodRequire(import.meta.url);";
 
-const UNRESOLVED =
-  '\nThe machines are bundled without the framework, so they cannot import its virtual modules. List a package ' +
-  'with native code in `serverExternalPackages` or `ssr.external` (docs/frameworks.md#reloads-and-builds)';
+export const KEEP_EXTERNAL: string =
+  'If a package has native code or reads its own files, list it in `serverExternalPackages` or `ssr.external` ' +
+  '(docs/frameworks.md#reloads-and-builds)';
+
+const UNRESOLVED = `\nThe machines cannot import the virtual modules of a framework. ${KEEP_EXTERNAL}`;
+
+/** @throws ModuleFailedError if esbuild, which is an optional peer, is not installed. */
+export function loadEsbuild(): typeof import('esbuild') {
+  try {
+    return createRequire(import.meta.url)('esbuild');
+  } catch (cause) {
+    const diagnosis = 'Synod needs it to compile the machines. Run `npm install --save-dev esbuild`';
+    throw new ModuleFailedError('esbuild', cause, diagnosis);
+  }
+}
 
 /**
  * Returns a machines module and its imports as one ES module.
@@ -21,10 +34,7 @@ export async function bundleMachines(
   external: readonly string[] | 'all',
   onSource: (file: string) => void,
 ): Promise<string> {
-  const esbuild = await import('esbuild').catch((cause: unknown) => {
-    const diagnosis = 'bundling it needs the package esbuild. Run `npm install --save-dev esbuild`';
-    throw new ModuleFailedError(file, cause, diagnosis);
-  });
+  const esbuild = loadEsbuild();
   try {
     const { outputFiles } = await esbuild.build({
       absWorkingDir: dirname(file),

@@ -2,6 +2,7 @@ import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, relative, sep } from 'node:path';
 import { threadFile } from '../../../actors/platform/worker-threads.ts';
+import { loadEsbuild } from './bundle-machines.ts';
 import { type InlineOptions, MACHINES_OPTION } from './inline-machines.ts';
 
 /** The settings of Next.js that {@link withSynod} extends. */
@@ -40,6 +41,8 @@ export function withSynod<Config extends object>(config: Config = {} as Config):
     external: serverExternalPackages,
     isDevelopment: process.env.NODE_ENV === 'development',
   };
+  // Next.js hides the error of a loader for a module that instrumentation.ts imports.
+  if (options.isDevelopment) loadEsbuild();
   const loaders = [{ loader: threadFile('next-loader', import.meta.url), options }];
   const rule = {
     condition: { all: [{ not: 'foreign' }, { not: 'browser' }, { content: MACHINES_OPTION }] },
