@@ -8,7 +8,6 @@ import {
   RoleFailedError,
   RoleUnsupportedError,
   SynodError,
-  USE_PLUGIN,
 } from '../support/errors.ts';
 import { isError } from '../support/realms.ts';
 
@@ -88,8 +87,6 @@ const SHARE =
   'A folder has one owner at a time, so close or stop that owner first. To share a system between processes, ' +
   'serve its HTTP API, or run it as a cluster member and call connectActorSystem or connectCluster in the other ' +
   'processes (docs/errors.md#share-a-system-between-processes)';
-
-export const OPENED_TWICE: string = `That is this process, so open the system once and share it, or close it first. ${USE_PLUGIN}`;
 
 /** Another process or cluster has the data folder open. */
 export class FolderInUseError extends SynodError {

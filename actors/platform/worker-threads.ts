@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundledPackageError } from '../support/errors.ts';
+import { BundledPackageError } from '../support/errors.ts';
 
 /**
  * A promise with its `resolve` and `reject` functions. A rejection that is never awaited does not count as
@@ -33,5 +33,5 @@ export function deferred<T = void>(): Deferred<T> {
 export function threadFile(name: string, besideUrl: string): string {
   const file = fileURLToPath(new URL(`./${name}${extname(fileURLToPath(besideUrl))}`, besideUrl));
   if (existsSync(file)) return file;
-  throw bundledPackageError(file);
+  throw new BundledPackageError(file);
 }

@@ -196,27 +196,24 @@ export class ModuleFailedError extends SynodError {
   }
 }
 
-/** The remedy for the errors that a framework causes when it compiles or reloads the module that opens a system. */
-export const USE_PLUGIN: string =
-  'In Next.js or Vite, add `withSynod` from synod/next or the plugin from synod/vite, and write the option exactly ' +
-  "as `machines: new URL('./machines.ts', import.meta.url)` (docs/frameworks.md)";
-
-/** Returns the error for a module that cannot be loaded because a bundler has included this package. */
-export function bundledPackageError(module: string, cause?: unknown): ModuleFailedError {
-  return new ModuleFailedError(
-    module,
-    cause,
-    "a bundler has included Synod's code, but Synod's threads need its own files. Keep the package `synod` " +
-      'external: use `withSynod` from synod/next, the plugin from synod/vite, or `--external:synod` for esbuild, and ' +
-      'list it under `dependencies` in package.json (docs/frameworks.md)',
-  );
+/** A module cannot be loaded because a bundler has included this package. */
+export class BundledPackageError extends ModuleFailedError {
+  constructor(module: string, cause?: unknown) {
+    super(
+      module,
+      cause,
+      "a bundler has included Synod's code, but Synod's threads need its own files. Keep the package `synod` " +
+        'external: use `withSynod` from synod/next, the plugin from synod/vite, or `--external:synod` for esbuild, and ' +
+        'list it under `dependencies` in package.json (docs/frameworks.md)',
+    );
+  }
 }
 
 // A CommonJS bundle has no `import.meta`. This module loads before those that would fail less clearly.
 try {
   new URL(import.meta.url);
 } catch (cause) {
-  throw bundledPackageError('synod', cause);
+  throw new BundledPackageError('synod', cause);
 }
 
 /** A node's thread exited or hung while loading its program. */

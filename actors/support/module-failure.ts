@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
 import { unescape as decodePath } from 'node:querystring';
 import { isMainThread } from 'node:worker_threads';
-import { bundledPackageError, ModuleFailedError, USE_PLUGIN } from './errors.ts';
-import { counterpartOf, isFile, isTypeScript, pathOf } from './module-files.ts';
+import { BundledPackageError, ModuleFailedError } from './errors.ts';
+import { counterpartOf, isFile, isTypeScript, pathOf, USE_PLUGIN } from './module-files.ts';
 import { isError } from './realms.ts';
 
 /** The properties that Node.js sets on the errors of its module loaders. */
@@ -25,7 +25,7 @@ const COMPILE_OR_LOADER =
 /** Returns the error for a failed import, with the cause and the fix if they can be determined. */
 export function moduleFailure(url: string, cause: unknown): ModuleFailedError {
   if (typeof __webpack_require__ !== 'undefined' || typeof __turbopack_context__ !== 'undefined')
-    return bundledPackageError(url, cause);
+    return new BundledPackageError(url, cause);
   const diagnosis = isError(cause) ? (missingFile(url, cause) ?? problemInFile(url, cause)) : undefined;
   return new ModuleFailedError(url, cause, diagnosis?.join('. '));
 }

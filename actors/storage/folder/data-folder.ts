@@ -4,12 +4,8 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { freshId } from '../../platform/real-time.ts';
 import { ensureSupportedRuntime } from '../../platform/runtime.ts';
-import {
-  CorruptFolderError,
-  FolderInUseError,
-  OPENED_TWICE,
-  WrongFolderError,
-} from '../../platform/thread-errors.ts';
+import { CorruptFolderError, FolderInUseError, WrongFolderError } from '../../platform/thread-errors.ts';
+import { USE_PLUGIN } from '../../support/module-files.ts';
 import { diskErrorOf } from '../disk/disk-errors.ts';
 import { closedIncarnation, type Incarnations, nextIncarnation } from '../lmdb/incarnation.ts';
 import { type ClusterFile, folderNameOf, readClusterFile, writeClusterFile } from './cluster-file.ts';
@@ -180,6 +176,8 @@ export class DataFolder implements AsyncDisposable {
     }
   }
 }
+
+const OPENED_TWICE = `That is this process, so open the system once and share it, or close it first. ${USE_PLUGIN}`;
 
 function claim(directory: string): { path: string; claimed: FolderClaim } {
   ensureSupportedRuntime();
