@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { unescape as decodePath } from 'node:querystring';
 import { isMainThread } from 'node:worker_threads';
 import { BundledPackageError, ModuleFailedError } from './errors.ts';
-import { counterpartOf, isFile, isTypeScript, pathOf, USE_PLUGIN } from './module-files.ts';
+import { counterpartOf, isFile, isTypeScript, pathOf } from './module-files.ts';
 import { isError } from './realms.ts';
 
 /** The properties that Node.js sets on the errors of its module loaders. */
@@ -18,6 +18,10 @@ type Diagnosis = readonly [problem: string, remedy: string];
 // These bundlers keep `import.meta.url`, but replace `import()` with a function that knows only their own chunks.
 declare const __webpack_require__: unknown;
 declare const __turbopack_context__: unknown;
+
+const USE_PLUGIN =
+  'In Next.js or Vite, add `withSynod` from synod/next or the plugin from synod/vite, and write the option exactly ' +
+  "as `machines: new URL('./machines.ts', import.meta.url)` (docs/frameworks.md)";
 
 const COMPILE_OR_LOADER =
   'compile it with tsc and name the compiled file, or start Node.js with a loader, as in `node --import tsx`';

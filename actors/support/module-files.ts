@@ -65,8 +65,3 @@ export function moduleExists(module: string): boolean {
 export function isTypeScript(path: string): boolean {
   return /\.(?:[cm]?ts|tsx)$/.test(path);
 }
-
-/** The remedy for the errors that a framework causes when it compiles or reloads the module that opens a system. */
-export const USE_PLUGIN: string =
-  'In Next.js or Vite, add `withSynod` from synod/next or the plugin from synod/vite, and write the option exactly ' +
-  "as `machines: new URL('./machines.ts', import.meta.url)` (docs/frameworks.md)";

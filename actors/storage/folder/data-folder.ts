@@ -5,7 +5,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { freshId } from '../../platform/real-time.ts';
 import { ensureSupportedRuntime } from '../../platform/runtime.ts';
 import { CorruptFolderError, FolderInUseError, WrongFolderError } from '../../platform/thread-errors.ts';
-import { USE_PLUGIN } from '../../support/module-files.ts';
 import { diskErrorOf } from '../disk/disk-errors.ts';
 import { closedIncarnation, type Incarnations, nextIncarnation } from '../lmdb/incarnation.ts';
 import { type ClusterFile, folderNameOf, readClusterFile, writeClusterFile } from './cluster-file.ts';
@@ -177,7 +176,9 @@ export class DataFolder implements AsyncDisposable {
   }
 }
 
-const OPENED_TWICE = `That is this process, so open the system once and share it, or close it first. ${USE_PLUGIN}`;
+const OPENED_TWICE =
+  'That is this process, so open the system once and share it, or close it first. If a hot reload has evaluated ' +
+  'the module again, use the plugin for Next.js or Vite, or restart the process at each change (docs/frameworks.md)';
 
 function claim(directory: string): { path: string; claimed: FolderClaim } {
   ensureSupportedRuntime();
