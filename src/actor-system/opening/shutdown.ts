@@ -1,5 +1,5 @@
 /*
- * Closes the systems of a framework's server when the process is told to stop. A server that shuts down gracefully
+ * Closes the systems of a framework's server when the process receives a signal. A server that shuts down gracefully
  * would otherwise wait for the open streams and for Synod's threads, and never exit.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
