@@ -1,4 +1,3 @@
-import { execSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { posix } from 'node:path';
 import { textOf } from './doc-pages.ts';
@@ -14,13 +13,6 @@ export function filesUnder(folder: string): string[] {
       const path = posix.join(folder, entry.name);
       return entry.isDirectory() ? filesUnder(path) : [path];
     });
-}
-
-/** Returns the paths of the files that `npm pack` puts into the package. */
-export function packedFiles(): string[] {
-  const options = { cwd: ROOT, encoding: 'utf8', maxBuffer: 2 ** 26 } as const;
-  const [{ files }] = JSON.parse(execSync('npm pack --dry-run --json --ignore-scripts --silent', options));
-  return files.map(({ path }: { path: string }) => path);
 }
 
 export function pagesIn(files: readonly string[]): string[] {

@@ -8,7 +8,8 @@ import { EVENTUAL_DEFAULTS } from '../machines/eventual/settings.ts';
 import { PAXOS_DEFAULTS } from '../machines/paxos/settings.ts';
 import { RAFT_DEFAULTS } from '../machines/raft/settings.ts';
 import { TWO_PHASE_COMMIT_DEFAULTS } from '../machines/two-phase-commit/settings.ts';
-import { brokenLinks, filesUnder, hasTarget, packedFiles, pagesIn } from './doc-links.ts';
+import { temporaryFolder } from '../src/support/temporary-folder.ts';
+import { brokenLinks, filesUnder, hasTarget, pagesIn } from './doc-links.ts';
 import {
   type Block,
   blocksOf,
@@ -22,6 +23,7 @@ import {
   wrongSettings,
 } from './doc-pages.ts';
 import { ROOT } from './files.ts';
+import { packedFiles, packPackage } from './packed-package.ts';
 
 const root = fileURLToPath(ROOT);
 const node = (args: readonly string[], folder: string) => run(process.execPath, args, folder);
@@ -154,8 +156,9 @@ describe('the pages of the docs', function () {
     expect(brokenLinks([...PAGES, ...pagesIn(filesUnder('examples'))], files)).to.deep.equal([]);
   });
 
-  it('link only to files that the package contains', () => {
-    const files = packedFiles();
+  it('link only to files that the package contains', async () => {
+    await using folder = await temporaryFolder();
+    const files = packedFiles(packPackage(folder.path));
     expect(files).to.include('README.md');
     expect(brokenLinks(pagesIn(files), new Set(files))).to.deep.equal([]);
   });

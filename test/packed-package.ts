@@ -6,10 +6,20 @@ import { ROOT } from './files.ts';
 
 const root = fileURLToPath(ROOT);
 
-/** Packs the package into a folder, and returns the path of the tarball. */
+/** Packs the package into a folder, and returns the path of the tarball. Packing is slow, so CI does it only once. */
 export function packPackage(folder: string): string {
+  if (process.env.SYNOD_TARBALL) return process.env.SYNOD_TARBALL;
   const flags = ['--ignore-scripts', '--silent', '--pack-destination', folder];
   return join(folder, execFileSync('npm', ['pack', ...flags], { cwd: root, encoding: 'utf8' }).trim());
+}
+
+/** Returns the paths of the files in a tarball, relative to the package's root. */
+export function packedFiles(tarball: string): string[] {
+  const listing = execFileSync('tar', ['-tzf', tarball], { encoding: 'utf8', maxBuffer: 2 ** 26 });
+  return listing
+    .trim()
+    .split('\n')
+    .map((path) => path.slice('package/'.length));
 }
 
 /**

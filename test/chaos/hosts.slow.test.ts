@@ -15,8 +15,9 @@ for (const protocol of ['raft', 'paxos'] as const) {
 
     itSurvivesChaos((options) => HostSystem.start(protocol, Namespaces.open, options), DURATIONS_MS);
   });
-
-  describe(`a ${protocol} cluster on three hosts behind forwarders`, () => {
-    itSurvivesChaos((options) => HostSystem.start(protocol, Forwarders.open, options), DURATIONS_MS);
-  });
 }
+
+// The forwarders are for machines without namespaces. They inject the same faults, so one protocol is enough.
+describe('a raft cluster on three hosts behind forwarders', () => {
+  itSurvivesChaos((options) => HostSystem.start('raft', Forwarders.open, options), DURATIONS_MS);
+});

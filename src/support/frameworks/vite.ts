@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { type InlineOptions, inlineMachines } from './inline-machines.ts';
 
 /** The part of Vite's `Plugin` that {@link synod} implements. */
@@ -10,7 +11,7 @@ export interface SynodVitePlugin {
     readonly ssr: { readonly external?: readonly string[] | true };
   }): void;
   configureServer(server: {
-    readonly watcher: { on(event: 'all', listener: () => void): unknown };
+    readonly watcher: { on(event: 'all', listener: (event: string, file: string) => void): unknown };
     readonly moduleGraph: { onFileChange(file: string): void };
   }): void;
   transform(
@@ -31,8 +32,11 @@ export interface SynodVitePlugin {
  */
 export function synod(): SynodVitePlugin {
   let settings: InlineOptions;
-  /** Vite records no dependencies for a module whose transform fails, so any change may be the fix. */
-  const failed = new Set<string>();
+  /**
+   * The files on which each transform depends, or undefined after a failure, which any change may fix. Vite records no
+   * dependencies for a failure, and reuses a transform if the changed file is also a static import.
+   */
+  const dependencies = new Map<string, ReadonlySet<string> | undefined>();
   return {
     name: 'synod',
     enforce: 'pre',
@@ -41,16 +45,25 @@ export function synod(): SynodVitePlugin {
       settings = { external: Array.isArray(external) ? external : [], isDevelopment: command === 'serve' };
     },
     configureServer({ watcher, moduleGraph }) {
-      watcher.on('all', () => {
-        for (const id of failed) moduleGraph.onFileChange(id);
+      watcher.on('all', (_, file) => {
+        for (const [id, files] of dependencies)
+          if (files?.has(resolve(file)) !== false) moduleGraph.onFileChange(id);
       });
     },
     async transform(source, id, options) {
       if (options?.ssr !== true || !/\.m?[jt]sx?$/.test(id) || id.includes('/node_modules/'))
         return undefined;
-      failed.add(id);
-      const code = await inlineMachines(source, id, settings, (file) => this.addWatchFile(file));
-      failed.delete(id);
+      const files = new Set<string>();
+      const code = await inlineMachines(source, id, settings, (file) => files.add(file)).catch(
+        (error: unknown) => {
+          dependencies.set(id, undefined);
+          throw error;
+        },
+      );
+      files.delete(resolve(id));
+      if (code === undefined) dependencies.delete(id);
+      else dependencies.set(id, files);
+      for (const file of files) this.addWatchFile(file);
       return code === undefined ? undefined : { code, map: null };
     },
   };
