@@ -47,7 +47,7 @@ describe('--config', () => {
   it('allows comments in the file', () => {
     const config =
       '{\n  // Where its data is.\n  "data": "/node",\n  "members": "0=host0:7400", /* alone */\n}';
-    expect(parse(config).data).to.equal(resolve('/node'));
+    expect(parse(config).data).to.equal(resolve(workplace.path, '/node'));
   });
 
   it('accepts arrays and numbers for flags that take lists and ports', () => {
