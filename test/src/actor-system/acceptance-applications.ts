@@ -28,7 +28,7 @@ export interface BurstInput {
  */
 export const bursts = fromMachine(
   setup({
-    types: { input: {} as BurstInput, context: {} as BurstInput & { count: number; padding: string } },
+    types: { input: {} as BurstInput, context: {} as BurstInput & { count: number; padding: unknown } },
     actions: {
       countOn: enqueueActions(({ context: { count, updates, isOneStep }, enqueue, self }) => {
         if (isOneStep && count < updates) enqueue.sendTo(self, { type: 'count' });
@@ -48,10 +48,11 @@ export const bursts = fromMachine(
     on: {
       count: {
         actions: [
-          // The whole padding changes, or subscribers would receive only a small patch.
+          // The whole padding changes, or subscribers would receive only a small patch. Its key changes too,
+          // which saves the search for what two large strings have in common.
           assign(({ context: { count, bytes = 0 } }) => ({
             count: count + 1,
-            padding: 'yz'[count % 2]!.repeat(bytes),
+            padding: count % 2 === 0 ? { y: 'y'.repeat(bytes) } : { z: 'z'.repeat(bytes) },
           })),
           emit({ type: 'counted' }),
           'countOn',

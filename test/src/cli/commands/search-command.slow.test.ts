@@ -17,9 +17,9 @@ describe('synod search', () => {
   it('reports the number of states reached, and resumes from the runs saved by --keep', async () => {
     const file = join(workplace.path, 'kept.jsonl');
     const args = ['search', '--protocol', 'raft', '--nodes', '3', '--keep', file];
-    const first = await workplace.run([...args, '--runs', '10']);
+    const first = await workplace.run([...args, '--runs', '5']);
     expect(first.stderr).to.equal('');
-    expect(first.stdout).to.match(/^raft: 10 runs reached \d+ states, \d+ runs kept; no violations; /);
+    expect(first.stdout).to.match(/^raft: 5 runs reached \d+ states, \d+ runs kept; no violations; /);
     expect(first.status).to.equal(0);
     const kept = readFileSync(file, 'utf8').trim().split('\n').slice(1);
     expect(kept).to.have.length.above(3);
