@@ -249,9 +249,9 @@ describe('the actor console, on a restarted system', () => {
 
   it('draws the handlers of the root, under the name of a machine that has no id', async () => {
     await go({ machine: 'note' });
-    const texts = page.locator('[data-state="(machine)"] text');
-    await texts.first().waitFor();
-    expect(await texts.allTextContents()).to.deep.equal(['note', `on ${MARKUP}`]);
+    const labels = page.locator('[data-state="(machine)"] text');
+    await labels.first().waitFor();
+    expect(await labels.allTextContents()).to.deep.equal(['note', `on ${MARKUP}`]);
   });
 
   it('draws a machine in one direction in a tall and in a flat window', async () => {
