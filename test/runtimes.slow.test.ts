@@ -19,16 +19,21 @@ export const order = createMachine({
   },
 });`;
 
+/** Limits one run of the program. Under emulation and beside other tests, a run is a hundred times slower. */
+const RUN_TIMEOUT_MS = 600_000;
+
 /** Adds an item. The first run is then killed, and the second completes the order. */
 const PROGRAM = `
 import { createActorSystem } from 'synod';
 const [dataDir, run] = process.argv.slice(2);
-const system = await createActorSystem({ machines: new URL('./machines.mjs', import.meta.url), dataDir, threads: 1 });
-const order = await system.start('order', { id: 'o-1' });
-await order.send({ type: 'add' });
+const machines = new URL('./machines.mjs', import.meta.url);
+const timeoutMs = ${RUN_TIMEOUT_MS};
+const system = await createActorSystem({ machines, dataDir, threads: 1, hungMs: timeoutMs });
+const order = await system.start('order', { id: 'o-1', timeoutMs });
+await order.send({ type: 'add' }, { timeoutMs });
 if (run === 'first') process.kill(process.pid, 'SIGKILL');
-await order.send({ type: 'pay' });
-const { value, context } = await order.waitFor((snapshot) => snapshot.matches('shipped'), { timeout: 60_000 });
+await order.send({ type: 'pay' }, { timeoutMs });
+const { value, context } = await order.waitFor((snapshot) => snapshot.matches('shipped'), { timeout: timeoutMs });
 console.log(process.arch, value, context.items);
 await system.close();`;
 
@@ -60,7 +65,7 @@ describe('the packed package on other runtimes', () => {
         cwd: project(),
         env: { ...process.env, ...NO_TELEMETRY, HOME: project() },
         encoding: 'utf8',
-        timeout: 240_000,
+        timeout: RUN_TIMEOUT_MS,
       },
     );
     return { exit: signal ?? status, stdout, stderr };
@@ -81,7 +86,7 @@ describe('the packed package on other runtimes', () => {
 
   it('resumes an actor after a kill on arm64', () => {
     expectRecovery([join(RUNTIMES, 'node-arm64')], 'arm64-data', 'arm64');
-  });
+  }).timeout(2 * RUN_TIMEOUT_MS);
 
   it('rejects Deno with the reason, before it creates the data folder', () => {
     const { exit, stderr } = run([join(RUNTIMES, 'deno'), 'run', '--allow-all'], 'deno-data');
