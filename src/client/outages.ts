@@ -31,8 +31,8 @@ export interface Voters {
 /** The part of a host that knows why nodes do not respond. */
 export interface WatchedHost
   extends Pick<Host, 'nodes' | 'clock' | 'replacement' | 'whyDown' | 'lacksQuorum'> {
-  /** Returns why some nodes do not respond, if the host knows better than {@link Outages}. */
-  causeOf?(nodes: readonly string[]): SynodError | undefined;
+  /** Returns why some nodes have not responded for `ms`, if the host knows better than {@link Outages}. */
+  causeOf?(nodes: readonly string[], ms: number): SynodError | undefined;
 }
 
 interface Failure {
@@ -88,7 +88,7 @@ export class Outages {
     const down = error instanceof TimeoutError ? nodes.find((node) => !this.#isUp(node)) : undefined;
     const cause =
       this.#host.replacement ??
-      this.#host.causeOf?.(nodes) ??
+      this.#host.causeOf?.(nodes, ms) ??
       this.#failureOf(nodes, ms) ??
       (down === undefined ? this.#failureOfMajority(error, ms) : new NodeDownError(down));
     return cause === undefined ? error : addCause(error, cause);

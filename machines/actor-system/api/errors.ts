@@ -91,7 +91,10 @@ function describeActors(machine: string, count: number, place: string | undefine
   return `${count} ${count === 1 ? 'actor' : 'actors'} of the machine '${machine}'${where}`;
 }
 
-const SYMPTOMS: Readonly<Record<WorkerEnd['reason'], { readonly what: string; readonly remedy: string }>> = {
+/** How code has ended its thread, or with `killed`, its whole process. */
+export type Symptom = WorkerEnd['reason'] | 'killed';
+
+const SYMPTOMS: Readonly<Record<Symptom, { readonly what: string; readonly remedy: string }>> = {
   hung: {
     what: 'blocked its thread for longer than hungMs',
     remedy: 'Look for an endless loop, or raise hungMs',
@@ -100,6 +103,10 @@ const SYMPTOMS: Readonly<Record<WorkerEnd['reason'], { readonly what: string; re
   outOfMemory: {
     what: 'ran out of memory',
     remedy: 'Look for data that grows without bound, raise memoryMbMax, or lower inMemoryMax',
+  },
+  killed: {
+    what: 'killed its process repeatedly',
+    remedy: 'Look for a crash in a native addon or for excessive memory use, and then retry the actor',
   },
 };
 
@@ -118,9 +125,10 @@ export class PoisonousEventError extends SynodError {
    * @param event Describes the event that the actor was processing. Undefined for asynchronous code, such as
    * a promise.
    */
-  constructor(actor: string, event: string | undefined, reason: WorkerEnd['reason']) {
+  constructor(actor: string, event: string | undefined, reason: Symptom) {
     const { what, remedy } = SYMPTOMS[reason];
-    const when = event === undefined ? 'in a promise or a callback' : `while processing ${event}`;
+    const elsewhere = `in ${reason === 'killed' ? 'its load, ' : ''}a promise or a callback`;
+    const when = event === undefined ? elsewhere : `while processing ${event}`;
     super('SYNOD_POISONOUS_EVENT', `${actor} ${what} ${when}. ${remedy}`);
   }
 }
@@ -136,6 +144,18 @@ export class ExecutorEndedError extends SynodError {
       'SYNOD_EXECUTOR_ENDED',
       `${actor ?? 'code that belongs to no running actor'} ${what}. The thread was replaced, and its other actors ` +
         `continue from their last snapshots. ${remedy}`,
+    );
+  }
+}
+
+/** Warns that actors start with a delay, because their code was running when a process died repeatedly. */
+export class SuspectedActorError extends SynodError {
+  constructor(actor: string, others: number) {
+    super(
+      'SYNOD_ACTOR_SUSPECTED',
+      `processes have died repeatedly, most recently while the code of ${actor}${others > 0 ? ` and ${others} more` : ''} ` +
+        'was running. These actors start one at a time, and one that keeps killing its process fails. Look for the ' +
+        'cause of the deaths, such as the OOM killer',
     );
   }
 }

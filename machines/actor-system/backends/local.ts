@@ -1,5 +1,6 @@
 import type { LoadProgram, ProgramReference } from '../../../actors/core/program.ts';
 import { fitsJournal } from '../data/records.ts';
+import { TrialLocks } from '../shard/probation/trial-locks.ts';
 import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
 import { executorOf, shardProgram } from './shard-program.ts';
 
@@ -12,6 +13,8 @@ export interface ActorSystemProgramOptions
   /** The argument for the module's `provide` function, from `packConfig`. */
   readonly config?: Uint8Array | undefined;
   readonly isDurable: boolean;
+  /** From `trialMemory`. Without it, the shards do not look for code that kills their process. */
+  readonly trialMemory?: SharedArrayBuffer | undefined;
 }
 
 export function actorSystemProgram(options: ActorSystemProgramOptions): ProgramReference {
@@ -19,17 +22,19 @@ export function actorSystemProgram(options: ActorSystemProgramOptions): ProgramR
 }
 
 export const program: LoadProgram = async (context, options) => {
-  const { machines, config, isDurable, resultsWaitMs, inspection, ...overrides } =
+  const { machines, config, isDurable, trialMemory, resultsWaitMs, inspection, ...overrides } =
     options as ActorSystemProgramOptions;
   const settings = { ...actorSettings(overrides), resultsWaitMs, inspection };
   if (context.startWorker === undefined) throw new TypeError('the host cannot start workers');
   const workers = [await context.startWorker(executorOf(machines, { ...settings, isDurable }, config))];
+  const locks = trialMemory && new TrialLocks(trialMemory, context.nodes.indexOf(context.node));
   return shardProgram({ ...context, workers }, settings, {
     isDurable,
     hasSuccessor: false,
     mayHaveUnindexedRuns: false,
     isUpgraded: () => true,
     fitsKey: (key) => fitsJournal(key, false),
+    probation: locks && { locks, mayFollowDeath: !locks.hasRunBefore },
     snapshot: isDurable ? () => context.journal.snapshot() : undefined,
   });
 };

@@ -13,6 +13,7 @@ import { FRAME_VERSION, packTasks } from '../messages/executor-frames.ts';
 import type { Encoded } from '../messages/format.ts';
 import type { ActorKey } from '../messages/operations.ts';
 import { RECORDS_FORMAT, type ShardBackend } from '../shard/backend.ts';
+import { TrialLocks, trialMemory } from '../shard/probation/trial-locks.ts';
 import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
 import { ActorRecords } from '../shard/storage/actor-records.ts';
 import { executorOf, shardProgram } from './shard-program.ts';
@@ -68,7 +69,12 @@ export function replicatedActors({
         : { version: FRAME_VERSION, stopFrame: (epoch) => packTasks({ kind: 'stop', epoch }) },
     graceMs: settings.closeGraceMs,
     journalVersion: RECORDS_FORMAT,
-    program: (context, isUpgraded) => shardProgram(context, settings, { ...BACKEND, isUpgraded }),
+    program(context, isUpgraded) {
+      // The crashes of a test system are not deaths, and its calls must take no time.
+      const probation =
+        resultsWaitMs === 0 ? undefined : { locks: new TrialLocks(trialMemory(1), 0), mayFollowDeath: true };
+      return shardProgram(context, settings, { ...BACKEND, isUpgraded, probation });
+    },
     query([, actor]: ActorQuery, journal): Encoded<Reply> {
       const record = BACKEND.fitsKey(actor) ? new ActorRecords(journal).actor(actor)?.record : undefined;
       const snapshot = record && readableSnapshotOf(record);

@@ -13,16 +13,25 @@ export function executorOf(
   {
     isDurable,
     isShared,
+    timeMemory,
     strictData,
     hungMs,
     inspection,
-  }: ShardSettings & Pick<ExecutorOptions, 'isDurable' | 'isShared'>,
+  }: ShardSettings & Pick<ExecutorOptions, 'isDurable' | 'isShared' | 'timeMemory'>,
   config?: Uint8Array,
 ): WorkerReference {
   const module = new URL(`../executor/worker${extname(import.meta.url)}`, import.meta.url).href;
   return {
     module,
-    options: { source, config, isDurable, isShared, strictData, inspection } satisfies ExecutorOptions,
+    options: {
+      source,
+      config,
+      isDurable,
+      isShared,
+      timeMemory,
+      strictData,
+      inspection,
+    } satisfies ExecutorOptions,
     hungMs,
   };
 }

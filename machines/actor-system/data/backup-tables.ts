@@ -41,6 +41,8 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   quotaEpoch: 'dropped',
   rate: 'actor',
   rateDue: 'due',
+  runs: 'dropped',
+  suspect: 'dropped',
   partitions: 'dropped',
 };
 

@@ -73,6 +73,10 @@ export const TABLES = {
   rate: 'rate',
   /** `[time, '', quota]`: an empty value. The record in `rate` may have expired by this time. */
   rateDue: 'rateDue',
+  /** `[]`: how the recent runs of the shard have ended. See `Probation`. */
+  runs: 'runs',
+  /** `[machine, id]`: the marker of an actor on probation, and the deaths of processes under its earlier markers. */
+  suspect: 'sus',
   /** `[]`: for each partition, the node, thread and epoch of the executor that it was last assigned to. */
   partitions: 'partitions',
 } as const;

@@ -5,6 +5,7 @@ import {
   type ApplicationReference,
   loadApplications,
 } from '../../replication/application/load-applications.ts';
+import { SharedTime } from '../backends/shared-time.ts';
 import { Executor, type ExecutorSettings } from './executor.ts';
 import { unpackConfig } from './module/config.ts';
 import { type UserCode, userCodeOf } from './module/machines-module.ts';
@@ -20,11 +21,13 @@ export interface ExecutorOptions extends ExecutorSettings {
   readonly config?: Uint8Array | undefined;
   /** Whether several shards reach the thread through `WorkerChannels`. They share the machines and `provide`. */
   readonly isShared?: boolean | undefined;
+  /** Makes the actors follow a {@link SharedTime} instead of the wall clock. */
+  readonly timeMemory?: SharedArrayBuffer | undefined;
 }
 
 /** The entry point of an executor thread. */
 export const worker: LoadWorker = async (context, options) => {
-  const { source, config, isShared, ...settings } = options as ExecutorOptions;
+  const { source, config, isShared, timeMemory, ...settings } = options as ExecutorOptions;
   await prepareThreadSdk();
   const loaded = await loadCode(source);
   let onUncaught: (error: unknown) => void;
@@ -34,8 +37,9 @@ export const worker: LoadWorker = async (context, options) => {
   if (loaded.provide !== undefined)
     context.noteOpening?.('the provide function of the machines', (error) => onUncaught(error));
   const { code, close } = await provideCode(loaded, unpackConfig(config), loaded.provide, uncaught);
+  const { timeMs, alarm } = timeMemory === undefined ? context : new SharedTime(context, timeMemory);
   const executorFor = (shard: WorkerContext): Executor =>
-    new Executor(shard, code, settings, unpackConfig(config));
+    new Executor({ ...shard, timeMs, alarm }, code, settings, unpackConfig(config));
   const executor = isShared ? new ChannelPrograms(context, executorFor) : executorFor(context);
   onUncaught = (error) => executor.uncaught(error, 0);
   return {

@@ -23,8 +23,8 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
 // Packs the messages between a shard and its executors.
 
 /**
- * The version of these frames. With partitions, they pass between hosts, so raise it with every change. A leader
- * then leaves out the executors of other releases.
+ * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
+ * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
 export const FRAME_VERSION = 3;
 
@@ -71,6 +71,7 @@ const STATE = tupleOf<State>({
   claims: listOf(tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN, quota: mapOf() })),
   hasLosses: PLAIN,
   terms: PLAIN,
+  hasPromises: PLAIN,
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;

@@ -53,6 +53,8 @@ export interface Load {
   readonly previous: number | undefined;
   readonly isObserved: boolean;
   readonly refusal?: Refusal | undefined;
+  /** Whether the states of the activation must have {@link State.hasPromises}. */
+  readonly reportsPromises?: boolean;
   /** Set if the system keeps emitted events. */
   readonly recording?: Recording;
   /** Set if the actor had failed permanently. */
@@ -212,6 +214,7 @@ export interface State {
   readonly hasLosses?: boolean;
   /** The actor's attributes, in the first state of an activation and whenever they have changed. */
   readonly terms?: readonly Term[] | undefined;
+  readonly hasPromises?: boolean | undefined;
 }
 
 export interface StateReport extends ForActivation {

@@ -2,7 +2,7 @@ import type { ProgramContext } from '../../../actors/core/program.ts';
 import type { NodeWorker } from '../../../actors/core/worker.ts';
 import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
-import { keyOf, type Operation } from '../messages/operations.ts';
+import { keyOf, type MachineOperation, type Operation } from '../messages/operations.ts';
 import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
 import { CallKeys } from './delivery/call-keys.ts';
@@ -26,6 +26,8 @@ import { Runner } from './lifecycle/runner.ts';
 import { StrandedActors } from './lifecycle/stranded-actors.ts';
 import { Supervisor } from './lifecycle/supervisor.ts';
 import { Watchers } from './lifecycle/watchers.ts';
+import { Probation } from './probation/probation.ts';
+import { Suspects } from './probation/suspects.ts';
 import { Answers } from './queries/answers.ts';
 import { BackupServer } from './queries/backup-server.ts';
 import { EventPages } from './queries/event-pages.ts';
@@ -174,7 +176,31 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   const watchers = new Watchers(directory, replies, outgoing);
   const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable, reads, outgoing });
   const recordingFor = recordingsOf(settings, nonce);
-  const activations = new Activations({ executors, permits, replies, streams, clock, recordingFor });
+  const suspects = backend.probation && new Suspects(journal, transaction);
+  const probation: Probation | undefined =
+    backend.probation &&
+    new Probation({
+      suspects: suspects!,
+      locks: backend.probation.locks,
+      entries,
+      permits,
+      transaction,
+      clock,
+      advance: (actor) => supervisor.advance(actor),
+      poison(actor, entry) {
+        supervisor.poison(actor, entry?.operation as MachineOperation | undefined, 'killed');
+        runner.advance(actor);
+      },
+    });
+  const activations = new Activations({
+    executors,
+    permits,
+    replies,
+    streams,
+    probation,
+    clock,
+    recordingFor,
+  });
   const { loads } = activations;
   const runner = new Runner({
     directory,
@@ -257,6 +283,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
         for (const { key, lane } of crashes.interrupt(lost)) wakeUps.noteInterrupted(key, lane);
         reindex.interrupt();
       },
+      died: (lost) => probation?.noteDeath((key) => lost.has(executors.partitionOf(key))),
       left: listener.left,
       isServing: listener.isServing,
     });
@@ -403,6 +430,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     permits.quotas,
     machines,
     stranded,
+    suspects,
     keyRecords,
     stored,
     balancer,
@@ -420,6 +448,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     permits,
     monitor,
     watchers,
+    probation,
     activations,
     runner,
     reports,

@@ -1,5 +1,6 @@
 import type { Journal, JournalKey } from '../../../actors/storage/journal.ts';
 import type { ActorKey, Operation } from '../messages/operations.ts';
+import type { TrialLocks } from './probation/trial-locks.ts';
 
 /** The latest data format that has added records which a shard of the previous release cannot read. */
 export const RECORDS_FORMAT = 8;
@@ -54,6 +55,14 @@ export interface ShardBackend {
   readonly startMs?: number;
   /** What warnings call a shard. Defaults to `thread`. */
   readonly noun?: string;
+  /** Set if the shard outlives its process, and has to find the code that kills it. See `Probation`. */
+  readonly probation?:
+    | {
+        readonly locks: TrialLocks;
+        /** False if the process of the previous run is known to have survived it. */
+        readonly mayFollowDeath: boolean;
+      }
+    | undefined;
   readonly inbox?: Inbox;
   /**
    * Returns whether the operations of a machine must wait, because the shard may move to newer code that has this

@@ -20,6 +20,7 @@ const RECOVERED_TABLES = [
   TABLES.forward,
   TABLES.notice,
   TABLES.discarded,
+  TABLES.suspect,
 ];
 const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.indexed],
@@ -28,6 +29,7 @@ const RECOVERED_KEYS: readonly JournalKey[] = [
   [TABLES.quotaEpoch],
   [TABLES.partitions],
   [TABLES.offsetFloor],
+  [TABLES.runs],
   [TABLES.sessionCounters, 'client'],
   [TABLES.sessionCounters, 'shard'],
 ];

@@ -5,6 +5,7 @@ import { setup } from '../../../actors/xstate/library.ts';
 import type { Statechart } from '../../shared/statechart.ts';
 import { SHARD, type ToShard } from '../messages/client-messages.ts';
 import type { ShardOptions } from './assemble.ts';
+import { beginRun } from './probation/records.ts';
 import { canRecover, upgradeJournal } from './recovery.ts';
 import { Shard } from './shard.ts';
 import { Reads } from './storage/reads.ts';
@@ -79,6 +80,7 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
       reads.load();
       if (context.isReading) return [];
       const writes = backend.isDurable ? upgradeJournal(reads.journal, nodes) : [];
+      if (backend.probation) writes.push(...beginRun(reads.journal, backend.probation.mayFollowDeath));
       return [{ effect: 'persist', writes }, awaitDurable(0)];
     },
 
@@ -131,8 +133,8 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
   initial: 'recovering',
   states: {
     /**
-     * Waits for the records that the shard reads at its start. Upgrades them to the current format if necessary, and
-     * waits until the upgrade is durable.
+     * Waits for the records that the shard reads at its start. Upgrades them to the current format if necessary,
+     * records the start, and waits until both are durable.
      */
     recovering: {
       entry: 'upgradeJournal',

@@ -133,6 +133,7 @@ export class Shard {
       repair.advance(this.#isInMemory);
     }
     activations.resume(this.#advance);
+    this.#parts.probation?.advance(isServing);
     this.#route();
     this.#parts.intake.endTurn();
     inquiries.advance();
@@ -154,7 +155,7 @@ export class Shard {
    * results are durable.
    */
   drain(done: () => void, ready: ReadyToStop | undefined): void {
-    const { clock, transaction, executors, backups } = this.#parts;
+    const { clock, transaction, executors, backups, probation } = this.#parts;
     backups.close();
     this.#drain = new Drain(executors.links, {
       executors,
@@ -162,7 +163,10 @@ export class Shard {
       graceMs: this.#options.settings.closeGraceMs,
       hasCallers: this.#options.backend.hasSuccessor,
       ready: ready && ((stop) => ready(() => clock.defer(stop))),
-      done: () => transaction.afterDurable(done),
+      done() {
+        probation?.close();
+        transaction.afterDurable(done);
+      },
     });
   }
 

@@ -29,7 +29,7 @@ import type { CallLimits } from './call-limits.ts';
 import { ActorFailedError } from './errors.ts';
 import { EventReads, type PendingPage } from './event-reads.ts';
 import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
-import { ShardConnection } from './shard-connection.ts';
+import { ShardConnection, type ShardConnectionOptions } from './shard-connection.ts';
 import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
 import type { Machines } from './stand-ins.ts';
 import type { ActorObserver } from './subscriptions.ts';
@@ -78,6 +78,7 @@ export interface ActorClientOptions extends ClientSettings {
   readonly writeInTransaction?: WriteInTransaction;
   /** Whether the storage can go back in time while the client is running. */
   readonly mayRewind?: boolean;
+  readonly sequenceOf?: ShardConnectionOptions['sequenceOf'];
 }
 
 /** Routes each operation to the shard that owns its actor, and packs and unpacks user data. */
@@ -130,6 +131,7 @@ export class ActorClient implements Outgoing {
           onNotice: (notice) => this.#report(notice),
           ignoresNotices: options.ignoresNotices,
           mayRewind: options.mayRewind,
+          sequenceOf: options.sequenceOf,
           needsNotices: onActorFailed !== undefined || onDeadLetter !== undefined,
         }),
     );

@@ -28,6 +28,8 @@ export interface ShardConnectionOptions extends ShardLink {
   /** If true, the connection neither reports nor acknowledges notices. */
   readonly ignoresNotices?: boolean | undefined;
   readonly mayRewind?: boolean | undefined;
+  /** Returns a number that changes soon after each write of a shard. While it stays, there are no new notices. */
+  readonly sequenceOf?: ((node: string) => number | undefined) | undefined;
 }
 
 /** A client's connection to one shard: its session, its subscriptions and its position in the notice log. */
@@ -37,6 +39,8 @@ export class ShardConnection implements GatewayUser {
   readonly #subscriptions: Subscriptions;
   /** The number of the last notice that was passed to `onNotice`. */
   #lastNotice: number | undefined;
+  /** The shard's sequence number when the last poll was requested. */
+  #polledSequence: number | undefined;
   #isPollDue = false;
   #isPollUnanswered = false;
   readonly #backoff: Backoff;
@@ -152,6 +156,7 @@ export class ShardConnection implements GatewayUser {
 
   #poll(): void {
     this.#isPollDue = true;
+    this.#polledSequence = this.#options.sequenceOf?.(this.node);
     this.#options.gateway.requestFlush();
   }
 
@@ -168,7 +173,9 @@ export class ShardConnection implements GatewayUser {
     const poll = () => {
       this.#timer = undefined;
       this.#subscriptions.forgetGap();
-      if (needsNotices || this.#subscriptions.size > 0) this.#poll();
+      const sequence = this.#options.sequenceOf?.(this.node);
+      const mayHaveNotices = needsNotices && (sequence === undefined || sequence !== this.#polledSequence);
+      if (mayHaveNotices || this.#subscriptions.size > 0) this.#poll();
       this.#schedulePoll();
     };
     this.#timer = { intervalMs, cancel: gateway.clock.poll(intervalMs, poll) };

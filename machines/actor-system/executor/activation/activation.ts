@@ -73,6 +73,7 @@ export class Activation implements InstanceOptions {
   readonly #snapshots: Snapshots;
   readonly #packer: StatePacker;
   readonly #changedTerms: TermTracker | undefined;
+  readonly #reportsPromises: boolean | undefined;
   #instance: Instance | undefined;
   /** Inputs that were reported to the shard. The shard delivers them back in the same order. */
   #arrived: Input[] | undefined;
@@ -83,11 +84,12 @@ export class Activation implements InstanceOptions {
   #hasFinished = false;
   #wasEvicted = false;
 
-  constructor(number: number, { key, incarnation, recording }: Load, host: ActivationHost) {
+  constructor(number: number, { key, incarnation, recording, reportsPromises }: Load, host: ActivationHost) {
     this.number = number;
     this.key = key;
     this.incarnation = incarnation;
     this.#host = host;
+    this.#reportsPromises = reportsPromises;
     this.#entry = host.machineNamed(machineOf(key));
     this.#snapshots = new Snapshots(key, host);
     this.#packer = new StatePacker(key, this.#snapshots, host.data);
@@ -467,6 +469,7 @@ export class Activation implements InstanceOptions {
     }
     const terms = this.#changedTerms?.(instance.snapshot);
     if (terms !== undefined) state = { ...state, terms };
+    if (this.#reportsPromises) state = { ...state, hasPromises: instance.hasRunningPromises };
     if (kind !== 'loaded') instance.endStep();
     this.#monitor.end(value);
     this.#hasFinished = status !== 'active';

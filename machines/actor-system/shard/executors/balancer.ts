@@ -59,6 +59,8 @@ export interface BalancerOptions {
   introduce(link: ExecutorLink): void;
   /** Reloads the actors of partitions whose executor has stopped them or is gone. */
   interrupt(partitions: ReadonlySet<Partition>): void;
+  /** Called before `interrupt` if the lease has ended without a drain, as when the executor's process has died. */
+  died(partitions: ReadonlySet<Partition>): void;
   /** Called when an executor is gone. */
   left(link: ExecutorLink): void;
   /** Returns false once the shard stops the actors of all executors, after which no partition moves. */
@@ -224,7 +226,10 @@ export class Balancer {
     member.cancelRestartLimit?.();
     member.drain?.noteDrained(member.link);
     this.#members.delete(member.link);
-    this.#options.executors.disconnect(member.link);
+    const { executors, died } = this.#options;
+    const lost = executors.partitions.filter(({ link }) => link === member.link);
+    if (lost.length > 0 && !member.isDrained) died(new Set(lost));
+    executors.disconnect(member.link);
     this.#takeBack(member);
     this.#options.left(member.link);
   }

@@ -14,6 +14,7 @@ import {
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Permits } from '../executors/permits.ts';
+import type { Probation } from '../probation/probation.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Streams } from '../responses/streams.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
@@ -30,6 +31,7 @@ export interface ActivationsOptions {
   readonly permits: Permits;
   readonly replies: Replies;
   readonly streams: Streams;
+  readonly probation: Probation | undefined;
   readonly clock: ShardClock;
   readonly recordingFor: RecordingFor | undefined;
 }
@@ -60,7 +62,7 @@ export class Activations {
   }
 
   activate(actor: ManagedActor): void {
-    const { executors, streams, recordingFor } = this.#options;
+    const { executors, streams, probation, recordingFor } = this.#options;
     const { key, name, activation: previous, processed } = actor;
     const { incarnation, snapshot, lastChild } = actor.record!;
     const activation = executors.nextActivation();
@@ -82,10 +84,13 @@ export class Activations {
       previous,
       isObserved,
       ...(refusal && { refusal }),
+      ...(probation?.isActive && { reportsPromises: true }),
       ...(recordingFor && { recording: recordingFor(actor) }),
     };
     // Loading resumes the actor's children, so the entries that started them must be durable first.
-    executors.assign(key, { kind: 'load', activation, sequence: processed, load });
+    const send = (): void => executors.assign(key, { kind: 'load', activation, sequence: processed, load });
+    if (probation === undefined) send();
+    else probation.admitLoad(actor, send);
   }
 
   deactivate(actor: ManagedActor): void {
@@ -110,13 +115,13 @@ export class Activations {
 
   /**
    * Pipelines entries to the executor without waiting for earlier results. Stops at a `stop`, a `retry`, a
-   * repeated request or a poisoned entry.
+   * repeated request, a poisoned entry, or one that needs a trial.
    */
   dispatch(actor: ManagedActor): void {
-    const { executors, streams } = this.#options;
+    const { executors, streams, probation } = this.#options;
     const { mailbox, key, name } = actor;
     const activation = actor.activation!;
-    if (actor.parked !== undefined) return;
+    if (actor.parked !== undefined || probation?.holds(actor)) return;
     for (; actor.dispatched < mailbox.length; actor.dispatched++) {
       const entry = mailbox.at(actor.dispatched)!;
       const { sequence, operation, producer, poison, incarnation, afterTimersMs, childFloor } = entry;
@@ -124,6 +129,7 @@ export class Activations {
       if (isRepeatedRequest(operation)) return;
       if (this.mustWait(actor, entry)) return;
       if (!isForMachine(operation)) continue;
+      if (probation?.admits(actor, entry) === false) return;
       const origin =
         producer === activation ? 'live' : incarnation === FORMAT_4_INCARNATION ? 'format4' : 'stored';
       const sent = origin === 'live' ? withoutData(operation) : withRequester(operation, entry.caller);

@@ -104,6 +104,7 @@ export class Reports {
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
     actor.hasLosses = hasLosses;
+    actor.hasPromises = state.hasPromises === true;
     const published = updateSnapshot(record, state, streams.formsFor(actor.name));
     const status = output === undefined ? 'active' : 'done';
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;

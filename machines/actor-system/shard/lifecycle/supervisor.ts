@@ -1,5 +1,4 @@
-import type { WorkerEnd } from '../../../../actors/core/worker.ts';
-import { PoisonousEventError } from '../../api/errors.ts';
+import { PoisonousEventError, type Symptom } from '../../api/errors.ts';
 import { isResponse } from '../../api/responses.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
@@ -114,8 +113,8 @@ export class Supervisor {
     runner.advance(actor);
   }
 
-  /** Permanently fails an actor whose code keeps ending its thread. */
-  poison(actor: ManagedActor, operation: MachineOperation | undefined, reason: WorkerEnd['reason']): void {
+  /** Permanently fails an actor whose code keeps ending its thread or its process. */
+  poison(actor: ManagedActor, operation: MachineOperation | undefined, reason: Symptom): void {
     const record = actor.record!;
     // Such reservations belong to an earlier failure, unless this one has interrupted its retry.
     if (actor.mailbox.at(0)?.retry === undefined)

@@ -58,6 +58,8 @@ export class ManagedActor {
   isUsed = true;
   /** Whether the stored snapshot lacks values that the executor has, such as functions or class instances. */
   hasLosses = false;
+  /** Whether the actor has running promises. Known only if it was loaded on probation. */
+  hasPromises = false;
   /**
    * Names the quotas that the actor is waiting for. When many such actors must be loaded, their lanes take turns. It
    * is stored with the due time, and an outdated value only affects that order.

@@ -1,6 +1,7 @@
 import { readClusterFile } from '../../../../actors/storage/folder/cluster-file.ts';
 import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
 import { executorOf } from '../../../../machines/actor-system/backends/shard-program.ts';
+import { trialMemory } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import { actorSettings } from '../../../../machines/actor-system/shard/settings.ts';
 import { defaultThreadCount, startOnThreads } from '../../../cluster/start-on-threads.ts';
 import { ActorSystem } from '../../system/actor-system.ts';
@@ -20,7 +21,10 @@ export async function startLocal<Module>({
     {
       protocol: 'actors',
       nodes: Array.from({ length: threads }, (_, number) => String(number)),
-      program: actorSystemProgram(settings),
+      program: actorSystemProgram({
+        ...settings,
+        ...(settings.isDurable && { trialMemory: trialMemory(threads) }),
+      }),
       preloadedWorker: executorOf(settings.machines, settings).module,
       usesStore: false,
       // Each actor is stored by only one thread, so there is no replica from which to recover lost data.

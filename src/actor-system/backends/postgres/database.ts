@@ -20,11 +20,16 @@ export interface ShardCommit extends Fence {
   readonly records: ReadonlyMap<string, Uint8Array | undefined>;
   /** The ids of the inbox rows to delete. */
   readonly delivered: readonly number[];
+  /**
+   * The number of larger commits that were given up at this fence. Each commit leads to a number of its own, so at most
+   * one of them lands, and none is mistaken for another.
+   */
+  readonly abandoned: number;
 }
 
 /** Returns the sequence number of a shard after a commit. A commit without writes only checks the fence. */
-export function sequenceAfter({ sequence, records, delivered }: ShardCommit): number {
-  return records.size + delivered.length === 0 ? sequence : sequence + 1;
+export function sequenceAfter({ sequence, records, delivered, abandoned }: ShardCommit): number {
+  return records.size + delivered.length === 0 ? sequence : sequence + 1 + abandoned;
 }
 
 /** The first `countMax` records whose encoded keys are from `start` up to, but excluding, `end`. */
@@ -65,7 +70,10 @@ export interface Renewal {
   readonly release: Release | undefined;
   /** Makes the release the latest one, unless the member has joined already. */
   readonly isJoining: boolean;
+  /** Whether no shard should move to the member, because it is closing or cannot commit. */
   readonly isLeaving: boolean;
+  /** Whether the view must have the database's time. */
+  readonly readsClock: boolean;
   /** The time from now at which the lease ends, by the database's clock. */
   readonly leaseMs: number;
   /** The ownerships to give up. */
@@ -95,6 +103,8 @@ export interface ShardRow {
 export interface View {
   readonly members: readonly MemberRow[];
   readonly shards: readonly ShardRow[];
+  /** The database's time at some moment of the request, in milliseconds since 1970. */
+  readonly timeMs?: number | undefined;
 }
 
 export interface ExchangeRequest {
@@ -136,7 +146,7 @@ export interface Exchanged {
 
 /**
  * What a member needs from PostgreSQL. Each request is one transaction, and holds no lock once its member has sent it.
- * A member has at most one renewal, one exchange, and one commit or load in flight.
+ * A member has at most one renewal, one exchange, and one commit, load or probe in flight.
  */
 export interface Database {
   /** Renews the lease of a member and changes its ownerships durably. Responds with the resulting view. */
@@ -147,6 +157,8 @@ export interface Database {
    */
   commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void;
   load(loads: readonly ShardLoad[], respond: Respond<readonly Loaded[]>): void;
+  /** Writes and reads as commits and loads do, but changes nothing. It needs no shard. */
+  probe(member: string, respond: Respond<null>): void;
   /** Sends and receives parcels, which are not durable. */
   exchange(request: ExchangeRequest, respond: Respond<Exchanged>): void;
   /** Sets the function to call when a parcel for the member may have arrived. */

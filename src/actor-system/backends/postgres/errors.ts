@@ -3,6 +3,21 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 /** PostgreSQL cannot be reached, or has rejected a request. The code says which, and the message has the remedy. */
 export class PostgresError extends SynodError {}
 
+/** The code of a statement that the server has cancelled, usually because it took too long. */
+export const STATEMENT_TIMEOUT = 'SYNOD_POSTGRES_TIMEOUT';
+
+/** Warns that the clock of this process differs from that of the database. */
+export class ClockSkewError extends SynodError {
+  constructor(aheadMs: number) {
+    super(
+      'SYNOD_POSTGRES_CLOCK',
+      `the clock of this process is ${Math.round(Math.abs(aheadMs) / 1000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'} ` +
+        "that of the database. Timers, schedules and retention follow the database's clock, but Date.now() in your " +
+        'code does not. Synchronize the clocks, as with NTP',
+    );
+  }
+}
+
 /** Warns that the database has lost commits, as after a restore or a failover to an asynchronous standby. */
 export class RewoundError extends SynodError {
   constructor() {

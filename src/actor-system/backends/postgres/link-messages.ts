@@ -1,5 +1,3 @@
-import type { PackedError } from '../../../../actors/platform/thread-errors.ts';
-
 // Messages between the thread of a member and the clients in its process. Any of them may be lost.
 
 /** The role of a member on its node. */
@@ -14,24 +12,35 @@ export type FromShardFrame = {
   readonly frame: Uint8Array;
 };
 
+/** Why a member cannot use the database. */
+export interface Problem {
+  readonly code: string;
+  readonly message: string;
+}
+
 export interface MemberSummary {
   readonly id: string;
   readonly release: string | undefined;
   readonly isLeaving: boolean;
   /** Whether shards may move to this member. */
   readonly isLatest: boolean;
+  /** What another member has reported. */
+  readonly problem: Problem | undefined;
 }
 
 /** Sent after each attempt to renew the lease. */
 export type MemberState = {
   readonly type: 'memberState';
   readonly members: readonly MemberSummary[];
-  /** The current run of each shard, and its owner if that has a lease. */
-  readonly shards: readonly { readonly run: number; readonly owner: string | undefined }[];
+  /** The current run and sequence number of each shard, and its owner if that has a lease. */
+  readonly shards: readonly {
+    readonly run: number;
+    readonly sequence: number;
+    readonly owner: string | undefined;
+  }[];
   /** Whether the member is about to claim shards. */
   readonly isClaiming: boolean;
   /** Set from when the member has lost its lease until it has a new one. */
   readonly lapse: string | undefined;
-  /** Why the member cannot use the database. */
-  readonly problem: PackedError | undefined;
+  readonly problem: Problem | undefined;
 };

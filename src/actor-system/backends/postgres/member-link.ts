@@ -1,14 +1,19 @@
 import type { Envelope, Message } from '../../../../actors/core/address.ts';
 import { CLIENTS } from '../../../../actors/core/host.ts';
 import { packFrames, unpackFrame } from '../../../../actors/encoding/codec.ts';
-import { unpackError } from '../../../../actors/platform/thread-errors.ts';
 import type { SynodError } from '../../../../actors/support/errors.ts';
 import { SHARD } from '../../../../machines/actor-system/messages/client-messages.ts';
 import { sizeMark } from '../../../../machines/shared/limits.ts';
 import { Gateway, type GatewayUser } from '../../../client/gateway.ts';
 import { NodeDownError } from '../../../errors.ts';
 import { PostgresError } from './errors.ts';
-import { type FromShardFrame, MEMBER, type MemberState, type ToShardFrame } from './link-messages.ts';
+import {
+  type FromShardFrame,
+  MEMBER,
+  type MemberState,
+  type Problem,
+  type ToShardFrame,
+} from './link-messages.ts';
 
 export interface MemberLinkOptions {
   readonly id: string;
@@ -27,6 +32,8 @@ export class MemberLink implements GatewayUser {
   readonly #options: MemberLinkOptions;
   /** The latest known run of each shard. */
   readonly #runs: number[];
+  /** For each shard, the last problem of its owner or of this member, and when it ended. */
+  readonly #problems = new Map<number, { readonly problem: Problem; untilMs: number }>();
   #state: MemberState | undefined;
   #settleJoined!: (problem: SynodError | undefined) => void;
 
@@ -47,7 +54,8 @@ export class MemberLink implements GatewayUser {
       random: outer.random,
       send: (shard: string, envelopes: readonly Envelope[]) => this.#send(Number(shard), envelopes),
       hold: () => outer.hold(),
-      causeOf: (needed: readonly string[]) => this.problem ?? this.#unowned(needed),
+      causeOf: (needed: readonly string[], ms: number) =>
+        this.problem ?? this.#lastProblemOf(needed, ms) ?? this.#unowned(needed),
     };
     this.gateway = new Gateway(host, SHARD);
     outer.join(id, this);
@@ -64,9 +72,11 @@ export class MemberLink implements GatewayUser {
     const { problem, lapse } = this.#state ?? {};
     if (problem === undefined)
       return lapse === undefined ? undefined : new PostgresError('SYNOD_LEASE_LOST', lapse);
-    const { code, message } = unpackError(problem) as SynodError;
-    return new PostgresError(code as `SYNOD_${string}`, message);
+    return errorOf(problem);
   }
+
+  /** Returns the sequence number of a shard as of the last renewal. It changes with each commit that writes. */
+  readonly sequenceOf = (shard: string): number | undefined => this.#state?.shards[Number(shard)]?.sequence;
 
   /** Returns the shards that a member owns. */
   shardsOf(member: string): string[] {
@@ -92,7 +102,12 @@ export class MemberLink implements GatewayUser {
   #noteState(state: MemberState): void {
     this.#state = state;
     if (state.problem !== undefined || !state.isClaiming) this.#settleJoined(state.problem && this.problem);
+    const problems = new Map(state.members.map(({ id, problem }) => [id, problem]));
     for (const [shard, { run, owner }] of state.shards.entries()) {
+      const problem = state.problem ?? problems.get(owner!);
+      const last = this.#problems.get(shard);
+      if (problem !== undefined) this.#problems.set(shard, { problem, untilMs: Number.POSITIVE_INFINITY });
+      else if (last !== undefined) last.untilMs = Math.min(last.untilMs, this.#outer.clock.now());
       // A frame may have revealed a later run than the view has.
       if (run < this.#runs[shard]!) continue;
       if (owner !== undefined) this.#noteRun(shard, run);
@@ -115,6 +130,15 @@ export class MemberLink implements GatewayUser {
     }
   }
 
+  /** Returns the database's last error for one of these shards, if it was current in the last `ms` milliseconds. */
+  #lastProblemOf(shards: readonly string[], ms: number): SynodError | undefined {
+    const sinceMs = this.#outer.clock.now() - ms;
+    const last = shards
+      .map((shard) => this.#problems.get(Number(shard)))
+      .find((one) => one && one.untilMs >= sinceMs);
+    return last && errorOf(last.problem);
+  }
+
   #unowned(shards: readonly string[]): SynodError | undefined {
     const shard = shards.find((name) => !this.gateway.isUp(name));
     if (shard === undefined) return undefined;
@@ -123,4 +147,8 @@ export class MemberLink implements GatewayUser {
       `no process runs shard ${shard}. Start one with createActorSystem on the same schema, or wait for the takeover`,
     );
   }
+}
+
+function errorOf({ code, message }: Problem): SynodError {
+  return new PostgresError(code as `SYNOD_${string}`, message);
 }

@@ -6,7 +6,7 @@ import type { WriteInTransaction } from '../../client/types.ts';
 import { Actors } from '../../references/actors.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
 import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
-import { MEMBER } from './link-messages.ts';
+import { MEMBER, type MemberSummary } from './link-messages.ts';
 import { MemberLink, type MemberLinkOptions } from './member-link.ts';
 
 /** A process that has a lease. */
@@ -20,9 +20,10 @@ export interface ProcessStatus {
    * - `running`: shards may move to it.
    * - `outdated`: other code has joined later, so it gets no further shards.
    * - `leaving`: it is closing.
+   * - `failing`: it cannot commit, so it keeps its shards only while no other process can.
    * - `connected`: it runs no actors.
    */
-  readonly state: 'running' | 'outdated' | 'leaving' | 'connected';
+  readonly state: 'running' | 'outdated' | 'leaving' | 'failing' | 'connected';
   /** The number of shards that it owns. */
   readonly shards: number;
   /** The number of actors in its memory. Undefined if one of its shards does not respond. */
@@ -73,7 +74,7 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
 
   async open<Module>(options: ClientOptions): Promise<Actors<Module>> {
     const { host, calls } = this;
-    const { gateway, joined } = this.#link;
+    const { gateway, joined, sequenceOf } = this.#link;
     const { writeInTransaction } = this.#options;
     await host.open();
     const actors = new Actors<Module>({
@@ -83,6 +84,7 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
       nodes: gateway.nodes,
       calls,
       mayRewind: true,
+      sequenceOf,
       writeInTransaction: async (transaction, operation) => {
         calls.assertOpen('writing in a transaction');
         await writeInTransaction(transaction, operation);
@@ -105,17 +107,11 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
         return counts.includes(undefined) ? undefined : counts.reduce((sum: number, one) => sum + one!, 0);
       };
       const processes = (link.state?.members ?? []).map(
-        ({ id, release, isLeaving, isLatest }): ProcessStatus => ({
+        ({ id, ...member }): ProcessStatus => ({
           id,
           isSelf: id === self,
-          release,
-          state: isLeaving
-            ? 'leaving'
-            : release === undefined
-              ? 'connected'
-              : isLatest
-                ? 'running'
-                : 'outdated',
+          release: member.release,
+          state: stateOf(id === self ? { ...member, problem: link.state!.problem } : member),
           shards: link.shardsOf(id).length,
           inMemory: sumOf(id, 'inMemory'),
           deadLetters: sumOf(id, 'deadLetters'),
@@ -137,4 +133,15 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
     this.#link.gateway.close();
     return super.close();
   }
+}
+
+function stateOf({
+  release,
+  isLeaving,
+  isLatest,
+  problem,
+}: Omit<MemberSummary, 'id'>): ProcessStatus['state'] {
+  if (isLeaving) return problem === undefined ? 'leaving' : 'failing';
+  if (release === undefined) return 'connected';
+  return isLatest ? 'running' : 'outdated';
 }

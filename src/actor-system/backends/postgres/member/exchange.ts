@@ -1,6 +1,5 @@
 import type { Clock } from '../../../../../actors/core/world.ts';
 import { LINK_BYTES_MAX, pack, unpack } from '../../../../../actors/encoding/codec.ts';
-import { isSynodError } from '../../../../../actors/support/errors.ts';
 import {
   type Encoded,
   type Format,
@@ -23,13 +22,21 @@ export type Item =
   | { readonly kind: 'toShard'; readonly shard: number; readonly from: string; readonly frame: Uint8Array }
   | { readonly kind: 'fromShard'; readonly shard: number; readonly run: number; readonly frame: Uint8Array }
   /** The members or the owners have changed. */
-  | { readonly kind: 'changed' };
+  | { readonly kind: 'changed' }
+  /** Why a member cannot use the database. It repeats this with each renewal, and ends with an item without `code`. */
+  | {
+      readonly kind: 'problem';
+      readonly member: string;
+      readonly code: string | undefined;
+      readonly message: string | undefined;
+    };
 
 const PARCEL: Format<readonly Item[]> = listOf(
   variantsOf<Item>({
     toShard: { shard: PLAIN, from: PLAIN, frame: PLAIN },
     fromShard: { shard: PLAIN, run: PLAIN, frame: PLAIN },
     changed: {},
+    problem: { member: PLAIN, code: PLAIN, message: PLAIN },
   }),
 );
 
@@ -101,13 +108,15 @@ export class Exchange {
     if (parcels.size > 0) this.#activeMs = clock.now();
     this.dropOutgoing();
     const request = { member, parcels, inboxes: reads.map(({ shard }) => shard) };
-    const respond = this.lane.begin((result: Exchanged) => this.#handle(result, reads));
-    database.exchange(request, (result) => {
-      // The lost parcels may have had this item. Without any parcel, the next request would also hide a lasting error.
-      if (isSynodError(result))
-        for (const receiver of parcels.keys()) this.send(receiver, { kind: 'changed' });
-      respond(result);
-    });
+    // The lost parcels may have had this item. A next request that asks for less would also hide a lasting error.
+    const failed = (): void => {
+      for (const receiver of parcels.keys()) this.send(receiver, { kind: 'changed' });
+      for (const { shard } of reads) this.#wanted.add(shard);
+    };
+    database.exchange(
+      request,
+      this.lane.begin((result: Exchanged) => this.#handle(result, reads), failed),
+    );
   }
 
   #handle({ parcels, hasMore, inboxes }: Exchanged, reads: readonly InboxRead[]): void {

@@ -27,17 +27,17 @@ export class Lane {
     return this.#failures > 1 ? this.#error : undefined;
   }
 
-  /** Forgets the errors so far, because their request is no longer needed. */
-  noteIdle(): void {
-    this.#failures = 0;
+  get hasFailed(): boolean {
+    return this.#failures > 0;
   }
 
   /** Occupies the lane, and returns the callback for the request. */
-  begin<Result>(succeeded: (result: Result) => void): Respond<Result> {
+  begin<Result>(succeeded: (result: Result) => void, failed?: (error: SynodError) => void): Respond<Result> {
     this.#isBusy = true;
     return (result) => {
       if (isSynodError(result)) {
         this.#error = result;
+        failed?.(result);
         const delayMs = Math.min(RETRY_MS.first * 2 ** this.#failures++, RETRY_MS.max);
         this.#clock.after(delayMs, () => this.#end());
         return;

@@ -1,7 +1,10 @@
 import type { Cancel, Clock, Random } from '../../../../../actors/core/world.ts';
 import type { Claim, Database, Fence, Release, Renewal, View } from '../database.ts';
+import type { DatabaseClock } from './database-clock.ts';
+import type { Fitness } from './fitness.ts';
 import { DueFlag, Lane } from './lane.ts';
-import { planOf } from './plan.ts';
+import { Newcomers } from './newcomers.ts';
+import { planOf, receiversOf } from './plan.ts';
 
 const RENEWALS_PER_LEASE = 6;
 /** A member considers its lease lost after this part of it, in case its clock is slower than that of the database. */
@@ -17,6 +20,8 @@ export interface LeaseOptions {
   readonly leaseMs: number;
   readonly database: Database;
   readonly clock: Clock;
+  readonly databaseClock: DatabaseClock;
+  readonly fitness: Fitness;
   readonly random: Random;
   readonly wake: () => void;
 }
@@ -25,7 +30,8 @@ export interface LeaseOptions {
 export interface LeaseHolder {
   /** Returns the token under which the member runs a shard, if it does. */
   tokenOf(shard: number): string | undefined;
-  start(fence: Fence, run: number): void;
+  /** @param mayFollowDeath Whether the shard was taken from another member, whose lease had ended. */
+  start(fence: Fence, run: number, mayFollowDeath: boolean): void;
   /** Stops a shard immediately. */
   stop(shard: number): void;
   /** Lets a shard finish its work. The holder then stops it and calls {@link Lease.surrender}. */
@@ -48,6 +54,11 @@ export class Lease {
   /** The highest sequence number that this member has seen for each shard. */
   #sequences: number[] = [];
   #claims: Omit<Claim, 'token'>[] = [];
+  /** The shards whose owner had no lease in the last view. */
+  #orphaned = new Set<number>();
+  /** The shards that this member has given up, until another has taken them. */
+  readonly #yielded = new Set<number>();
+  readonly #newcomers: Newcomers;
   readonly #surrendered = new Map<number, string>();
   #phase: 'joining' | 'staying' | 'leaving' | 'ending' | 'ended' = 'joining';
   #wasLeaving = false;
@@ -61,6 +72,7 @@ export class Lease {
   constructor(options: LeaseOptions, holder: LeaseHolder) {
     this.#options = options;
     this.#holder = holder;
+    this.#newcomers = new Newcomers(options.member, options.leaseMs, options.clock);
     this.lane = new Lane(options.clock, options.wake);
     this.#renewal = new DueFlag(options.clock, options.wake);
   }
@@ -93,6 +105,7 @@ export class Lease {
 
   surrender({ shard, token }: Pick<Fence, 'shard' | 'token'>): void {
     this.#surrendered.set(shard, token);
+    this.#yielded.add(shard);
     this.refresh();
   }
 
@@ -114,23 +127,31 @@ export class Lease {
   /** Sends a renewal, if one is due and the lane is free. */
   advance(): void {
     if (!this.lane.isFree || this.hasEnded || !this.isRefreshing) return;
-    const { member, release, leaseMs, database, clock, random } = this.#options;
+    const { member, release, leaseMs, database, clock, databaseClock, fitness, random } = this.#options;
     const renewal: Renewal = {
       member,
       release,
       isJoining: this.#phase === 'joining',
-      isLeaving: this.#phase === 'leaving' || this.#phase === 'ending',
+      isLeaving: this.#phase === 'leaving' || this.#phase === 'ending' || !fitness.isFit,
+      readsClock: databaseClock.isDue,
       leaseMs: this.#phase === 'ending' ? 0 : leaseMs,
       surrendered: Array.from(this.#surrendered, ([shard, token]) => ({ shard, token })),
       claims: this.#claims.map((claim) => ({ ...claim, token: `${member} ${random.integer(0, 2 ** 48)}` })),
     };
-    const validUntilMs = clock.now() + TRUSTED_PART * leaseMs;
+    const sentMs = clock.now();
+    const validUntilMs = sentMs + TRUSTED_PART * leaseMs;
     // Commits that are acknowledged later may be missing from the view.
     const sequences = [...this.#sequences];
     this.#mustRetry = true;
     this.#renewal.clearFor(this.#intervalMs);
-    const renewed = (view: View): void => this.#noteRenewed(renewal, view, validUntilMs, sequences);
-    database.renew(renewal, this.lane.begin(renewed));
+    const renewed = (view: View): void => {
+      if (view.timeMs !== undefined) databaseClock.note(view.timeMs, sentMs);
+      this.#noteRenewed(renewal, view, validUntilMs, sequences);
+    };
+    database.renew(
+      renewal,
+      this.lane.begin(renewed, () => fitness.noteOutage()),
+    );
   }
 
   get #intervalMs(): number {
@@ -153,14 +174,15 @@ export class Lease {
     const granted = claims.filter(({ shard, token }) => view.shards[shard]?.token === token);
     const hasChanged = isJoining || isLeaving !== this.#wasLeaving || granted.length + surrendered.length > 0;
     this.#wasLeaving = isLeaving;
+    this.#newcomers.note(view, isJoining);
     if (leaseMs === 0) this.#phase = 'ended';
     else if (this.#phase !== 'ending' && clock.now() < validUntilMs) this.#extend(validUntilMs);
     if (this.#phase === 'staying' && this.#validUntilMs !== undefined) {
       for (const { shard, token } of granted) {
         const { run, sequence } = view.shards[shard]!;
-        this.#holder.start({ shard, token, sequence }, run);
+        this.#holder.start({ shard, token, sequence }, run, this.#orphaned.has(shard));
       }
-      this.#follow(view);
+      this.#follow(view, isLeaving);
       // A claim fails while a commit of the previous owner locks the shard.
       if (this.isClaiming && granted.length === claims.length) this.refresh();
       else if (this.isClaiming) clock.after(CLAIM_RETRY_PART * this.#intervalMs, () => this.refresh());
@@ -199,18 +221,34 @@ export class Lease {
     for (const shard of this.#sequences.keys()) this.#holder.stop(shard);
   }
 
-  #follow(view: View): void {
-    const { member, clock } = this.#options;
+  /** @param isUnfit Whether the view shows that this member cannot commit. */
+  #follow(view: View, isUnfit: boolean): void {
+    const { member, clock, fitness } = this.#options;
     const live = new Set(view.members.map(({ id }) => id));
     const isPatient = clock.now() < this.#patientUntilMs;
+    const mayGiveUp = isUnfit && fitness.hasRelief(view);
+    const isLastResort = isUnfit && receiversOf(view).length === 0;
+    const proven = view.members.filter(({ id }) => !this.#newcomers.isUnproven(id));
+    const mayStandIn = receiversOf({ ...view, members: proven }).some(({ id }) => id === member);
+    this.#orphaned = new Set();
     for (const [shard, planned] of planOf(view).entries()) {
       const { owner, token, run } = view.shards[shard]!;
-      if (this.#holder.tokenOf(shard) !== undefined) {
-        if (planned !== member) this.#holder.handOver(shard);
-      } else if (planned !== member) {
-        if (owner === member) this.surrender({ shard, token: token! });
-      } else if (owner === member || owner === null || !(live.has(owner) || isPatient)) {
-        if (!this.#surrendered.has(shard)) this.#claims.push({ shard, run });
+      if (owner !== null && !live.has(owner)) this.#orphaned.add(shard);
+      if (owner !== null && !this.#surrendered.has(shard)) this.#yielded.delete(shard);
+      // All members have the same plan, so each shard keeps a claimant, whoever they distrust.
+      const standsIn =
+        this.#newcomers.isUnproven(planned) && (owner === member || mayStandIn) && !this.#yielded.has(shard);
+      const isWanted = isUnfit
+        ? isLastResort || (owner === member && !mayGiveUp)
+        : planned === member || standsIn;
+      if (!isWanted) {
+        // A shard that cannot commit cannot finish its work either.
+        if (isUnfit) this.#holder.stop(shard);
+        if (this.#holder.tokenOf(shard) !== undefined) this.#holder.handOver(shard);
+        else if (owner === member) this.surrender({ shard, token: token! });
+      } else if (this.#holder.tokenOf(shard) === undefined && !this.#surrendered.has(shard)) {
+        if (owner === member || owner === null || !(live.has(owner) || isPatient))
+          this.#claims.push({ shard, run });
       }
     }
   }

@@ -4,6 +4,7 @@ import type { NodeWorker } from '../../../../../actors/core/worker.ts';
 import { setup } from '../../../../../actors/xstate/library.ts';
 import type { ActorSystemProgramOptions } from '../../../../../machines/actor-system/backends/local.ts';
 import { executorOf } from '../../../../../machines/actor-system/backends/shard-program.ts';
+import { sharedTimeMemory } from '../../../../../machines/actor-system/backends/shared-time.ts';
 import { actorSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import type { Database, Release } from '../database.ts';
 import { MEMBER, type ToShardFrame } from '../link-messages.ts';
@@ -31,9 +32,20 @@ export async function memberProgram(
   database: Database,
 ): Promise<Program> {
   const services = context as Required<ProgramContext>;
-  const actors = given && (await startExecutors(services, given));
+  const timeMemory = sharedTimeMemory();
+  const actors = given && (await startExecutors(services, given, timeMemory));
   const wake = (): void => services.inject(MEMBER, { type: 'wake' });
-  const member = new Member({ id, node: context.node, shards, leaseMs, database, services, actors, wake });
+  const member = new Member({
+    id,
+    node: context.node,
+    shards,
+    leaseMs,
+    database,
+    services,
+    timeMemory,
+    actors,
+    wake,
+  });
   const machine = setup({
     types: {} as { events: ToShardFrame | { readonly type: 'wake' } },
     actions: {
@@ -69,9 +81,10 @@ export async function memberProgram(
 async function startExecutors(
   { startWorker }: Required<ProgramContext>,
   { release, threads, machines, config, resultsWaitMs, inspection, ...overrides }: MemberActors,
+  timeMemory: SharedArrayBuffer,
 ): Promise<MemberOptions['actors']> {
   const settings = { ...actorSettings(overrides), resultsWaitMs, inspection };
-  const executor = executorOf(machines, { ...settings, isDurable: true, isShared: true }, config);
+  const executor = executorOf(machines, { ...settings, isDurable: true, isShared: true, timeMemory }, config);
   const workers: NodeWorker[] = await Promise.all(
     Array.from({ length: threads }, () => startWorker(executor)),
   );

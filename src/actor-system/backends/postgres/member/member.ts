@@ -5,15 +5,18 @@ import type { NodeWorker } from '../../../../../actors/core/worker.ts';
 import { drainTogether } from '../../../../../actors/hosts/hosted/drain-together.ts';
 import type { HostedNode, HostedNodeOptions } from '../../../../../actors/hosts/hosted/hosted-node.ts';
 import { WorkerChannels } from '../../../../../actors/hosts/hosted/worker-channels.ts';
-import { packError } from '../../../../../actors/platform/thread-errors.ts';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
+import { SharedTime } from '../../../../../machines/actor-system/backends/shared-time.ts';
 import { SYSTEM } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import { TrialLocks, trialMemory } from '../../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import { sizeMark } from '../../../../../machines/shared/limits.ts';
 import type { Database, Fence, Release, View } from '../database.ts';
-import { LeaseLostError, RewoundError, ShardFailedError } from '../errors.ts';
+import { ClockSkewError, LeaseLostError, RewoundError, ShardFailedError } from '../errors.ts';
 import type { FromShardFrame, MemberState, ToShardFrame } from '../link-messages.ts';
+import { DatabaseClock } from './database-clock.ts';
 import { Exchange, type Item } from './exchange.ts';
+import { Fitness } from './fitness.ts';
 import { Lane } from './lane.ts';
 import { Lease, type LeaseHolder } from './lease.ts';
 import { isUpgraded, receiversOf } from './plan.ts';
@@ -31,6 +34,8 @@ export interface MemberOptions {
   readonly leaseMs: number;
   readonly database: Database;
   readonly services: HostedNodeOptions['services'];
+  /** The memory of the {@link SharedTime} that the executors follow too. */
+  readonly timeMemory: SharedArrayBuffer;
   /** Undefined for a member that only carries the calls of its clients. */
   readonly actors:
     | { readonly release: Release; readonly settings: ShardSettings; readonly workers: readonly NodeWorker[] }
@@ -45,6 +50,10 @@ export interface MemberOptions {
  */
 export class Member implements LeaseHolder {
   readonly #options: MemberOptions;
+  readonly #time: SharedTime;
+  readonly #databaseClock: DatabaseClock;
+  readonly #fitness: Fitness;
+  readonly #trialMemory: SharedArrayBuffer;
   readonly #lease: Lease;
   readonly #commits: SharedCommits;
   readonly #exchange: Exchange;
@@ -65,11 +74,19 @@ export class Member implements LeaseHolder {
     const wake = this.#wake;
     this.#options = options;
     this.#channels = new WorkerChannels(actors?.workers ?? []);
+    this.#trialMemory = trialMemory(options.shards);
+    this.#time = new SharedTime(services, options.timeMemory);
+    const databaseClock = new DatabaseClock(this.#time, clock, (aheadMs) =>
+      this.#emit(warn(new ClockSkewError(aheadMs))),
+    );
+    const fitness = new Fitness(leaseMs, clock);
+    this.#databaseClock = databaseClock;
+    this.#fitness = fitness;
     this.#lease = new Lease(
-      { member, release: actors?.release, leaseMs, database, clock, random, wake },
+      { member, release: actors?.release, leaseMs, database, clock, databaseClock, fitness, random, wake },
       this,
     );
-    this.#commits = new SharedCommits(database, new Lane(clock, wake), {
+    this.#commits = new SharedCommits(member, database, new Lane(clock, wake), {
       committed: (fence) => this.#lease.noteCommitted(fence),
       fenced: (shard) => {
         this.stop(shard);
@@ -103,6 +120,7 @@ export class Member implements LeaseHolder {
     this.#isAwake = false;
     for (const { node } of this.#runs.values()) if (node.hasTurn) node.takeTurn();
     this.#checkProblem();
+    if (this.#databaseClock.hasJumped && !this.#lease.isRefreshing) this.#lease.refresh();
     if (this.#lease.hasEnded && this.#exchange.isIdle) {
       this.#closed?.();
       this.#closed = undefined;
@@ -129,7 +147,7 @@ export class Member implements LeaseHolder {
     return this.#runs.get(shard)?.journal.fence.token;
   }
 
-  start(fence: Fence, run: number): void {
+  start(fence: Fence, run: number, mayFollowDeath: boolean): void {
     const { node, shards, services, actors } = this.#options;
     const { shard } = fence;
     const runs = this.#runs;
@@ -137,7 +155,8 @@ export class Member implements LeaseHolder {
       nodes: Array.from({ length: shards }, (_, number) => String(number)),
       on: node,
       run,
-      services,
+      services: { ...services, timeMs: this.#time.timeMs, alarm: this.#time.alarm },
+      probation: { locks: new TrialLocks(this.#trialMemory, shard), mayFollowDeath },
       journal: this.#commits.open(fence),
       channel: this.#channels.open(),
       settings: {
@@ -188,12 +207,16 @@ export class Member implements LeaseHolder {
   }
 
   renewed(view: View, hasChanged: boolean): void {
-    const { id } = this.#options;
+    const { id, actors } = this.#options;
+    const fitness = this.#fitness;
+    const { isFit } = fitness;
+    if (actors !== undefined) fitness.update(this.#workProblem, this.#runs.size > 0);
+    if (fitness.isFit !== isFit) this.#lease.refresh();
     this.#view = view;
     this.#isUpgraded = isUpgraded(view);
     for (const { id: other } of hasChanged || this.#lease.hasEnded ? view.members : [])
       if (other !== id) this.#exchange.send(other, { kind: 'changed' });
-    this.#checkProblem();
+    if (!this.#checkProblem() && this.#problem !== undefined) this.#announceProblem();
     this.#report();
   }
 
@@ -207,6 +230,7 @@ export class Member implements LeaseHolder {
     this.#runs.delete(run.shard);
     this.#commits.close(run.journal);
     run.node.stop();
+    run.locks.leave();
   }
 
   /** A deploy that adds a machine must not strand its first actors on the processes that it replaces. */
@@ -246,6 +270,7 @@ export class Member implements LeaseHolder {
   /** A frame for a shard that has moved is dropped. Its sender repeats it when it learns of the move. */
   #receive(item: Item): void {
     if (item.kind === 'changed') this.#lease.refresh();
+    if (item.kind === 'problem') this.#noteProblemOf(item);
     if (item.kind === 'toShard') this.#runs.get(item.shard)?.node.receive(item.frame, item.from);
     if (item.kind !== 'fromShard') return;
     const { shard, run, frame } = item;
@@ -257,11 +282,34 @@ export class Member implements LeaseHolder {
     return members.find(({ id }) => id === shards[shard]?.owner)?.id;
   }
 
-  #checkProblem(): void {
-    const problem = this.#lease.lane.problem ?? this.#commits.lane.problem ?? this.#exchange.lane.problem;
-    if (problem?.code === this.#problem?.code) return;
-    this.#problem = problem;
-    if (problem !== undefined) this.#emit(warn(problem));
+  /** Why the shards of this member would make no progress, even with a lease. */
+  get #workProblem(): SynodError | undefined {
+    return this.#commits.lane.problem ?? this.#exchange.lane.problem;
+  }
+
+  /** Returns whether the member has a new kind of problem, or no longer has any. */
+  #checkProblem(): boolean {
+    const previous = this.#problem;
+    this.#problem = this.#lease.lane.problem ?? this.#workProblem ?? this.#fitness.problem;
+    if (this.#problem?.code === previous?.code) return false;
+    if (this.#problem !== undefined) this.#emit(warn(this.#problem));
+    this.#announceProblem();
+    this.#report();
+    return true;
+  }
+
+  #announceProblem(): void {
+    const { id: member, actors } = this.#options;
+    const { code, message } = this.#problem ?? {};
+    for (const { id } of actors === undefined || this.#lease.hasEnded ? [] : this.#view.members)
+      if (id !== member) this.#exchange.send(id, { kind: 'problem', member, code, message });
+  }
+
+  #noteProblemOf({ member, code, message }: Extract<Item, { readonly kind: 'problem' }>): void {
+    const problem = code === undefined ? undefined : { code, message: message! };
+    // The other member should not give up its shards if this one would fare no better.
+    if (problem && !this.#fitness.problemOf(member) && this.#options.actors) this.#commits.probe();
+    this.#fitness.noteProblemOf(member, problem);
     this.#report();
   }
 
@@ -275,11 +323,12 @@ export class Member implements LeaseHolder {
         release: member.release ?? undefined,
         isLeaving: member.isLeaving,
         isLatest: receivers.includes(member),
+        problem: this.#fitness.problemOf(member.id),
       })),
-      shards: view.shards.map(({ run }, shard) => ({ run, owner: this.#ownerOf(shard) })),
+      shards: view.shards.map(({ run, sequence }, shard) => ({ run, sequence, owner: this.#ownerOf(shard) })),
       isClaiming: this.#lease.isClaiming,
       lapse: this.#lease.hasLapsed ? new LeaseLostError(this.#options.leaseMs).message : undefined,
-      problem: this.#problem && packError(this.#problem),
+      problem: this.#problem && { code: this.#problem.code, message: this.#problem.message },
     });
   }
 

@@ -50,7 +50,7 @@ export function planOf(view: View): (string | undefined)[] {
   return plan.map((id) => id ?? vacancies.shift());
 }
 
-function isStaying({ release, isLeaving }: MemberRow): boolean {
+export function isStaying({ release, isLeaving }: MemberRow): boolean {
   return release !== null && !isLeaving;
 }
 

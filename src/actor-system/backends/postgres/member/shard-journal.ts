@@ -14,10 +14,18 @@ import { RecordCache, rangesOf } from './record-cache.ts';
 /** A cache that has grown beyond this size is dropped. The shard itself keeps the actors that are in use. */
 const CACHE_BYTES_MAX = 256 * 1024;
 
+/** The size that a write counts as, in addition to its value. */
+const WRITE_BYTES = 64;
+
+interface Transaction {
+  readonly writes: readonly JournalWrite[];
+  readonly durable: () => void;
+}
+
 /** Some transactions of a shard, merged into one. */
 export interface Batch extends ShardCommit {
   readonly bytes: number;
-  readonly callbacks: readonly (() => void)[];
+  readonly transactions: readonly Transaction[];
 }
 
 /** The journal of one ownership of a shard. It queues its commits and loads for `SharedCommits`. */
@@ -25,9 +33,10 @@ export class ShardJournal implements Journal, OnDemand {
   readonly onDemand: OnDemand = this;
   readonly isFenced = true;
   flushes = 0;
-  readonly #queued = new Queue<{ readonly writes: readonly JournalWrite[]; readonly durable: () => void }>();
+  readonly #queued = new Queue<Transaction>();
   readonly #wake: (journal: ShardJournal) => void;
   #fence: Fence;
+  #abandoned = 0;
   #cache = new RecordCache();
   /** Whether no commit has followed the last load. A starting shard reads that load again after one commit. */
   #isCacheNew = false;
@@ -85,29 +94,39 @@ export class ShardJournal implements Journal, OnDemand {
   takeBatch(bytesMax: number): Batch {
     const records = new Map<string, Uint8Array | undefined>();
     const delivered: number[] = [];
-    const callbacks: (() => void)[] = [];
+    const transactions: Transaction[] = [];
     let bytes = 0;
     while (this.#queued.length > 0 && bytes < bytesMax) {
-      const { writes, durable } = this.#queued.shift()!;
-      callbacks.push(durable);
-      for (const write of writes) {
+      const transaction = this.#queued.shift()!;
+      transactions.push(transaction);
+      for (const write of transaction.writes) {
         if (!('key' in write)) throw new TypeError('a shard makes no bulk writes');
         const id = inboxIdOf(write.key);
         if (id === undefined) records.set(encodeKey(write.key), write.value);
         else delivered.push(id);
-        bytes += write.value?.byteLength ?? 0;
+        bytes += WRITE_BYTES + (write.value?.byteLength ?? 0);
       }
     }
-    return { ...this.#fence, records, delivered, bytes, callbacks };
+    return { ...this.#fence, records, delivered, abandoned: this.#abandoned, bytes, transactions };
+  }
+
+  /** Queues the transactions of a batch again. If it lands nevertheless, the fence rejects all later requests. */
+  abandon({ transactions }: Batch): void {
+    this.#abandoned += 1;
+    for (const transaction of [...transactions, ...this.#queued.takeAll()]) this.#queued.push(transaction);
+    this.#wake(this);
   }
 
   noteCommitted(batch: Batch): void {
     this.#fence = { ...this.#fence, sequence: sequenceAfter(batch) };
-    if (this.#fence.sequence > batch.sequence) this.flushes += 1;
+    if (this.#fence.sequence > batch.sequence) {
+      this.flushes += 1;
+      this.#abandoned = 0;
+    }
     if (this.#cache.bytes > CACHE_BYTES_MAX && !this.#isCacheNew) this.#cache = new RecordCache();
     this.#isCacheNew = false;
     this.#cache.apply(batch.records);
-    for (const durable of batch.callbacks) durable();
+    for (const { durable } of batch.transactions) durable();
   }
 
   noteLoaded(loaded: NonNullable<Loaded>): void {

@@ -3,6 +3,8 @@ import { HostedNode, type HostedNodeOptions } from '../../../../../actors/hosts/
 import type { WorkerChannel } from '../../../../../actors/hosts/hosted/worker-channels.ts';
 import { shardProgram } from '../../../../../machines/actor-system/backends/shard-program.ts';
 import { fitsJournal } from '../../../../../machines/actor-system/data/records.ts';
+import type { ShardBackend } from '../../../../../machines/actor-system/shard/backend.ts';
+import type { TrialLocks } from '../../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import { ShardInbox } from './inbox.ts';
 import type { ShardJournal } from './shard-journal.ts';
@@ -14,6 +16,7 @@ export interface ShardRunOptions
   readonly settings: ShardSettings;
   /** Requests a read of the shard's inbox. */
   readonly readInbox: () => void;
+  readonly probation: NonNullable<ShardBackend['probation']>;
   readonly isUpgraded: () => boolean;
   readonly leavesToSuccessor: (machine: string) => boolean;
 }
@@ -25,15 +28,25 @@ export class ShardRun {
   readonly journal: ShardJournal;
   readonly channel: WorkerChannel;
   readonly inbox: ShardInbox;
+  readonly locks: TrialLocks;
   readonly node: HostedNode;
   isHandingOver = false;
 
-  constructor({ channel, settings, readInbox, isUpgraded, leavesToSuccessor, ...options }: ShardRunOptions) {
+  constructor({
+    channel,
+    settings,
+    readInbox,
+    probation,
+    isUpgraded,
+    leavesToSuccessor,
+    ...options
+  }: ShardRunOptions) {
     const { journal, run } = options;
     this.shard = journal.fence.shard;
     this.run = run;
     this.journal = journal;
     this.channel = channel;
+    this.locks = probation.locks;
     this.inbox = new ShardInbox(this.shard, readInbox);
     const program = (context: ProgramContext): Program =>
       shardProgram(context, settings, {
@@ -44,6 +57,7 @@ export class ShardRun {
         fitsKey: (key) => fitsJournal(key, false),
         startMs: run,
         noun: 'shard',
+        probation,
         inbox: this.inbox,
         leavesToSuccessor,
       });

@@ -1,9 +1,14 @@
+import type { SynodError } from '../../../../../actors/support/errors.ts';
 import type { Database, Fence, Loaded } from '../database.ts';
+import { STATEMENT_TIMEOUT } from '../errors.ts';
 import type { Lane } from './lane.ts';
 import { type Batch, ShardJournal } from './shard-journal.ts';
 
-/** A commit takes no further transactions once it has this size. */
-const COMMIT_BYTES_MAX = 16 * 1024 * 1024;
+/**
+ * A commit takes no further transactions once it has reached a size. That size shrinks when the server cancels a commit,
+ * and grows again with each commit that reaches it.
+ */
+const COMMIT_BYTES = { min: 1, max: 16 * 1024 * 1024, shrinkage: 4, growth: 1.25 };
 
 export interface SharedCommitsListener {
   committed(fence: Fence): void;
@@ -19,19 +24,23 @@ export interface SharedCommitsListener {
  */
 export class SharedCommits {
   readonly lane: Lane;
+  readonly #member: string;
   readonly #database: Database;
   readonly #listener: SharedCommitsListener;
   readonly #open = new Set<ShardJournal>();
   /** The journals that may have a request, in the order in which they began to wait. */
   readonly #waiting = new Set<ShardJournal>();
   /**
-   * The commit that was sent but not acknowledged. It is repeated unchanged, and never settled by a read: the original
-   * may still land, or may be visible before it is replicated.
+   * The commit that was sent but not acknowledged. It is repeated unchanged unless it was too large, and never settled
+   * by a read: the original may still land, or may be visible before it is replicated.
    */
   readonly #unsettled = new Map<ShardJournal, Batch>();
   #isLoadNext = false;
+  #isProbeDue = false;
+  #bytesMax = COMMIT_BYTES.max;
 
-  constructor(database: Database, lane: Lane, listener: SharedCommitsListener) {
+  constructor(member: string, database: Database, lane: Lane, listener: SharedCommitsListener) {
+    this.#member = member;
     this.#database = database;
     this.lane = lane;
     this.#listener = listener;
@@ -51,6 +60,12 @@ export class SharedCommits {
     for (const journals of [this.#open, this.#waiting, this.#unsettled]) journals.delete(journal);
   }
 
+  /** Finds out whether commits would work, unless there is one to send. */
+  probe(): void {
+    this.#isProbeDue = true;
+    this.#listener.wake();
+  }
+
   /** Sends the next request, if the lane is free. */
   advance(): void {
     if (!this.lane.isFree) return;
@@ -59,11 +74,17 @@ export class SharedCommits {
       this.#takeBatches();
     }
     if (this.#unsettled.size > 0) this.#commit();
-    else if (!this.#load()) this.lane.noteIdle();
+    else if (!this.#load() && (this.#isProbeDue || this.lane.hasFailed)) {
+      this.#isProbeDue = false;
+      this.#database.probe(
+        this.#member,
+        this.lane.begin(() => {}),
+      );
+    }
   }
 
   #takeBatches(): void {
-    let bytesLeft = COMMIT_BYTES_MAX;
+    let bytesLeft = this.#bytesMax;
     for (const journal of [...this.#waiting]) {
       if (bytesLeft <= 0) return;
       if (journal.hasQueued) {
@@ -78,7 +99,17 @@ export class SharedCommits {
 
   #commit(): void {
     this.#isLoadNext = true;
+    const batches = [...this.#unsettled.values()];
+    const bytes = batches.reduce((sum, batch) => sum + batch.bytes, 0);
+    const shrink = ({ code }: SynodError): void => {
+      if (code !== STATEMENT_TIMEOUT) return;
+      this.#bytesMax = Math.max(Math.min(bytes, this.#bytesMax) / COMMIT_BYTES.shrinkage, COMMIT_BYTES.min);
+      for (const [journal, batch] of this.#unsettled) journal.abandon(batch);
+      this.#unsettled.clear();
+    };
     const settle = (fenced: readonly number[]): void => {
+      if (bytes >= this.#bytesMax)
+        this.#bytesMax = Math.min(COMMIT_BYTES.growth * this.#bytesMax, COMMIT_BYTES.max);
       for (const [journal, batch] of this.#unsettled) {
         this.#unsettled.delete(journal);
         if (fenced.includes(batch.shard)) {
@@ -89,7 +120,7 @@ export class SharedCommits {
         this.#listener.committed(journal.fence);
       }
     };
-    this.#database.commit([...this.#unsettled.values()], this.lane.begin(settle));
+    this.#database.commit(batches, this.lane.begin(settle, shrink));
   }
 
   /** Returns whether there was anything to load. */

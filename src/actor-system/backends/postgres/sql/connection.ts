@@ -4,9 +4,9 @@ import type { Client, ClientConfig } from 'pg';
 import type { Cancel } from '../../../../../actors/core/world.ts';
 import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
-import { PostgresError } from '../errors.ts';
+import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
-import { explain } from './explain.ts';
+import { explain, isOrdinary } from './explain.ts';
 import { TYPES } from './parsers.ts';
 
 /** Loading through a constant hides the optional package from bundlers. */
@@ -15,12 +15,22 @@ const CONNECT_MS = 5000;
 const CLOSE_MS = 1000;
 /** A statement that has timed out may just be slow, so each further attempt gets twice the time, up to this factor. */
 const PATIENCE_MAX = 64;
+/** A statement that the server has cancelled this often cannot be made smaller, and runs without `statement_timeout`. */
+const CANCELLATIONS_MAX = 2;
+/** The setting exists from PostgreSQL 14 on. */
+const STAY_WHILE_IDLE =
+  "SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'idle_session_timeout'";
 
 export interface ConnectionOptions {
   /** How long a statement may transfer nothing. A connection that is cut silently reports no error. */
   readonly timeoutMs: number;
-  /** Runs on each new connection, before its first statement. */
-  readonly opened?: (client: Client) => Promise<void>;
+  /**
+   * Whether to hold on to the connection, because a server at `max_connections` would not admit another. It then
+   * outlasts idle times and ordinary errors. No statement may leave a transaction open.
+   */
+  readonly isLasting?: boolean;
+  /** Runs on each new connection, before its first statement. `isDirect` is set for a lasting one without a pooler. */
+  readonly opened?: (client: Client, isDirect: boolean) => Promise<void>;
   /** Called when the connection has ended, even between statements. */
   readonly ended?: () => void;
 }
@@ -52,13 +62,17 @@ function endIfSilent(client: Client, periodMs: number, ending: () => void): Canc
   return () => cancel();
 }
 
-/** Runs one statement at a time. It connects on demand, and after any error, because the server may have changed. */
+/** Runs one statement at a time. It connects on demand, and again after an error, because the server may have changed. */
 export class Connection implements AsyncDisposable {
   readonly #config: PostgresSettings['client'];
   readonly #options: ConnectionOptions;
   #client: Client | undefined;
   /** The factor for each statement whose last attempt has timed out. */
   readonly #patience = new Map<string, number>();
+  /** How often the server has cancelled each statement since one of that size has succeeded, and the last `extraMs`. */
+  readonly #cancellations = new Map<string, { readonly count: number; readonly extraMs: number }>();
+  /** Undefined behind a pooler, which would pass the settings of the session on to other clients. */
+  #session: { hasStatementTimeout: boolean } | undefined;
   #isClosed = false;
   /** Set if the server has stopped waiting for its synchronous standbys, which it reports as a success. */
   #unreplicated: Error | undefined;
@@ -70,7 +84,7 @@ export class Connection implements AsyncDisposable {
 
   /**
    * Runs a statement, or several in one transaction if there are no values.
-   * @param extraMs Extends the timeout.
+   * @param extraMs Extends the timeout, in proportion to the size of the values.
    * @throws PostgresError if it fails or times out. It may still take effect.
    */
   async query<Row>(text: string, values?: unknown[], extraMs = 0): Promise<Row[]> {
@@ -78,6 +92,9 @@ export class Connection implements AsyncDisposable {
     const client = this.#client ?? this.#createClient();
     this.#client = client;
     let cancel = (): void => {};
+    let isOpen = false;
+    const { count = 0, extraMs: cancelledMs = 0 } = this.#cancellations.get(text) ?? {};
+    const isAsLarge = extraMs >= cancelledMs / 2;
     try {
       if (this.#isClosed) throw new Error('the connection is closed');
       if (isNew) await client.connect();
@@ -85,15 +102,20 @@ export class Connection implements AsyncDisposable {
       cancel = endIfSilent(client, patience * (this.#options.timeoutMs + extraMs), () =>
         this.#patience.set(text, Math.min(2 * patience, PATIENCE_MAX)),
       );
-      if (isNew) await this.#options.opened?.(client);
+      if (isNew) await this.#prepare(client);
+      await this.#applyStatementTimeout(client, count < CANCELLATIONS_MAX || !isAsLarge);
+      isOpen = true;
       this.#unreplicated = undefined;
       const { rows } = await client.query(text, values);
       if (this.#unreplicated !== undefined) throw this.#unreplicated;
       this.#patience.delete(text);
+      if (isAsLarge) this.#cancellations.delete(text);
       return rows;
     } catch (error) {
-      this.#drop(client);
-      throw explain(error, `PostgreSQL at ${client.host}:${client.port}`, client.password);
+      if (!(isOpen && this.#options.isLasting && isOrdinary(error))) this.#drop(client);
+      const explained = explain(error, `PostgreSQL at ${client.host}:${client.port}`, client.password);
+      if (explained.code === STATEMENT_TIMEOUT) this.#cancellations.set(text, { count: count + 1, extraMs });
+      throw explained;
     } finally {
       cancel();
     }
@@ -110,6 +132,24 @@ export class Connection implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  async #prepare(client: Client): Promise<void> {
+    const { isLasting = false, opened } = this.#options;
+    // A pooler reports a process id of its own.
+    const { processID } = client as Client & { readonly processID: number };
+    const isDirect =
+      isLasting && (await client.query('SELECT pg_backend_pid() AS pid')).rows[0].pid === processID;
+    this.#session = isDirect ? { hasStatementTimeout: true } : undefined;
+    if (isDirect) await client.query(STAY_WHILE_IDLE);
+    await opened?.(client, isDirect);
+  }
+
+  async #applyStatementTimeout(client: Client, applies: boolean): Promise<void> {
+    const session = this.#session;
+    if (session === undefined || session.hasStatementTimeout === applies) return;
+    await client.query(applies ? 'RESET statement_timeout' : 'SET statement_timeout = 0');
+    session.hasStatementTimeout = applies;
   }
 
   #createClient(): Client {

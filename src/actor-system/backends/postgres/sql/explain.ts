@@ -1,8 +1,9 @@
-import { PostgresError } from '../errors.ts';
+import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
 
 type Code = `SYNOD_POSTGRES_${string}`;
 
 const UNAVAILABLE = 'SYNOD_POSTGRES_UNAVAILABLE';
+const UNREACHABLE = 'Check that the server is running, and that this host can reach it';
 const SCHEMA_MISSING = [
   'SYNOD_POSTGRES_SCHEMA',
   'Check the database and `postgres.schema`. `createActorSystem` creates the schema, and `synod postgres schema` prints its SQL',
@@ -15,10 +16,15 @@ const READ_ONLY = [
   'SYNOD_POSTGRES_READ_ONLY',
   'Connect to the primary server instead of a standby, and check default_transaction_read_only',
 ] as const;
+const TIMEOUT = [
+  STATEMENT_TIMEOUT,
+  "If this repeats, look for a transaction that locks Synod's tables, or raise the timeout for Synod's role",
+] as const;
 
 /** By SQLSTATE. See https://www.postgresql.org/docs/current/errcodes-appendix.html. */
 const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string]>> = {
   '25006': READ_ONLY,
+  '25P04': TIMEOUT,
   '28000': AUTHENTICATION,
   '28P01': AUTHENTICATION,
   '3D000': [UNAVAILABLE, 'Create the database, or correct its name'],
@@ -39,11 +45,13 @@ const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string
     UNAVAILABLE,
     "Look for a transaction that locks Synod's tables, or a synchronous standby that is down",
   ],
+  '57014': TIMEOUT,
 };
 
 /** Neither `pg` nor PgBouncer uses an SQLSTATE for these. */
 const BY_TEXT: readonly (readonly [RegExp, readonly [code: Code, remedy: string]])[] = [
   [/SASL|authentication failed/, AUTHENTICATION],
+  [/Query read timeout/, TIMEOUT],
   [
     /SSL|certificate/,
     [UNAVAILABLE, "Check `sslmode` in the URL, or `postgres.ssl` and the server's CA in `ssl.ca`"],
@@ -53,7 +61,15 @@ const BY_TEXT: readonly (readonly [RegExp, readonly [code: Code, remedy: string]
 /** Returns the SQLSTATE of an error from the server. */
 export function sqlStateOf(error: unknown): string | undefined {
   const { code } = Object(error) as { readonly code?: unknown };
-  return typeof code === 'string' && /^[0-9]/.test(code) ? code : undefined;
+  return typeof code === 'string' && /^([0-9]|P0)/.test(code) ? code : undefined;
+}
+
+/**
+ * Returns whether the server has rejected only the statement. The excluded classes concern the connection, a server
+ * that has become a standby, the login, a shutdown, and damage to the server.
+ */
+export function isOrdinary(error: unknown): boolean {
+  return !/^(08|25|28|53300|57P|58)/.test(sqlStateOf(error) ?? '08');
 }
 
 /** Returns whether {@link explain} knows a remedy for an error. */
@@ -76,7 +92,7 @@ export function explain(
   const sqlState = sqlStateOf(error);
   const byText = BY_TEXT.find(([pattern]) => pattern.test(text))?.[1];
   const [code, remedy] = EXPLANATIONS[sqlState ?? ''] ??
-    byText ?? [UNAVAILABLE, 'Check that the server is running, and that this host can reach it'];
+    byText ?? [UNAVAILABLE, isOrdinary(error) ? "See the server's log for details" : UNREACHABLE];
   const safe = typeof password === 'string' && password !== '' ? text.replaceAll(password, '***') : text;
   return Object.assign(new PostgresError(code, `${server}: ${safe}. ${remedy}`), sqlState && { sqlState });
 }

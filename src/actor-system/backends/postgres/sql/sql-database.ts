@@ -23,6 +23,7 @@ import { INBOX, quoted } from './schema.ts';
 /** Longer than the routines wait for a lock. */
 const STATEMENT_MS = 3000;
 const LIMIT_MAX = 2 ** 31 - 1;
+const READ_CLOCK = 'SELECT (extract(epoch FROM clock_timestamp()) * 1000)::float8 AS ms';
 
 /** Calls the routines of `schema.ts` on three connections, so that neither commits nor parcels delay a renewal. */
 export class SqlDatabase implements Database {
@@ -37,12 +38,13 @@ export class SqlDatabase implements Database {
   constructor({ schema, shards, leaseMs, client }: PostgresSettings & { readonly shards: number }) {
     this.#shards = shards;
     this.#schema = quoted(schema);
-    // A renewal that gets no response must leave time for another.
-    this.#renewals = new Connection(client, { timeoutMs: leaseMs / 3 });
-    this.#journals = new Connection(client, { timeoutMs: STATEMENT_MS });
+    // A renewal that gets no response must leave time for another. With the default lease, it outwaits a lock.
+    this.#renewals = new Connection(client, { timeoutMs: 0.4 * leaseMs, isLasting: true });
+    this.#journals = new Connection(client, { timeoutMs: STATEMENT_MS, isLasting: true });
     this.#exchanges = new Connection(client, {
       timeoutMs: STATEMENT_MS,
-      opened: (opened) => this.#listenOn(opened),
+      isLasting: true,
+      opened: (opened, isDirect) => this.#listenOn(opened, isDirect),
       ended: () => {
         this.isListening = false;
         this.#listener?.wake();
@@ -58,8 +60,12 @@ export class SqlDatabase implements Database {
       ...columnsOf(claims, 'shard', 'run', 'token'),
       null,
     ];
-    const called = this.#run<{ result: string }>(this.#renewals, 'CALL', 'renew', values);
-    settle(called, ([row]) => JSON.parse(row!.result), respond);
+    const renew = async (): Promise<View> => {
+      const [time] = renewal.readsClock ? await this.#renewals.query<{ ms: number }>(READ_CLOCK) : [];
+      const [row] = await this.#run<{ result: string }>(this.#renewals, 'CALL', 'renew', values);
+      return { ...JSON.parse(row!.result), timeMs: time?.ms };
+    };
+    settle(renew(), (view) => view, respond);
   }
 
   commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void {
@@ -110,6 +116,20 @@ export class SqlDatabase implements Database {
     settle(this.#run<Row>(this.#journals, 'SELECT * FROM', 'read', values), resultsOf, respond);
   }
 
+  probe(member: string, respond: Respond<null>): void {
+    const s = this.#schema;
+    const key = `decode('${Buffer.from(member).toString('hex')}', 'hex')`;
+    // No shard has this number, and no other transaction sees the row.
+    const probed = this.#journals.query(`
+      SELECT ${s}.configure(true);
+      UPDATE ${s}.shards SET sequence = 0 WHERE shard = -1;
+      DELETE FROM ${s}.inbox WHERE shard = -1;
+      INSERT INTO ${s}.records VALUES (-1, ${key}, '');
+      UPDATE ${s}.records SET value = key WHERE shard = -1;
+      DELETE FROM ${s}.records WHERE shard = -1`);
+    settle(probed, () => null, respond);
+  }
+
   exchange({ member, parcels, inboxes }: ExchangeRequest, respond: Respond<Exchanged>): void {
     type Row = {
       readonly received: Buffer | null;
@@ -150,13 +170,11 @@ export class SqlDatabase implements Database {
   }
 
   /**
-   * A pooler reports a process id of its own. Behind one, `LISTEN` would succeed, but its notifications would reach
-   * whichever client uses that server connection at the time.
+   * Behind a pooler, `LISTEN` would succeed, but its notifications would reach whichever client uses that server
+   * connection at the time.
    */
-  async #listenOn(client: Client): Promise<void> {
-    const { rows } = await client.query('SELECT pg_backend_pid() AS pid');
-    if (this.#listener === undefined || rows[0].pid !== (client as Client & { processID: number }).processID)
-      return;
+  async #listenOn(client: Client, isDirect: boolean): Promise<void> {
+    if (this.#listener === undefined || !isDirect) return;
     client.on('notification', this.#listener.wake);
     this.isListening = await client.query(`LISTEN ${client.escapeIdentifier(this.#listener.member)}`).then(
       () => true,

@@ -25,7 +25,8 @@ export class Transaction implements AsyncDisposable, Pick<Connection, 'query'> {
     this.#signal = limits.signal;
     this.#connection = new Connection(client, {
       timeoutMs: limits.timeoutMs ?? STATEMENT_MS,
-      opened: async (opened) => void (await opened.query(`BEGIN ${mode}`)),
+      // `timeoutMs` takes the place of the server's limit, which a page of large records may exceed at every attempt.
+      opened: async (opened) => void (await opened.query(`BEGIN ${mode}; SET LOCAL statement_timeout = 0`)),
       ended: () => {
         this.#hasEnded = true;
       },

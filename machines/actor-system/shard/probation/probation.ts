@@ -1,0 +1,388 @@
+import type { Cancel } from '../../../../actors/core/world.ts';
+import { SuspectedActorError } from '../../api/errors.ts';
+import { ALWAYS_DUE } from '../../data/actor-record.ts';
+import { NO_ENTRY } from '../../messages/executor-messages.ts';
+import { type ActorKey, isInput } from '../../messages/operations.ts';
+import type { ShardClock } from '../clock.ts';
+import type { Permits } from '../executors/permits.ts';
+import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Transaction } from '../storage/transaction.ts';
+import { afterEnd, STEADY, type Suspect, UNSUSPECTED, WATCH_MS } from './records.ts';
+import type { Suspects } from './suspects.ts';
+import type { TrialLocks } from './trial-locks.ts';
+
+/*
+ * Finds the actor whose code kills the whole process. After repeated unclean ends, a shard is on probation: the work
+ * that may have caused them runs in *trials*, one load or event at a time in the process, each after a durable marker.
+ * The next run counts a death against the marker that it finds. `records.ts` has the stored form, which `Suspects`
+ * keeps in memory, and `TrialLocks` orders the trials of different shards.
+ *
+ * Code that an actor leaves running, such as a promise, keeps a *shared* marker for a while, and delays no other trial.
+ * The actors that had such markers at a death start further apart in each later run, until each is watched alone.
+ *
+ * An actor that a death counts against first waits for longer than the recent runs have lasted. A process that is
+ * killed for another reason therefore dies before it writes the next marker.
+ */
+
+/** A shard is on probation after this many unclean ends. */
+export const UNCLEAN_ENDS_MIN = 2;
+/** An actor fails after this many deaths under its own marker. */
+export const DEATHS_MAX = 3;
+/** A run that lasts this long makes the shard forget earlier ends. No code is watched for longer. */
+export const STEADY_MS = 64 * WATCH_MS;
+/** The calls that arrive this soon are suspect too, because callers repeat those that were not stored. */
+const ARRIVAL_MS = 2000;
+/** Each further death under a shared marker spreads the suspects over this many times as long. */
+const SPREAD = 4;
+/** A shard lets the others have the lock after this long, and they ask for it at this interval. */
+const LOCK = { holdMs: 100, pollMs: 20 };
+const CHECK_MS = 250;
+
+interface Trial {
+  readonly actor: ManagedActor;
+  readonly activation: number | undefined;
+  /** The mailbox entry to process, or `NO_ENTRY` for a load. */
+  readonly sequence: number;
+  readonly start: () => void;
+  hasStarted?: boolean;
+}
+
+export interface ProbationOptions {
+  readonly suspects: Suspects;
+  readonly locks: TrialLocks;
+  readonly entries: MailboxEntries;
+  readonly permits: Permits;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
+  /** Continues with the mailbox of an actor. */
+  readonly advance: (actor: ManagedActor) => void;
+  /** Fails an actor, because of the first entry of its mailbox or because of other code. */
+  readonly poison: (actor: ManagedActor, entry: Entry | undefined) => void;
+}
+
+/** One period of probation. */
+interface Period {
+  readonly startMs: number;
+  /** How long blamed actors wait, and how long promises are watched. */
+  readonly waitMs: number;
+  readonly watchMs: number;
+  /** The last suspect entry and due time. Infinite while calls are still suspect. */
+  lastSequence: number;
+  lastDueMs: number;
+  lastTrialMs: number;
+}
+
+/** Decides which work of a shard is suspect, and runs it in trials. */
+export class Probation {
+  readonly #options: ProbationOptions;
+  #period: Period | undefined;
+  /** The trials that wait for the step lock, and those that wait for the spacing lock first. */
+  readonly #queued = new Map<ManagedActor, Trial>();
+  readonly #spaced = new Map<ManagedActor, Trial>();
+  #trial: Trial | undefined;
+  /** The actor for which this shard holds the spacing lock, and until when once its code is running. */
+  #spacing: { readonly actor: ManagedActor; untilMs: number | undefined } | undefined;
+  /** Until when the markers of running code stay. */
+  readonly #watched = new Map<ManagedActor, number>();
+  /** The actors whose first entry after their trial is suspect, because it may be an overdue timer. */
+  readonly #loaded = new Set<ManagedActor>();
+  /** The tried actors whose promises may still be running. */
+  readonly #busy = new Set<ManagedActor>();
+  #lockedMs: number | undefined;
+  /** Whether the other shards are getting their chance to take the step lock. */
+  #isYielding = false;
+  #isPollScheduled = false;
+  #cancelCheck: Cancel | undefined;
+
+  constructor(options: ProbationOptions) {
+    this.#options = options;
+    this.#begin();
+  }
+
+  /** Whether executors must report which actors have running promises. */
+  get isActive(): boolean {
+    return this.#period !== undefined;
+  }
+
+  /** Calls `load` now, or in a trial. */
+  admitLoad(actor: ManagedActor, load: () => void): void {
+    if (this.#isLoadSuspect(actor)) this.#queue(actor, NO_ENTRY, load);
+    else load();
+  }
+
+  /** Returns whether the load of an actor is waiting for its trial or is in it. No entry may follow it yet. */
+  holds(actor: ManagedActor): boolean {
+    return this.#period !== undefined && this.#trialOf(actor)?.sequence === NO_ENTRY;
+  }
+
+  /** Returns whether an entry may be sent to the executor. If not, the actor is advanced again later. */
+  admits(actor: ManagedActor, entry: Entry): boolean {
+    if (this.#period === undefined) return true;
+    const { sequence } = entry;
+    const trial = this.#trialOf(actor);
+    if (trial !== undefined) return trial.sequence === sequence && trial.hasStarted === true;
+    if (sequence > this.#period.lastSequence && !this.#loaded.has(actor) && !this.#wasMarked(actor))
+      return true;
+    if (entry === actor.mailbox.at(0)) this.#queue(actor, sequence, () => this.#options.advance(actor));
+    return false;
+  }
+
+  /** Ends the current trial if its result has arrived, and begins the next if possible. Called on every turn. */
+  advance(isServing: boolean): void {
+    if (this.#period === undefined) return;
+    if (this.#trial !== undefined && !isPending(this.#trial)) this.#endTrial(this.#trial);
+    if (this.#trial !== undefined || !isServing) return;
+    this.#advanceSpacing();
+    this.#beginTrial();
+  }
+
+  /** Handles the death of another process, on whose executors the actors with some keys were running. */
+  noteDeath(hasRun: (key: ActorKey) => boolean): void {
+    const { suspects } = this.#options;
+    for (const [key, suspect] of suspects.all) if (hasRun(key)) suspects.set(key, afterEnd(suspect, true));
+    for (const actor of this.#watched.keys()) if (hasRun(actor.key)) this.#watched.delete(actor);
+    if (this.#trial !== undefined && hasRun(this.#trial.actor.key)) this.#trial = undefined;
+    suspects.updateRuns({ uncleanEnds: suspects.runs.uncleanEnds + 1 });
+    this.#begin();
+  }
+
+  /** Records that the run has ended cleanly. The next one continues an unfinished probation. */
+  close(): void {
+    this.#cancelCheck?.();
+    this.#options.suspects.updateRuns({ isOpen: false });
+  }
+
+  #begin(): void {
+    const { suspects, locks, transaction, clock } = this.#options;
+    const { uncleanEnds, lifetimeMs: waitMs, watchMs } = suspects.runs;
+    this.#cancelCheck?.();
+    if (uncleanEnds < UNCLEAN_ENDS_MIN) {
+      if (uncleanEnds > 0) this.#cancelCheck = clock.after(STEADY_MS, () => this.#end());
+      return;
+    }
+    const [startMs, never] = [clock.now(), Number.POSITIVE_INFINITY];
+    this.#period = { startMs, waitMs, watchMs, lastSequence: never, lastDueMs: never, lastTrialMs: startMs };
+    const { all } = suspects;
+    const blamed = all.filter(([, { deaths }]) => deaths > 0);
+    locks.announce(all.length, blamed.length);
+    const [key] = blamed[0] ?? all[0] ?? [];
+    if (key !== undefined) transaction.warn(new SuspectedActorError(key.join('/'), all.length - 1));
+    this.#check();
+  }
+
+  #end(): void {
+    const { suspects, locks } = this.#options;
+    this.#period = undefined;
+    for (const actors of [this.#loaded, this.#busy]) actors.clear();
+    for (const [key] of suspects.all) suspects.set(key, undefined);
+    suspects.updateRuns(STEADY);
+    locks.leave();
+  }
+
+  #check(): void {
+    const { suspects, locks, entries, clock } = this.#options;
+    const period = this.#period!;
+    const nowMs = clock.now();
+    const ageMs = nowMs - period.startMs;
+    if (ageMs >= ARRIVAL_MS && period.lastSequence === Number.POSITIVE_INFINITY) {
+      period.lastSequence = entries.last;
+      period.lastDueMs = clock.timeMs();
+    }
+    for (const [actor, untilMs] of this.#watched)
+      if (nowMs >= untilMs || !this.#hasRunningCode(actor)) this.#unwatch(actor);
+    for (const actor of this.#busy)
+      if (!this.#hasPromises(actor) || ageMs >= STEADY_MS) this.#busy.delete(actor);
+    const pending = this.#queued.size + this.#spaced.size + this.#watched.size + this.#busy.size;
+    const isIdle = pending === 0 && (this.#trial ?? this.#spacing) === undefined;
+    if (isIdle && ageMs >= ARRIVAL_MS && nowMs - period.lastTrialMs >= WATCH_MS) {
+      this.#end();
+      return;
+    }
+    const { lifetimeMs, watchMs } = suspects.runs;
+    if (ageMs + CHECK_MS >= lifetimeMs && lifetimeMs < STEADY_MS)
+      suspects.updateRuns({ lifetimeMs: 2 * lifetimeMs });
+    // The wait of a blamed actor says nothing about how long a promise takes to kill the process.
+    if (ageMs + CHECK_MS >= watchMs && watchMs < STEADY_MS && locks.blamed === 0)
+      suspects.updateRuns({ watchMs: 2 * watchMs });
+    this.#cancelCheck = clock.after(CHECK_MS, () => this.#check());
+  }
+
+  #isLoadSuspect(actor: ManagedActor): boolean {
+    const period = this.#period;
+    // Without a snapshot, no code runs before the `start` entry.
+    if (period === undefined || actor.record!.snapshot === undefined) return false;
+    const { dueMs = Number.POSITIVE_INFINITY } = actor.record!;
+    if (dueMs <= period.lastDueMs || this.#wasMarked(actor)) return true;
+    const head = actor.mailbox.at(0);
+    // Without mail or a due timer, a deploy has caused the load, and every run would repeat it.
+    return head === undefined ? dueMs > this.#options.clock.timeMs() : head.sequence <= period.lastSequence;
+  }
+
+  #wasMarked({ name }: ManagedActor): boolean {
+    const { deaths, sharedDeaths } = this.#options.suspects.get(name) ?? UNSUSPECTED;
+    return deaths + sharedDeaths > 0;
+  }
+
+  #hasRunningCode(actor: ManagedActor): boolean {
+    return this.#hasPromises(actor) || (actor.state === 'running' && actor.record!.dueMs === ALWAYS_DUE);
+  }
+
+  /** An attempt that is waiting for a permit starts without a step. */
+  #hasPromises({ state, key, hasPromises }: ManagedActor): boolean {
+    return state === 'running' && (hasPromises || this.#options.permits.hasClaims(key));
+  }
+
+  #trialOf(actor: ManagedActor): Trial | undefined {
+    if (this.#trial?.actor === actor && this.#trial.activation === actor.activation) return this.#trial;
+    const waiting = this.#queued.get(actor) ?? this.#spaced.get(actor);
+    return waiting && isPending(waiting) ? waiting : undefined;
+  }
+
+  #queue(actor: ManagedActor, sequence: number, start: () => void): void {
+    const spacing = this.#spacing?.actor === actor ? this.#spacing : undefined;
+    // While its code is watched alone, an actor processes only the outcomes, so that no event is blamed instead.
+    const hasTurn =
+      spacing !== undefined &&
+      sequence !== NO_ENTRY &&
+      (spacing.untilMs === undefined || isInput(actor.mailbox.at(0)!.operation));
+    const queue = this.#wasMarked(actor) && !hasTurn ? this.#spaced : this.#queued;
+    for (const other of [this.#queued, this.#spaced]) other.delete(actor);
+    queue.set(actor, { actor, activation: actor.activation, sequence, start });
+  }
+
+  /** Lets the next actor that was marked at a death begin its trials, once the previous one has had its time. */
+  #advanceSpacing(): void {
+    const { suspects, locks, clock, poison } = this.#options;
+    const { startMs, waitMs } = this.#period!;
+    if (this.#spacing !== undefined) {
+      const { actor, untilMs } = this.#spacing;
+      const isWaiting = untilMs !== undefined && clock.now() < untilMs && this.#hasRunningCode(actor);
+      if (isWaiting || this.#queued.has(actor)) return;
+      this.#spacing = undefined;
+      if (suspects.get(actor.name)?.isShared === false) this.#unwatch(actor);
+      this.#release();
+    }
+    for (const [actor, trial] of this.#spaced) {
+      const { deaths, blamed } = suspects.get(actor.name) ?? UNSUSPECTED;
+      const entry = blamed === NO_ENTRY ? undefined : actor.mailbox.at(0);
+      if (!isPending(trial)) {
+        this.#spaced.delete(actor);
+      } else if (deaths >= DEATHS_MAX && (entry?.sequence ?? NO_ENTRY) === blamed) {
+        this.#spaced.delete(actor);
+        suspects.set(actor.key, undefined);
+        poison(actor, entry);
+      } else if (deaths === 0 || clock.now() >= startMs + waitMs) {
+        if (!locks.take('spacing')) {
+          this.#poll();
+          return;
+        }
+        this.#spaced.delete(actor);
+        this.#queued.set(actor, trial);
+        this.#spacing = { actor, untilMs: undefined };
+        return;
+      }
+    }
+  }
+
+  #beginTrial(): void {
+    const { locks, transaction, clock } = this.#options;
+    const isOverdue = clock.now() - (this.#lockedMs ?? clock.now()) > LOCK.holdMs;
+    if (this.#lockedMs !== undefined && (this.#queued.size === 0 || isOverdue)) {
+      this.#lockedMs = undefined;
+      this.#isYielding = isOverdue;
+      this.#release();
+    }
+    if (this.#queued.size === 0) return;
+    if (this.#isYielding || !locks.take('step')) {
+      this.#poll();
+      return;
+    }
+    this.#lockedMs ??= clock.now();
+    const trial = this.#queued.values().next().value!;
+    const { actor, sequence } = trial;
+    this.#queued.delete(actor);
+    if (!isPending(trial)) {
+      clock.requestTurn();
+      return;
+    }
+    this.#trial = trial;
+    this.#mark(actor, { marked: sequence, isShared: false });
+    transaction.afterDurable(() => {
+      trial.hasStarted = true;
+      if (isPending(trial)) trial.start();
+    });
+  }
+
+  #endTrial({ actor, sequence }: Trial): void {
+    const { suspects, locks, clock, advance } = this.#options;
+    const period = this.#period!;
+    const nowMs = clock.now();
+    this.#trial = undefined;
+    period.lastTrialMs = nowMs;
+    if (sequence === NO_ENTRY) this.#loaded.add(actor);
+    else this.#loaded.delete(actor);
+    if (this.#hasPromises(actor)) this.#busy.add(actor);
+    const watchMs = this.#hasPromises(actor) ? period.watchMs : WATCH_MS;
+    const untilMs = this.#watched.get(actor) ?? nowMs + watchMs;
+    if (this.#hasRunningCode(actor) && nowMs < untilMs) {
+      const { deaths, sharedDeaths } = suspects.get(actor.name) ?? UNSUSPECTED;
+      const spacing = this.#spacing?.actor === actor ? this.#spacing : undefined;
+      const part = deaths > 0 ? 1 : Math.min(1, SPREAD ** sharedDeaths / locks.suspects);
+      if (spacing !== undefined && spacing.untilMs === undefined) {
+        spacing.untilMs = nowMs + part * watchMs;
+        clock.after(part * watchMs, () => {});
+      }
+      this.#watched.set(actor, untilMs);
+      this.#mark(actor, { marked: NO_ENTRY, isShared: spacing === undefined || part < 1 });
+    } else {
+      this.#unwatch(actor);
+    }
+    if (actor.state !== 'evicted') advance(actor);
+  }
+
+  #mark({ key, name }: ManagedActor, marker: Pick<Suspect, 'marked' | 'isShared'>): void {
+    const { suspects } = this.#options;
+    suspects.set(key, { ...(suspects.get(name) ?? UNSUSPECTED), ...marker });
+  }
+
+  /** Removes the marker of an actor, and its whole record unless the entry that is blamed is still to come. */
+  #unwatch(actor: ManagedActor): void {
+    const { suspects } = this.#options;
+    if (this.#trial?.actor === actor) return;
+    this.#watched.delete(actor);
+    const suspect = suspects.get(actor.name);
+    const isBlamed = suspect?.blamed !== undefined && suspect.blamed === actor.mailbox.at(0)?.sequence;
+    suspects.set(actor.key, isBlamed ? { ...suspect, marked: undefined } : undefined);
+  }
+
+  /** Releases the locks that this shard no longer needs, once its markers are durably gone. */
+  #release(): void {
+    const { locks, transaction, clock } = this.#options;
+    transaction.afterDurable(() => {
+      if (this.#lockedMs === undefined) locks.release('step');
+      if (this.#spacing === undefined) locks.release('spacing');
+      if (!this.#isYielding) return;
+      clock.after(LOCK.pollMs, () => {
+        this.#isYielding = false;
+      });
+    });
+  }
+
+  #poll(): void {
+    if (this.#isPollScheduled) return;
+    this.#isPollScheduled = true;
+    this.#options.clock.after(LOCK.pollMs, () => {
+      this.#isPollScheduled = false;
+    });
+  }
+}
+
+/** Returns whether the work of a trial has neither finished nor become obsolete. */
+function isPending({ actor, activation, sequence }: Trial): boolean {
+  if (actor.activation !== activation) return false;
+  if (sequence === NO_ENTRY) return actor.state === 'loading';
+  return (
+    (actor.state === 'loading' || actor.state === 'running') && actor.mailbox.at(0)?.sequence === sequence
+  );
+}

@@ -1,0 +1,62 @@
+import type { JournalView } from '../../../../actors/storage/journal.ts';
+import type { Writes } from '../../data/records.ts';
+import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import type { Transaction } from '../storage/transaction.ts';
+import {
+  type Runs,
+  readRuns,
+  readSuspects,
+  runsWrite,
+  STEADY,
+  type Suspect,
+  suspectWrite,
+} from './records.ts';
+
+/** Keeps the records of a shard's probation in memory, and writes their changes. */
+export class Suspects {
+  readonly #transaction: Transaction;
+  readonly #byName = new Map<string, readonly [ActorKey, Suspect]>();
+  readonly #changed = new Map<string, ActorKey>();
+  #runs: Runs;
+  #storedRuns: Runs;
+
+  constructor(journal: JournalView, transaction: Transaction) {
+    this.#transaction = transaction;
+    this.#runs = readRuns(journal) ?? STEADY;
+    this.#storedRuns = this.#runs;
+    for (const entry of readSuspects(journal)) this.#byName.set(uniqueName(entry[0]), entry);
+  }
+
+  get runs(): Runs {
+    return this.#runs;
+  }
+
+  get all(): (readonly [ActorKey, Suspect])[] {
+    return [...this.#byName.values()];
+  }
+
+  updateRuns(changes: Partial<Runs>): void {
+    this.#runs = { ...this.#runs, ...changes };
+    this.#transaction.hurry();
+  }
+
+  get(name: string): Suspect | undefined {
+    return this.#byName.get(name)?.[1];
+  }
+
+  set(key: ActorKey, suspect: Suspect | undefined): void {
+    const name = uniqueName(key);
+    if (suspect === undefined) this.#byName.delete(name);
+    else this.#byName.set(name, [key, suspect]);
+    this.#changed.set(name, key);
+    this.#transaction.hurry();
+  }
+
+  collect(writes: Writes): void {
+    if (this.#runs !== this.#storedRuns) writes?.push(runsWrite(this.#runs));
+    this.#storedRuns = this.#runs;
+    if (this.#changed.size === 0) return;
+    for (const [name, key] of this.#changed) writes?.push(suspectWrite(key, this.get(name)));
+    this.#changed.clear();
+  }
+}
