@@ -15,6 +15,7 @@ import { AddressingWorkload } from './addressing/addressing-workload.ts';
 import { ChainWorkload } from './chains/chain-workload.ts';
 import { DeployWorkload } from './deploys/deploy-workload.ts';
 import { Rollout } from './deploys/rollout.ts';
+import { FleetWorkload } from './fleet/fleet-workload.ts';
 import { GrowthWorkload } from './growth/growth-workload.ts';
 import { KeyWorkload } from './keys/key-workload.ts';
 import { OperatorWorkload } from './operator/operator-workload.ts';
@@ -96,6 +97,7 @@ const OPTIONAL = {
   search: SearchWorkload,
   probes: ProbeWorkload,
   inbox: InboxWorkload,
+  fleet: FleetWorkload,
 };
 
 type OptionalWorkloads = { [Name in keyof typeof OPTIONAL]?: InstanceType<(typeof OPTIONAL)[Name]> };
@@ -149,7 +151,12 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     if (rollout !== undefined) watchForConfig(this.host, this.violations);
     this.#random = derivedRandom(seed, 'system');
     const length =
-      settings.retention || settings.restores || settings.growth || settings.streams || settings.keys
+      settings.retention ||
+      settings.restores ||
+      settings.growth ||
+      settings.streams ||
+      settings.keys ||
+      settings.fleet
         ? 0
         : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
     this.#actors = Array.from({ length }, (_, index) => `actor-${index}`);
@@ -167,7 +174,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const { history, links, crashes, failovers, executorCrashes, leases } = this.world;
     const sum = (countOf: (link: SenderLink) => number): number =>
       [...links.values()].reduce((total, link) => total + countOf(link), 0);
-    const optional = [...CHECKED_WITH_HISTORY, ...CHECKED_AT_REST].map(
+    const optional = [...CHECKED_WITH_HISTORY, ...CHECKED_AT_REST, 'fleet' as const].map(
       (name) => this.#optional[name]?.counts,
     );
     return {
@@ -248,6 +255,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       tickets: () => this.#optional.operator!,
       links: () => this.#optional.chains!,
       wallets: () => this.#optional.restores!,
+      fleet: () => this.#optional.fleet!,
       probes: leases,
     });
     if (settings.restores) {
@@ -262,7 +270,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     await this.#workload.startActors(this.#owner);
     for (const sender of this.#senders) this.#startSender(sender);
     this.#lateSender = this.violations.watch(this.#connectLate());
-    for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules'] as const)
+    for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules', 'fleet'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
     if (settings.streams) this.#runInBackground(this.#add('streams').run([...clients.values()]));
     for (const name of ['growth', 'keys'] as const)
@@ -441,7 +449,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     const dueMs = responded!.ms + SLEEP_MS;
     const deadlineMs = Math.max(dueMs, this.#recoveredMs) + lateMsMax;
     while (!effects.some(({ entry }) => entry === timerOf(id))) {
-      if (clock.now() > deadlineMs)
+      if (clock.now() > Math.max(deadlineMs, this.world.trialsEndMs))
         throw new Violation(
           delaysEndWhenDue.name,
           `the delay of ${id} was due at ${dueMs} ms, but has not expired`,

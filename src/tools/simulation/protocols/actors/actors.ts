@@ -25,9 +25,9 @@ export const actors: SimulatedProtocol = {
     'p2a',
     'p2b',
   ],
-  // Longer than the checks wait for lost reports, so that a failure names the violated invariant instead of
-  // timing out.
-  recoveryMsMax: 30_000,
+  // Longer than the troubles of a fleet last and the checks wait for lost reports, so that a failure names the
+  // violated invariant instead of timing out.
+  recoveryMsMax: 90_000,
   sizes: (_faults, run) => (run && settingsOf(run.seed, run.settings).partitioned ? HOSTS : [2, 3, 3, 3]),
   settings: ACTOR_EXPERIMENT_RULE,
   workloads: [

@@ -80,6 +80,11 @@ export interface ActorExperimentSettings extends Limits {
   readonly keys: boolean;
   /** Whether actors are searched by attribute during deploys. No seed draws this workload, and it implies `deploys`. */
   readonly search: boolean;
+  /**
+   * Whether a process cannot commit, keeps dying or has a wrong clock, or an actor kills its process. No seed draws this
+   * workload. It runs alone, and implies the mode `postgres`.
+   */
+  readonly fleet: boolean;
   /** The longest delay before an executor receives a frame. Only `growth` draws one, and partitions ignore it. */
   readonly lagMs: number;
   /** The number of shards. This and the following settings apply only to `postgres`. */
@@ -120,6 +125,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   schedules: flag,
   streams: flag,
   search: flag,
+  fleet: flag,
   lagMs: milliseconds(0, 15),
   shards: whole(1, 64),
   leaseMs: milliseconds(100, 5000),
@@ -159,6 +165,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     schedules: false,
     streams: false,
     search: false,
+    fleet: false,
     lagMs: 0,
     shards: later.integer(1, 4),
     leaseMs: later.integer(300, 700),
@@ -204,6 +211,8 @@ function partitionedFrom(drawn: ActorExperimentSettings, random: Random): ActorE
 export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>): ActorExperimentSettings {
   const random = derivedRandom(seed, 'settings');
   const drawn = drawSettings(random, derivedRandom(seed, 'later settings'));
+  if (given.fleet)
+    return { ...drawn, ...given, ...NO_WORKLOADS, ...PREDICTABLE, mode: 'postgres', partitioned: false };
   const isRequested = given.partitioned ?? (given.partitions === undefined ? undefined : true);
   if (isRequested && !isReplicated(given.mode ?? 'raft'))
     throw new BadOptionError('settings.mode', given.mode, "'raft' or 'paxos' for a run with partitions");

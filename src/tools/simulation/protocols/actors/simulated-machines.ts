@@ -3,6 +3,7 @@ import { type Clock, pause } from '../../../../../actors/core/world.ts';
 import { isError } from '../../../../../actors/support/realms.ts';
 import { type Codec, idempotencyKey } from '../../../../../machines/actor-system/index.ts';
 import type { LinkEnvironment } from './chains/link-machine.ts';
+import type { FleetEnvironment } from './fleet/fleet-machines.ts';
 import { createTicket, type Ticket, type TicketEnvironment } from './operator/ticket-machine.ts';
 import { createProbe, type Probe, type ProbeEnvironment } from './partitions/probe-machine.ts';
 import { createRecorder, type Recorder, type SideEffect } from './recorder/recorder-machine.ts';
@@ -38,6 +39,7 @@ interface Environments {
   readonly tickets: () => TicketEnvironment;
   readonly links: () => LinkEnvironment;
   readonly wallets: () => WalletEnvironment;
+  readonly fleet: () => FleetEnvironment;
   readonly probes: ProbeEnvironment | undefined;
 }
 

@@ -125,7 +125,7 @@ export class DeployWorkload extends OptionalWorkload<DeployClient> {
       members: new Map(members),
       notes: this.#notes,
       overflows,
-      deployedMs: this.#deployedMs,
+      deployedMs: Math.max(this.#deployedMs, this.world.trialsEndMs),
     };
     assertInvariants(DEPLOY_INVARIANTS, this.#evidence);
   }

@@ -33,6 +33,7 @@ export function postgresStrikes(world: PostgresWorld, faults: Strengths): NonNul
     late: weighted(3, ({ random }) => {
       network.lateProbability = upTo(LATE_PROBABILITY_MAX, random);
       network.lateMsMax = late;
+      network.timeoutProbability = upTo(1, random);
     }),
     'slow-disk': weighted(1, ({ random }) => {
       server.flushMsMax = 1 + upTo(slowDisk, random);

@@ -10,18 +10,18 @@ import type {
   ShardLoad,
   View,
 } from '../../../../../actor-system/backends/postgres/database.ts';
-import { PostgresError } from '../../../../../actor-system/backends/postgres/errors.ts';
+import { PostgresError, STATEMENT_TIMEOUT } from '../../../../../actor-system/backends/postgres/errors.ts';
 import type { Finish, Listener, SimulatedServer } from './simulated-server.ts';
 
 /** The time until a member notices a failed request. A few failures are silent, and take a timeout. */
 const FAILURE = { msMax: 20, timeoutProbability: 0.2, timeoutMsMax: 200 };
 const UNAVAILABLE = new PostgresError('SYNOD_POSTGRES_UNAVAILABLE', 'the simulated connection has failed');
-// A member sends its errors to its clients, and a stack would make those frames differ between runs.
-delete UNAVAILABLE.stack;
+const TIMEOUT = new PostgresError(STATEMENT_TIMEOUT, 'the simulated statement has timed out');
+const DENIED = new PostgresError('SYNOD_POSTGRES_PRIVILEGE', 'the simulated role may not write');
 
 /** The network between all members and the server. Faults change its fields. */
 export class DatabaseNetwork {
-  readonly counts = { lostRequests: 0, lostResponses: 0, lateRequests: 0 };
+  readonly counts = { lostRequests: 0, lostResponses: 0, lateRequests: 0, abandonedCommits: 0 };
   latencyMsMax = 0.5;
   requestLossProbability = 0;
   responseLossProbability = 0;
@@ -30,6 +30,10 @@ export class DatabaseNetwork {
   lateMsMax = 0;
   /** The time until which each node cannot reach the server. */
   readonly cutUntilMs = new Map<string, number>();
+  /** The probability that the member takes a failed commit for a timeout, and sends a smaller one. */
+  timeoutProbability = 0;
+  /** The nodes whose writes the server rejects, and whether their probes show that. */
+  readonly denied = new Map<string, { readonly failsProbes: boolean }>();
 
   /** Also drops the late requests. */
   heal(): void {
@@ -38,6 +42,7 @@ export class DatabaseNetwork {
     this.responseLossProbability = 0;
     this.lateProbability = 0;
     this.lateMsMax = 0;
+    this.timeoutProbability = 0;
     this.cutUntilMs.clear();
   }
 }
@@ -51,6 +56,8 @@ export interface SimulatedDatabaseOptions {
   readonly worldClock: Clock;
   /** Carries the responses, which wait while the node is paused. */
   readonly nodeClock: Clock;
+  /** Returns the time by the database's clock. */
+  readonly timeMs: () => number;
   readonly notifications: boolean;
   /** Called with each renewal, and with the last view that the member has received. */
   readonly renewing: (renewal: Renewal, view: View | undefined) => void;
@@ -71,10 +78,13 @@ export class SimulatedDatabase implements Database {
   }
 
   renew(renewal: Renewal, respond: Respond<View>): void {
-    const { server, renewing, viewed } = this.#options;
+    const { server, timeMs, renewing, viewed } = this.#options;
     renewing(renewal, this.#view);
     this.#request<View>(
-      (finish) => server.renew(renewal, finish),
+      (finish) =>
+        server.renew(renewal, (view) =>
+          finish(view && renewal.readsClock ? { ...view, timeMs: timeMs() } : view),
+        ),
       (view) => {
         this.#view = view ?? this.#view;
         if (view !== undefined) viewed(view);
@@ -84,9 +94,26 @@ export class SimulatedDatabase implements Database {
   }
 
   commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void {
+    const { node, server, network, random } = this.#options;
+    const isDenied = network.denied.has(node) && commits.some(({ records }) => records.size > 0);
+    const errorOf = (): PostgresError => {
+      if (isDenied) return DENIED;
+      if (network.timeoutProbability === 0 || random.next() >= network.timeoutProbability) return UNAVAILABLE;
+      network.counts.abandonedCommits += 1;
+      return TIMEOUT;
+    };
     this.#request<readonly number[]>(
-      (finish) => this.#options.server.commit(commits, finish),
-      (fenced) => respond(fenced ?? UNAVAILABLE),
+      (finish) => (isDenied ? finish(undefined) : server.commit(commits, finish)),
+      (fenced) => respond(fenced ?? errorOf()),
+    );
+  }
+
+  probe(_member: string, respond: Respond<null>): void {
+    const { node, network } = this.#options;
+    const isDenied = network.denied.get(node)?.failsProbes === true;
+    this.#request<null>(
+      (finish) => finish(isDenied ? undefined : null),
+      (result) => respond(result === null ? null : isDenied ? DENIED : UNAVAILABLE),
     );
   }
 

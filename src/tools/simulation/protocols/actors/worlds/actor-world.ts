@@ -18,12 +18,14 @@ import {
 import { WatchedWorld } from '../../watched-world.ts';
 import * as lastRelease from '../deploys/release-3.ts';
 import type { NodeCode } from '../deploys/rollout.ts';
+import { FLEET_MACHINES_URL, pulse, resident } from '../fleet/fleet-machines.ts';
+import { Processes } from '../fleet/processes.ts';
 import { document, GROWTH_MACHINES_URL } from '../growth/growth-machines.ts';
 import { codecs } from '../growth/random-edits.ts';
 import { KEY_MACHINES_URL, till } from '../keys/key-machines.ts';
 import type { LeaseWatch } from '../partitions/lease-watch.ts';
 import { groupBy } from '../recorder/evidence.ts';
-import { History, type Observed } from '../recorder/history.ts';
+import { callError, History, type Observed } from '../recorder/history.ts';
 import type { ActorClient } from '../recorder/sender.ts';
 import { link, RECOVERY_MACHINES_URL, wallet } from '../recovery-machines.ts';
 import { SCHEDULE_MACHINES_URL, ticker } from '../schedules/schedule-machines.ts';
@@ -38,11 +40,23 @@ import { type StoredActor, type StoredShard, storedShardOn } from './stored-shar
 
 /** The machines and codecs of all workloads. */
 export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; readonly codecs: Codecs } = {
-  machines: machinesOf({ ...lastRelease, link, wallet, document, label, narrator, ticker, till }),
+  machines: machinesOf({
+    ...lastRelease,
+    link,
+    wallet,
+    document,
+    label,
+    narrator,
+    ticker,
+    till,
+    resident,
+    pulse,
+  }),
   codecs,
 };
 
 function machinesUrlOf({
+  fleet,
   growth,
   keys,
   schedules,
@@ -50,6 +64,7 @@ function machinesUrlOf({
   chains,
   restores,
 }: ActorExperimentSettings): string {
+  if (fleet) return FLEET_MACHINES_URL;
   if (streams) return STREAM_MACHINES_URL;
   if (schedules) return SCHEDULE_MACHINES_URL;
   if (keys) return KEY_MACHINES_URL;
@@ -87,6 +102,7 @@ export const BACKUP_WAIT_MS = 1000;
 export const BACKUP_PAUSE_MS = 50;
 /** `loseLate` spares the frames that arrive within 100 ms. */
 const DRAIN_MS = 101;
+const TRIALS_MS = 12_000;
 
 /** Writes a backup to the empty disks of all nodes, as `restoreBackup` writes it to a new folder. */
 export type Backup = () => Promise<void>;
@@ -100,6 +116,8 @@ export abstract class ActorWorld extends WatchedWorld {
   readonly history: History;
   readonly settings: ActorExperimentSettings;
   readonly links = new Map<string, SenderLink>();
+  /** Used only with `fleet`. */
+  readonly processes: Processes = new Processes();
   /** Crashes and restarts the nodes. */
   abstract readonly group: NodeGroup;
   /** The number of executors on each node. */
@@ -111,12 +129,15 @@ export abstract class ActorWorld extends WatchedWorld {
   executorCrashes = 0;
   /** Whether a running process has lost a shard. Until it notices, it may still start promises. */
   hadStaleOwner = false;
+  /** Until this time, an actor may wait for its trial, because its code was running during a crash. */
+  trialsEndMs = 0;
   /** Undefined unless the system has partitions. */
   readonly leases: LeaseWatch | undefined;
   protected readonly groupOptions: NodeGroupOptions = {
     onNodeEnded: (_node, error) => {
       if (error !== undefined) this.violations.record(error);
     },
+    onWarning: (warning) => this.noteWarning(warning),
   };
   readonly #seed: number;
   readonly #isReplicated: boolean;
@@ -146,6 +167,7 @@ export abstract class ActorWorld extends WatchedWorld {
       damaged: 'refuse',
       ...(lagMs > 0 && { loadWorker: laggingExecutors(lagMs, derivedRandom(seed, 'lag')) }),
       ...(leases && { loadWorker: leases.loadWorker }),
+      ...(settings.fleet && { loadWorker: this.processes.loadWorker }),
       onLife: (event, error) => this.#onLifecycleEvent(event, error),
     });
     this.history = new History(this.host.clock, settings);
@@ -234,6 +256,11 @@ export abstract class ActorWorld extends WatchedWorld {
     this.leases?.noteCrash(node);
     this.crashes += 1;
     this.history.noteDisruption();
+  }
+
+  protected noteWarning(warning: Error): void {
+    if (callError(warning).code === 'SYNOD_ACTOR_SUSPECTED')
+      this.trialsEndMs = this.host.clock.now() + TRIALS_MS;
   }
 
   protected addLink(name: string, clientRole: string): SenderLink {

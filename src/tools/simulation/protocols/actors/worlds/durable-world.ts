@@ -1,6 +1,7 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import { actorSystemProgram } from '../../../../../../machines/actor-system/backends/local.ts';
 import { SHARD } from '../../../../../../machines/actor-system/messages/client-messages.ts';
+import { trialMemory } from '../../../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import { LocalBackend } from '../../../../../actor-system/backends/local/local-backend.ts';
 import { Actors } from '../../../../../actor-system/references/actors.ts';
 import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
@@ -34,7 +35,12 @@ export class DurableWorld extends ActorWorld {
 
   constructor(options: SystemOptions, settings: ActorExperimentSettings, rollout?: Rollout) {
     const programOf = (node: string) =>
-      actorSystemProgram({ ...programOptions(settings, rollout?.codeOf(node)), isDurable: true });
+      actorSystemProgram({
+        ...programOptions(settings, rollout?.codeOf(node)),
+        isDurable: true,
+        // Each node stands for a process.
+        trialMemory: trialMemory(options.nodes.length),
+      });
     super(options, settings, programOf, options.instruments);
     this.group = new LocalBackend(this.host, this.groupOptions);
   }

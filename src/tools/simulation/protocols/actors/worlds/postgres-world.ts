@@ -33,7 +33,8 @@ import { ActorWorld, type Backup, CLIENT_CODE, OWNER, programOptions } from './a
 import { type StoredShard, storedShardIn } from './stored-shard.ts';
 
 const ABSENCE_MS_MAX = 300;
-const BALANCE = { pollMs: 20, patienceMs: 8000 };
+/** After young members have died, or a member could not commit, shards stay where they are for a number of leases. */
+const BALANCE = { pollMs: 20, patienceMs: 8000, leases: 20 };
 const CONNECT_MS_MAX = 1000;
 
 /** One incarnation of a node. */
@@ -50,10 +51,10 @@ interface SimulatedMember {
 function placeClients(
   clients: readonly string[],
   { seed, nodes }: SystemOptions,
-  hasDeploys: boolean,
+  replacesAll: boolean,
 ): Map<string, string> {
   const random = derivedRandom(seed, 'clients of members');
-  const free = hasDeploys ? [] : nodes.slice(0, -1);
+  const free = replacesAll ? [] : nodes.slice(0, -1);
   let next = nodes.length;
   return new Map(
     clients.map((name) => [
@@ -77,7 +78,14 @@ export class PostgresWorld extends ActorWorld {
   readonly #random: Random;
   readonly #members = new Map<string, SimulatedMember>();
   readonly #replacements = new Map<string, Promise<void>>();
-  readonly #counts = { handovers: 0, takeovers: 0, lostLeases: 0, closedMembers: 0, rewinds: 0 };
+  readonly #counts = {
+    handovers: 0,
+    takeovers: 0,
+    lostLeases: 0,
+    closedMembers: 0,
+    rewinds: 0,
+    clockWarnings: 0,
+  };
   #owner: ActorSystem<RecorderModule> | undefined;
   #lastMember = 0;
   #phase: 'starting' | 'faulty' | 'healed' = 'starting';
@@ -89,7 +97,7 @@ export class PostgresWorld extends ActorWorld {
     senders: readonly string[],
     rollout?: Rollout,
   ) {
-    const clientNodes = placeClients([OWNER, ...senders], options, settings.deploys);
+    const clientNodes = placeClients([OWNER, ...senders], options, settings.deploys || settings.fleet);
     const node = clientNodes.get(OWNER)!;
     // The backend expects its own node to be the first that starts.
     const nodes = [...new Set([node, ...options.nodes, ...clientNodes.values()])];
@@ -111,7 +119,7 @@ export class PostgresWorld extends ActorWorld {
     this.group = new PostgresBackend(
       { id: OWNER, node, shards, runsActors: this.#nodes.includes(node), backUp, writeInTransaction },
       this.host,
-      { ...this.groupOptions, onWarning: (warning) => this.#noteWarning(warning) },
+      this.groupOptions,
     );
   }
 
@@ -159,6 +167,7 @@ export class PostgresWorld extends ActorWorld {
       ...CLIENT_CODE,
       calls: new CallScope(),
       mayRewind: true,
+      sequenceOf: link.sequenceOf,
       ...this.history.listener(name),
     });
     // A system receives reports only after it has reached the shards.
@@ -205,7 +214,8 @@ export class PostgresWorld extends ActorWorld {
   override async recovered(): Promise<void> {
     const { clock } = this.host;
     await Promise.all(this.#replacements.values());
-    for (const untilMs = clock.now() + BALANCE.patienceMs; ; await pause(clock, BALANCE.pollMs)) {
+    const patienceMs = BALANCE.patienceMs + BALANCE.leases * this.settings.leaseMs;
+    for (const untilMs = clock.now() + patienceMs; ; await pause(clock, BALANCE.pollMs)) {
       const members = this.nodes.map((node) => this.#members.get(node)!.id);
       const ownership = { members, tables: this.server.durable };
       const violation = violationIn(() => assertInvariants([shardsEndUpBalanced], ownership));
@@ -262,6 +272,7 @@ export class PostgresWorld extends ActorWorld {
       random: this.#random,
       worldClock: this.host.clock,
       nodeClock: context.clock,
+      timeMs: () => this.host.timeMs,
       viewed: (view) => this.#noteView(view),
       renewing: (renewal, view) =>
         violations.runCheck(() => assertInvariants([shardsMoveToTheLatestRelease], { renewal, view })),
@@ -277,7 +288,8 @@ export class PostgresWorld extends ActorWorld {
           },
         }
       : undefined;
-    return memberProgram(context, { id, shards, leaseMs, actors }, database);
+    const wallClock = settings.fleet && this.processes.wallClockOf(node, context as Required<ProgramContext>);
+    return memberProgram({ ...context, ...wallClock }, { id, shards, leaseMs, actors }, database);
   }
 
   async #replace(node: string, absenceMs: number, upgrades: boolean): Promise<void> {
@@ -309,10 +321,12 @@ export class PostgresWorld extends ActorWorld {
       this.history.noteHandOver();
   }
 
-  #noteWarning(warning: Error): void {
+  protected override noteWarning(warning: Error): void {
+    super.noteWarning(warning);
     const { code } = callError(warning);
     this.violations.runCheck(() => checkWarning(warning, this.server.timeline > 0));
     if (code === 'SYNOD_POSTGRES_REWOUND') this.#counts.rewinds += 1;
+    if (code === 'SYNOD_POSTGRES_CLOCK') this.#counts.clockWarnings += 1;
     if (code !== 'SYNOD_LEASE_LOST') return;
     this.#counts.lostLeases += 1;
     this.history.noteDisruption();

@@ -1,0 +1,75 @@
+// The machines module of runs with `fleet`.
+import type { EventObject } from 'xstate';
+import { assign, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
+import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import { environmentsOf } from '../simulated-machines.ts';
+
+export * from '../simulated-machines.ts';
+
+export const FLEET_MACHINES_URL: string = import.meta.url;
+export const BEAT_MS = 400;
+
+export interface FleetEnvironment {
+  /** Kills the process of the calling actor, unless the fault has been repaired. */
+  kill(afterMs?: number, signal?: AbortSignal): void;
+  beat(): void;
+}
+
+export type ResidentEvent =
+  | { readonly type: 'count' | 'killInAction' | 'killInAssign' }
+  /** Starts a promise that never ends. */
+  | { readonly type: 'work'; readonly killsAfterMs?: number };
+
+interface Input {
+  readonly run: string;
+}
+
+interface ResidentContext extends Input {
+  readonly count: number;
+}
+
+const fleetOf = ({ run }: Input): FleetEnvironment => environmentsOf(run).fleet();
+
+export const resident: Statechart<ResidentContext, ResidentEvent, Input> = setup({
+  types: {} as { context: ResidentContext; input: Input; events: ResidentEvent },
+  actors: {
+    work: fromPromise<never, Input & { readonly killsAfterMs?: number }>(({ input, signal }) => {
+      if (input.killsAfterMs !== undefined) fleetOf(input).kill(input.killsAfterMs, signal);
+      return new Promise(() => {});
+    }),
+  },
+}).createMachine({
+  id: 'resident',
+  context: ({ input }) => ({ ...input, count: 0 }),
+  initial: 'idle',
+  states: {
+    idle: { on: { work: 'working' } },
+    working: { invoke: { src: 'work', input: ({ context, event }) => ({ ...event, run: context.run }) } },
+  },
+  on: {
+    count: { actions: assign({ count: ({ context }) => context.count + 1 }) },
+    killInAction: { actions: ({ context }) => fleetOf(context).kill() },
+    // This step runs before its event is stored.
+    killInAssign: {
+      actions: assign(({ context }) => {
+        fleetOf(context).kill();
+        return {};
+      }),
+    },
+  },
+});
+
+export const pulse: Statechart<Input, EventObject, Input> = setup({
+  types: {} as { context: Input; input: Input; events: EventObject },
+}).createMachine({
+  id: 'pulse',
+  context: ({ input }) => input,
+  initial: 'waiting',
+  states: {
+    waiting: {
+      after: {
+        [BEAT_MS]: { target: 'waiting', reenter: true, actions: ({ context }) => fleetOf(context).beat() },
+      },
+    },
+  },
+});
