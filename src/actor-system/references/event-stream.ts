@@ -21,7 +21,7 @@ export function streamEvents<Event>(
   const { after, signal, onOpen } = options ?? {};
   const name = describeActor(key);
   let cancelRead: Cancel | undefined;
-  let hasReturned = false;
+  let hasEnded = false;
   const interrupt = (): void => cancelRead?.();
   const checkSignal = (): void => {
     if (signal?.aborted)
@@ -34,7 +34,7 @@ export function streamEvents<Event>(
 
   async function* generate(): AsyncGenerator<StreamedEvent<Event>, void> {
     let cursor: EventCursor = { after, writer: undefined };
-    while (!hasReturned) {
+    while (!hasEnded) {
       checkSignal();
       const read = client.readEvents(key, cursor);
       cancelRead = read.cancel;
@@ -55,13 +55,15 @@ export function streamEvents<Event>(
   }
 
   const generator = generate();
-  const finish = generator.return.bind(generator);
-  // A generator would otherwise return only after its pending `next`, which may wait forever.
-  generator.return = (value) => {
-    hasReturned = true;
-    interrupt();
-    return finish(value);
-  };
+  // A generator queues both methods behind its pending `next`, which may wait forever.
+  for (const method of ['return', 'throw'] as const) {
+    const finish = generator[method].bind(generator);
+    generator[method] = (value: never) => {
+      hasEnded = true;
+      interrupt();
+      return finish(value);
+    };
+  }
   return generator;
 }
 

@@ -108,12 +108,14 @@ export function connectActor<Machine extends AnyStateMachine = AnyStateMachine, 
       }
     }
     const generator = generate();
-    const finish = generator.return.bind(generator);
-    // A generator would otherwise return only after its pending `next`, which may wait forever.
-    generator.return = (value) => {
-      end();
-      return finish(value);
-    };
+    // A generator queues both methods behind its pending `next`, which may wait forever.
+    for (const method of ['return', 'throw'] as const) {
+      const finish = generator[method].bind(generator);
+      generator[method] = (value: never) => {
+        end();
+        return finish(value);
+      };
+    }
     return generator;
   }
 

@@ -258,7 +258,7 @@ describe('connectActor', () => {
     expect(cause).to.include({ code: 'SYNOD_NOT_REACHED' });
   });
 
-  it('ends a stream of events at a gap, at its signal and when the reader returns', async () => {
+  it('ends a stream of events at a gap, at its signal and when the reader returns or throws', async () => {
     const cart = await newCart();
     await cart.send({ type: 'shout', count: EVENTS_MAX + 1 });
     const actor = connect(cart.id, serve(system(), { streamsMax: 2 }));
@@ -269,6 +269,11 @@ describe('connectActor', () => {
     expect(await codeOf(all(aborted))).to.equal('SYNOD_GIVEN_UP');
     const returned = actor.events({ after, onOpen: () => void returned.return() });
     expect(await all(returned)).to.deep.equal([]);
+    const thrown = actor.events({
+      after,
+      onOpen: () => void thrown.throw(new Error('planned')).catch(() => {}),
+    });
+    expect(await all(thrown)).to.deep.equal([]);
   });
 
   it('reports a gap if it misses events before it has received its first', async () => {

@@ -166,6 +166,16 @@ describe('actor.events', () => {
     expect(await next).to.include({ done: true });
   });
 
+  it('ends a waiting reader when an error is thrown into its iterator', async () => {
+    await using system = await start();
+    const iterator = system.actor.events();
+    const next = iterator.next();
+    await system.settle();
+    const thrown = new Error('planned');
+    expect(await iterator.throw(thrown).catch((error) => error)).to.equal(thrown);
+    expect(await next).to.include({ done: true });
+  });
+
   it('lets virtual time skip ahead while a reader waits', async () => {
     await using system = await start();
     const reader = follow(system.actor);
