@@ -59,7 +59,9 @@ const MISPLACED_PASSWORD = /^\w+:\/\/[^/?#]*[/?#][^=]*@/;
 export function postgresSettings(target: unknown): PostgresSettings {
   const hasOptions = isObject(target) && isObjectLiteral(target) && Object.keys(target).length > 0;
   const options = (hasOptions ? target : { connectionString: target }) as PostgresOptions;
-  const { schema = DEFAULT_SCHEMA, shards, leaseMs = DEFAULT_LEASE_MS, ...client } = options;
+  const { schema = DEFAULT_SCHEMA, shards, leaseMs = DEFAULT_LEASE_MS, ...others } = options;
+  // The `options` of a pool have a password that is not enumerable.
+  const client = withVisibleKey('password' in options ? { ...others, password: options.password } : others);
   checkOption(SCHEMA_RULE, schema, 'postgres.schema');
   checkOption(SHARDS_RULE, shards, 'postgres.shards');
   checkOption(milliseconds(100, 3_600_000), leaseMs, 'postgres.leaseMs');
@@ -76,6 +78,15 @@ export function postgresSettings(target: unknown): PostgresSettings {
       );
   }
   return { schema, shards, leaseMs, client };
+}
+
+/**
+ * Returns a copy of the options of `pg` that can be passed to another thread. `pg` makes `ssl.key` non-enumerable in every
+ * object that it is given, and a structured clone omits such properties.
+ */
+export function withVisibleKey(client: PostgresSettings['client']): PostgresSettings['client'] {
+  const { ssl } = client;
+  return isObject(ssl) && 'key' in ssl ? { ...client, ssl: { ...ssl, key: ssl.key } } : client;
 }
 
 function checkConnectionString(value: unknown, name: string): void {

@@ -9,7 +9,7 @@ import { ActorSystem } from '../../system/actor-system.ts';
 import type { ActorBackup, BackUpOptions } from '../../system/back-up.ts';
 import type { BackendOptions } from '../backend-options.ts';
 import type { MemberActors } from './member/member-program.ts';
-import { type PostgresSettings, postgresSettings } from './options.ts';
+import { type PostgresSettings, postgresSettings, withVisibleKey } from './options.ts';
 import { type PostgresActorSystemStatus, PostgresBackend } from './postgres-backend.ts';
 import { releaseOf } from './release.ts';
 import { openSchema } from './sql/open-schema.ts';
@@ -59,7 +59,7 @@ async function openMember<Module>(
   const id = freshId();
   const bridge =
     typeof client.password === 'function' ? servePassword(client.password as () => string) : undefined;
-  const connection = { schema, client: bridge ? { ...client, password: undefined } : client };
+  const connection = { schema, client: withVisibleKey(bridge ? { ...client, password: undefined } : client) };
   const closing = new AbortController();
   const backUp = (file: string, options: BackUpOptions | undefined): Promise<ActorBackup> => {
     const { timeoutMs, signal = closing.signal } = limitsOf(options);

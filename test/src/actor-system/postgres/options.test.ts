@@ -1,8 +1,10 @@
 import { inspect } from 'node:util';
 import { expect } from 'chai';
+import pg from 'pg';
 import { connectActorSystem, createActorSystem } from 'synod';
 import { createTestSystem } from 'synod/testing';
 import { assign, createMachine, fromPromise, setup } from 'xstate';
+import { postgresSettings, withVisibleKey } from '../../../../src/actor-system/backends/postgres/options.ts';
 import { releaseOf } from '../../../../src/actor-system/backends/postgres/release.ts';
 import { moduleBeside } from '../../../files.ts';
 import { rejectionOf } from '../harness.ts';
@@ -48,6 +50,15 @@ describe('the postgres option', () => {
       );
       expect(error.message).to.include('because `postgres` is set');
     });
+
+  it('keeps the password and the private key that pg has hidden', () => {
+    const { options } = new pg.Pool({ password: SECRET, ssl: { key: Buffer.from('key') } });
+    const { client } = postgresSettings(options);
+    const expected = { password: SECRET, ssl: { key: new Uint8Array(Buffer.from('key')) } };
+    expect(structuredClone(client)).to.deep.include(expected);
+    new pg.Client(client as pg.ClientConfig);
+    expect(structuredClone(withVisibleKey(client))).to.deep.include(expected);
+  });
 
   it('is required for calls in a transaction', async () => {
     await using system = await createTestSystem({ machines: { idle: createMachine({}) } });
