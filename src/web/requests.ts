@@ -2,6 +2,7 @@
 import { SynodError } from '../../actors/support/errors.ts';
 import { checkOption, type Rule } from '../../actors/support/options.ts';
 import { AN_EVENT } from '../../machines/actor-system/api/responses.ts';
+import { roundingProblemIn } from '../support/json-text.ts';
 
 export const BODY_BYTES_MAX = 1024 * 1024;
 
@@ -48,7 +49,7 @@ export function checkBodySize(bytes: number, bytesMax: number): void {
   if (bytes > bytesMax) throw new BadRequestError(413, `the request body must be at most ${bytesMax} bytes`);
 }
 
-/** @throws BadRequestError if the body is too large or is not JSON. */
+/** @throws BadRequestError if the body is too large, is not JSON, or has an integer that would be rounded. */
 export async function bodyOf(body: AsyncIterable<Uint8Array>, bytesMax = BODY_BYTES_MAX): Promise<unknown> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
@@ -57,12 +58,18 @@ export async function bodyOf(body: AsyncIterable<Uint8Array>, bytesMax = BODY_BY
     checkBodySize(bytes, bytesMax);
     chunks.push(chunk);
   }
+  let text: string;
+  let value: unknown;
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)));
+    text = new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks));
+    value = JSON.parse(text);
   } catch {
     const hint = bytes === 0 ? '. It is empty, or a body parser of the server has consumed it' : '';
     throw new BadRequestError(400, `the request body must be JSON, in UTF-8${hint}`);
   }
+  const problem = roundingProblemIn(text, true);
+  if (problem !== undefined) throw new BadRequestError(400, problem);
+  return value;
 }
 
 /** Returns the key in an `Idempotency-Key` header, which servers decode as Latin-1. */

@@ -3,6 +3,7 @@ import { checkOption } from '../../../actors/support/options.ts';
 import { IDEMPOTENCY_KEY_RULE } from '../../actor-system/client/call-limits.ts';
 import { BadOptionError } from '../../errors.ts';
 import { EXIT_OK, UsageError } from '../../support/exit-status.ts';
+import { roundingProblemIn } from '../../support/json-text.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';
 import { eventFromJson, readOnlyFolder } from '../../tools/inspector/api/local-operator.ts';
 import type { ActorName, JsonEvent } from '../../tools/inspector/api/operator.ts';
@@ -112,13 +113,16 @@ function changeOne(actor: ActorName, { outcome, apply }: Change): Work {
 }
 
 function eventIn(text: string): JsonEvent {
+  const json = /^\s*[{["]/.test(text) ? text : JSON.stringify({ type: text });
   let event: Json;
   try {
-    event = /^\s*[{["]/.test(text) ? JSON.parse(text) : { type: text };
+    event = JSON.parse(json);
   } catch {
     // The parser's message quotes the text, which may contain secrets.
     throw new UsageError('the event is not valid JSON');
   }
+  const problem = roundingProblemIn(json, true);
+  if (problem !== undefined) throw new UsageError(problem);
   const { type } = event as Partial<JsonEvent>;
   if (typeof type !== 'string' || type === '')
     throw new UsageError(

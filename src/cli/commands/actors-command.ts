@@ -20,6 +20,7 @@ import {
 } from '../../actor-system/stored/check-actors.ts';
 import { openStoredActors } from '../../actor-system/stored/stored-actors.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { roundingProblemIn } from '../../support/json-text.ts';
 import { jsonLine } from '../../tools/inspector/http.ts';
 import { addChangeCommands } from '../actors/change-commands.ts';
 import { addReadCommands } from '../actors/read-commands.ts';
@@ -123,12 +124,16 @@ async function readConfig({ config, provide }: CheckArguments): Promise<unknown>
   if (!provide)
     throw new UsageError('--config is for the provide function, so it cannot be used with --no-provide');
   const text = await readInput(config);
+  let value: unknown;
   try {
-    return JSON.parse(text);
+    value = JSON.parse(text);
   } catch {
     // The parser's message quotes the text, which may contain secrets.
     throw new UsageError(`${nameOfInput(config)} is not valid JSON`);
   }
+  const problem = roundingProblemIn(text, false);
+  if (problem !== undefined) throw new UsageError(`${nameOfInput(config)}: ${problem}`);
+  return value;
 }
 
 /** Returns the code of a module by application: its `fromMachine` applications, and its exported machines. */

@@ -1,6 +1,7 @@
 import type { EventObject } from 'xstate';
 import type { ReplicatedActorSystem } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import type { ActorSystem } from '../../actor-system/system/actor-system.ts';
+import { roundingProblemIn } from '../../support/json-text.ts';
 import { type Argument, type Commands, command, word } from '../scenario/command.ts';
 import { LineError } from '../scenario/errors.ts';
 import type { ShellOutput, ShellScope } from './shell-language.ts';
@@ -18,11 +19,15 @@ const data: Argument<unknown, unknown> = {
   read(line) {
     const text = line.text();
     if (text === undefined || text.trim() === '') return undefined;
+    let value: unknown;
     try {
-      return JSON.parse(text);
+      value = JSON.parse(text);
     } catch {
       throw new LineError('invalid JSON. Expected a value such as {"card": "4242"}');
     }
+    const problem = roundingProblemIn(text, false);
+    if (problem !== undefined) throw new LineError(problem);
+    return value;
   },
 };
 const MACHINE = word('MACHINE');

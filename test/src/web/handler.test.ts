@@ -224,6 +224,7 @@ describe('createHandler', () => {
       'a reference': [send({ ...ADD, item: { $actor: { machine: 'vault', id: 'v' } } }), 400, '$actor'],
       "XState's marker of a child": [send({ ...ADD, item: { xstate$$type: 1, id: 'pay' } }), 400, 'reserved'],
       'a prototype': [send('{"type":"add","__proto__":{}}'), 400, 'reserved'],
+      'an integer that would be rounded': [send('{"type":"add","item":9007199254740993}'), 400, '$bigint'],
       'a huge number': [send({ ...ADD, item: { $bigint: '9'.repeat(1001) } }), 400, '1000 digits'],
     };
     for (const [name, [request, status, message]] of Object.entries(REFUSALS))

@@ -1,5 +1,6 @@
 /* Converts between the arguments of a read and a query string. Ids are never part of a path, where `..` is special. */
 import { BadOptionError } from '../../../errors.ts';
+import { roundingProblemIn } from '../../../support/json-text.ts';
 
 const NUMBERS: readonly string[] = ['limit', 'enteredBefore', 'valueBytesMax'];
 
@@ -29,11 +30,15 @@ export function argumentsOf(query: string): object {
 }
 
 function jsonIn(text: string): unknown {
+  let attributes: unknown;
   try {
-    return JSON.parse(text);
+    attributes = JSON.parse(text);
   } catch {
     throw new BadOptionError('attributes', text, 'an object as JSON, such as {"customer":"c-7"}');
   }
+  const problem = roundingProblemIn(text, false);
+  if (problem !== undefined) throw new BadOptionError('attributes', text, '', `attributes: ${problem}`);
+  return attributes;
 }
 
 /** Parses a state value that is either a path, such as `paying.card`, or JSON. */

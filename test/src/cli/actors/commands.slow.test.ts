@@ -207,6 +207,7 @@ describe('synod actors --url', () => {
       ['list --machine order --attribute value=1', 2, 'no attributes function'],
       ['retry --status done', 2, '--status: expected'],
       ['send note a {"secret"', 2, 'not valid JSON'],
+      ['send note a {"type":"a","id":9007199254740993}', 2, 'would round the integer'],
       [`list --url ${new URL('/secret/', inspector.url)}`, 1, 'SYNOD_UNAUTHORIZED'],
       [`list --url http://${await freeAddress()}/secret/`, 1, 'SYNOD_NOT_REACHED'],
     ] as const) {

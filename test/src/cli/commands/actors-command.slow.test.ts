@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -35,6 +35,14 @@ function contentOf(folder: string): string[] {
 }
 
 describe('synod actors check', () => {
+  it('rejects a config with an integer that would be rounded', async () => {
+    using workplace = new Workplace();
+    const config = join(workplace.path, 'config.json');
+    writeFileSync(config, '{"tenant": 9007199254740993}');
+    const { status, stderr } = await check(workplace, 'changed-machines', workplace.path, '--config', config);
+    expect([status, stderr.includes('would round the integer')]).to.deep.equal([2, true]);
+  });
+
   it('lists stranded and migrated actors with inert ids, and changes nothing', async () => {
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');

@@ -108,6 +108,7 @@ describe('the HTTP API', () => {
       ['list?limit=many', undefined, 400, 'SYNOD_BAD_OPTION limit:'],
       ['list?stauts=error', undefined, 400, 'SYNOD_BAD_OPTION stauts:'],
       ['list?status=done&status=error', undefined, 400, 'SYNOD_BAD_OPTION status:'],
+      ['count?attributes={"id":9007199254740993}', undefined, 400, 'SYNOD_BAD_OPTION attributes: JavaScript'],
       ['count?matches={', undefined, 400, 'SYNOD_BAD_OPTION matches:'],
       ['history?machine=note', undefined, 400, 'SYNOD_BAD_OPTION id:'],
       ['history?machine=note&id=missing', undefined, 404, 'SYNOD_NO_SUCH_ACTOR'],
