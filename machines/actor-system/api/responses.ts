@@ -1,4 +1,5 @@
 import type { AnyActorRef, EventObject } from 'xstate';
+import { BadOptionError } from '../../../actors/support/errors.ts';
 import { checkOption, type Rule } from '../../../actors/support/options.ts';
 import type { EventOperation } from '../messages/operations.ts';
 import {
@@ -34,6 +35,19 @@ export const AN_EVENT: Rule = {
   accepts: (value) => typeof (value as Partial<EventObject> | null | undefined)?.type === 'string',
   isRequired: true,
 };
+
+/** Returns whether XState would stop the receiver of an event. Its shard would then count the actor as done. */
+export function isStopEvent(event: unknown): boolean {
+  return (event as Partial<EventObject> | null | undefined)?.type === 'xstate.stop';
+}
+
+/** @throws BadOptionError if an event for another actor is `xstate.stop`. */
+export function checkNotStopEvent(event: unknown): void {
+  if (!isStopEvent(event)) return;
+  const message =
+    "event.type: 'xstate.stop' is reserved for XState. To end an actor, delete it, or send an event that leads to a final state";
+  throw new BadOptionError('event.type', undefined, '', message);
+}
 
 /**
  * Resolves the `actor.request` call or the `fromRequest` invocation that sent an event. To reply in a later step, keep the event in the

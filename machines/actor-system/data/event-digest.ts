@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { isError } from '../../../actors/support/realms.ts';
 import { RemoteActor } from '../api/remote-actor.ts';
 import type { Codec } from './codec/codecs.ts';
-import { DataCodec } from './codec/data-codec.ts';
+import { type CodecSource, DataCodec } from './codec/data-codec.ts';
 
 /** 162 bits in Base64. */
 const HASH_LENGTH = 27;
@@ -63,6 +63,36 @@ export function digestOf(data: Uint8Array): string {
     if (frames.length === 0) return hashOf(description);
     known.set(value, description.length > DESCRIPTION_LENGTH_MAX ? `#${hashOf(description)}` : description);
   }
+}
+
+/**
+ * Returns the name of a codec that gives an event another digest each time that it is packed, as by encrypting a value
+ * under a random IV.
+ * @param digest The digest of the event as it was packed before.
+ */
+export function randomCodecIn(event: unknown, digest: string, codecs: CodecSource = {}): string | undefined {
+  const entries: [string, Codec][] = codecs instanceof Map ? [...codecs] : Object.entries(codecs);
+  if (entries.length === 0) return undefined;
+  const uses: { readonly name: string; readonly value: unknown }[] = [];
+  const recording = entries.map(([name, codec]): [string, Codec] => [
+    name,
+    {
+      test: (value) => codec.test(value),
+      decode: (data) => codec.decode(data),
+      encode(value) {
+        uses.push({ name, value });
+        return codec.encode(value);
+      },
+    },
+  ]);
+  const again = new DataCodec(new Map(recording)).pack(event);
+  if (uses.length === 0 || digestOf(again) === digest) return undefined;
+  const packer = new DataCodec(codecs);
+  // A value is encoded before the values in its encoded form, whose codecs would make its own look random.
+  return uses.findLast(({ value }) => {
+    const first = digestOf(packer.pack(value));
+    return digestOf(packer.pack(value)) !== first;
+  })?.name;
 }
 
 function describePrimitive(value: unknown): string {

@@ -4,8 +4,11 @@ import { BadOptionError, isSynodError, SynodError } from '../../../actors/suppor
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import { DataLossError } from '../../../machines/actor-system/api/errors.ts';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
+import { checkNotStopEvent } from '../../../machines/actor-system/api/responses.ts';
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { type CodecSource, hasReferences } from '../../../machines/actor-system/data/codec/data-codec.ts';
+import { randomCodecIn } from '../../../machines/actor-system/data/event-digest.ts';
+import { keyedOperation } from '../../../machines/actor-system/data/key-record.ts';
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { EVENT, type PackOptions, UserData } from '../../../machines/actor-system/data/user-data.ts';
@@ -16,8 +19,11 @@ import type { EventCursor } from '../../../machines/actor-system/messages/emitte
 import {
   type ActorKey,
   type ChildPath,
+  type EventOperation,
   isForMachine,
+  type KeyedOperation,
   keyOf,
+  type Milestone,
   type Operation,
   withTrace,
 } from '../../../machines/actor-system/messages/operations.ts';
@@ -88,6 +94,7 @@ export class ActorClient implements Outgoing {
   readonly data: UserData;
   readonly warn: (warning: Error) => void;
   readonly #machines: Machines;
+  readonly #codecs: CodecSource | undefined;
   readonly #eventReads: EventReads;
   readonly #isStrict: boolean;
   readonly #writeInTransaction: WriteInTransaction | undefined;
@@ -114,6 +121,7 @@ export class ActorClient implements Outgoing {
     );
     this.gateway = gateway;
     this.#machines = options.machines;
+    this.#codecs = codecs;
     this.#eventReads = new EventReads(gateway, name);
     this.#isStrict = strictData;
     this.#writeInTransaction = options.writeInTransaction;
@@ -144,17 +152,32 @@ export class ActorClient implements Outgoing {
 
   /**
    * Packs an event or an input for an actor.
-   * @throws BadOptionError if the value cannot be packed.
+   * @throws BadOptionError if the value cannot be packed, or is the event `xstate.stop`.
    * @throws RecordTooLargeError if the packed value exceeds the size limit.
    * @throws DataLossError if `strictData` is set and the value cannot be stored unchanged.
    */
   pack(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array {
+    if (what === 'event') checkNotStopEvent(value);
     try {
       return this.data.pack(key, value, what === 'event' ? EVENT : INPUT);
     } catch (error) {
       if (isSynodError(error) && (this.#isStrict || !(error instanceof DataLossError))) throw error;
       throw new BadOptionError(what, value, '', describeThrown(error));
     }
+  }
+
+  /**
+   * Adds an idempotency key to the operation that delivers an event.
+   * @throws SynodError if a repetition of the call could not be recognized.
+   */
+  withKey(operation: EventOperation, event: unknown, key: string, awaits: Milestone): KeyedOperation {
+    const keyed = keyedOperation(operation, key, awaits);
+    const codec = randomCodecIn(event, keyed.digest, this.#codecs);
+    if (codec === undefined) return keyed;
+    throw new SynodError(
+      'SYNOD_UNSUPPORTED',
+      `${describeOperation(operation)} was rejected, because it has an idempotency key, and the codec '${codec}' encodes the same value differently each time, so a repeated call would look like another event. Make its \`encode\` deterministic, or keep the value out of the event`,
+    );
   }
 
   /** Unpacks an error or an event for a callback. Never throws. */

@@ -1,3 +1,4 @@
+import { BadOptionError } from '../../../actors/support/errors.ts';
 import {
   abortSignal,
   checkOptions,
@@ -26,6 +27,9 @@ export const WAIT_RULES: Rules<WaitOptions> = {
 export const TRANSACTION_RULE: Rule = {
   expected: 'a database client with `query(text, values)`',
   accepts: (value) => typeof Object(value).query === 'function',
+  checkInside(transaction: object): void {
+    if ('totalCount' in transaction && 'idleCount' in transaction) throw poolError();
+  },
 };
 export const IDEMPOTENCY_KEY_RULE: Rule = { ...ACTOR_ID, isRequired: false };
 const WAIT_OPTIONS = optionsOf<WaitOptions>(WAIT_RULES);
@@ -38,4 +42,11 @@ export function limitsOf(options: WaitOptions | undefined, rule: Rule = WAIT_OPT
   if (options === undefined) return DEFAULT_LIMITS;
   checkOptions(rule, options);
   return { timeoutMs: options.timeoutMs ?? options.timeout ?? CALL_MS, signal: options.signal };
+}
+
+/** Returns the error for a `transaction` that is a pool or wraps one. */
+export function poolError(): BadOptionError {
+  const message =
+    'transaction: received a pool, which runs each query on any of its connections, so a rollback would not undo the call. Pass the client that has run BEGIN, such as the result of `pool.connect()`';
+  return new BadOptionError('transaction', undefined, '', message);
 }

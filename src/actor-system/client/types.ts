@@ -47,7 +47,7 @@ export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
-/** A database client in an open transaction, such as a `Client` or a `PoolClient` of `pg`. */
+/** A database client in an open transaction, such as a `Client` or a `PoolClient` of `pg`. A pool is rejected. */
 export interface SqlTransaction {
   query(text: string, values: unknown[]): PromiseLike<unknown>;
 }

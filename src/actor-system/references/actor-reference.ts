@@ -17,7 +17,6 @@ import {
 import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
 import type { Response } from '../../../machines/actor-system/api/responses.ts';
-import { keyedOperation } from '../../../machines/actor-system/data/key-record.ts';
 import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type {
   ActorKey,
@@ -168,7 +167,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     const sent = this.#operationOf('send', event);
     const limits = limitsOf(options, SEND_OPTIONS);
     const key = options?.idempotencyKey;
-    const operation = key === undefined ? sent : keyedOperation(sent, key, 'acceptance');
+    const operation = key === undefined ? sent : this.#client.withKey(sent, event, key, 'acceptance');
     if (options?.transaction !== undefined)
       await this.#client.writeIn(options.transaction, operation, limits.signal);
     else this.#client.accepted(operation, await this.#client.submit(operation, limits));
@@ -223,7 +222,9 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     const limits = limitsOf(options, REQUEST_OPTIONS);
     const key = options?.idempotencyKey;
     const operation: Operation =
-      key === undefined ? { ...asked, wantsResponse: true } : keyedOperation(asked, key, 'response');
+      key === undefined
+        ? { ...asked, wantsResponse: true }
+        : this.#client.withKey(asked, event, key, 'response');
     const reply = this.#client.accepted(operation, await this.#client.submit(operation, limits));
     if (reply?.kind !== 'response')
       throw new SynodError(

@@ -5,7 +5,7 @@ import { BadOptionError, isSynodError, type SynodError } from '../../../../actor
 import { type Command, isCommand } from '../../api/commands.ts';
 import { DataLossError } from '../../api/errors.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
-import { REPLY_TO, RESPONSE, type Response } from '../../api/responses.ts';
+import { checkNotStopEvent, isStopEvent, REPLY_TO, RESPONSE, type Response } from '../../api/responses.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import { fitsJournal } from '../../data/records.ts';
@@ -47,6 +47,8 @@ export function deliveryOf(
   if (operation.data === undefined && isInput(operation)) return { path, timer: NO_TIMER };
   const parties = isInput(operation) ? partiesOf(operation) : undefined;
   let event = data.eventOf(operation);
+  // Earlier releases let callers and other actors send this event.
+  if (isStopEvent(event) && !isInput(operation)) return { path, timer: NO_TIMER };
   if (operation.kind === 'ask' && operation.requester !== undefined) {
     const replyTo = new RemoteActor(...keyOf(operation), operation.requester.path, host);
     // A codec may have frozen the event.
@@ -102,6 +104,7 @@ export function reportOfSent(sender: Sender, to: ActorKey, event: EventObject, p
   });
   if (isCommand(event)) return { kind: 'sent', operation: operationOfCommand(data, to, event) };
   try {
+    checkNotStopEvent(event);
     return report('sent', data.pack(to, event, event.type === RESPONSE ? REPLY : EVENT));
   } catch (cause) {
     const problem = `cannot be sent (${describeThrown(cause)})`;
@@ -123,6 +126,7 @@ function operationOfCommand(data: UserData, to: ActorKey, command: Command): Ope
     case 'synod.start':
       return { kind: 'start', machine, id, data: data.pack(to, command.input, INPUT) };
     case 'synod.request': {
+      checkNotStopEvent(command.event);
       const request = data.pack(to, { ...command.event, [REPLY_TO]: by }, EVENT);
       return { kind: 'post', machine, id, data: request, path: [], requester: watcher };
     }

@@ -11,7 +11,6 @@ import {
   whole,
 } from '../../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
-import { keyedOperation } from '../../../../machines/actor-system/data/key-record.ts';
 import type { ActorKey, Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import { type GroupCount, stateValueOf } from '../../../../machines/actor-system/messages/summary.ts';
 import type { ActorClient } from '../../../actor-system/client/actor-client.ts';
@@ -140,10 +139,11 @@ export class LocalOperator implements Operator {
     const client = this.#client;
     const key = keyOf(SEND, request);
     const { machine, id, event, idempotencyKey } = request;
-    const data = client.pack(key, 'event', eventFromJson(event));
+    const value = eventFromJson(event);
+    const data = client.pack(key, 'event', value);
     const asked = { kind: 'ask', machine, id, data, path: [] } as const;
     const operation =
-      idempotencyKey === undefined ? asked : keyedOperation(asked, idempotencyKey, 'processing');
+      idempotencyKey === undefined ? asked : client.withKey(asked, value, idempotencyKey, 'processing');
     await call(client, operation).catch(this.#explain(key));
   }
 
