@@ -76,6 +76,23 @@ export function keyAddressOf(operation: Operation): KeyAddress | undefined {
   return { hash: hash!, acceptedMs: Number(acceptedMs) };
 }
 
+const REOPEN = 'reopen';
+
+/** Returns the operation that withdraws the failure which was reported to a {@link keyPath}. Earlier releases ignore it. */
+export function reopeningOf({ machine, id, path }: Watcher): EventOperation {
+  return { kind: 'post', machine, id, data: new Uint8Array(0), path: [...path, REOPEN] };
+}
+
+export function isReopening({ path }: EventOperation | EndOperation): boolean {
+  return path[1] === REOPEN;
+}
+
+/** Returns the {@link keyPath} that receives the outcome of an operation, if its call has an idempotency key. */
+export function keyPathOf(operation: Operation): ChildPath | undefined {
+  const path = operation.kind === 'ask' ? (operation.receiptPath ?? operation.requester?.path) : undefined;
+  return path !== undefined && isKeyPath(path) ? path : undefined;
+}
+
 export function isInvocationPath(path: ChildPath): boolean {
   return path.length === 1 && path[0]!.startsWith(INVOCATION);
 }

@@ -7,6 +7,7 @@ import {
   detached,
   type EndOperation,
   type EventOperation,
+  isReopening,
   type KeyAddress,
   type KeyedOperation,
   keyOf,
@@ -42,6 +43,8 @@ export interface CallKeysOptions extends SweeperOptions {
  *
  * The event belongs to the key, and not to a caller: its outcome is sent to a {@link keyPath}, and stored with the key. All
  * callers, including the first, wait for the key. The outcome is therefore kept even if no caller is left.
+ *
+ * The failure of the actor is the only outcome that is not final, because a retry can still lead to a reply.
  */
 export class CallKeys {
   readonly #options: CallKeysOptions;
@@ -113,10 +116,22 @@ export class CallKeys {
   settle({ hash, acceptedMs }: KeyAddress, operation: EventOperation | EndOperation): void {
     const { keyRecords } = this.#options;
     const record = keyRecords.get(hash);
+    if (isReopening(operation)) {
+      this.#reopen({ hash, acceptedMs }, record, operation);
+      return;
+    }
     if (record?.acceptedMs !== acceptedMs || !isPending(record)) return;
     const reply = replyOf(detached(operation));
     keyRecords.set(hash, { ...record, reply }, record.sinceMs);
     this.#endWait(hash, record, reply);
+  }
+
+  #reopen(address: KeyAddress, record: KeyRecord | undefined, { machine, id }: Operation): void {
+    const { keyRecords, outgoing } = this.#options;
+    if (record?.acceptedMs === address.acceptedMs && record.reply?.kind === 'failed')
+      keyRecords.set(address.hash, { ...record, reply: undefined }, record.sinceMs);
+    // The key has expired while its actor was failed.
+    else outgoing.push({ kind: 'unwatch', machine, id, watcher: { machine, id, path: keyPath(address) } });
   }
 
   /** An earlier release that took the shard over would lose the outcome. It would leave the keys intact. */
@@ -162,7 +177,8 @@ export class CallKeys {
     const { directory, replies, outgoing } = this.#options;
     for (const caller of replies.callersOf(uniqueName(responderOf(hash))))
       replies.resolve(caller, reply, true);
-    if (record.awaits !== 'response') return;
+    // A retry finds the keys to reopen among the watchers.
+    if (record.awaits !== 'response' || reply?.kind === 'failed') return;
     const watcher = watcherOf(hash, record);
     const actor = directory.inMemory(keyOf(record));
     if (actor?.removeWatcher(watcher)) directory.noteChanged(actor);

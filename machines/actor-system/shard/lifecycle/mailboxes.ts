@@ -1,4 +1,5 @@
 import type { Queue } from '../../../shared/queue.ts';
+import { rejectionOf } from '../../api/responses.ts';
 import type { StoredEntry } from '../../data/stored-entry.ts';
 import type { Reply } from '../../messages/client-messages.ts';
 import {
@@ -6,6 +7,7 @@ import {
   type EventOperation,
   isReadOnly,
   keyOf,
+  keyPathOf,
   type NoResponse,
   type Operation,
 } from '../../messages/operations.ts';
@@ -83,6 +85,9 @@ export class Mailboxes {
     const { operation } = entry;
     if (operation.kind === 'ask' && operation.receiptPath !== undefined)
       outgoing.push(receiptOf(operation, reply));
+    // The retry has reopened the key. Other requesters are not rejected a second time.
+    else if (entry.retry !== undefined && reply?.kind === 'failed' && keyPathOf(operation) !== undefined)
+      outgoing.push(rejectionOf(operation, 'failed', reply.error)!);
     const isRepeatable = isReadOnly(operation) && entry.retry === undefined;
     this.confirm(entry.sequence);
     entries.delete(entry);

@@ -12,6 +12,7 @@ import {
   isEnd,
   isInput,
   isInvocationPath,
+  keyPathOf,
   type MachineOperation,
   namesOf,
   type Operation,
@@ -100,6 +101,7 @@ export function beginRetry(
   // The failed step has moved its floor into the record, so that the repetition produces the same keys.
   entry.childFloor = undefined;
   mailboxes.update(entry);
+  watchers.reopenKeys(actor, repeated);
   for (const response of heldResponses) {
     if (response === later) continue;
     if (isProvisional(actor, response)) watchers.waitAgain(response);
@@ -154,9 +156,14 @@ function queueResponse(mailboxes: Mailboxes, actor: ManagedActor, response: Resp
   mailboxes.update(later);
 }
 
-/** The original caller has already received the failure. So has a requester, but a retry can make it wait again. */
+/**
+ * The original caller has already received the failure. So have a requester and an idempotency key, but a retry can make
+ * them wait again.
+ */
 function withoutCaller(operation: MachineOperation): MachineOperation {
   if (operation.kind !== 'send' && operation.kind !== 'ask' && operation.kind !== 'post') return operation;
+  // With `wantsResponse`, the reply would go to the caller of the retry.
+  if (keyPathOf(operation) !== undefined) return { ...operation, wantsResponse: undefined, trace: undefined };
   const { machine, id, data, path } = operation;
   return { kind: 'post', machine, id, data, path, requester: requesterOf(operation) };
 }

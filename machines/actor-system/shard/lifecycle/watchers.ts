@@ -11,9 +11,11 @@ import {
   isEvent,
   isInvocationPath,
   isKeyPath,
+  keyPathOf,
   type NoResponse,
   namesOf,
   type Operation,
+  reopeningOf,
   type Watcher,
   withTrace,
 } from '../../messages/operations.ts';
@@ -68,10 +70,24 @@ export class Watchers {
     }
     const requester = requesterOf(operation);
     if (requester === undefined) return;
-    // A retried request was rejected when it first failed. For an idempotency key, that is final.
-    if (entry.retry !== undefined && isKeyPath(requester.path)) return;
-    actor.record!.watchers.push(entry.retry === undefined ? requester : asNotified(requester));
+    // A retried request was rejected when it first failed. Only an idempotency key has been reopened since.
+    const isNotified = entry.retry !== undefined && !isKeyPath(requester.path);
+    actor.record!.watchers.push(isNotified ? asNotified(requester) : requester);
     this.#directory.noteChanged(actor);
+  }
+
+  /**
+   * Makes the idempotency keys that have stored the failure of an actor wait for their outcomes again.
+   * @param repeated The operation that the retry repeats.
+   */
+  reopenKeys(actor: ManagedActor, repeated: Operation): void {
+    const path = keyPathOf(repeated);
+    if (path !== undefined) this.#outgoing.push(reopeningOf({ ...namesOf(actor.key), path }));
+    for (const watcher of actor.takeWatchers()) {
+      const isKey = isKeyPath(watcher.path);
+      actor.record!.watchers.push(isKey ? { ...namesOf(actor.key), path: watcher.path } : watcher);
+      if (isKey) this.#outgoing.push(reopeningOf(watcher));
+    }
   }
 
   /**

@@ -1,9 +1,11 @@
 import { expect } from 'chai';
 import { TABLES } from '../../../../machines/actor-system/data/records.ts';
 import type { Numbered } from '../../../../machines/actor-system/messages/client-messages.ts';
+import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
 import { loadingOnDemand } from '../../../on-demand-journal.ts';
 import { codeOf, rejectionOf } from '../../../src/actor-system/harness.ts';
 import { ShardWorld, type ShardWorldOptions } from '../shard-world.ts';
+import { OUTAGE } from './growth-machines.ts';
 
 const KEYS_MS = 10_000;
 const CONFLICT = 'SYNOD_IDEMPOTENCY_CONFLICT';
@@ -35,6 +37,9 @@ async function withDesk(options?: ShardWorldOptions) {
 }
 
 describe('calls with an idempotency key', () => {
+  const setOutage = (isOn: boolean) => Reflect.set(globalThis, OUTAGE, isOn);
+  afterEach(() => setOutage(false));
+
   for (const [name, journal] of Object.entries(JOURNALS))
     describe(name, () => {
       it('take effect once for each actor and key, also concurrently and after an eviction', async () => {
@@ -82,12 +87,11 @@ describe('calls with an idempotency key', () => {
         expect([await repeated, await request('wait', 'early')]).to.deep.equal([1, 0]);
       });
 
-      it('repeat their first rejection, even after the actor was retried or started again', async () => {
+      it('repeat their first rejection, even after their event was skipped or the actor was started again', async () => {
         await using test = await withDesk(journal());
         const { world, desk, request } = test;
-        expect(await request('wait', 'wait', 500)).to.equal('SYNOD_TIMEOUT');
-        const types = ['refuse', 'unknown', 'replyAndThrow', 'wait'];
-        const expected = ['planned', 'SYNOD_UNHANDLED_REQUEST', 'SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_FAILED'];
+        const types = ['refuse', 'unknown', 'replyAndThrow'];
+        const expected = ['planned', 'SYNOD_UNHANDLED_REQUEST', 'SYNOD_ACTOR_FAILED'];
         const check = async () => {
           for (const [index, type] of types.entries())
             expect(await request(type, type)).to.equal(expected[index]);
@@ -101,6 +105,71 @@ describe('calls with an idempotency key', () => {
         await world.until(world.system.start('desk', { id: 'a' }));
         await check();
         expect(await request('wait', 'deleted')).to.equal('SYNOD_ACTOR_ENDED');
+      });
+
+      for (const [when, reply] of [
+        ['in that step', 'now'],
+        ['in a later step', undefined],
+      ])
+        it(`get the reply ${when} once a retry has applied their event`, async () => {
+          await using test = await withDesk(journal());
+          const { world, desk } = test;
+          const request = () =>
+            world.until(desk.request({ type: 'flaky', reply }, keyed('key', 500)).catch(({ code }) => code));
+          setOutage(true);
+          expect(await request()).to.equal('SYNOD_ACTOR_FAILED');
+          await world.until(rejectionOf(desk.retry()));
+          expect(await request()).to.equal('SYNOD_ACTOR_FAILED');
+          await world.pass(3000);
+          if (name !== 'in memory') await world.restart();
+          setOutage(false);
+          await world.until(desk.retry());
+          expect(await request()).to.equal(reply ?? 'SYNOD_TIMEOUT');
+          if (name !== 'in memory') await world.restart();
+          const { context } = await world.until(desk.ask({ type: 'release' }));
+          expect([await request(), context.waiting.length]).to.deep.equal([reply ?? 0, 1]);
+          await world.pass(100);
+          expect(world.recordsIn(TABLES.watcher)).to.equal(0);
+        });
+
+      it('report that their event was processed once a retry has applied it', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk } = test;
+        const { client } = ActorSystem.actorsOf(world.system);
+        const event = { type: 'flaky' };
+        const data = client.pack(['desk', 'a'], 'event', event);
+        const asked = { kind: 'ask', machine: 'desk', id: 'a', data, path: [] } as const;
+        const call = async () =>
+          (
+            await world.until(
+              client.submit(client.withKey(asked, event, 'key', 'processing'), { timeoutMs: 500 }),
+            )
+          )?.kind;
+        setOutage(true);
+        expect(await call()).to.equal('failed');
+        await world.until(rejectionOf(desk.retry()));
+        expect(await call()).to.equal('failed');
+        setOutage(false);
+        await world.until(desk.retry());
+        expect(await call()).to.equal('response');
+      });
+
+      it('wait for their reply again after a retry, if another event has failed the actor', async () => {
+        await using test = await withDesk(journal());
+        const { world, desk, request, records } = test;
+        await request('wait', 'expired', 500);
+        await world.pass(KEYS_MS - 2000);
+        await request('wait', 'wait', 500);
+        await request('replyAndThrow', 'throw');
+        await world.pass(3000);
+        await world.until(rejectionOf(desk.retry()));
+        expect(await request('wait', 'wait')).to.equal('SYNOD_ACTOR_FAILED');
+        await world.until(desk.retry({ skip: true }));
+        expect(await request('wait', 'wait', 500)).to.equal('SYNOD_TIMEOUT');
+        await world.until(desk.send({ type: 'release' }));
+        expect(await request('wait', 'wait')).to.equal(1);
+        await world.pass(KEYS_MS);
+        expect(records()).to.deep.equal([0, 0, 0]);
       });
 
       it('leave the key free if the actor is missing, finished, failed or full', async () => {

@@ -2,6 +2,9 @@ import { assign, createMachine, fromCallback } from 'xstate';
 import { actorOf, startActor } from '../../../../machines/actor-system/api/addressing.ts';
 import { reply, replyWithError } from '../../../../machines/actor-system/api/responses.ts';
 
+/** A desk throws on `flaky` while this global property is true. A host may load a second copy of this module. */
+export const OUTAGE = Symbol.for('synod.test.outage');
+
 /** Replies immediately, in a later step, through another actor, or never. */
 export const desk = createMachine({
   context: { waiting: [] as { type: string }[], count: 0 },
@@ -24,6 +27,15 @@ export const desk = createMachine({
     wait: { actions: assign({ waiting: ({ context, event }) => [...context.waiting, event] }) },
     release: { actions: ({ context }) => context.waiting.map((request, index) => reply(request, index)) },
     pass: { actions: ({ self, event }) => actorOf(self, 'desk', event.to).send({ ...event, type: 'twice' }) },
+    flaky: {
+      actions: [
+        ({ event }) => {
+          if (Reflect.get(globalThis, OUTAGE)) throw new Error('planned');
+          if (event.reply !== undefined) reply(event, event.reply);
+        },
+        assign({ waiting: ({ context, event }) => [...context.waiting, event] }),
+      ],
+    },
     replyAndThrow: {
       actions: ({ event }) => {
         reply(event, 'rolled back');
