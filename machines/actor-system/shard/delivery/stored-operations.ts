@@ -11,6 +11,20 @@ import type { Transaction } from '../storage/transaction.ts';
  */
 export const RESTORED = 'restored';
 
+const REJECTED = 'synod.rejected';
+
+/**
+ * Returns an operation that only becomes a dead letter. It addresses a child that does not exist, so that an earlier
+ * release, which may find it in a backup, does not deliver it either.
+ */
+export function rejectedOperation(machine: string, id: string, data: Uint8Array): Operation {
+  return { kind: 'post', machine, id, data, path: [REJECTED] };
+}
+
+export function isRejected(operation: Operation): boolean {
+  return operation.kind === 'post' && operation.path[0] === REJECTED;
+}
+
 /** Returns the operations that were in transit between shards when the backup was made. */
 export function restoredOperationsIn(journal: JournalView): StoredOperation[] {
   return Array.from(journal.range([TABLES.forward, RESTORED]), ([key, bytes]) => ({

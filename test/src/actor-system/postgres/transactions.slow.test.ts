@@ -1,6 +1,7 @@
 import { deepStrictEqual } from 'node:assert';
 import { expect } from 'chai';
 import fc from 'fast-check';
+import pg from 'pg';
 import { createActorSystem, type SqlTransaction } from 'synod';
 import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
 import type { Exchanged } from '../../../../src/actor-system/backends/postgres/database.ts';
@@ -266,16 +267,61 @@ describe("operations in the application's transactions", () => {
     const send = (machine: string, to: string, event: string) =>
       transaction.query(`SELECT ${schema}.send($1, $2, $3)`, [machine, to, event]);
     await send('ledger', id, `{"type": "unknown", "value": ${deep}}`);
-    await send('ledger', id, '{"type": "add", "value": {"__proto__": 1e999}}');
+    await send('ledger', id, '{"type": "add", "value": {"__proto__": 1e300}}');
     await send('\x01'.repeat(1024), '\x01'.repeat(512), '{"type": "add"}');
     await transaction.query(`SELECT ${schema}.start('ledger', 'deep', $1)`, [deep]);
     await send('ledger', id, '{"type": "add", "value": "last"}');
     await transaction.query('COMMIT');
-    deepStrictEqual(await entriesOf(id), [JSON.parse('{"__proto__": 1e999}'), 'last']);
+    deepStrictEqual(await entriesOf(id), [JSON.parse('{"__proto__": 1e300}'), 'last']);
     await until(() => deadLetters.length > 0);
     expect(deadLetters.splice(0)).to.deep.equal([
       `${'\x01'.repeat(1024)}/${'\x01'.repeat(512)} add: noActor`,
     ]);
+  });
+
+  it('become dead letters if their rows are invalid, and are delivered from the inbox of another shard', async () => {
+    const { id } = await system.start('ledger', { id: 'rows', ...PATIENT });
+    const own = `${schema}.shard_of('ledger', 'rows')`;
+    await server().query(`
+      SELECT ${schema}.send('ledger', 'rows', '{"type": "add", "value": 9007199254740993}');
+      INSERT INTO ${schema}.inbox (shard, operation) VALUES (${own}, '\\xc1');
+      INSERT INTO ${schema}.inbox (shard) VALUES (${own});
+      INSERT INTO ${schema}.inbox (shard, kind, machine, actor, json_text)
+      VALUES ((${own} + 1) % ${SHARDS}, 'send', 'ledger', 'rows', '{"type": "add", "value": "moved"}')`);
+    await system.get('ledger', id).waitFor(({ context }) => context.entries.length > 0, PATIENT);
+    expect(await entriesOf(id)).to.deep.equal(['moved']);
+    await until(() => deadLetters.length >= 3);
+    expect(deadLetters.splice(0)).to.deep.equal([
+      'ledger/rows add: rejected',
+      '/ synod.rejected: rejected',
+      '/ synod.rejected: rejected',
+    ]);
+  });
+
+  it('reject a pool and a wrapper of one, but not a wrapper of a client', async () => {
+    const ledger = await system.start('ledger', { id: 'pools', ...PATIENT });
+    const pool = new pg.Pool({ connectionString: server().url });
+    await using _ended = { [Symbol.asyncDispose]: () => pool.end() };
+    const wrap = (target: SqlTransaction): SqlTransaction => ({
+      query: async (text, values) => void (await target.query(text, values)),
+    });
+    const add = (value: string, transaction: SqlTransaction, idempotencyKey?: string) =>
+      ledger.send({ type: 'add', value }, { transaction, idempotencyKey });
+    for (const transaction of [pool, wrap(pool)])
+      for (const call of [
+        () => system.start('ledger', { id: 'from a pool', transaction }),
+        () => add('pool', transaction),
+        () => add('pool', transaction, 'key'),
+      ])
+        expect((await rejectionOf(call())).message).to.include('transaction: received a pool');
+    await using client = await server().connect();
+    await add('without a transaction', wrap(client));
+    await client.query('BEGIN');
+    await Promise.all([add('not awaited', wrap(client)), client.query('ROLLBACK; BEGIN')]);
+    await add('committed', wrap(client), 'key');
+    await client.query('COMMIT');
+    expect(await entriesOf('pools')).to.deep.equal(['without a transaction', 'committed']);
+    expect((await system.count({ idPrefix: 'from a pool' }, PATIENT)).total).to.equal(0);
   });
 
   for (const [name, call] of [
