@@ -3,13 +3,14 @@ import type { NodeWorker } from '../../../actors/core/worker.ts';
 import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
 import { keyOf, type MachineOperation, type Operation } from '../messages/operations.ts';
+import { placeActor } from '../messages/placement.ts';
 import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
 import { CallKeys } from './delivery/call-keys.ts';
 import { Intake } from './delivery/intake.ts';
 import { Outbox } from './delivery/outbox.ts';
 import { Senders } from './delivery/senders.ts';
-import { restoredOperationsIn, StoredOperations } from './delivery/stored-operations.ts';
+import { isRejected, restoredOperationsIn, StoredOperations } from './delivery/stored-operations.ts';
 import { Balancer } from './executors/balancer.ts';
 import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from './executors/executors.ts';
 import { Permits } from './executors/permits.ts';
@@ -401,7 +402,12 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   logs.onChange = (name) => events.noteChange(name);
   const backups = new BackupServer({ nodes, snapshot, senders, transaction, clock, nonce });
 
-  const stored = new StoredOperations(transaction, (operation) => intake.accept(operation));
+  const stored = new StoredOperations(transaction, (operation) => {
+    if (isRejected(operation)) notices.deadLetter(operation, 'rejected');
+    else if (placeActor(keyOf(operation), nodes) === node) intake.accept(operation);
+    // A direct INSERT can name any shard.
+    else outgoing.push(operation);
+  });
   stored.accept(restoredOperationsIn(journal));
   backend.inbox?.listen((operations, deleted) => {
     const accept = (): void => {

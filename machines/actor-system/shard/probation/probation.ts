@@ -264,7 +264,9 @@ export class Probation {
       this.#release();
     }
     for (const [actor, trial] of this.#spaced) {
-      const { deaths, blamed } = suspects.get(actor.name) ?? UNSUSPECTED;
+      const { deaths, sharedDeaths, blamed } = suspects.get(actor.name) ?? UNSUSPECTED;
+      // A short step is hardly ever hit twice by chance, so its second trial need not wait long.
+      const dueMs = startMs + (deaths === 0 ? 0 : deaths + sharedDeaths === 1 ? WATCH_MS : waitMs);
       const entry = blamed === NO_ENTRY ? undefined : actor.mailbox.at(0);
       if (!isPending(trial)) {
         this.#spaced.delete(actor);
@@ -272,7 +274,7 @@ export class Probation {
         this.#spaced.delete(actor);
         suspects.set(actor.key, undefined);
         poison(actor, entry);
-      } else if (deaths === 0 || clock.now() >= startMs + waitMs) {
+      } else if (clock.now() >= dueMs) {
         if (!locks.take('spacing')) {
           this.#poll();
           return;

@@ -7,12 +7,14 @@ import {
   PLAIN,
   variantsOf,
 } from '../../../../../machines/actor-system/messages/format.ts';
-import type { Database, Exchanged } from '../database.ts';
+import type { Database, Exchanged, InboxPage } from '../database.ts';
 import type { InboxRead } from './inbox.ts';
 import { DueFlag, Lane } from './lane.ts';
 
 /** The interval at which inboxes are read. A transaction of the application sends no notification. */
 const INBOX_MS = 400;
+/** Converting rows blocks the thread, so it pauses after this much to let the lease be renewed. */
+const DELIVERY = { bytesMax: 1024 * 1024, pauseMs: 50 };
 /** Without notifications, the member polls after a part of the time for which it has seen no parcel. */
 const POLL = { partOfSilence: 0.25, msMin: 1, msMax: 100 };
 
@@ -23,6 +25,8 @@ export type Item =
   | { readonly kind: 'fromShard'; readonly shard: number; readonly run: number; readonly frame: Uint8Array }
   /** The members or the owners have changed. */
   | { readonly kind: 'changed' }
+  /** Newcomers keep dying, so the receiver should leave the shards of dead members to the sender. */
+  | { readonly kind: 'standBy' }
   /** Why a member cannot use the database. It repeats this with each renewal, and ends with an item without `code`. */
   | {
       readonly kind: 'problem';
@@ -36,6 +40,7 @@ const PARCEL: Format<readonly Item[]> = listOf(
     toShard: { shard: PLAIN, from: PLAIN, frame: PLAIN },
     fromShard: { shard: PLAIN, run: PLAIN, frame: PLAIN },
     changed: {},
+    standBy: {},
     problem: { member: PLAIN, code: PLAIN, message: PLAIN },
   }),
 );
@@ -59,6 +64,10 @@ export class Exchange {
   readonly #receiving: DueFlag;
   readonly #inboxes: DueFlag;
   readonly #wanted = new Set<number>();
+  /** The number of inboxes in one request. It shrinks after a failure, which their total size may have caused. */
+  #readsMax = Number.POSITIVE_INFINITY;
+  /** The pages that have been read but not delivered. No read begins meanwhile, because it would repeat their rows. */
+  readonly #undelivered: { readonly read: InboxRead; readonly page: InboxPage }[] = [];
   #activeMs: number;
 
   constructor(options: ExchangeOptions) {
@@ -96,12 +105,10 @@ export class Exchange {
 
   /** Sends a request, if there is a reason to and the lane is free. */
   advance(): void {
-    const isDue = this.#outgoing.size + this.#wanted.size > 0 || this.#receiving.isDue || this.#inboxes.isDue;
-    if (!this.lane.isFree || !isDue) return;
-    const { member, database, clock, beginInboxReads } = this.#options;
-    const reads = beginInboxReads(this.#inboxes.isDue ? undefined : this.#wanted);
-    this.#wanted.clear();
-    if (this.#inboxes.isDue) this.#inboxes.clearFor(INBOX_MS);
+    const mayRead = this.#undelivered.length === 0 && (this.#wanted.size > 0 || this.#inboxes.isDue);
+    if (!this.lane.isFree || !(mayRead || this.#outgoing.size > 0 || this.#receiving.isDue)) return;
+    const { member, database, clock } = this.#options;
+    const reads = mayRead ? this.#beginReads() : [];
     this.#receiving.isDue = false;
     const parcels = new Map<string, Uint8Array>();
     for (const [receiver, items] of this.#outgoing) parcels.set(receiver, pack(PARCEL.encode(items)));
@@ -112,6 +119,7 @@ export class Exchange {
     const failed = (): void => {
       for (const receiver of parcels.keys()) this.send(receiver, { kind: 'changed' });
       for (const { shard } of reads) this.#wanted.add(shard);
+      if (reads.length > 0) this.#readsMax = Math.ceil(reads.length / 4);
     };
     database.exchange(
       request,
@@ -119,12 +127,35 @@ export class Exchange {
     );
   }
 
+  #beginReads(): readonly InboxRead[] {
+    const reads = this.#options.beginInboxReads(this.#inboxes.isDue ? undefined : this.#wanted);
+    this.#wanted.clear();
+    if (this.#inboxes.isDue) this.#inboxes.clearFor(INBOX_MS);
+    for (const { shard } of reads.slice(this.#readsMax)) this.#wanted.add(shard);
+    return reads.slice(0, this.#readsMax);
+  }
+
+  #deliver(): void {
+    const { clock, wake } = this.#options;
+    for (let bytes = 0; this.#undelivered.length > 0 && bytes < DELIVERY.bytesMax; ) {
+      const { read, page } = this.#undelivered.shift()!;
+      for (const row of page.rows) bytes += (row.kind === 'packed' ? row.operation : row.json)?.length ?? 0;
+      read.deliver(page);
+    }
+    if (this.#undelivered.length > 0) clock.after(DELIVERY.pauseMs, () => this.#deliver());
+    wake();
+  }
+
   #handle({ parcels, hasMore, inboxes }: Exchanged, reads: readonly InboxRead[]): void {
     const { database, clock, receive } = this.#options;
     if (parcels.length > 0) this.#activeMs = clock.now();
     for (const parcel of parcels)
       for (const item of PARCEL.decode(unpack(parcel) as Encoded<readonly Item[]>)) receive(item);
-    for (const [index, page] of inboxes.entries()) reads[index]!.deliver(page);
+    if (inboxes.length > 0) {
+      this.#readsMax *= 2;
+      this.#undelivered.push(...inboxes.map((page, index) => ({ read: reads[index]!, page })));
+      this.#deliver();
+    }
     const pollMs = POLL.partOfSilence * (clock.now() - this.#activeMs);
     if (hasMore) this.#receiving.set();
     else if (!database.isListening)

@@ -55,13 +55,13 @@ export class Fitness {
   }
 
   /** Called after each renewal, with the error that the other requests currently get. */
-  update(error: SynodError | undefined, hasShards: boolean): void {
+  update(error: SynodError | undefined, hasShards: boolean, hasProbeFailed: boolean): void {
     const nowMs = this.#clock.now();
     for (const [member, { untilMs }] of this.#others) if (untilMs < nowMs) this.#others.delete(member);
     this.#absentSinceMs = this.isFit || hasShards ? undefined : (this.#absentSinceMs ?? nowMs);
     if (error === undefined) {
       this.#failingSinceMs = undefined;
-      if (!this.isFit && nowMs >= this.#returnMs) this.problem = undefined;
+      if (!this.isFit && nowMs >= this.#returnMs(hasProbeFailed)) this.problem = undefined;
       return;
     }
     this.#failingSinceMs ??= nowMs;
@@ -75,10 +75,9 @@ export class Fitness {
   }
 
   /** Without shards, a member has only probes, which may succeed although commits would fail. */
-  get #returnMs(): number {
+  #returnMs(hasProbeFailed: boolean): number {
     const sinceMs = this.#absentSinceMs;
     if (sinceMs === undefined) return 0;
-    const hasProbeFailed = this.#failedMs > sinceMs + this.#leaseMs;
     const factor = this.#others.size > 0 && !hasProbeFailed ? HOPELESS_FACTOR : 1;
     return sinceMs + factor * this.#absenceLeases * this.#leaseMs;
   }

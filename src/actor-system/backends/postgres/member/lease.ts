@@ -38,6 +38,8 @@ export interface LeaseHolder {
   handOver(shard: number): void;
   /** Called before the shards stop because the lease has ended, or because the database has lost commits. */
   lost(reason: 'lapsed' | 'rewound'): void;
+  /** Asks a newcomer to {@link Lease.standBy}. */
+  distrusts(member: string): void;
   /** @param hasChanged Whether the renewal has changed what the other members should do. */
   renewed(view: View, hasChanged: boolean): void;
 }
@@ -107,6 +109,11 @@ export class Lease {
     this.#surrendered.set(shard, token);
     this.#yielded.add(shard);
     this.refresh();
+  }
+
+  /** Leaves the shards of dead members to others for a while. */
+  standBy(): void {
+    this.#patientUntilMs = this.#options.clock.now() + RETURN_INTERVALS * this.#intervalMs;
   }
 
   /** Announces that no shard should move to this member. */
@@ -193,8 +200,7 @@ export class Lease {
   #extend(validUntilMs: number): void {
     const { clock } = this.#options;
     if (this.#phase === 'joining') this.#phase = 'staying';
-    else if (this.#validUntilMs === undefined)
-      this.#patientUntilMs = clock.now() + RETURN_INTERVALS * this.#intervalMs;
+    else if (this.#validUntilMs === undefined) this.standBy();
     this.#validUntilMs = validUntilMs;
     this.#cancelLapse?.();
     this.#cancelLapse = clock.after(validUntilMs - clock.now(), () => this.#lapse());
@@ -230,6 +236,8 @@ export class Lease {
     const isLastResort = isUnfit && receiversOf(view).length === 0;
     const proven = view.members.filter(({ id }) => !this.#newcomers.isUnproven(id));
     const mayStandIn = receiversOf({ ...view, members: proven }).some(({ id }) => id === member);
+    for (const { id } of mayStandIn && !isPatient ? view.members : [])
+      if (this.#newcomers.isUnproven(id)) this.#holder.distrusts(id);
     this.#orphaned = new Set();
     for (const [shard, planned] of planOf(view).entries()) {
       const { owner, token, run } = view.shards[shard]!;

@@ -206,11 +206,16 @@ export class Member implements LeaseHolder {
     this.#report();
   }
 
+  distrusts(member: string): void {
+    this.#exchange.send(member, { kind: 'standBy' });
+  }
+
   renewed(view: View, hasChanged: boolean): void {
     const { id, actors } = this.#options;
     const fitness = this.#fitness;
     const { isFit } = fitness;
-    if (actors !== undefined) fitness.update(this.#workProblem, this.#runs.size > 0);
+    if (actors !== undefined)
+      fitness.update(this.#workProblem, this.#runs.size > 0, this.#commits.hasProbeFailed);
     if (fitness.isFit !== isFit) this.#lease.refresh();
     this.#view = view;
     this.#isUpgraded = isUpgraded(view);
@@ -270,6 +275,7 @@ export class Member implements LeaseHolder {
   /** A frame for a shard that has moved is dropped. Its sender repeats it when it learns of the move. */
   #receive(item: Item): void {
     if (item.kind === 'changed') this.#lease.refresh();
+    if (item.kind === 'standBy') this.#lease.standBy();
     if (item.kind === 'problem') this.#noteProblemOf(item);
     if (item.kind === 'toShard') this.#runs.get(item.shard)?.node.receive(item.frame, item.from);
     if (item.kind !== 'fromShard') return;

@@ -24,6 +24,8 @@ export interface SharedCommitsListener {
  */
 export class SharedCommits {
   readonly lane: Lane;
+  /** Whether a probe has failed since the last commit was sent. A later success then shows a real change. */
+  hasProbeFailed = false;
   readonly #member: string;
   readonly #database: Database;
   readonly #listener: SharedCommitsListener;
@@ -74,13 +76,18 @@ export class SharedCommits {
       this.#takeBatches();
     }
     if (this.#unsettled.size > 0) this.#commit();
-    else if (!this.#load() && (this.#isProbeDue || this.lane.hasFailed)) {
-      this.#isProbeDue = false;
-      this.#database.probe(
-        this.#member,
-        this.lane.begin(() => {}),
-      );
-    }
+    else if (!this.#load() && (this.#isProbeDue || this.lane.hasFailed)) this.#probe();
+  }
+
+  #probe(): void {
+    this.#isProbeDue = false;
+    const failed = (): void => {
+      this.hasProbeFailed = true;
+    };
+    this.#database.probe(
+      this.#member,
+      this.lane.begin(() => {}, failed),
+    );
   }
 
   #takeBatches(): void {
@@ -99,6 +106,7 @@ export class SharedCommits {
 
   #commit(): void {
     this.#isLoadNext = true;
+    this.hasProbeFailed = false;
     const batches = [...this.#unsettled.values()];
     const bytes = batches.reduce((sum, batch) => sum + batch.bytes, 0);
     const shrink = ({ code }: SynodError): void => {

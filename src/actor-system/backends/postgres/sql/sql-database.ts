@@ -23,7 +23,12 @@ import { INBOX, quoted } from './schema.ts';
 /** Longer than the routines wait for a lock. */
 const STATEMENT_MS = 3000;
 const LIMIT_MAX = 2 ** 31 - 1;
+/** The owner of shard 0 looks for rows of no shard in one of this many reads of its inbox. */
+const READS_PER_SWEEP = 25;
+const SAFE_IDS = `${Number.MIN_SAFE_INTEGER} AND ${Number.MAX_SAFE_INTEGER}`;
 const READ_CLOCK = 'SELECT (extract(epoch FROM clock_timestamp()) * 1000)::float8 AS ms';
+
+type SizedRow = InboxRow & { readonly size: number };
 
 /** Calls the routines of `schema.ts` on three connections, so that neither commits nor parcels delay a renewal. */
 export class SqlDatabase implements Database {
@@ -33,6 +38,7 @@ export class SqlDatabase implements Database {
   readonly #renewals: Connection;
   readonly #journals: Connection;
   readonly #exchanges: Connection;
+  #reads = 0;
   #listener: { readonly member: string; readonly wake: () => void } | undefined;
 
   constructor({ schema, shards, leaseMs, client }: PostgresSettings & { readonly shards: number }) {
@@ -146,12 +152,23 @@ export class SqlDatabase implements Database {
       // Earlier versions of the schema return this value if no inbox is read.
       inboxes.length === 0 ? null : 'knows keys',
     ];
-    const resultOf = ([row]: readonly Row[]): Exchanged => ({
-      parcels: parcelsIn(row!.received ?? Buffer.of()),
-      hasMore: row!.has_more,
-      inboxes: row!.inbox_rows === null ? [] : pagesOf(inboxes, JSON.parse(row!.inbox_rows)),
-    });
-    settle(this.#run<Row>(this.#exchanges, 'CALL', 'exchange', values), resultOf, respond);
+    const exchange = async (): Promise<Exchanged> => {
+      if (inboxes.includes(0) && ++this.#reads % READS_PER_SWEEP === 0)
+        await this.#repairInbox('shard = 0, id = DEFAULT', `shard < 0`, `shard >= ${this.#shards}`);
+      const [row] = await this.#run<Row>(this.#exchanges, 'CALL', 'exchange', values);
+      const rows: SizedRow[] | null = JSON.parse(row!.inbox_rows ?? 'null');
+      // A commit could not name a row whose id JavaScript has rounded.
+      const rounded = rows?.filter(({ id }) => !Number.isSafeInteger(id)) ?? [];
+      const shards = new Set(rounded.map(({ shard }) => shard));
+      if (shards.size > 0)
+        await this.#repairInbox('id = DEFAULT', `shard IN (${[...shards]}) AND id NOT BETWEEN ${SAFE_IDS}`);
+      return {
+        parcels: parcelsIn(row!.received ?? Buffer.of()),
+        hasMore: row!.has_more,
+        inboxes: rows === null ? [] : pagesOf(inboxes, rows),
+      };
+    };
+    settle(exchange(), (exchanged) => exchanged, respond);
   }
 
   listen(member: string, wake: () => void): void {
@@ -161,6 +178,14 @@ export class SqlDatabase implements Database {
   close(): void {
     this.#listener = undefined;
     for (const connection of [this.#renewals, this.#journals, this.#exchanges]) void connection.close();
+  }
+
+  /** Makes the rows that only a direct `INSERT` can have written readable. */
+  async #repairInbox(changes: string, ...conditions: readonly string[]): Promise<void> {
+    const updates = conditions.map(
+      (condition) => `UPDATE ${this.#schema}.inbox SET ${changes} WHERE ${condition}`,
+    );
+    await this.#exchanges.query([`SELECT ${this.#schema}.configure(true)`, ...updates].join('; '));
   }
 
   #run<Row>(connection: Connection, verb: string, routine: string, values: unknown[]): Promise<Row[]> {
@@ -212,14 +237,13 @@ function parcelsIn(received: Buffer): Uint8Array[] {
   return parcels;
 }
 
-function pagesOf(
-  shards: readonly number[],
-  all: readonly (InboxRow & { readonly size: number })[],
-): InboxPage[] {
+function pagesOf(shards: readonly number[], all: readonly SizedRow[]): InboxPage[] {
   return shards.map((shard) => {
     const rows = all.filter((row) => row.shard === shard);
     const bytes = rows.reduce((sum, { size }) => sum + size, 0);
-    return { rows: rows.map(inboxRowOf), hasMore: rows.length === INBOX.countMax || bytes >= INBOX.bytesMax };
+    const named = rows.filter(({ id }) => Number.isSafeInteger(id));
+    const hasMore = rows.length === INBOX.countMax || bytes >= INBOX.bytesMax;
+    return { rows: named.map(inboxRowOf), hasMore };
   });
 }
 

@@ -258,6 +258,11 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       fleet: () => this.#optional.fleet!,
       probes: leases,
     });
+    if (settings.fleet) {
+      this.#addSender(OWNER, this.world.owner);
+      this.#runInBackground(this.#add('fleet').run());
+      return pause(clock, PROLOGUE_MS);
+    }
     if (settings.restores) {
       this.#runInBackground(this.#runRestores());
       return pause(clock, PROLOGUE_MS);
@@ -270,7 +275,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     await this.#workload.startActors(this.#owner);
     for (const sender of this.#senders) this.#startSender(sender);
     this.#lateSender = this.violations.watch(this.#connectLate());
-    for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules', 'fleet'] as const)
+    for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
     if (settings.streams) this.#runInBackground(this.#add('streams').run([...clients.values()]));
     for (const name of ['growth', 'keys'] as const)
@@ -488,7 +493,7 @@ function worldOf(options: SystemOptions, settings: ActorExperimentSettings, roll
   if (mode === 'durable') return new DurableWorld(options, settings, rollout);
   if (mode !== 'postgres')
     return new ReplicatedWorld(options, settings, mode === 'raft' ? raftLog : paxosLog, rollout);
-  const senders = restores ? [] : [...POSTGRES.earlySenders, LATE_SENDER];
+  const senders = restores || settings.fleet ? [] : [...POSTGRES.earlySenders, LATE_SENDER];
   return new PostgresWorld(options, settings, senders, rollout);
 }
 

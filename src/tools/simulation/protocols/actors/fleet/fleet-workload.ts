@@ -108,10 +108,11 @@ export class FleetWorkload extends OptionalWorkload<FleetClient> implements Flee
     const failsProbes = this.random.next() < 0.5;
     const moves = (): number => this.#world.counts.handovers! + this.#world.counts.takeovers!;
     const before = moves();
+    const isOutage = nodes.length === this.#world.nodes.length;
     for (const node of nodes) network.denied.set(node, { failsProbes });
-    await pause(this.clock, DENIED_LEASES * settings.leaseMs + 2 * SETTLE_MS);
+    await pause(this.clock, DENIED_LEASES * settings.leaseMs + (isOutage ? 0 : 2 * SETTLE_MS));
     network.denied.clear();
-    if (nodes.length < this.#world.nodes.length) return;
+    if (!isOutage) return;
     const movesMax = server.tables.shards.length * (nodes.length - 1);
     this.#evidence.outage = { endMs: this.clock.now(), moves: moves() - before, movesMax };
   }
