@@ -38,10 +38,14 @@ export class Replica {
   readonly #process: ChildProcess;
   readonly #exited: Promise<unknown[]>;
 
-  constructor(options: object) {
-    const child = spawn(process.execPath, [...REPLICA, JSON.stringify(options)], {
-      stdio: ['pipe', 'pipe', 'inherit'],
-    });
+  constructor(options: object, nodeOptions: readonly string[]) {
+    const child = spawn(
+      process.execPath,
+      [...REPLICA.slice(0, -1), ...nodeOptions, REPLICA.at(-1)!, JSON.stringify(options)],
+      {
+        stdio: ['pipe', 'pipe', 'inherit'],
+      },
+    );
     this.#process = child;
     this.#exited = once(child, 'exit');
     this.joined = new Promise((resolve, reject) => {
@@ -99,8 +103,11 @@ export class Deployment implements AsyncDisposable {
     return this.#add(await connectActorSystem<Machines>({ ...this.#defaults, ...options }));
   }
 
-  async spawn(options: Partial<CreatePostgresActorSystemOptions> = {}): Promise<Replica> {
-    const replica = new Replica({ ...this.#defaults, ...options });
+  async spawn(
+    options: Partial<CreatePostgresActorSystemOptions> = {},
+    nodeOptions: readonly string[] = [],
+  ): Promise<Replica> {
+    const replica = new Replica({ ...this.#defaults, ...options }, nodeOptions);
     this.#replicas.push(replica);
     await replica.joined;
     return replica;

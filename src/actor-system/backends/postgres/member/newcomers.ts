@@ -2,7 +2,7 @@ import type { Clock } from '../../../../../actors/core/world.ts';
 import type { View } from '../database.ts';
 import { isStaying } from './plan.ts';
 
-/** A member has died young if it was in the views for fewer leases than this. */
+/** A member has died young if it vanishes unannounced after fewer leases than this. */
 const YOUNG_LEASES = 10;
 /** A death is remembered for this many leases, which outlasts the pauses of a supervisor. */
 const MEMORY_LEASES = 100;
@@ -33,15 +33,13 @@ export class Newcomers {
   }
 
   /** @param isJoining Whether this member has had no lease, and so may have missed changes. */
-  note({ members, shards }: View, isJoining: boolean): void {
+  note({ members }: View, isJoining: boolean): void {
     const nowMs = this.#clock.now();
     const live = new Set(members.map(({ id }) => id));
     for (const [member, joinedMs] of isJoining ? [] : this.#joinedMs) {
       if (live.has(member) || joinedMs === undefined) continue;
       const ageMs = nowMs - joinedMs;
-      // A member can close between two views, but it then frees its shards.
-      const hasDied = this.#waitMs > 0 || shards.some(({ owner }) => owner === member);
-      if (hasDied && ageMs < YOUNG_LEASES * this.#leaseMs) this.#deaths.push({ member, atMs: nowMs, ageMs });
+      if (ageMs < YOUNG_LEASES * this.#leaseMs) this.#deaths.push({ member, atMs: nowMs, ageMs });
     }
     this.#deaths = this.#deaths
       .filter(({ member, atMs }) => !live.has(member) && nowMs - atMs < MEMORY_LEASES * this.#leaseMs)

@@ -1,0 +1,139 @@
+import { expect } from 'chai';
+import { pause } from '../../../../actors/core/world.ts';
+import { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host.ts';
+import { actorSystemProgram } from '../../../../machines/actor-system/backends/local.ts';
+import { replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
+import { trialMemory } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
+import { LocalBackend } from '../../../../src/actor-system/backends/local/local-backend.ts';
+import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
+import { ActorSystem } from '../../../../src/actor-system/system/actor-system.ts';
+import { Cluster } from '../../../../src/cluster/cluster.ts';
+import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
+import {
+  FLEET_MACHINES_URL,
+  type ResidentEvent,
+  resident,
+} from '../../../../src/tools/simulation/protocols/actors/fleet/fleet-machines.ts';
+import { Processes } from '../../../../src/tools/simulation/protocols/actors/fleet/processes.ts';
+import { openRun } from '../../../../src/tools/simulation/protocols/actors/simulated-machines.ts';
+import { instrumentedProgram } from '../../../../src/tools/simulation/watch/instrumented-program.ts';
+import { type CodedError, rejectionOf } from '../harness.ts';
+
+type Mode = 'durable' | 'replicated' | 'partitioned';
+
+const NO_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY };
+const CLIENT = { machines: { resident }, clientId: 'client', onActorFailed() {} };
+
+async function failureOf(actor: { output(options: typeof NO_TIMEOUT): Promise<unknown> }): Promise<unknown> {
+  return ((await rejectionOf(actor.output(NO_TIMEOUT))).cause as CodedError).code;
+}
+
+/** Opens a system in which each node stands for a process under a supervisor. */
+async function open(mode: Mode) {
+  const nodes = mode === 'durable' ? ['0'] : ['0', '1', '2'];
+  const machines = FLEET_MACHINES_URL;
+  const applications = [replicatedSystem({ machines, ...(mode === 'partitioned' && { partitions: 6 }) })];
+  const programOf = () =>
+    mode === 'durable'
+      ? actorSystemProgram({ machines, isDurable: true, trialMemory: trialMemory(1) })
+      : PROTOCOLS.raft.program({ nodes, applications });
+  const program = instrumentedProgram(programOf, [], { isComplete: true });
+  const processes = new Processes();
+  const host = new SimulatedHost({
+    nodes,
+    seed: 1,
+    program: program.reference,
+    loadWorker: processes.loadWorker,
+  });
+  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 900_000);
+  const group = mode === 'durable' ? new LocalBackend(host) : new Cluster('raft', host, {});
+  if (group instanceof Cluster) await run(group.start());
+  type Machines = typeof CLIENT.machines;
+  const system = await run<Pick<ActorSystem<Machines>, 'start' | 'count'>>(
+    group instanceof Cluster ? openReplicated<Machines>(group, CLIENT) : ActorSystem.open(group, CLIENT),
+  );
+  const world = {
+    deaths: 0,
+    run,
+    system,
+    now: () => host.clock.now(),
+    pass: (ms: number) => run(pause(host.clock, ms)),
+    start: (id: string) => system.start('resident', { id, input: { run: registered.name }, ...NO_TIMEOUT }),
+    async kill(node = '0'): Promise<void> {
+      world.deaths += 1;
+      void host.kill(node);
+      await group.crash(Number(node));
+      await group.restart(Number(node));
+    },
+    async [Symbol.asyncDispose]() {
+      await group[Symbol.asyncDispose]();
+      for (const disposable of [program, registered]) disposable[Symbol.dispose]();
+    },
+  };
+  const kill = (afterMs = 0, signal?: AbortSignal): void => {
+    const { node, clock } = processes.current!;
+    const die = () => !signal?.aborted && host.running.includes(node) && void world.kill(node);
+    if (afterMs === 0) die();
+    else clock.after(afterMs, die);
+  };
+  const registered = openRun(0, { fleet: () => ({ kill }) } as never);
+  return world;
+}
+
+describe('an actor that kills its process, in virtual time', () => {
+  const cases: readonly [Mode, ResidentEvent, deathsMax: number][] = [
+    ['durable', { type: 'killInAssign' }, 5],
+    ['durable', { type: 'work', killsAfterMs: 50 }, 6],
+    ['durable', { type: 'work', killsAfterMs: 40_000 }, 7],
+    ['replicated', { type: 'killInAction' }, 5],
+    ['partitioned', { type: 'killInAction' }, 6],
+  ];
+  for (const [mode, event, deathsMax] of cases)
+    it(`fails alone in a ${mode} system after ${JSON.stringify(event)}`, async () => {
+      await using world = await open(mode);
+      const [victim, other] = await world.run(Promise.all([world.start('victim'), world.start('other')]));
+      await world.run(other.ask({ type: 'work' }, NO_TIMEOUT));
+      victim.send(event, NO_TIMEOUT).catch(() => {});
+      expect(await world.run(failureOf(victim))).to.equal('SYNOD_POISONOUS_EVENT');
+      expect(world.deaths).to.be.within(5, deathsMax);
+      expect((await world.run(other.ask({ type: 'count' }, NO_TIMEOUT))).context.count).to.equal(1);
+    });
+
+  it('is found among 300 long promises, which all resume within seconds', async () => {
+    await using world = await open('durable');
+    const startWork = async (id: string) => (await world.start(id)).ask({ type: 'work' }, NO_TIMEOUT);
+    const ids = Array.from({ length: 300 }, (_, index) => String(index));
+    await world.run(Promise.all(ids.map(startWork)));
+    const victim = await world.run(world.start('150.5'));
+    victim.send({ type: 'work', killsAfterMs: 100 }, NO_TIMEOUT).catch(() => {});
+    expect(await world.run(failureOf(victim))).to.equal('SYNOD_POISONOUS_EVENT');
+    const failedMs = world.now();
+    await world.run(Promise.all(ids.map(startWork)));
+    expect(world.now() - failedMs).to.be.below(20_000);
+    expect(world.deaths).to.be.at.most(10);
+    expect((await world.run(world.system.count({ status: 'error' }))).total).to.equal(1);
+  });
+
+  it('is one of several, which all fail', async () => {
+    await using world = await open('durable');
+    const victims = await world.run(Promise.all(['a', 'b', 'c', 'd', 'e', 'f'].map(world.start)));
+    for (const [index, victim] of victims.entries())
+      victim
+        .send(index % 2 ? { type: 'killInAction' } : { type: 'work', killsAfterMs: 100 }, NO_TIMEOUT)
+        .catch(() => {});
+    const codes = await world.run(Promise.all(victims.map((victim) => failureOf(victim))));
+    expect(codes).to.deep.equal(victims.map(() => 'SYNOD_POISONOUS_EVENT'));
+  });
+
+  for (const lifetimesMs of [[300], [2000], [500, 2500, 1200], [20_000]])
+    it(`is not confused with a supervisor that kills the process after ${lifetimesMs} ms`, async () => {
+      await using world = await open('durable');
+      const actor = await world.run(world.start('a'));
+      await world.run(actor.ask({ type: 'work' }));
+      for (let round = 0; round < 20; round++) {
+        await world.pass(lifetimesMs[round % lifetimesMs.length]!);
+        await world.run(world.kill());
+      }
+      expect((await world.run(actor.ask({ type: 'count' }, NO_TIMEOUT))).value).to.equal('working');
+    });
+});
