@@ -8,7 +8,13 @@ export interface Run {
 }
 
 /**
- * Finds runs that two lists of items or bytes have in common, in the order of both lists. It takes linear time, so it
+ * Limits the comparisons in the search for runs of one length, because a list that has changed entirely is cheaper to
+ * store than to search. Each run that is found raises the limit, so that any number of small edits can be found.
+ */
+const COMPARISONS = { base: 256, perItem: 0.25, perFoundItem: 2 };
+
+/**
+ * Finds runs that two lists of items or bytes have in common, in the order of both lists. The search is bounded, so it
  * may miss some, and it does not find a run that has moved past others.
  *
  * @param lengths Decreasing lengths. Runs of each length are sought only between the longer ones, because in an array of
@@ -20,47 +26,65 @@ export function commonRuns(
   lengths: readonly number[],
 ): Run[] {
   const runs: Run[] = [];
+  /** The remaining comparisons for each length. */
+  const budgets: number[] = lengths.map(() => COMPARISONS.base + COMPARISONS.perItem * previous.length);
+  let hasScanned = false;
 
   /** Returns the number of equal items from two positions on, up to `limit`. */
   function countEqual(from: number, to: number, limit: number, direction: 1 | -1): number {
     let count = 0;
     for (let offset = 0; count < limit; count++, offset += direction) {
-      const [one, other] = [previous[from + offset], next[to + offset]];
+      const one = previous[from + offset];
+      const other = next[to + offset];
       if (one !== other && !isEquivalent(one, other)) break;
     }
     return count;
   }
 
-  /** Returns where the `length` items at `to` occur between `first` and `last`, as near as possible to `expected`. */
-  function find(to: number, length: number, first: number, expected: number, last: number): number {
+  /** Returns where a run that starts at `to` occurs between `first` and `last`, as near as possible to `expected`. */
+  function find(to: number, level: number, first: number, expected: number, last: number): number {
+    const length = lengths[level]!;
     // The item that has ruled out one position probably rules out the next one too.
     let telling = 0;
     const isAt = (from: number): boolean => {
-      if (from < first || from > last || countEqual(from + telling, to + telling, 1, 1) === 0) return false;
+      if (from < first || from > last) return false;
+      budgets[level]! -= 1;
+      if (countEqual(from + telling, to + telling, 1, 1) === 0) return false;
       telling = countEqual(from, to, length, 1);
+      budgets[level]! -= telling;
       return telling === length;
     };
     for (let distance = 0; expected - distance >= first || expected + distance <= last; distance++) {
+      if (budgets[level]! <= 0) break;
       if (isAt(expected + distance)) return expected + distance;
       if (distance > 0 && isAt(expected - distance)) return expected - distance;
     }
     return -1;
   }
 
-  /** Returns a run of `length` items. Doubling the search distance keeps the cost proportional to the edit. */
+  /** Returns a run of `lengths[level]` items. Doubling the search distance keeps the cost proportional to the edit. */
   function findNear(
     from: number,
     fromEnd: number,
     to: number,
     toEnd: number,
-    length: number,
+    level: number,
   ): Run | undefined {
+    const length = lengths[level]!;
     const [fromRoom, toRoom] = [fromEnd - from - length, toEnd - to - length];
     if (fromRoom < 0 || toRoom < 0) return undefined;
     for (let distance = 1; ; distance *= 2) {
+      if (budgets[level]! <= 0) {
+        if (hasScanned) return undefined;
+        // One scan for the middle of the next list still finds what a large insertion or removal has shifted.
+        hasScanned = true;
+        budgets[level] = fromRoom + length;
+        const found = find(to + (toRoom >> 1), level, from, from + (fromRoom >> 1), from + fromRoom);
+        return found < 0 ? undefined : { from: found, to: to + (toRoom >> 1), length };
+      }
       const last = from + Math.min(2 * distance, fromRoom);
       for (const skipped of distance < toRoom ? [distance] : [toRoom, toRoom >> 1]) {
-        const found = find(to + skipped, length, from, Math.min(from + skipped, last), last);
+        const found = find(to + skipped, level, from, Math.min(from + skipped, last), last);
         if (found >= 0) return { from: found, to: to + skipped, length };
       }
       if (distance >= toRoom && 2 * distance >= fromRoom) return undefined;
@@ -84,11 +108,13 @@ export function commonRuns(
     const tail = countEqual(fromLimit - 1, toLimit - 1, Math.min(fromLimit - from, toLimit - to), -1);
     const [fromEnd, toEnd] = [fromLimit - tail, toLimit - tail];
     while (level < lengths.length && from < fromEnd && to < toEnd) {
-      const run = findNear(from, fromEnd, to, toEnd, lengths[level]!);
+      const run = findNear(from, fromEnd, to, toEnd, level);
       search(from, run?.from ?? fromEnd, to, run?.to ?? toEnd, level + 1);
       if (run === undefined) break;
       ({ from, to } = run);
-      advance(countEqual(from, to, Math.min(fromEnd - from, toEnd - to), 1));
+      const length = countEqual(from, to, Math.min(fromEnd - from, toEnd - to), 1);
+      budgets[level]! += COMPARISONS.perFoundItem * length;
+      advance(length);
     }
     [from, to] = [fromEnd, toEnd];
     advance(tail);
