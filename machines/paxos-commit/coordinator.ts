@@ -17,6 +17,9 @@ import * as followers from './coordinator-participants.ts';
 import * as ballots from './coordinator-recovery.ts';
 import * as slots from './coordinator-slots.ts';
 
+/** Limits how long a new cluster waits for its first node, which may have crashed before its first ballot. */
+const FIRST_LEADER_MS_MAX = 2500;
+
 /**
  * A replicated coordinator for Paxos Commit. The coordinators elect a leader as in Multi-Paxos. The leader
  * first recovers the groups of earlier ballots, then acts as a two-phase commit coordinator. The other
@@ -46,7 +49,8 @@ export const coordinator: Statechart<CoordinatorContext, CoordinatorEvent, Coord
     electionSpreadMs: ({ context }: OnlyContext) =>
       context.random.next() * context.settings.electionSpreadMs * context.backOff,
     retryMs: ({ context }: OnlyContext) => context.settings.retryMs,
-    firstLeaderMs: ({ context }: OnlyContext) => context.settings.electionTimeoutMs * 10,
+    firstLeaderMs: ({ context }: OnlyContext) =>
+      Math.min(context.settings.electionTimeoutMs * 10, FIRST_LEADER_MS_MAX),
     scoutingMs: ({ context }: OnlyContext) => context.settings.retryMs * 5,
     patienceMs: ({ context }: OnlyContext) => context.settings.voteTimeoutMs / (followers.WAITS_MAX + 1),
     tidyMs: ({ context }: OnlyContext) => context.settings.tidyMs,

@@ -99,7 +99,7 @@ export const program: LoadProgram = (
     follower: groupParticipantAmong(nodes),
   };
   const keepAlives = canIdle(settings) && { keepAlives: ['heartbeat'] };
-  if (node === first) return { roles, start, ...keepAlives };
+  if (node === first) return { roles, start, peerWatcher: 'coordinator', ...keepAlives };
   const journal = new GroupJournal(disk, node);
   const store = new VersionedStore(storeDisk);
   if (journal.hasStored && store.isNew) throw new LostNodeError(node);

@@ -25,7 +25,7 @@ export interface PaxosCommitSettings
   readonly presume: 'abort';
 }
 
-const { heartbeatMs, electionTimeoutMs, electionSpreadMs, acceptedBytesMax } = PAXOS_DEFAULTS;
+const { heartbeatMs, electionSpreadMs, acceptedBytesMax } = PAXOS_DEFAULTS;
 
 export const PAXOS_COMMIT_DEFAULTS: PaxosCommitSettings = {
   ...TWO_PHASE_COMMIT_DEFAULTS,
@@ -34,7 +34,9 @@ export const PAXOS_COMMIT_DEFAULTS: PaxosCommitSettings = {
   slotsRecalled: 128,
   acceptedSlotsMax: ACCEPTED_SLOTS_MAX,
   heartbeatMs,
-  electionTimeoutMs,
+  // An election aborts the transactions in flight, so a slow leader gets as much time as a slow follower. A crash
+  // closes the leader's connections, which starts an election without this timeout.
+  electionTimeoutMs: TWO_PHASE_COMMIT_DEFAULTS.voteTimeoutMs,
   electionSpreadMs,
   acceptedBytesMax,
 };

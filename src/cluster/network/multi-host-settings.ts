@@ -1,3 +1,5 @@
+import { PAXOS_COMMIT_DEFAULTS } from '../../../machines/paxos-commit/settings.ts';
+
 /** The user's settings from which other defaults are derived. */
 interface UserTimeouts {
   readonly electionTimeoutMs?: number;
@@ -7,7 +9,8 @@ interface UserTimeouts {
 const TIMES: Readonly<Record<string, (given: UserTimeouts) => object>> = {
   raft: (given) => ({ ...electionTimes(given), quorumTimeoutMs: 1000, leaseMs: leaseOf(given) }),
   paxos: (given) => ({ ...electionTimes(given), progressMs: 100 }),
-  '2pc, replicated': electionTimes,
+  '2pc, replicated': ({ electionTimeoutMs = PAXOS_COMMIT_DEFAULTS.electionTimeoutMs }) =>
+    electionTimes({ electionTimeoutMs }),
   eventual: ({ neighbourTimeoutMs = 1000 }) => ({
     neighbourTimeoutMs,
     helloMs: Math.min(250, neighbourTimeoutMs / 4),

@@ -48,14 +48,8 @@ function chatScript(protocol: ProtocolName): Parse {
   return (file, content) => parseScript(chatGrammar(openChatCluster(protocol)), file, content);
 }
 
-/** An election aborts the transactions in flight, so a busy machine must not cause one. */
-const REPLICATED_SETTINGS = { electionTimeoutMs: 1000 };
-
 function openTransactionCluster(coordinator: CoordinatorKind): OpenTransactionCluster {
-  return ({ nodes, ...placement }) =>
-    coordinator === 'single'
-      ? creatorIn(placement)({ protocol: '2pc', nodes, coordinator })
-      : creatorIn(placement)({ protocol: '2pc', nodes, coordinator, settings: REPLICATED_SETTINGS });
+  return ({ nodes, ...placement }) => creatorIn(placement)({ protocol: '2pc', nodes, coordinator });
 }
 
 /**

@@ -25,6 +25,8 @@ const replicated: TransactionProtocol = {
   coordinator: 'replicated',
   drawSettings: (random) => ({
     ...drawnSettings(random),
+    // Far below the default, so that short faults cause elections too.
+    electionTimeoutMs: 90,
     slotsRecalled: random.integer(0, 64),
     ...(random.next() < 0.5 ? { acceptedSlotsMax: random.integer(96, 384) } : {}),
   }),

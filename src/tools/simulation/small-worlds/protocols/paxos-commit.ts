@@ -14,7 +14,10 @@ export const paxosCommit: SmallProtocol = {
   ...TRANSACTION_PROTOCOL,
   name: 'paxos-commit',
   program: (nodes) =>
-    paxosCommitProgram({ nodes, settings: { ...TIMES, heartbeatMs: 60, electionSpreadMs: 90 } }),
+    paxosCommitProgram({
+      nodes,
+      settings: { ...TIMES, heartbeatMs: 60, electionTimeoutMs: 90, electionSpreadMs: 90 },
+    }),
   isLeading: (node) => isInState(node, 'active'),
   watchers: () => [
     new GroupDisks([new ReadyKeysAreLocked()]),

@@ -47,6 +47,8 @@ export interface PaxosCommitWorldOptions {
   readonly disk?: Partial<DiskSettings>;
   readonly trace?: (record: TraceRecord) => void;
   readonly instruments?: readonly Instrument[];
+  /** Whether the nodes may notice lost connections. */
+  readonly isComplete?: boolean;
 }
 
 type Report = ReplicatedCoordinatorStatus | ParticipantStatus;
@@ -78,6 +80,7 @@ export class PaxosCommitWorld implements AsyncDisposable {
     disk,
     trace,
     instruments = [],
+    isComplete = false,
   }: PaxosCommitWorldOptions = {}) {
     this.nodes = Array.from({ length: followers + 1 }, (_, node) => String(node));
     this.votes = new VotesAreChosen(this.nodes.length);
@@ -85,10 +88,13 @@ export class PaxosCommitWorld implements AsyncDisposable {
       new AcceptorDisks([this.votes]),
       new GroupDisks([this.decisions, new CommitsHaveAllVotes(), this.votes, this.#tentative]),
     ];
-    this.#program = instrumentedProgram(paxosCommitProgram({ nodes: this.nodes, settings }), [
-      forTwoPhaseCommit((program) => this.#instrument(program)),
-      ...instruments,
-    ]);
+    // The election timeout is far below the default, so that short faults cause elections too.
+    const options = { nodes: this.nodes, settings: { electionTimeoutMs: 90, ...settings } };
+    this.#program = instrumentedProgram(
+      paxosCommitProgram(options),
+      [forTwoPhaseCommit((program) => this.#instrument(program)), ...instruments],
+      { isComplete },
+    );
     this.host = new SimulatedHost({
       nodes: this.nodes,
       seed,
