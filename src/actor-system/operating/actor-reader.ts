@@ -1,7 +1,9 @@
 import type { AnyStateMachine } from 'xstate';
+import type { Clock } from '../../../actors/core/world.ts';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type {
+  ActorPage,
   Inquiry,
   InquiryResult,
   ListCursor,
@@ -23,7 +25,7 @@ import type { WaitOptions } from '../client/types.ts';
 import { countsOf } from './counts.ts';
 import { deadLetterOf, descriptionOf, historyEntryOf, summaryOf } from './decoding.ts';
 import { checkFilter, DEAD_LETTER_FILTER, declaresStates, summaryFilterOf } from './filters.ts';
-import { SearchCheck, withoutRepeats } from './searches.ts';
+import { firstPagesOf, hasOtherCode, SearchCheck, withoutRepeats } from './searches.ts';
 import type {
   ActorCounts,
   ActorDescription,
@@ -37,6 +39,7 @@ import type {
 /** The first page is small, so that it arrives soon and costs little if the caller reads no further. */
 const FIRST_PAGE_ACTORS_MAX = 100;
 const PAGE_ACTORS_MAX = 1000;
+const RESTART = Symbol('restart');
 
 /** One shard of a running system or of a data folder. */
 export interface InquiredShard {
@@ -50,6 +53,8 @@ export interface ActorReaderOptions {
   /** The machines against which filters are checked. Empty if this process does not have them. */
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
   readonly warn: (warning: Error) => void;
+  /** Undefined if the shards are not running. */
+  readonly clock?: Clock;
 }
 
 /** Finds and explains actors across all shards. See `ActorOperations` for the behaviour of each method. */
@@ -65,8 +70,13 @@ export class ActorReader {
   async *list(filter?: ActorFilter, options?: WaitOptions): AsyncGenerator<ActorSummary> {
     const limits = limitsOf(options);
     const wanted = await this.#resolve(filter, limits);
+    // A search by attribute may restart, and must neither repeat an actor nor exceed its limit.
+    const yielded = wanted.terms && new Set<string>();
     for await (const page of this.#pages(wanted, filter ?? {}, limits))
-      for (const actor of page) yield summaryOf(actor);
+      for (const actor of page === RESTART ? [] : page) {
+        if (yielded !== undefined && yielded.size === filter?.limit) return;
+        if (yielded === undefined || addNew(yielded, actor.id)) yield summaryOf(actor);
+      }
   }
 
   async count(filter?: ActorFilter, options?: WaitOptions): Promise<ActorCounts> {
@@ -81,10 +91,12 @@ export class ActorReader {
       return this.#storedGroups(wanted, limits);
     const groups = new Map<string, GroupCount>();
     for await (const page of this.#pages(wanted, filter ?? {}, limits))
-      for (const { machine, status, state } of page) {
-        const name = `${status} ${uniqueName([machine, state])}`;
-        groups.set(name, { machine, status, state, count: (groups.get(name)?.count ?? 0) + 1 });
-      }
+      if (page === RESTART) groups.clear();
+      else
+        for (const { machine, status, state } of page) {
+          const name = `${status} ${uniqueName([machine, state])}`;
+          groups.set(name, { machine, status, state, count: (groups.get(name)?.count ?? 0) + 1 });
+        }
     return [...groups.values()];
   }
 
@@ -128,21 +140,37 @@ export class ActorReader {
     if (machine !== undefined && !hasMachine) await this.#resolve({ machine }, limits);
   }
 
+  /**
+   * Yields the pages of all shards. If a deploy changes the `attributes` function meanwhile, it yields `RESTART` and
+   * starts again, because the results of two functions do not add up to a complete one.
+   */
   async *#pages(
     filter: SummaryFilter,
     given: ActorFilter,
     limits: CallLimits,
-  ): AsyncGenerator<readonly ListedActor[]> {
+  ): AsyncGenerator<readonly ListedActor[] | typeof RESTART> {
+    const { shards, clock } = this.#options;
     let remaining = given.limit ?? Number.POSITIVE_INFINITY;
     const check = isSearch(filter) ? new SearchCheck(given, this.#warn) : undefined;
-    for (const shard of this.#options.shards) {
+    const ask = (shard: InquiredShard, from?: ListCursor): Promise<ActorPage> => {
+      const countMax = Math.min(remaining, from === undefined ? FIRST_PAGE_ACTORS_MAX : PAGE_ACTORS_MAX);
+      return shard.inquire(limits, { kind: 'list', filter, from, countMax });
+    };
+    const firstPages =
+      filter.terms === undefined || remaining === 0
+        ? undefined
+        : await firstPagesOf(() => Promise.all(shards.map((shard) => ask(shard))), clock, limits.timeoutMs);
+    for (const [index, shard] of shards.entries()) {
       // In time order, an actor reappears if its state changes during the listing.
       const seen = new Set<string>();
       let from: ListCursor | undefined;
       do {
         if (remaining === 0) return;
-        const countMax = Math.min(remaining, from === undefined ? FIRST_PAGE_ACTORS_MAX : PAGE_ACTORS_MAX);
-        const result = await shard.inquire(limits, { kind: 'list', filter, from, countMax });
+        const result = (from === undefined && firstPages?.[index]) || (await ask(shard, from));
+        if (firstPages !== undefined && hasOtherCode(firstPages[0]!, result)) {
+          yield RESTART;
+          return yield* this.#pages(filter, given, limits);
+        }
         check?.add(result);
         const { actors, next } = result;
         const mayRepeat = (from ?? next)?.kind === 'time';

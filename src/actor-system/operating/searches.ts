@@ -1,3 +1,4 @@
+import type { Clock } from '../../../actors/core/world.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import type { ActorPage } from '../../../machines/actor-system/messages/inquiries.ts';
 import { mayHaveName, withNames } from '../../../machines/actor-system/messages/terms.ts';
@@ -5,6 +6,7 @@ import { BadOptionError } from '../../errors.ts';
 import type { ActorFilter } from './types.ts';
 
 const WARNINGS_KEPT_MAX = 100;
+const DEPLOY_POLL_MS = 250;
 
 const CAUSES = {
   indexing:
@@ -13,7 +15,7 @@ const CAUSES = {
   upgrading:
     'a member runs an earlier release of Synod, or has not responded yet. Start and upgrade all members',
   mixed:
-    'a deploy is changing the attributes function, or the version or migration of its machine. Try again when all processes run the same code',
+    'a deploy is changing the attributes function, or the version or migration of its machine. Try again when all processes run the same code, or raise timeoutMs',
 };
 
 /** A search was rejected, because its result could be incomplete. It is safe to repeat it. */
@@ -49,12 +51,44 @@ export function isPending({ search }: ActorPage): boolean {
   return search?.kind !== 'ready' && search?.kind !== 'noFunction';
 }
 
+/** Returns whether a page comes from another `attributes` function than an earlier one, or only one has a function. */
+export function hasOtherCode({ search: earlier }: ActorPage, page: ActorPage): boolean {
+  const signatureOf = (search: ActorPage['search']): string | undefined =>
+    search?.kind === 'ready' ? search.signature : undefined;
+  return !isPending(page) && signatureOf(page.search) !== signatureOf(earlier);
+}
+
+/**
+ * Returns the first page of each shard, once all shards run the same `attributes` function.
+ * @param clock Undefined if the shards are not running, so that waiting cannot help.
+ * @throws IndexNotReadyError if a shard is not ready, or the shards still differ after `timeoutMs`.
+ */
+export async function firstPagesOf(
+  ask: () => Promise<ActorPage[]>,
+  clock: Clock | undefined,
+  timeoutMs: number,
+): Promise<ActorPage[]> {
+  const untilMs = (clock?.now() ?? 0) + timeoutMs;
+  for (;;) {
+    const pages = await ask();
+    for (const page of pages) assertNotPending(page);
+    if (!pages.some((page) => hasOtherCode(pages[0]!, page))) return pages;
+    if (clock === undefined || clock.now() >= untilMs) throw new IndexNotReadyError('mixed');
+    await new Promise<void>((resolve) =>
+      clock.after(Math.min(DEPLOY_POLL_MS, untilMs - clock.now()), resolve),
+    );
+  }
+}
+
+function assertNotPending({ search = { kind: 'upgrading' } }: ActorPage): void {
+  if (search.kind !== 'ready' && search.kind !== 'noFunction') throw new IndexNotReadyError(search.kind);
+}
+
 /** Checks that the pages of one search add up to a complete result, and warns if they may not. */
 export class SearchCheck {
   readonly #machine: string;
   readonly #attributes: readonly string[];
   readonly #warn: (warning: SynodError) => void;
-  #signature: string | undefined;
   /** The attributes that the deployed function has returned for any actor. */
   #known: readonly string[] = [];
   #hasUnindexed = false;
@@ -66,18 +100,16 @@ export class SearchCheck {
   }
 
   /** @throws IndexNotReadyError or BadOptionError if the page does not belong to the result. */
-  add({ search = { kind: 'upgrading' } }: ActorPage): void {
+  add(page: ActorPage): void {
+    assertNotPending(page);
+    const { search } = page;
     const machine = this.#machine;
-    if (search.kind === 'noFunction' && this.#signature === undefined) {
+    if (search?.kind !== 'ready') {
       const message =
         `attributes: the deployed code has no attributes function for the machine '${machine}'. Export one as ` +
         `attributes.${machine} from the machines module (docs/operating-actors.md#search-by-attribute)`;
       throw new BadOptionError('attributes', undefined, '', message);
     }
-    if (search.kind !== 'ready')
-      throw new IndexNotReadyError(search.kind === 'noFunction' ? 'mixed' : search.kind);
-    this.#signature ??= search.signature;
-    if (search.signature !== this.#signature) throw new IndexNotReadyError('mixed');
     this.#known = withNames(this.#known, search.names ?? []);
     if (search.unindexedId === undefined || this.#hasUnindexed) return;
     this.#hasUnindexed = true;

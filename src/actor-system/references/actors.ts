@@ -70,7 +70,7 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
           session: connections[index]!.session,
         }),
     );
-    this.reader = new ActorReader({ shards, data, machines, warn: this.client.warn });
+    this.reader = new ActorReader({ shards, data, machines, warn: this.client.warn, clock: gateway.clock });
   }
 
   /** Starts an actor unless the id already exists. Resolves with a reference once the start is stored. */

@@ -104,7 +104,7 @@ describe('the index of attributes', () => {
     expect(termRecords()).to.equal(0);
   });
 
-  it('rejects a search while the shards run different functions', async () => {
+  it('rejects a search if the shards still run different functions after its timeout', async () => {
     await using _ = await open(10, { nodes: 2 });
     await world.deploy(releaseWith(asOwner), [1]);
     const { code, message } = await errorOf(find({ owner: 7 }));
