@@ -135,7 +135,7 @@ export interface ActorDescription extends ActorSummary {
   readonly error: unknown;
   /** The event that `retry` repeats or skips. Undefined unless an event has made the actor fail. */
   readonly failedEvent: RecordedEvent | undefined;
-  /** Whether the last attempt to load the actor has failed, because its snapshot does not fit the code. */
+  /** Whether the actor cannot be loaded or retried, because its snapshot does not fit the code. */
   readonly isStranded: boolean;
   /** The time of the next supervised restart, if the actor is waiting for one. */
   readonly restartAt: number | undefined;

@@ -24,7 +24,7 @@ export function storedTermsOf(
       attributes.trackerOf(key)?.(machine.resolveState({ value, context, status, output } as never)) ?? []
     );
   } catch (error) {
-    attributes.noteUnreadable(key, error);
+    if (attributes.has(machineOf(key))) attributes.noteUnreadable(key, error);
     return undefined;
   }
 }

@@ -1,7 +1,7 @@
 import { MachineMissingError } from '../../api/errors.ts';
 import { TABLES } from '../../data/records.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
-import type { ActorKey } from '../../messages/operations.ts';
+import { type ActorKey, idOf } from '../../messages/operations.ts';
 import type { ExecutorLink } from '../executors/executors.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -80,8 +80,8 @@ export class Deploys {
     this.#deployed = new Map(summaries.map((summary) => [summary.machine, summary]));
     if (!isDurable) return;
     const changed = summaries.filter((summary) => machines.noteDeployed(summary));
-    reindex.noteMachines(summaries);
-    if (!isFirst && changed.length === 0) return;
+    const hasLostJobs = reindex.noteMachines(summaries);
+    if (!isFirst && changed.length === 0 && !hasLostJobs) return;
     this.#isSettled = false;
     this.#work = this.#applyDeploy(new Set(this.#deployed.keys()));
   }
@@ -117,8 +117,8 @@ export class Deploys {
     for (let after: string | undefined; ; ) {
       const ids = yield* this.#background.ids(TABLES.stranded, machine, after, RELOADS_PER_PAGE);
       if (ids.length === 0) return;
-      yield* this.#load(machine, ids, (key, actor) => {
-        if (actor?.state !== 'unreadable') stranded.remove(key);
+      yield* this.#load(machine, ids, (key, isStranded) => {
+        if (!isStranded) stranded.remove(key);
       });
       after = ids.at(-1);
     }
@@ -135,20 +135,22 @@ export class Deploys {
     }
   }
 
-  /** Loads actors a few at a time, and calls `loaded` for each as soon as its load has ended. */
+  /** Loads actors a few at a time, and calls `loaded` for each as soon as its load has ended. Failed actors are only checked. */
   *#load(
     machine: string,
     ids: readonly string[],
-    loaded?: (key: ActorKey, actor: ManagedActor | undefined) => void,
+    loaded?: (key: ActorKey, isStranded: boolean) => void,
   ): Work {
-    const { directory, runner, loads } = this.#options;
+    const { directory, runner, loads, reindex, stranded } = this.#options;
+    const failed: string[] = [];
     const loading = new Set<ManagedActor>();
     const settle = (actor: ManagedActor): void => {
       // An actor is also in this state if its executor crashed while loading it.
       if (actor.state === 'evicted') runner.advance(actor);
       if (actor.state === 'loading' || actor.isUnparking) return;
       loading.delete(actor);
-      loaded?.(actor.key, actor);
+      if (actor.state === 'failed') failed.push(idOf(actor.key));
+      else loaded?.(actor.key, actor.state === 'unreadable');
     };
     for (const [position, id] of ids.entries()) {
       while (
@@ -160,7 +162,7 @@ export class Deploys {
       }
       const actor = directory.find([machine, id]);
       if (actor === undefined) {
-        loaded?.([machine, id], undefined);
+        loaded?.([machine, id], false);
         continue;
       }
       loading.add(actor);
@@ -171,5 +173,9 @@ export class Deploys {
       yield;
       loading.forEach(settle);
     }
+    yield* reindex.checkFailed(machine, failed, (key, fits) => {
+      if (!fits) stranded.mark(key);
+      loaded?.(key, !fits);
+    });
   }
 }

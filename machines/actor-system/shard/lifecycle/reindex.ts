@@ -68,17 +68,49 @@ export class Reindex {
     return searchStateOf(this.#options.machines.attributesOf(machine));
   }
 
-  /** Compares the functions of an executor with those that have filled the index. */
-  noteMachines(summaries: readonly MachineSummary[]): void {
+  /** Compares the functions of an executor with those that have filled the index. Returns true if it has discarded all jobs. */
+  noteMachines(summaries: readonly MachineSummary[]): boolean {
     const { machines } = this.#options;
     const changed = summaries.filter((summary) => machines.noteAttributes(summary));
-    if (this.#hasBegun && changed.length === 0) return;
+    if (this.#hasBegun && changed.length === 0) return false;
     this.#hasBegun = true;
     this.#jobs.clear();
     this.#sent.clear();
     this.#work = this.#run(
       summaries.map(({ machine }) => machine).filter((name) => machines.attributesOf(name)),
     );
+    return true;
+  }
+
+  /**
+   * Finds out whether the snapshots of failed actors fit the code. Only a retry loads such an actor, but an executor
+   * returns no terms for a snapshot that it cannot read.
+   */
+  *checkFailed(
+    machine: string,
+    ids: readonly string[],
+    checked: (key: ActorKey, fits: boolean) => void,
+  ): Work {
+    const { background, directory } = this.#options;
+    for (let next = 0; next < ids.length; ) {
+      const first = next;
+      const jobs: Job[] = [];
+      for (let bytes = 0; next < ids.length && bytes < BATCH_BYTES_MAX; next++) {
+        while (!background.canFind(machine, ids, next)) yield;
+        const key: ActorKey = [machine, ids[next]!];
+        const { incarnation = '', snapshot } = directory.recordOf(key) ?? {};
+        jobs.push({ key, incarnation, snapshot: snapshot?.bytes, terms: snapshot ? undefined : [] });
+        this.#send(jobs.at(-1)!);
+        bytes += jobs.at(-1)!.snapshot?.byteLength ?? 0;
+      }
+      while ([...this.#sent.values()].some((job) => jobs.includes(job))) yield;
+      for (const [offset, { key, incarnation, terms }] of jobs.entries()) {
+        while (!background.canFind(machine, ids, first + offset)) yield;
+        const record = directory.recordOf(key);
+        if (record?.incarnation === incarnation && record.error !== undefined)
+          checked(key, terms !== undefined);
+      }
+    }
   }
 
   /** Applies the terms that an actor has reported with its state. */

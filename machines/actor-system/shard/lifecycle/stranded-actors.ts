@@ -39,6 +39,7 @@ export interface StrandedActorsOptions {
 export class StrandedActors {
   readonly #options: StrandedActorsOptions;
   readonly #tallies = new Map<string, Tally>();
+  readonly #markedMachines = new Set<string>();
   readonly #codec = new DataCodec(undefined, { isLenient: true });
   #writes: JournalWrite[] = [];
 
@@ -50,7 +51,7 @@ export class StrandedActors {
   add({ key, result }: ManagedActor): void {
     const { records, transaction, nonce } = this.#options;
     if (records.strandedIn(key) === nonce) return;
-    this.#write(put([TABLES.stranded, ...key], nonce));
+    this.mark(key);
     const [machine] = key;
     const tally = this.#tallies.get(machine) ?? {
       count: 0,
@@ -61,6 +62,12 @@ export class StrandedActors {
     if (++tally.count > NAMED_MAX) this.#scheduleSummary(machine, tally);
     else
       transaction.warn(new SynodError('SYNOD_ACTOR_UNREADABLE', describeThrown(this.#codec.unpack(result!))));
+  }
+
+  /** Marks an actor without a warning. This suits a failed actor, which processes no events in any case. */
+  mark(key: ActorKey): void {
+    this.#markedMachines.add(machineOf(key));
+    this.#write(put([TABLES.stranded, ...key], this.#options.nonce));
   }
 
   /** Makes the reads of {@link add}. See `Reads`. */
@@ -75,7 +82,7 @@ export class StrandedActors {
 
   /** Keeps a later actor with the same id from inheriting a mark. Marks of earlier runs are checked at the start. */
   noteRemoved(key: ActorKey): void {
-    if (this.#tallies.has(machineOf(key))) this.remove(key);
+    if (this.#markedMachines.has(machineOf(key))) this.remove(key);
   }
 
   collect(writes: Writes): void {

@@ -44,12 +44,13 @@ export class Lists {
     return { actors: existing, next, ...(search && { search }) };
   }
 
-  /** Returns whether the code lacks an actor's machine, or the last attempt to load the actor has failed. */
+  /** Returns whether the code lacks an actor's machine, or the last attempt to load or check the actor has failed. */
   readonly isStranded = (key: ActorKey): boolean => {
     const { directory, records } = this.#options;
     if (this.#isMissing(machineOf(key))) return true;
     const state = directory.inMemory(key)?.state ?? 'evicted';
-    return state === 'evicted' ? records.strandedIn(key) !== undefined : state === 'unreadable';
+    if (state === 'evicted' || state === 'failed') return records.strandedIn(key) !== undefined;
+    return state === 'unreadable';
   };
 
   readonly #isMissing = (machine: string): boolean => this.#options.deploys.deployed?.has(machine) === false;
