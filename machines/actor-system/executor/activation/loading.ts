@@ -50,9 +50,10 @@ export function prepareLoad(
     if (refusal?.of === 'decoding') refuse();
     if (snapshot !== undefined) stored = snapshots.unpack(snapshot);
     const resumable = withoutError(stored);
+    const skippedTimer = retry?.isSkipping && retry.input?.kind === 'timer' ? retry.input.timer : undefined;
     const reconciled = snapshots.reconcile(
       { ...resumable, lastChild: Math.max(lastChild, stored.lastChild ?? 0) },
-      refuse,
+      { beforeAdapting: refuse, skippedTimer },
     );
     if (resumable !== stored && hasInvocations(machine!, reconciled.saved))
       return { error: new CannotRetryError(`${machineOf(key)} '${idOf(key)}'`, 'noInput') };

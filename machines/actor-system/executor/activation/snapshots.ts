@@ -62,13 +62,16 @@ export class Snapshots {
   }
 
   /** @throws Error if the actor cannot continue with its current machine. */
-  reconcile(stored: StoredSnapshot, beforeAdapting?: () => void): Reconciled {
+  reconcile(
+    stored: StoredSnapshot,
+    options: Pick<ReconcileOptions, 'beforeAdapting' | 'skippedTimer'> = {},
+  ): Reconciled {
     const [name] = this.#key;
     const { code, versions, logic, timeMs, deployedMs } = this.#services;
     const machine = code.machines.get(name);
     if (machine === undefined) throw new NotExportedError(name);
     if (versions.ageOf(name, stored.version, machine.version) === 'newer') this.#version = stored.version;
-    return reconcile(stored, { name, code, versions, logic, nowMs: timeMs(), deployedMs, beforeAdapting });
+    return reconcile(stored, { name, code, versions, logic, nowMs: timeMs(), deployedMs, ...options });
   }
 
   /**

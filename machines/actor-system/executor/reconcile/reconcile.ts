@@ -26,6 +26,7 @@ import { inferDeclarations } from './legacy-declarations.ts';
 import { applyMigration, childVersioningOf, markedChildrenOf, originOf } from './migrations.ts';
 import { enteredMsOf, pastStatesOf } from './past-states.ts';
 import { type CatchUp, type Comparison, Plan } from './plan.ts';
+import { continueAfterSkip } from './repeating-delays.ts';
 import { describeState, fitValue } from './state-value.ts';
 
 export interface ReconcileOptions {
@@ -40,6 +41,8 @@ export interface ReconcileOptions {
   readonly deployedMs?: number | undefined;
   /** Called before any of the user's code runs to adapt a machine. It may throw to prevent that. */
   readonly beforeAdapting?: (() => void) | undefined;
+  /** The number of the timer that a retry skips. */
+  readonly skippedTimer?: number | undefined;
 }
 
 export interface Reconciled {
@@ -134,6 +137,8 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
       changedContext,
     };
   }
+  if (isActive && options.skippedTimer !== undefined)
+    continueAfterSkip(options.skippedTimer, { path, saved, states }, plan);
   if (isEmpty(past.children) && isEmpty(saved.children)) return saved;
   return {
     ...saved,
