@@ -23,11 +23,12 @@ export type SessionOpened = {
   readonly nonce: string;
   readonly session: number;
 };
-/** Closes a session. `notices` has the same meaning as in {@link Poll}. */
+/** Closes a session. `notices` and `run` have the same meaning as in {@link Poll}. */
 export type CloseSession = {
   readonly type: 'closeSession';
   readonly session: number | undefined;
   readonly notices: number | undefined;
+  readonly run?: number | undefined;
 };
 
 /**
@@ -243,6 +244,8 @@ export interface NoticePage<Item = Encoded<Notice>> {
   readonly first: number;
   readonly notices: readonly Item[];
   readonly last: number;
+  /** The current run of the shard. Only set if its database can go back in time, and so reuse numbers. */
+  readonly run?: number;
 }
 export interface NewNotices extends NoticePage {
   readonly type: 'newNotices';
@@ -261,6 +264,8 @@ export type Poll = {
    * poll.
    */
   readonly notices: number | undefined;
+  /** The `run` of the page from which the client has that number. Earlier releases do not send it. */
+  readonly run?: number | undefined;
 };
 export interface Polled extends NoticePage {
   readonly type: 'polled';

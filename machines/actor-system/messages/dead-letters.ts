@@ -32,7 +32,12 @@ export const DEAD_LETTER_REASONS = [
   'conflict',
 ] as const;
 
-export interface DeadLetterNotice {
+interface Stamped {
+  /** The run of the shard that has added the notice. Only set if the database can go back in time. */
+  readonly run?: number;
+}
+
+export interface DeadLetterNotice extends Stamped {
   readonly kind: 'deadLetter';
   readonly operation: EventOperation | EndOperation | InputOperation;
   readonly reason: DeadLetterReason;
@@ -40,7 +45,7 @@ export interface DeadLetterNotice {
   readonly atMs?: number;
 }
 
-export interface FailureNotice {
+export interface FailureNotice extends Stamped {
   readonly kind: 'failed';
   readonly actor: ActorKey;
   readonly error: Uint8Array;
@@ -51,6 +56,6 @@ export interface FailureNotice {
 export type Notice = DeadLetterNotice | FailureNotice;
 
 export const NOTICE: Format<Notice> = variantsOf<Notice>({
-  deadLetter: { operation: operationFormat(), reason: PLAIN, atMs: PLAIN },
-  failed: { actor: PLAIN, error: PLAIN, restarts: PLAIN },
+  deadLetter: { operation: operationFormat(), reason: PLAIN, atMs: PLAIN, run: PLAIN },
+  failed: { actor: PLAIN, error: PLAIN, restarts: PLAIN, run: PLAIN },
 });

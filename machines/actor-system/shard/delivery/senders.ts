@@ -74,9 +74,9 @@ export class Senders {
     transaction.send<FromShard>(from, { type: 'sessionOpened', nonce, session: this.#clients.open() });
   }
 
-  close({ session, notices }: CloseSession): void {
-    const { replies, streams, transaction } = this.#options;
-    this.#options.notices.acknowledge(notices);
+  close({ session, notices: after, run }: CloseSession): void {
+    const { replies, streams, transaction, notices } = this.#options;
+    notices.acknowledge(notices.positionOf(after, run));
     if (session === undefined) return;
     this.#options.entries.confirm();
     this.#clients.close(session);
@@ -139,10 +139,11 @@ export class Senders {
 
   poll(message: Received<Poll>): void {
     const { transaction, streams, notices } = this.#options;
-    const { stream, notices: after, from } = message;
+    const { stream, notices: after, run, from } = message;
     const sent = streams.poll(message);
-    notices.acknowledge(after);
-    transaction.send<FromShard>(from, { type: 'polled', stream, sent, after, ...notices.page(after) });
+    const position = notices.positionOf(after, run);
+    notices.acknowledge(position);
+    transaction.send<FromShard>(from, { type: 'polled', stream, sent, after, ...notices.page(position) });
   }
 
   pauseForwards(): void {

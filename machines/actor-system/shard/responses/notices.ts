@@ -31,14 +31,25 @@ export class Notices {
   /** The state of the log in the journal. `#sent` is the number of the last notice that was broadcast. */
   #stored: { readonly first: number; readonly last: number; readonly reported: number };
   #sent: number;
+  /** Exceeds the runs of all stored notices. Undefined if the journal cannot go back in time. */
+  readonly #run: number | undefined;
   #isDropping = false;
   /** The number of dead letters since the shard started. */
   deadLetters = 0;
   /** The same number by reason. */
   readonly totals: Totals = new Totals();
 
-  /** @param origin If the log is new, its numbering starts after this number. */
-  constructor(journal: JournalView, transaction: Transaction, origin: number, timeMs: () => number) {
+  /**
+   * @param origin If the log is new, its numbering starts after this number.
+   * @param startMs See `ShardBackend.startMs`.
+   */
+  constructor(
+    journal: JournalView,
+    transaction: Transaction,
+    origin: number,
+    timeMs: () => number,
+    startMs?: number,
+  ) {
     this.#timeMs = timeMs;
     this.#transaction = transaction;
     const reported = readValue<number>(journal.get([TABLES.reported]));
@@ -48,6 +59,8 @@ export class Notices {
     for (const [, notice] of stored) this.#push(notice);
     this.#stored = { first: this.#first, last: this.#last, reported: this.#reported };
     this.#sent = this.#last;
+    if (startMs !== undefined)
+      this.#run = stored.reduce((next, [, { run = 0 }]) => Math.max(next, run + 1), startMs);
   }
 
   /**
@@ -70,9 +83,21 @@ export class Notices {
   }
 
   add(notice: Notice): void {
-    this.#push(notice);
+    this.#push(this.#run === undefined ? notice : { ...notice, run: this.#run });
     this.#trim();
     this.#transaction.require();
+  }
+
+  /**
+   * Returns the position in this log of a client that has read up to `after` in the given run. If the database has
+   * gone back in time since then, later runs have reused some of these numbers for notices that the client lacks.
+   */
+  positionOf(after: number | undefined, run: number | undefined): number | undefined {
+    if (after === undefined || run === undefined) return after;
+    let position = Math.min(after, this.#last);
+    while (position >= this.#first && (this.#notices.at(position - this.#first)!.run ?? 0) > run)
+      position -= 1;
+    return position;
   }
 
   /** Records that a client has reported all notices up to this number. */
@@ -91,7 +116,11 @@ export class Notices {
   page(after: number | undefined): NoticePage {
     const position = after === undefined || after > this.#last ? this.#reported : after;
     const page = this.#pageFrom(position + 1);
-    return { ...page, notices: page.notices.map(NOTICE.encode) };
+    return {
+      ...page,
+      notices: page.notices.map(NOTICE.encode),
+      ...(this.#run !== undefined && { run: this.#run }),
+    };
   }
 
   /** Returns the dead letters in a page of the log, whether or not they were reported. */
