@@ -102,7 +102,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   // responses/
   const replies = new Replies(journal, transaction, clock);
   const streams = new Streams(transaction, clock);
-  const notices = new Notices(journal, transaction, origin, timeMs);
+  const notices = new Notices(journal, transaction, origin, timeMs, backend.startMs);
 
   // state/
   const entries = new MailboxEntries(journal, (caller) => replies.expect(caller), {

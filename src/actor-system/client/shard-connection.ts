@@ -1,6 +1,6 @@
 import type { Message } from '../../../actors/core/address.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
-import type { FromShard, NoticePage } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { FromShard, NoticePage, Poll } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import { NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
@@ -41,6 +41,8 @@ export class ShardConnection implements GatewayUser {
   #lastNotice: number | undefined;
   /** The shard's sequence number when the last poll was requested. */
   #polledSequence: number | undefined;
+  /** The run of the shard in which that number is valid. See `NoticePage.run`. */
+  #run: number | undefined;
   #isPollDue = false;
   #isPollUnanswered = false;
   readonly #backoff: Backoff;
@@ -88,7 +90,7 @@ export class ShardConnection implements GatewayUser {
     if (!this.#isPollUnanswered) this.#backoff.reset(gateway.clock.now());
     this.#isPollUnanswered = true;
     const position = this.#subscriptions.takePosition();
-    send({ type: 'poll', session: this.session.number, notices: this.#lastNotice, ...position });
+    send({ type: 'poll', session: this.session.number, ...this.#noticePosition, ...position });
   }
 
   receive(received: Message, node: string): void {
@@ -100,14 +102,18 @@ export class ShardConnection implements GatewayUser {
       if (message.stream === this.#subscriptions.stream) this.#subscriptions.restart();
     } else if (message.type === 'newNotices') {
       if (this.#options.ignoresNotices) return;
-      if (this.#lastNotice !== undefined && message.first <= this.#lastNotice + 1) this.#report(message);
+      const isNext = this.#lastNotice !== undefined && message.first <= this.#lastNotice + 1;
+      if (isNext && message.run === this.#run) this.#report(message);
       this.#poll();
     } else if (message.type === 'polled') {
       this.#isPollUnanswered = false;
       this.#subscriptions.notePolled(message.stream, message.sent);
       if (this.#options.ignoresNotices) return;
       if (message.after === this.#lastNotice) {
-        this.#lastNotice = message.first - 1;
+        // Within a run, only a late response to an earlier poll can have a lower position.
+        const isSameRun = message.run !== undefined && message.run === this.#run;
+        this.#lastNotice = Math.max(message.first - 1, isSameRun ? this.#lastNotice! : 0);
+        this.#run = message.run;
         this.#report(message);
       }
       // Poll again to acknowledge these notices and fetch the next page.
@@ -142,9 +148,13 @@ export class ShardConnection implements GatewayUser {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#timer?.cancel();
-    this.#options.send({ type: 'closeSession', session: this.session.number, notices: this.#lastNotice });
+    this.#options.send({ type: 'closeSession', session: this.session.number, ...this.#noticePosition });
     this.session.close();
     this.#subscriptions.close();
+  }
+
+  get #noticePosition(): Pick<Poll, 'notices' | 'run'> {
+    return { notices: this.#lastNotice, ...(this.#run !== undefined && { run: this.#run }) };
   }
 
   #report({ first, notices }: NoticePage): void {

@@ -19,6 +19,8 @@ export interface ShardWorldOptions extends ActorSettings, ActorSystemEvents {
   readonly shards?: number;
   readonly isDurable?: boolean;
   readonly instruments?: readonly Instrument[];
+  /** The URL of a module that replaces the program of a shard. */
+  readonly module?: string;
 }
 
 /**
@@ -34,7 +36,7 @@ export class ShardWorld implements AsyncDisposable {
   /** Returns whether to drop a message to or from the client. */
   drops: (envelope: Envelope) => boolean = () => false;
 
-  private constructor({ shards = 1, isDurable = true, instruments, ...options }: ShardWorldOptions) {
+  private constructor({ shards = 1, isDurable = true, instruments, module, ...options }: ShardWorldOptions) {
     const { onActorFailed = () => {}, onDeadLetter, onWarning, ...settings } = options;
     const program = actorSystemProgram({
       ...settings,
@@ -48,7 +50,7 @@ export class ShardWorld implements AsyncDisposable {
       skipIdle: false,
       nodes: Array.from({ length: shards }, (_, node) => String(node)),
       journal: isDurable ? 'lmdb' : 'memory',
-      program: this.#instrumented?.reference ?? program,
+      program: this.#instrumented?.reference ?? { ...program, ...(module && { module }) },
     });
     const [send, attach] = [host.send.bind(host), host.attach.bind(host)];
     const undropped = (envelopes: readonly Envelope[]) =>
