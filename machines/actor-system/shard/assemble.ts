@@ -215,10 +215,22 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     isDurable,
   });
   const stranded = new StrandedActors({ records, transaction, clock, nonce, place });
-  index.onRemoved = (key) => stranded.noteRemoved(key);
+  index.onRemoved = (key) => {
+    stranded.noteRemoved(key);
+    suspects?.set(key, undefined);
+  };
   const background = new Background({ directory, records, reads, transaction, clock });
   const { isUpgraded } = backend;
-  const reindex = new Reindex({ background, directory, executors, machines, records, reads, isUpgraded });
+  const reindex = new Reindex({
+    background,
+    directory,
+    executors,
+    probation,
+    machines,
+    records,
+    reads,
+    isUpgraded,
+  });
   const supervisor = new Supervisor({
     supervision,
     directory,

@@ -6,6 +6,7 @@ import { type ActorKey, machineOf, uniqueName } from '../../messages/operations.
 import { type Term, unindexedTermOf } from '../../messages/terms.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Executors } from '../executors/executors.ts';
+import type { Probation } from '../probation/probation.ts';
 import type { Directory } from '../state/directory.ts';
 import { holdersOf } from '../state/index-search.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -36,6 +37,7 @@ export interface ReindexOptions {
   readonly background: Background;
   readonly directory: Directory;
   readonly executors: Executors;
+  readonly probation: Probation | undefined;
   readonly machines: MachineRecords;
   readonly records: ActorRecords;
   readonly reads: Reads;
@@ -224,12 +226,16 @@ export class Reindex {
   }
 
   #send(job: Job): void {
-    const { executors } = this.#options;
+    const { executors, probation } = this.#options;
     const { key, snapshot } = job;
     if (snapshot === undefined || (this.#culprits.get(machineOf(key)) ?? 0) >= CULPRITS_MAX) return;
     const activation = executors.nextActivation();
     this.#sent.set(activation, job);
-    executors.assign(key, { kind: 'index', activation, sequence: NO_ENTRY, key, snapshot });
+    const start = (): void =>
+      executors.assign(key, { kind: 'index', activation, sequence: NO_ENTRY, key, snapshot });
+    const isPending = (): boolean => this.#sent.has(activation);
+    if (probation === undefined) start();
+    else probation.admitRead(key, { start, isPending, giveUp: () => this.#sent.delete(activation) });
   }
 
   /** Stores the result of an actor's job, and returns the number of terms that this may have changed. */

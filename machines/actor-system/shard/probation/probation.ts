@@ -2,13 +2,22 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { SuspectedActorError } from '../../api/errors.ts';
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
-import { type ActorKey, isInput } from '../../messages/operations.ts';
+import { type ActorKey, isInput, uniqueName } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Permits } from '../executors/permits.ts';
 import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
-import type { ManagedActor } from '../state/managed-actor.ts';
+import { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
-import { afterEnd, STEADY, type Suspect, UNSUSPECTED, WATCH_MS } from './records.ts';
+import {
+  afterEnd,
+  CONVICTED,
+  DEATHS_MAX,
+  isConvicted,
+  STEADY,
+  type Suspect,
+  UNSUSPECTED,
+  WATCH_MS,
+} from './records.ts';
 import type { Suspects } from './suspects.ts';
 import type { TrialLocks } from './trial-locks.ts';
 
@@ -26,11 +35,9 @@ import type { TrialLocks } from './trial-locks.ts';
  */
 
 /** A shard is on probation after this many unclean ends. */
-export const UNCLEAN_ENDS_MIN = 2;
-/** An actor fails after this many deaths under its own marker. */
-export const DEATHS_MAX = 3;
+const UNCLEAN_ENDS_MIN = 2;
 /** A run that lasts this long makes the shard forget earlier ends. No code is watched for longer. */
-export const STEADY_MS = 64 * WATCH_MS;
+const STEADY_MS = 64 * WATCH_MS;
 /** The calls that arrive this soon are suspect too, because callers repeat those that were not stored. */
 const ARRIVAL_MS = 2000;
 /** Each further death under a shared marker spreads the suspects over this many times as long. */
@@ -39,12 +46,19 @@ const SPREAD = 4;
 const LOCK = { holdMs: 100, pollMs: 20 };
 const CHECK_MS = 250;
 
-interface Trial {
+/** Work that runs the code of an actor. */
+export interface Work {
+  start(): void;
+  /** Returns false once the work has finished or become obsolete. */
+  isPending(): boolean;
+  /** Called instead of `start` if the work keeps killing the process. */
+  giveUp(): void;
+}
+
+interface Trial extends Work {
   readonly actor: ManagedActor;
-  readonly activation: number | undefined;
-  /** The mailbox entry to process, or `NO_ENTRY` for a load. */
+  /** The mailbox entry to process, or `NO_ENTRY` for other work. */
   readonly sequence: number;
-  readonly start: () => void;
   hasStarted?: boolean;
 }
 
@@ -107,8 +121,29 @@ export class Probation {
 
   /** Calls `load` now, or in a trial. */
   admitLoad(actor: ManagedActor, load: () => void): void {
-    if (this.#isLoadSuspect(actor)) this.#queue(actor, NO_ENTRY, load);
-    else load();
+    const { suspects, poison } = this.#options;
+    // The code may have been repaired.
+    if (isConvicted(suspects.get(actor.name))) suspects.set(actor.key, undefined);
+    if (!this.#isLoadSuspect(actor)) {
+      load();
+      return;
+    }
+    const { activation } = actor;
+    this.#queue({
+      actor,
+      sequence: NO_ENTRY,
+      start: load,
+      isPending: () => actor.activation === activation && actor.state === 'loading',
+      giveUp: () => poison(actor, undefined),
+    });
+  }
+
+  /** Admits work that reads the snapshot of an actor without loading it. */
+  admitRead(key: ActorKey, work: Work): void {
+    if (isConvicted(this.#options.suspects.get(uniqueName(key)))) work.giveUp();
+    else if (!this.#isBackgroundSuspect) work.start();
+    // The actor may enter memory meanwhile, and then has trials of its own.
+    else this.#queue({ ...work, actor: new ManagedActor(key, undefined), sequence: NO_ENTRY });
   }
 
   /** Returns whether the load of an actor is waiting for its trial or is in it. No entry may follow it yet. */
@@ -124,14 +159,26 @@ export class Probation {
     if (trial !== undefined) return trial.sequence === sequence && trial.hasStarted === true;
     if (sequence > this.#period.lastSequence && !this.#loaded.has(actor) && !this.#wasMarked(actor))
       return true;
-    if (entry === actor.mailbox.at(0)) this.#queue(actor, sequence, () => this.#options.advance(actor));
+    if (entry !== actor.mailbox.at(0)) return false;
+    const { advance, poison } = this.#options;
+    const { activation } = actor;
+    this.#queue({
+      actor,
+      sequence,
+      start: () => advance(actor),
+      isPending: () =>
+        actor.activation === activation &&
+        (actor.state === 'loading' || actor.state === 'running') &&
+        actor.mailbox.at(0) === entry,
+      giveUp: () => poison(actor, entry),
+    });
     return false;
   }
 
   /** Ends the current trial if its result has arrived, and begins the next if possible. Called on every turn. */
   advance(isServing: boolean): void {
     if (this.#period === undefined) return;
-    if (this.#trial !== undefined && !isPending(this.#trial)) this.#endTrial(this.#trial);
+    if (this.#trial !== undefined && !this.#trial.isPending()) this.#endTrial(this.#trial);
     if (this.#trial !== undefined || !isServing) return;
     this.#advanceSpacing();
     this.#beginTrial();
@@ -216,7 +263,13 @@ export class Probation {
     if (dueMs <= period.lastDueMs || this.#wasMarked(actor)) return true;
     const head = actor.mailbox.at(0);
     // Without mail or a due timer, a deploy has caused the load, and every run would repeat it.
-    return head === undefined ? dueMs > this.#options.clock.timeMs() : head.sequence <= period.lastSequence;
+    if (head === undefined) return dueMs > this.#options.clock.timeMs() && this.#isBackgroundSuspect;
+    return head.sequence <= period.lastSequence;
+  }
+
+  /** Background work stores its progress, so it soon reaches the actor at which the last run has died. */
+  get #isBackgroundSuspect(): boolean {
+    return this.#period !== undefined && this.#options.clock.now() - this.#period.startMs < STEADY_MS;
   }
 
   #wasMarked({ name }: ManagedActor): boolean {
@@ -234,12 +287,13 @@ export class Probation {
   }
 
   #trialOf(actor: ManagedActor): Trial | undefined {
-    if (this.#trial?.actor === actor && this.#trial.activation === actor.activation) return this.#trial;
     const waiting = this.#queued.get(actor) ?? this.#spaced.get(actor);
-    return waiting && isPending(waiting) ? waiting : undefined;
+    if (waiting?.isPending()) return waiting;
+    return this.#trial?.actor === actor ? this.#trial : undefined;
   }
 
-  #queue(actor: ManagedActor, sequence: number, start: () => void): void {
+  #queue(trial: Trial): void {
+    const { actor, sequence } = trial;
     const spacing = this.#spacing?.actor === actor ? this.#spacing : undefined;
     // While its code is watched alone, an actor processes only the outcomes, so that no event is blamed instead.
     const hasTurn =
@@ -248,12 +302,12 @@ export class Probation {
       (spacing.untilMs === undefined || isInput(actor.mailbox.at(0)!.operation));
     const queue = this.#wasMarked(actor) && !hasTurn ? this.#spaced : this.#queued;
     for (const other of [this.#queued, this.#spaced]) other.delete(actor);
-    queue.set(actor, { actor, activation: actor.activation, sequence, start });
+    queue.set(actor, trial);
   }
 
   /** Lets the next actor that was marked at a death begin its trials, once the previous one has had its time. */
   #advanceSpacing(): void {
-    const { suspects, locks, clock, poison } = this.#options;
+    const { suspects, locks, clock } = this.#options;
     const { startMs, waitMs } = this.#period!;
     if (this.#spacing !== undefined) {
       const { actor, untilMs } = this.#spacing;
@@ -264,17 +318,16 @@ export class Probation {
       this.#release();
     }
     for (const [actor, trial] of this.#spaced) {
-      const { deaths, sharedDeaths, blamed } = suspects.get(actor.name) ?? UNSUSPECTED;
+      const { deaths, sharedDeaths, blamed = NO_ENTRY } = suspects.get(actor.name) ?? UNSUSPECTED;
       // A short step is hardly ever hit twice by chance, so its second trial need not wait long.
-      const dueMs = startMs + (deaths === 0 ? 0 : deaths + sharedDeaths === 1 ? WATCH_MS : waitMs);
-      const entry = blamed === NO_ENTRY ? undefined : actor.mailbox.at(0);
-      if (!isPending(trial)) {
+      const dueMs = startMs + (deaths + sharedDeaths === 1 ? WATCH_MS : waitMs);
+      if (!trial.isPending()) {
         this.#spaced.delete(actor);
-      } else if (deaths >= DEATHS_MAX && (entry?.sequence ?? NO_ENTRY) === blamed) {
+      } else if (deaths >= DEATHS_MAX && trial.sequence === blamed) {
         this.#spaced.delete(actor);
-        suspects.set(actor.key, undefined);
-        poison(actor, entry);
-      } else if (clock.now() >= dueMs) {
+        suspects.set(actor.key, blamed === NO_ENTRY ? CONVICTED : undefined);
+        trial.giveUp();
+      } else if (deaths === 0 || deaths >= DEATHS_MAX || clock.now() >= dueMs) {
         if (!locks.take('spacing')) {
           this.#poll();
           return;
@@ -304,7 +357,7 @@ export class Probation {
     const trial = this.#queued.values().next().value!;
     const { actor, sequence } = trial;
     this.#queued.delete(actor);
-    if (!isPending(trial)) {
+    if (!trial.isPending()) {
       clock.requestTurn();
       return;
     }
@@ -312,7 +365,7 @@ export class Probation {
     this.#mark(actor, { marked: sequence, isShared: false });
     transaction.afterDurable(() => {
       trial.hasStarted = true;
-      if (isPending(trial)) trial.start();
+      if (trial.isPending()) trial.start();
     });
   }
 
@@ -378,13 +431,4 @@ export class Probation {
       this.#isPollScheduled = false;
     });
   }
-}
-
-/** Returns whether the work of a trial has neither finished nor become obsolete. */
-function isPending({ actor, activation, sequence }: Trial): boolean {
-  if (actor.activation !== activation) return false;
-  if (sequence === NO_ENTRY) return actor.state === 'loading';
-  return (
-    (actor.state === 'loading' || actor.state === 'running') && actor.mailbox.at(0)?.sequence === sequence
-  );
 }

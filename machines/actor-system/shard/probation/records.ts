@@ -7,6 +7,9 @@ import type { ActorKey } from '../../messages/operations.ts';
 /** The shortest time for which running code is watched. */
 export const WATCH_MS = 1000;
 
+/** An actor fails after this many deaths under its own marker. */
+export const DEATHS_MAX = 3;
+
 /** What a shard remembers of its recent runs. */
 export interface Runs {
   /** False once the run has drained. */
@@ -41,6 +44,13 @@ export const UNSUSPECTED: Suspect = {
   deaths: 0,
   blamed: undefined,
 };
+
+/** Stays until the next load of an actor whose snapshot may kill the process, so that no background work reads it. */
+export const CONVICTED: Suspect = { ...UNSUSPECTED, deaths: DEATHS_MAX };
+
+export function isConvicted(suspect: Suspect | undefined): boolean {
+  return suspect?.deaths === DEATHS_MAX && suspect.blamed === undefined;
+}
 
 const RUNS: Format<Runs> = tupleOf<Runs>({
   isOpen: PLAIN,

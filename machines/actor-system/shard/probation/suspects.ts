@@ -3,6 +3,7 @@ import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import {
+  isConvicted,
   type Runs,
   readRuns,
   readSuspects,
@@ -31,8 +32,9 @@ export class Suspects {
     return this.#runs;
   }
 
+  /** The actors that have not been convicted. */
   get all(): (readonly [ActorKey, Suspect])[] {
-    return [...this.#byName.values()];
+    return [...this.#byName.values()].filter(([, suspect]) => !isConvicted(suspect));
   }
 
   updateRuns(changes: Partial<Runs>): void {
@@ -46,8 +48,8 @@ export class Suspects {
 
   set(key: ActorKey, suspect: Suspect | undefined): void {
     const name = uniqueName(key);
-    if (suspect === undefined) this.#byName.delete(name);
-    else this.#byName.set(name, [key, suspect]);
+    if (suspect !== undefined) this.#byName.set(name, [key, suspect]);
+    else if (!this.#byName.delete(name)) return;
     this.#changed.set(name, key);
     this.#transaction.hurry();
   }
