@@ -307,20 +307,22 @@ export class Probation {
 
   /** Lets the next actor that was marked at a death begin its trials, once the previous one has had its time. */
   #advanceSpacing(): void {
-    const { suspects, locks, clock } = this.#options;
+    const { suspects, clock } = this.#options;
     const { startMs, waitMs } = this.#period!;
     if (this.#spacing !== undefined) {
       const { actor, untilMs } = this.#spacing;
       const isWaiting = untilMs !== undefined && clock.now() < untilMs && this.#hasRunningCode(actor);
-      if (isWaiting || this.#queued.has(actor)) return;
-      this.#spacing = undefined;
-      if (suspects.get(actor.name)?.isShared === false) this.#unwatch(actor);
-      this.#release();
+      if (!isWaiting && !this.#queued.has(actor)) {
+        this.#spacing = undefined;
+        if (suspects.get(actor.name)?.isShared === false) this.#unwatch(actor);
+        this.#release();
+      }
     }
     for (const [actor, trial] of this.#spaced) {
       const { deaths, sharedDeaths, blamed = NO_ENTRY } = suspects.get(actor.name) ?? UNSUSPECTED;
-      // A short step is hardly ever hit twice by chance, so its second trial need not wait long.
-      const dueMs = startMs + (deaths + sharedDeaths === 1 ? WATCH_MS : waitMs);
+      // A short step is hardly ever hit twice by chance, so its second trial waits neither long nor for promises.
+      const isHitOnce = deaths === 1 && sharedDeaths === 0;
+      const dueMs = startMs + (isHitOnce ? WATCH_MS : waitMs);
       if (!trial.isPending()) {
         this.#spaced.delete(actor);
       } else if (deaths >= DEATHS_MAX && trial.sequence === blamed) {
@@ -328,16 +330,18 @@ export class Probation {
         suspects.set(actor.key, blamed === NO_ENTRY ? CONVICTED : undefined);
         trial.giveUp();
       } else if (deaths === 0 || deaths >= DEATHS_MAX || clock.now() >= dueMs) {
-        if (!locks.take('spacing')) {
-          this.#poll();
-          return;
-        }
+        if (!((isHitOnce && actor.record?.dueMs !== ALWAYS_DUE) || this.#takeSpacing(actor))) continue;
         this.#spaced.delete(actor);
         this.#queued.set(actor, trial);
-        this.#spacing = { actor, untilMs: undefined };
-        return;
       }
     }
+  }
+
+  #takeSpacing(actor: ManagedActor): boolean {
+    if (this.#spacing !== undefined) return false;
+    if (this.#options.locks.take('spacing')) this.#spacing = { actor, untilMs: undefined };
+    else this.#poll();
+    return this.#spacing !== undefined;
   }
 
   #beginTrial(): void {
