@@ -31,11 +31,11 @@ const LAYERS = [
   ...within('machines/actor-system/', 'messages/ api/ data/ legacy/'),
   ...within(
     'machines/actor-system/shard/',
-    'settings.ts backend.ts clock.ts storage/ responses/ state/ executors/',
+    'settings.ts probation/trial-locks.ts backend.ts clock.ts storage/ responses/ state/ executors/',
   ),
   ...within(
     'machines/actor-system/shard/',
-    'lifecycle/ delivery/ timers/ queries/ recovery.ts assemble.ts shard',
+    'probation/ lifecycle/ delivery/ timers/ queries/ recovery.ts assemble.ts shard',
   ),
   ...within(
     'machines/actor-system/executor/',

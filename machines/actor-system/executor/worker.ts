@@ -1,11 +1,11 @@
 import type { LoadWorker, WorkerContext } from '../../../actors/core/worker.ts';
+import { SharedTime } from '../../../actors/hosts/hosted/shared-time.ts';
 import { ChannelPrograms } from '../../../actors/hosts/hosted/worker-channels.ts';
 import { importModule } from '../../../actors/support/import-module.ts';
 import {
   type ApplicationReference,
   loadApplications,
 } from '../../replication/application/load-applications.ts';
-import { SharedTime } from '../backends/shared-time.ts';
 import { Executor, type ExecutorSettings } from './executor.ts';
 import { unpackConfig } from './module/config.ts';
 import { type UserCode, userCodeOf } from './module/machines-module.ts';

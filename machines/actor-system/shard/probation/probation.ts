@@ -277,6 +277,11 @@ export class Probation {
     return deaths + sharedDeaths > 0;
   }
 
+  #isGuilty({ actor, sequence }: Trial): boolean {
+    const { deaths, blamed = NO_ENTRY } = this.#options.suspects.get(actor.name) ?? UNSUSPECTED;
+    return deaths >= DEATHS_MAX && sequence === blamed;
+  }
+
   #hasRunningCode(actor: ManagedActor): boolean {
     return this.#hasPromises(actor) || (actor.state === 'running' && actor.record!.dueMs === ALWAYS_DUE);
   }
@@ -300,7 +305,7 @@ export class Probation {
       spacing !== undefined &&
       sequence !== NO_ENTRY &&
       (spacing.untilMs === undefined || isInput(actor.mailbox.at(0)!.operation));
-    const queue = this.#wasMarked(actor) && !hasTurn ? this.#spaced : this.#queued;
+    const queue = this.#isGuilty(trial) || (this.#wasMarked(actor) && !hasTurn) ? this.#spaced : this.#queued;
     for (const other of [this.#queued, this.#spaced]) other.delete(actor);
     queue.set(actor, trial);
   }
@@ -319,15 +324,15 @@ export class Probation {
       }
     }
     for (const [actor, trial] of this.#spaced) {
-      const { deaths, sharedDeaths, blamed = NO_ENTRY } = suspects.get(actor.name) ?? UNSUSPECTED;
+      const { deaths, sharedDeaths } = suspects.get(actor.name) ?? UNSUSPECTED;
       // A short step is hardly ever hit twice by chance, so its second trial waits neither long nor for promises.
       const isHitOnce = deaths === 1 && sharedDeaths === 0;
       const dueMs = startMs + (isHitOnce ? WATCH_MS : waitMs);
       if (!trial.isPending()) {
         this.#spaced.delete(actor);
-      } else if (deaths >= DEATHS_MAX && trial.sequence === blamed) {
+      } else if (this.#isGuilty(trial)) {
         this.#spaced.delete(actor);
-        suspects.set(actor.key, blamed === NO_ENTRY ? CONVICTED : undefined);
+        suspects.set(actor.key, trial.sequence === NO_ENTRY ? CONVICTED : undefined);
         trial.giveUp();
       } else if (deaths === 0 || deaths >= DEATHS_MAX || clock.now() >= dueMs) {
         if (!((isHitOnce && actor.record?.dueMs !== ALWAYS_DUE) || this.#takeSpacing(actor))) continue;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { SharedTime } from '../../../../machines/actor-system/backends/shared-time.ts';
+import { SharedTime } from '../../../../actors/hosts/hosted/shared-time.ts';
 import { Probation } from '../../../../machines/actor-system/shard/probation/probation.ts';
 import { Fitness } from '../../../../src/actor-system/backends/postgres/member/fitness.ts';
 import { Newcomers } from '../../../../src/actor-system/backends/postgres/member/newcomers.ts';

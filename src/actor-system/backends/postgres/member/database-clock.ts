@@ -1,5 +1,5 @@
 import type { Clock } from '../../../../../actors/core/world.ts';
-import { type SharedTime, SKEW_MS_MAX } from '../../../../../machines/actor-system/backends/shared-time.ts';
+import { type SharedTime, SKEW_MS_MAX } from '../../../../../actors/hosts/hosted/shared-time.ts';
 
 const INTERVAL_MS = 60_000;
 /** A larger change of the skew is a jump, and a slower reading of a wrong clock is repeated. */

@@ -1,10 +1,10 @@
 import type { Effect } from '../../../../../actors/core/effects.ts';
 import type { Program, ProgramContext } from '../../../../../actors/core/program.ts';
 import type { NodeWorker } from '../../../../../actors/core/worker.ts';
+import { sharedTimeMemory } from '../../../../../actors/hosts/hosted/shared-time.ts';
 import { setup } from '../../../../../actors/xstate/library.ts';
 import type { ActorSystemProgramOptions } from '../../../../../machines/actor-system/backends/local.ts';
 import { executorOf } from '../../../../../machines/actor-system/backends/shard-program.ts';
-import { sharedTimeMemory } from '../../../../../machines/actor-system/backends/shared-time.ts';
 import { actorSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import type { Database, Release } from '../database.ts';
 import { MEMBER, type ToShardFrame } from '../link-messages.ts';

@@ -3,7 +3,6 @@ import { type Clock, pause } from '../../../../../actors/core/world.ts';
 import { isError } from '../../../../../actors/support/realms.ts';
 import { type Codec, idempotencyKey } from '../../../../../machines/actor-system/index.ts';
 import type { LinkEnvironment } from './chains/link-machine.ts';
-import type { FleetEnvironment } from './fleet/fleet-machines.ts';
 import { createTicket, type Ticket, type TicketEnvironment } from './operator/ticket-machine.ts';
 import { createProbe, type Probe, type ProbeEnvironment } from './partitions/probe-machine.ts';
 import { createRecorder, type Recorder, type SideEffect } from './recorder/recorder-machine.ts';
@@ -28,6 +27,12 @@ const stackRemover: Codec = {
 };
 
 export const codecs: Readonly<Record<string, Codec>> = { stackRemover };
+
+export interface FleetEnvironment {
+  /** Kills the process of the calling actor, unless the fault has been repaired. */
+  kill(afterMs?: number, signal?: AbortSignal): void;
+  beat(): void;
+}
 
 /** The environments of the machines in one experiment. */
 interface Environments {

@@ -2,18 +2,12 @@
 import type { EventObject } from 'xstate';
 import { assign, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
-import { environmentsOf } from '../simulated-machines.ts';
+import { environmentsOf, type FleetEnvironment } from '../simulated-machines.ts';
 
 export * from '../simulated-machines.ts';
 
 export const FLEET_MACHINES_URL: string = import.meta.url;
 export const BEAT_MS = 400;
-
-export interface FleetEnvironment {
-  /** Kills the process of the calling actor, unless the fault has been repaired. */
-  kill(afterMs?: number, signal?: AbortSignal): void;
-  beat(): void;
-}
 
 export type ResidentEvent =
   | { readonly type: 'count' | 'killInAction' | 'killInAssign' }

@@ -6,8 +6,9 @@ import { pick } from '../../../pick.ts';
 import { until } from '../../experiment-defaults.ts';
 import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import { callError } from '../recorder/history.ts';
+import type { FleetEnvironment } from '../simulated-machines.ts';
 import type { PostgresWorld } from '../worlds/postgres-world.ts';
-import type { FleetEnvironment, pulse, ResidentEvent, resident } from './fleet-machines.ts';
+import type { pulse, ResidentEvent, resident } from './fleet-machines.ts';
 
 type FleetClient = Pick<
   Actors<{ readonly resident: typeof resident; readonly pulse: typeof pulse }>,

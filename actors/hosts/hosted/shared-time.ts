@@ -1,5 +1,5 @@
-import type { WorkerContext } from '../../../actors/core/worker.ts';
-import type { Alarm, Cancel } from '../../../actors/core/world.ts';
+import type { WorkerContext } from '../../core/worker.ts';
+import type { Alarm, Cancel } from '../../core/world.ts';
 
 /** A wall clock that is within this distance of the reference counts as right. */
 export const SKEW_MS_MAX = 1000;
