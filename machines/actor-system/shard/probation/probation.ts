@@ -85,6 +85,8 @@ interface Period {
   lastSequence: number;
   lastDueMs: number;
   lastTrialMs: number;
+  /** When any shard of the process last had a marker or a waiting trial. */
+  lastPendingMs: number;
 }
 
 /** Decides which work of a shard is suspect, and runs it in trials. */
@@ -209,11 +211,18 @@ export class Probation {
       return;
     }
     const [startMs, never] = [clock.now(), Number.POSITIVE_INFINITY];
-    this.#period = { startMs, waitMs, watchMs, lastSequence: never, lastDueMs: never, lastTrialMs: startMs };
+    this.#period = {
+      startMs,
+      waitMs,
+      watchMs,
+      lastSequence: never,
+      lastDueMs: never,
+      lastTrialMs: startMs,
+      lastPendingMs: startMs,
+    };
     const { all } = suspects;
-    const blamed = all.filter(([, { deaths }]) => deaths > 0);
-    locks.announce(all.length, blamed.length);
-    const [key] = blamed[0] ?? all[0] ?? [];
+    locks.set('suspects', all.length);
+    const [key] = all.find(([, { deaths }]) => deaths > 0) ?? all[0] ?? [];
     if (key !== undefined) transaction.warn(new SuspectedActorError(key.join('/'), all.length - 1));
     this.#check();
   }
@@ -240,8 +249,10 @@ export class Probation {
       if (nowMs >= untilMs || !this.#hasRunningCode(actor)) this.#unwatch(actor);
     for (const actor of this.#busy)
       if (!this.#hasPromises(actor) || ageMs >= STEADY_MS) this.#busy.delete(actor);
-    const pending = this.#queued.size + this.#spaced.size + this.#watched.size + this.#busy.size;
-    const isIdle = pending === 0 && (this.#trial ?? this.#spacing) === undefined;
+    const pending = this.#queued.size + this.#spaced.size + this.#watched.size;
+    locks.set('pending', pending + Number(this.#trial !== undefined));
+    if (locks.sumOf('pending') > 0) period.lastPendingMs = nowMs;
+    const isIdle = pending + this.#busy.size === 0 && (this.#trial ?? this.#spacing) === undefined;
     if (isIdle && ageMs >= ARRIVAL_MS && nowMs - period.lastTrialMs >= WATCH_MS) {
       this.#end();
       return;
@@ -249,8 +260,9 @@ export class Probation {
     const { lifetimeMs, watchMs } = suspects.runs;
     if (ageMs + CHECK_MS >= lifetimeMs && lifetimeMs < STEADY_MS)
       suspects.updateRuns({ lifetimeMs: 2 * lifetimeMs });
-    // The wait of a blamed actor says nothing about how long a promise takes to kill the process.
-    if (ageMs + CHECK_MS >= watchMs && watchMs < STEADY_MS && locks.blamed === 0)
+    // A death without any marker would show that a promise has outlasted its watch by this long.
+    const unwatchedMs = nowMs - period.lastPendingMs;
+    if (unwatchedMs > 0 && period.watchMs + unwatchedMs >= watchMs && watchMs < STEADY_MS)
       suspects.updateRuns({ watchMs: 2 * watchMs });
     this.#cancelCheck = clock.after(CHECK_MS, () => this.#check());
   }
@@ -392,7 +404,7 @@ export class Probation {
     if (this.#hasRunningCode(actor) && nowMs < untilMs) {
       const { deaths, sharedDeaths } = suspects.get(actor.name) ?? UNSUSPECTED;
       const spacing = this.#spacing?.actor === actor ? this.#spacing : undefined;
-      const part = deaths > 0 ? 1 : Math.min(1, SPREAD ** sharedDeaths / locks.suspects);
+      const part = deaths > 0 ? 1 : Math.min(1, SPREAD ** sharedDeaths / locks.sumOf('suspects'));
       if (spacing !== undefined && spacing.untilMs === undefined) {
         spacing.untilMs = nowMs + part * watchMs;
         clock.after(part * watchMs, () => {});

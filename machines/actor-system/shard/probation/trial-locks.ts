@@ -4,10 +4,16 @@
  */
 export type Lock = 'step' | 'spacing';
 
+/**
+ * - `suspects`: the actors that were marked at an earlier death.
+ * - `pending`: the actors that have a marker or wait for a trial.
+ */
+export type Count = 'suspects' | 'pending';
+
 const LOCKS: Readonly<Record<Lock, number>> = { step: 0, spacing: 1 };
 const FREE = 0;
 /** The positions among the slots of each shard, which follow the locks. */
-const SLOTS = { hasRun: 0, suspects: 1, blamed: 2 } as const;
+const SLOTS = { hasRun: 0, suspects: 1, pending: 2 } as const;
 const SLOTS_PER_SHARD = 3;
 const FIRST_SLOT = 2;
 
@@ -31,19 +37,16 @@ export class TrialLocks {
     this.leave();
   }
 
-  /** The number of actors in this process that were marked at a death. */
-  get suspects(): number {
-    return this.#sum(SLOTS.suspects);
+  /** Sets this shard's part of a count. */
+  set(count: Count, value: number): void {
+    Atomics.store(this.#slots, this.#own + SLOTS[count], value);
   }
 
-  /** The number of those against which a death counts. */
-  get blamed(): number {
-    return this.#sum(SLOTS.blamed);
-  }
-
-  announce(suspects: number, blamed: number): void {
-    Atomics.store(this.#slots, this.#own + SLOTS.suspects, suspects);
-    Atomics.store(this.#slots, this.#own + SLOTS.blamed, blamed);
+  sumOf(count: Count): number {
+    let sum = 0;
+    for (let index = FIRST_SLOT + SLOTS[count]; index < this.#slots.length; index += SLOTS_PER_SHARD)
+      sum += Atomics.load(this.#slots, index);
+    return sum;
   }
 
   /** Takes a lock if it is free, and returns whether this shard holds it. */
@@ -60,13 +63,7 @@ export class TrialLocks {
   leave(): void {
     this.release('step');
     this.release('spacing');
-    this.announce(0, 0);
-  }
-
-  #sum(slot: number): number {
-    let sum = 0;
-    for (let index = FIRST_SLOT + slot; index < this.#slots.length; index += SLOTS_PER_SHARD)
-      sum += Atomics.load(this.#slots, index);
-    return sum;
+    this.set('suspects', 0);
+    this.set('pending', 0);
   }
 }

@@ -114,6 +114,22 @@ describe('an actor that kills its process, in virtual time', () => {
     expect((await world.run(world.system.count({ status: 'error' }))).total).to.equal(1);
   });
 
+  it('does not make innocent promises wait longer after each death', async () => {
+    await using world = await open('durable');
+    const others = await world.run(Promise.all(['a', 'b', 'c', 'd'].map(world.start)));
+    const askAll = () =>
+      world.run(Promise.all(others.map((other) => other.ask({ type: 'work' }, NO_TIMEOUT))));
+    await askAll();
+    const victim = await world.run(world.start('victim'));
+    await world.run(victim.send({ type: 'work', killsAfterMs: 100 }));
+    for (let hasFailed = false; !hasFailed; await world.pass(200)) {
+      const askedMs = world.now();
+      await askAll();
+      expect(world.now() - askedMs).to.be.below(10_000);
+      hasFailed = (await world.run(world.system.count({ status: 'error' }))).total > 0;
+    }
+  });
+
   it('is one of several, which all fail', async () => {
     await using world = await open('durable');
     const victims = await world.run(Promise.all(['a', 'b', 'c', 'd', 'e', 'f'].map(world.start)));

@@ -18,19 +18,19 @@ const BUGS = [
   {
     what: 'a shard that keeps dying runs its work as usual',
     invariant: 'Code that kills its process is set aside',
-    firstSeed: 1,
+    firstSeed: 3,
     plant: () => patch(Probation.prototype, { admitLoad: (_actor, load) => load(), admits: () => true }),
   },
   {
     what: 'a process that cannot commit keeps its shards',
     invariant: 'Healthy actors answer while one process is healthy',
-    firstSeed: 1,
+    firstSeed: 5,
     plant: () => patch(Fitness.prototype, { update() {} }),
   },
   {
     what: 'a process takes shards again as soon as it has given them up',
     invariant: 'Shards do not circulate',
-    firstSeed: 1,
+    firstSeed: 7,
     plant: () =>
       patch(Fitness.prototype, {
         update(this: Fitness, error) {
@@ -41,13 +41,13 @@ const BUGS = [
   {
     what: 'every new process gets its share',
     invariant: 'A crash loop takes no shards from healthy processes',
-    firstSeed: 1,
+    firstSeed: 36,
     plant: () => patch(Newcomers.prototype, { note() {} }),
   },
   {
     what: 'each process follows its own clock',
     invariant: 'A wrong clock stays with its process',
-    firstSeed: 1,
+    firstSeed: 14,
     plant: () => patch(SharedTime.prototype, { confine() {} }),
   },
 ];
