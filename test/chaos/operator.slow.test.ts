@@ -3,8 +3,8 @@ import { seededRandom } from '../../actors/core/world.ts';
 import { LocalMember } from '../../actors/network/identity/local-member.ts';
 import { MarkedJournal } from '../../actors/network/identity/marked-journal.ts';
 import type { ProtocolName } from '../../src/cluster/protocols.ts';
-import { Violation } from '../../src/tools/simulation/violation.ts';
 import { isLong } from '../long.ts';
+import { firstViolation } from '../src/tools/simulation/support/seek-seeds.ts';
 import { Operator } from './support/operator/operator.ts';
 import { ProcessSite } from './support/operator/process-site.ts';
 import { SimulatedSite } from './support/operator/simulated-site.ts';
@@ -25,12 +25,11 @@ type Plant = readonly [prototype: object, replacements: object];
 const { decide } = LocalMember.prototype;
 const { start } = SimulatedSite.prototype;
 
-/** Bugs to plant, each with the invariant that it violates and a seed that exposes it. */
-const BUGS: readonly (readonly [string, string, number, ...Plant[]])[] = [
+/** Bugs to plant, each with the invariant that it violates. */
+const BUGS: readonly (readonly [string, string, ...Plant[]])[] = [
   [
     'a node takes the membership from its configured list',
     'a loss is named',
-    14,
     [
       SimulatedSite.prototype,
       {
@@ -47,13 +46,11 @@ const BUGS: readonly (readonly [string, string, number, ...Plant[]])[] = [
   [
     'nodes do not remember the progress of their peers',
     'a loss is named',
-    31,
     [MarkedJournal.prototype, { markOf: () => undefined }],
   ],
   [
     'empty nodes bootstrap a cluster although a member has data',
     'no acknowledged write is lost',
-    18,
     [
       LocalMember.prototype,
       {
@@ -70,7 +67,6 @@ const BUGS: readonly (readonly [string, string, number, ...Plant[]])[] = [
   [
     'the cluster id does not depend on the backup',
     'nodes of different backups refuse each other',
-    3,
     [SimulatedSite.prototype, { digestOf: () => '' }],
   ],
 ];
@@ -94,22 +90,16 @@ describe('an operator who makes random mistakes', function () {
     expect(await simulate('raft', 1)).to.deep.equal(await simulate('raft', 1));
   });
 
-  for (const [bug, invariant, firstSeed, ...plants] of BUGS) {
-    it(`exposes the planted bug: ${bug}`, async () => {
+  for (const [what, invariant, ...plants] of BUGS) {
+    it(`exposes the planted bug: ${what}`, async () => {
       const originals = plants.map(([prototype]) => Object.getOwnPropertyDescriptors(prototype));
       for (const [prototype, replacements] of plants) Object.assign(prototype, replacements);
-      let found: unknown;
       try {
-        for (let seed = firstSeed; seed < firstSeed + 60 && found === undefined; seed++)
-          await simulate('raft', seed).catch((error: unknown) => {
-            if (!(error instanceof Violation)) throw error;
-            if (error.message.startsWith(invariant)) found = error;
-          });
+        await firstViolation({ suite: 'operator', what, invariant }, (seed) => simulate('raft', seed));
       } finally {
         for (const [index, [prototype]] of plants.entries())
           Object.defineProperties(prototype, originals[index]!);
       }
-      expect(found).to.be.instanceOf(Violation);
     });
   }
 });

@@ -1,4 +1,3 @@
-import { expect } from 'chai';
 import type { CallKeys } from '../../../../machines/actor-system/shard/delivery/call-keys.ts';
 import type { KeyRecords } from '../../../../machines/actor-system/shard/storage/key-records.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
@@ -6,6 +5,7 @@ import { actors } from '../../../../src/tools/simulation/protocols/actors/actors
 import { isLong } from '../../../long.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
+import { firstViolation } from './support/seek-seeds.ts';
 
 const SYSTEMS = [
   { mode: 'durable', restores: true },
@@ -16,7 +16,8 @@ const SEEDS = isLong ? 300 : SYSTEMS.length;
 
 const run = (seed: number) =>
   experiment({ protocol: actors, seed, settings: { keys: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] } });
-const violationOf = (seed: number) => run(seed).catch((error: unknown) => error);
+const seek = (what: string, invariant: string) =>
+  firstViolation({ suite: 'call-keys', what, invariant }, run);
 
 describe('the simulation of idempotency keys', () => {
   for (let seed = 1; seed <= SEEDS; seed++) it(`violates no invariant with seed ${seed}`, () => run(seed));
@@ -24,7 +25,7 @@ describe('the simulation of idempotency keys', () => {
   it('finds the planted bug: keys are not stored', async () => {
     const records = await prototypeOf<KeyRecords>('shard/storage/key-records', 'KeyRecords');
     using _planted = patch(records, { collect() {} });
-    expect(await violationOf(1)).to.have.property('invariant', 'A key takes effect once');
+    await seek('keys that are not stored', 'A key takes effect once');
   });
 
   it('finds the planted bug: a request with a different event gets the first reply', async () => {
@@ -38,6 +39,6 @@ describe('the simulation of idempotency keys', () => {
         return take.call(this, { ...operation, digest: '' }, caller);
       },
     });
-    expect(await violationOf(1)).to.have.property('invariant', 'A repeated call gets the first outcome');
+    await seek('an ignored digest', 'A repeated call gets the first outcome');
   });
 });

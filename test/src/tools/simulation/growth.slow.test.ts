@@ -6,10 +6,10 @@ import { readReplies } from '../../../../machines/actor-system/shard/responses/s
 import { type ExperimentOptions, experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { ActorWorld } from '../../../../src/tools/simulation/protocols/actors/worlds/actor-world.ts';
-import { Violation } from '../../../../src/tools/simulation/violation.ts';
 import { isLong } from '../../../long.ts';
 import { type ActorBug, patch } from './support/actor-bugs.ts';
 import { GROWTH_BUGS, prototypeOf } from './support/growth-bugs.ts';
+import { firstViolation, reachSituations } from './support/seek-seeds.ts';
 
 const SYSTEMS = [
   { mode: 'durable', restores: false, inMemoryMax: 1 },
@@ -22,7 +22,6 @@ const SYSTEMS = [
 ];
 /** The run continues past this number of seeds until it has reached every situation. */
 const CLEAN_SEEDS_MIN = isLong ? 700 : SYSTEMS.length;
-const SEEDS_MAX = 100;
 const SITUATIONS = [
   ...['edits', 'abandonedEdits', 'grown', 'shrunk', 'deletedDocuments', 'publishedSnapshots', 'fanOuts'],
   ...['now', 'later', 'delegated', 'error', 'throwing', 'unhandled', 'never'].map(
@@ -91,42 +90,32 @@ function optionsFor({ settings }: ActorBug, seed: number): ExperimentOptions {
   };
 }
 
-async function firstViolation(bug: ActorBug): Promise<{ seed: number; violation: Violation }> {
-  using _planted = await bug.plant();
-  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
-    try {
-      await experiment(optionsFor(bug, seed));
-    } catch (error) {
-      if (!(error instanceof Violation)) throw error;
-      return { seed, violation: error };
-    }
-  }
-  throw new Error(`${SEEDS_MAX} seeds did not find the bug`);
-}
-
 describe('the simulation of large actors, requests and fan-outs', function () {
   this.timeout(3_600_000);
 
   it('violates no invariant in any kind of system, and reaches every counted situation', async () => {
-    const totals: Record<string, number> = {};
-    const add = (name: string, count: number): void => {
-      totals[name] = (totals[name] ?? 0) + count;
-    };
-    const unreached = () => SITUATIONS.filter((name) => !totals[name]);
-    using _counting = await countInShards(add);
-    for (let seed = 1; seed <= CLEAN_SEEDS_MIN || (seed <= SEEDS_MAX && unreached().length > 0); seed++) {
-      const settings = { growth: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] };
+    const situations = [...SITUATIONS, ...SYSTEMS.map((system) => JSON.stringify(system))];
+    await reachSituations({ suite: 'growth', seedsMin: CLEAN_SEEDS_MIN, situations }, async (seed) => {
+      const system = SYSTEMS[(seed - 1) % SYSTEMS.length];
+      const totals: Record<string, number> = { [JSON.stringify(system)]: 1 };
+      const add = (name: string, count: number): void => {
+        totals[name] = (totals[name] ?? 0) + count;
+      };
+      using _counting = await countInShards(add);
+      const settings = { growth: true, ...system };
       const { counts } = await experiment({ protocol: actors, seed, settings }).catch((cause: unknown) => {
-        throw new Error(`seed ${seed} with ${JSON.stringify(settings)}: ${cause}`, { cause });
+        throw new Error(`with ${JSON.stringify(settings)}: ${cause}`, { cause });
       });
       for (const [name, count] of Object.entries(counts)) add(name, count);
-    }
-    expect(unreached()).to.deep.equal([]);
+      return totals;
+    });
   });
 
   for (const bug of GROWTH_BUGS)
     it(`finds the planted bug: ${bug.what}`, async () => {
-      const { seed, violation } = await firstViolation(bug);
+      const { seed, violation } = await firstViolation({ suite: 'growth', ...bug }, (seed) =>
+        experiment(optionsFor(bug, seed)),
+      );
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
       // The same seed passes without the bug.
       await experiment(optionsFor(bug, seed));

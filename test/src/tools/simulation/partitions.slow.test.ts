@@ -3,14 +3,14 @@ import { type ExperimentOptions, experiment } from '../../../../src/tools/simula
 import { FAULT_NAMES } from '../../../../src/tools/simulation/faults/index.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { simulateCommandFor } from '../../../../src/tools/simulation/swarm/commands.ts';
-import { Violation } from '../../../../src/tools/simulation/violation.ts';
 import { isLong } from '../../../long.ts';
 import { PARTITION_BUGS, type PartitionBug } from './support/partition-bugs.ts';
+import { firstViolation, reachSituations } from './support/seek-seeds.ts';
 
-const CLEAN_SEEDS = isLong ? 400 : 35;
+const CLEAN_SEEDS_MIN = isLong ? 400 : 9;
+const SIZES = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 /** The test without partitions covers the situations of the workloads, and a planted bug those of a stalled node. */
 const SITUATIONS = ['moves', 'lostLeases', 'handovers', 'checkedResults', 'memberChanges'];
-const SEEDS_MAX = 20;
 const NO_FAULTS = Object.fromEntries(FAULT_NAMES.map((name) => [name, 0]));
 const NO_WORKLOADS = { addressing: false, retries: false, deploys: false, operator: false, chains: false };
 
@@ -19,25 +19,14 @@ function optionsFor({ fault }: PartitionBug, seed: number): ExperimentOptions {
   return { protocol: actors, seed, nodes: 3, stormMs: 0, faults: { ...NO_FAULTS, [fault]: 1 }, settings };
 }
 
-async function firstViolation(bug: PartitionBug): Promise<{ seed: number; violation: Violation }> {
-  using _planted = await bug.plant();
-  for (let seed = 1; seed <= SEEDS_MAX; seed++) {
-    try {
-      await experiment(optionsFor(bug, seed));
-    } catch (error) {
-      if (!(error instanceof Violation)) throw error;
-      return { seed, violation: error };
-    }
-  }
-  throw new Error(`${SEEDS_MAX} seeds did not find the bug`);
-}
-
 describe('the simulation of partitions', function () {
   this.timeout(3_600_000);
 
   for (const bug of PARTITION_BUGS)
     it(`finds the planted bug: ${bug.what}`, async () => {
-      const { seed, violation } = await firstViolation(bug);
+      const { seed, violation } = await firstViolation({ suite: 'partitions', ...bug }, (seed) =>
+        experiment(optionsFor(bug, seed)),
+      );
       expect(violation.invariant, violation.message).to.be.oneOf(bug.invariants);
       // The same seed passes without the bug.
       const { counts } = await experiment(optionsFor(bug, seed));
@@ -46,18 +35,12 @@ describe('the simulation of partitions', function () {
     });
 
   it('violates no invariant, and reaches every cluster size and every way in which partitions move', async () => {
-    const totals: Record<string, number> = {};
-    const sizes = new Set<number>();
-    for (let seed = 1; seed <= CLEAN_SEEDS; seed++) {
-      const running = experiment({ protocol: actors, seed, settings: { partitioned: true } });
-      const { nodes, counts } = await running.catch((cause: unknown) => {
-        throw new Error(`seed ${seed}: ${cause}`, { cause });
-      });
-      sizes.add(nodes);
-      for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;
-    }
-    expect([...sizes]).to.have.members([1, 2, 3, 4, 5, 6, 7, 8, 9]);
-    expect(SITUATIONS.filter((name) => !totals[name])).to.deep.equal([]);
+    const situations = [...SITUATIONS, ...SIZES.map((size) => `${size} nodes`)];
+    await reachSituations({ suite: 'partitions', seedsMin: CLEAN_SEEDS_MIN, situations }, async (seed) => {
+      const { nodes, counts } = await experiment({ protocol: actors, seed, settings: { partitioned: true } });
+      expect(nodes).to.be.oneOf(SIZES);
+      return { ...counts, [`${nodes} nodes`]: 1 };
+    });
   });
 
   it('rejects partitions in a durable system', async () => {

@@ -1,10 +1,10 @@
-import { expect } from 'chai';
 import type { InstanceGate } from '../../../../machines/actor-system/executor/instance/instance-gate.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
 import { actors } from '../../../../src/tools/simulation/protocols/actors/actors.ts';
 import { isLong } from '../../../long.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
+import { firstViolation } from './support/seek-seeds.ts';
 
 const SYSTEMS = [{ mode: 'durable' }, { mode: 'raft', partitioned: false }, { mode: 'postgres' }];
 const SEEDS = isLong ? 300 : SYSTEMS.length;
@@ -27,9 +27,7 @@ describe('the simulation of schedules', () => {
         return untilOccurrence.call(this, (afterMs) => nextMs(afterMs - 500));
       },
     });
-    expect(await run(1).catch((error: unknown) => error)).to.have.property(
-      'invariant',
-      'A schedule fires once per occurrence',
-    );
+    const invariant = 'A schedule fires once per occurrence';
+    await firstViolation({ suite: 'schedules', what: 'an early occurrence', invariant }, run);
   });
 });

@@ -1,4 +1,3 @@
-import { expect } from 'chai';
 import type { Lists } from '../../../../machines/actor-system/shard/queries/lists.ts';
 import type { ActorIndex } from '../../../../machines/actor-system/shard/state/actor-index.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
@@ -6,17 +5,14 @@ import { actors } from '../../../../src/tools/simulation/protocols/actors/actors
 import { isLong } from '../../../long.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
+import { firstViolation } from './support/seek-seeds.ts';
 
 const SYSTEMS = [{ mode: 'durable' }, { mode: 'postgres' }, { mode: 'raft', partitioned: true }];
 const SEEDS = isLong ? 300 : 2;
 
 const run = (seed: number) =>
   experiment({ protocol: actors, seed, settings: { search: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] } });
-const violatedBy = (seed: number) =>
-  run(seed).then(
-    () => 'nothing',
-    (error) => error.invariant,
-  );
+const seek = (what: string, invariant: string) => firstViolation({ suite: 'search', what, invariant }, run);
 
 describe('the simulation of searches by attribute', () => {
   for (let seed = 1; seed <= SEEDS; seed++) it(`violates no invariant with seed ${seed}`, () => run(seed));
@@ -29,12 +25,12 @@ describe('the simulation of searches by attribute', () => {
         return page.call(this, filter.terms ? { ...filter, status: 'active' } : filter, from, countMax);
       },
     });
-    expect(await violatedBy(1)).to.equal('A search is complete');
+    await seek('omitted actors', 'A search is complete');
   });
 
   it('finds the planted bug: a step that changes only attributes does not store them', async () => {
     const index = await prototypeOf<ActorIndex>('shard/state/actor-index', 'ActorIndex');
     using _planted = patch(index, { replaceTerms() {} });
-    expect(await violatedBy(1)).to.equal('The attributes match the actors');
+    await seek('attributes that are not stored', 'The attributes match the actors');
   });
 });

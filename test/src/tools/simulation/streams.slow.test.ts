@@ -1,4 +1,3 @@
-import { expect } from 'chai';
 import type { HeldEmits } from '../../../../machines/actor-system/executor/activation/held-emits.ts';
 import type { EventLogs } from '../../../../machines/actor-system/shard/state/event-logs.ts';
 import { experiment } from '../../../../src/tools/simulation/experiment.ts';
@@ -6,6 +5,7 @@ import { actors } from '../../../../src/tools/simulation/protocols/actors/actors
 import { isLong } from '../../../long.ts';
 import { patch } from './support/actor-bugs.ts';
 import { prototypeOf } from './support/growth-bugs.ts';
+import { firstViolation } from './support/seek-seeds.ts';
 
 const SYSTEMS = [
   { mode: 'durable' },
@@ -21,7 +21,7 @@ const run = (seed: number) =>
     seed,
     settings: { streams: true, ...SYSTEMS[(seed - 1) % SYSTEMS.length] },
   });
-const violatedBy = (seed: number) => run(seed).catch((error: unknown) => error);
+const seek = (what: string, invariant: string) => firstViolation({ suite: 'streams', what, invariant }, run);
 
 describe('the simulation of event streams', () => {
   for (let seed = 1; seed <= SEEDS; seed++) it(`violates no invariant with seed ${seed}`, () => run(seed));
@@ -35,16 +35,13 @@ describe('the simulation of event streams', () => {
         if (++count % 2 === 0) hold.apply(this, values);
       },
     });
-    expect(await violatedBy(1)).to.have.property(
-      'invariant',
-      'The last run before a result is its whole output',
-    );
+    await seek('an overtaking result', 'The last run before a result is its whole output');
   });
 
   it('finds the planted bug: a deleted actor keeps its events', async () => {
     using _planted = patch(await prototypeOf<EventLogs>('shard/state/event-logs', 'EventLogs'), {
       clear() {},
     });
-    expect(await violatedBy(1)).to.have.property('invariant', 'Removed actors leave nothing');
+    await seek('events that are kept', 'Removed actors leave nothing');
   });
 });

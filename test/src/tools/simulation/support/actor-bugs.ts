@@ -18,8 +18,6 @@ export interface ActorBug {
   readonly invariants: readonly string[];
   /** Selects the workload that can reveal the bug, which saves the seeds that would not run it. */
   readonly settings?: Readonly<Record<string, unknown>>;
-  /** Saves the time of the earlier seeds, which do not reveal the bug. */
-  readonly firstSeed?: number;
   plant(): Promise<Disposable>;
 }
 
@@ -55,7 +53,6 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
   },
   {
     what: 'a shard acknowledges the retry of a rejected send',
-    firstSeed: 3,
     invariants: ['Events are processed exactly once'],
     async plant() {
       const prototype = await sessionsPrototype();
@@ -91,7 +88,6 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
   },
   {
     what: 'a subscriber skips the updates whose frames were lost',
-    firstSeed: 4,
     invariants: ['Subscribers see every snapshot'],
     async plant() {
       const { receive } = Subscriptions.prototype;
@@ -106,7 +102,6 @@ export const ACTOR_BUGS: readonly ActorBug[] = [
   },
   {
     what: 'all invocations of an actor share one reply address',
-    firstSeed: 6,
     invariants: ['A request gets its own reply'],
     async plant() {
       const { prototype } = (await importExecutorModule('instance/instance-gate'))

@@ -15,8 +15,6 @@ import { type ActorBug, patch } from './actor-bugs.ts';
 export interface PostgresBug extends Omit<ActorBug, 'plant'> {
   /** The only faults that it takes to reveal the bug. */
   readonly faults: Strengths;
-  /** Saves the time of the earlier seeds, which have not revealed it. */
-  readonly firstSeed?: number;
   plant(): Disposable;
 }
 
@@ -37,7 +35,6 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
     what: 'the fence does not check the token',
     faults: { drift: 0.1 },
     settings: { shards: 1 },
-    firstSeed: 23,
     invariants: LOST_COMMIT,
     plant() {
       const { holds } = Tables.prototype;
@@ -63,7 +60,6 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
     what: 'a shard answers a read without checking its fence',
     faults: { drift: 0.1 },
     settings: { idleMs: 10_000, inMemoryMax: 20_000, shards: 1, notifications: true },
-    firstSeed: 18,
     invariants: [ORDER],
     plant() {
       const { open } = SharedCommits.prototype;
@@ -90,7 +86,6 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
   {
     what: 'a lost response is settled by reading the sequence number',
     faults: { 'half-flush': 1 },
-    firstSeed: 7,
     invariants: LOST_COMMIT,
     plant() {
       const { commit } = SimulatedServer.prototype;

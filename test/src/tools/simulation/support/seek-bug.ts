@@ -1,15 +1,17 @@
 import { expect } from 'chai';
 import type { SimulatedProtocolName } from '../../../../../src/tools/simulation/protocols/index.ts';
 import { completed, examineSchedule } from '../../../../../src/tools/simulation/search/schedule.ts';
+import { isLong } from '../../../../long.ts';
+import { Pins } from '../../../../pinned-seeds.ts';
 import { PLANTED_BUGS, type PlantedBug } from './planted-bugs.ts';
-import searchForBug, { STORM_MS } from './runs-until-found.ts';
+import searchForBug, { type PinnedRun, STORM_MS } from './runs-until-found.ts';
 
 /** Number of runs after which a planted bug counts as not found. */
 const RUNS_MAX = 1000;
 
 /**
  * Defines a test for each planted bug. A guided search must find a failing run, and that run must pass
- * without the bug.
+ * without the bug. The search starts with the pinned run, except in long runs, which test the search itself.
  */
 export function seekPlantedBugs(protocol: SimulatedProtocolName): void {
   describe(`a guided search of ${protocol} finds the planted bug:`, function () {
@@ -24,11 +26,22 @@ async function seek(
   protocol: SimulatedProtocolName,
   { what, experiment, firstSeeds }: PlantedBug,
 ): Promise<void> {
-  const found = await searchForBug({ protocol, what, way: 'guided', seed: 1, firstSeeds, runsMax: RUNS_MAX });
+  const pins = new Pins<PinnedRun>(protocol);
+  const pin = isLong ? undefined : pins.get(what);
+  const found = await searchForBug({
+    protocol,
+    what,
+    way: 'guided',
+    seed: 1,
+    firstSeeds,
+    pin,
+    runsMax: RUNS_MAX,
+  });
   expect(found, `in ${RUNS_MAX} runs`).to.not.equal(undefined);
   // A TypeError would mean that the code which plants the bug is itself broken.
   expect(found!.failure.stack).to.not.match(/^TypeError/);
   const withoutBug = { stormMs: STORM_MS, ...experiment, instruments: [] };
   const { failure } = await examineSchedule(withoutBug, completed(found!.schedule));
   expect(failure?.message, 'without the bug').to.equal(undefined);
+  if (!isLong) pins.update(what, found!.pin);
 }
