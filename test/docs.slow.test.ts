@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -65,12 +65,18 @@ function makeFolder(): string {
 async function runBlock(block: Block, folder: string): Promise<readonly [actual: string, expected: string]> {
   if (block.language === 'console') return [await runSession(block, folder), block.text];
   const program = join(folder, 'compiled', `${nameOf(block)}.js`);
-  // Run from source with tsx, because the program refers to its machines by the URL of their source file.
-  if (files.some(({ file }) => block.text.includes(`'./${file}'`)))
+  // These programs refer to their machines by the URL of a source file. The README's programs run with tsx, as a
+  // reader's would. The others get the URL of the compiled file, because tsx costs about a second on each thread.
+  const sources = files.map(({ file }) => file!).filter((file) => block.text.includes(`'./${file}'`));
+  if (sources.length > 0 && block.page === 'README.md')
     return [
       (await node(['--import', 'tsx', join(folder, `${nameOf(block)}.ts`)], folder)).printed,
       printedBy(block.text),
     ];
+  for (const file of sources) {
+    const compiled = file.replace(/ts$/, 'js');
+    writeFileSync(program, readFileSync(program, 'utf8').replaceAll(`'./${file}'`, `'./${compiled}'`));
+  }
   if (!block.text.includes("'synod/mocha'"))
     return [(await node([program], folder)).printed, printedBy(block.text)];
   const { status, printed } = await node([MOCHA, '--no-config', '--timeout', '30000', program], folder);

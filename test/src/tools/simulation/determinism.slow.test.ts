@@ -10,8 +10,14 @@ const SEED = 5;
 
 describe('determinism of the simulator', () => {
   for (const protocol of SIMULATED_PROTOCOL_NAMES) {
+    let trace: Promise<string[]> | undefined;
+    const firstTrace = () => (trace ??= traceOf(protocol, SEED));
+    after(() => {
+      trace = undefined;
+    });
+
     it(`produces identical ${protocol} traces for one seed, in this process and in another`, async () => {
-      const first = await traceOf(protocol, SEED);
+      const first = await firstTrace();
       const second = await traceOf(protocol, SEED);
       const at = first.findIndex((line, index) => line !== second[index]);
       if (at >= 0) expect(second[at], `line ${at}`).to.equal(first[at]);
@@ -22,12 +28,10 @@ describe('determinism of the simulator', () => {
       const { stdout } = await run(process.execPath, [...script, protocol, String(SEED)]);
       expect(stdout).to.equal(createHash('sha256').update(first.join('\n')).digest('hex'));
     });
-  }
 
-  for (const protocol of SIMULATED_PROTOCOL_NAMES) {
     it(`produces different ${protocol} traces for different seeds`, async () => {
-      const [three, four] = [await traceOf(protocol, 3), await traceOf(protocol, 4)];
-      expect(three.join('\n') === four.join('\n')).to.equal(false);
+      const [first, other] = [await firstTrace(), await traceOf(protocol, SEED - 1)];
+      expect(first.join('\n') === other.join('\n')).to.equal(false);
     });
   }
 });

@@ -1,8 +1,13 @@
 import { expect } from 'chai';
-// Uses the compiled build, which runs faster.
-import { SIMULATED_PROTOCOL_NAMES, type SwarmSettings, swarm, type Verdict } from 'synod/simulation';
 import { freshSeed } from '../../../../actors/platform/real-time.ts';
+import {
+  SIMULATED_PROTOCOL_NAMES,
+  SIMULATED_PROTOCOLS,
+  type SimulatedProtocolName,
+} from '../../../../src/tools/simulation/protocols/index.ts';
 import { inspectCommandFor } from '../../../../src/tools/simulation/swarm/commands.ts';
+import { examine } from '../../../../src/tools/simulation/swarm/examine.ts';
+import type { SwarmSettings } from '../../../../src/tools/simulation/swarm/swarm.ts';
 import { isLong } from '../../../long.ts';
 
 /** To run more seeds: npx synod simulate --protocol raft --seeds 10000 */
@@ -11,8 +16,10 @@ const SEEDS_PER_MIX = isLong ? 50 : 2;
 /** Long runs use different seeds each time. A failure reports its seed. */
 const FIRST_SEED = isLong ? freshSeed() : 1;
 
+type Settings = SwarmSettings & { readonly protocol: SimulatedProtocolName };
+
 /** Combinations of faults that random seeds rarely draw. */
-const MIXES: Readonly<Record<string, SwarmSettings>> = {
+const MIXES: Readonly<Record<string, Settings>> = {
   'paxos with in-memory nodes': { protocol: 'paxos', faults: { volatile: 1 } },
   'raft with in-memory nodes': { protocol: 'raft', faults: { volatile: 1, members: 0 } },
   'paxos with lost disks, torn writes and bit rot': {
@@ -50,14 +57,18 @@ const MIXES: Readonly<Record<string, SwarmSettings>> = {
   },
 };
 
-async function failuresOf(settings: SwarmSettings, count: number): Promise<string[]> {
+/** Runs the seeds on this thread, because a new thread takes longer to warm up than to run a few seeds. */
+async function failuresOf(settings: Settings, count: number): Promise<string[]> {
   const failures: string[] = [];
-  const onVerdict = ({ seed, failure }: Verdict) => {
-    if (failure === undefined) return;
-    failures.push(`seed ${seed}: ${failure.message}\nto inspect: ${inspectCommandFor(settings, seed)}`);
-  };
-  const { signal } = new AbortController();
-  await swarm({ ...settings, from: FIRST_SEED, count, signal, onVerdict });
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + count; seed++) {
+    const { failure } = await examine({
+      ...settings,
+      protocol: SIMULATED_PROTOCOLS[settings.protocol],
+      seed,
+    });
+    if (failure !== undefined)
+      failures.push(`seed ${seed}: ${failure.message}\nto inspect: ${inspectCommandFor(settings, seed)}`);
+  }
   return failures;
 }
 

@@ -1,19 +1,23 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { STORM_MS } from '../../../../../src/tools/simulation/experiment.ts';
 import {
   SIMULATED_PROTOCOL_NAMES,
+  SIMULATED_PROTOCOLS,
   type SimulatedProtocolName,
 } from '../../../../../src/tools/simulation/protocols/index.ts';
 import { explain } from '../../../../../src/tools/simulation/search/explain.ts';
-import { guidedSwarm } from '../../../../../src/tools/simulation/search/guided-swarm.ts';
 import { readKeptRuns, writeKeptRuns } from '../../../../../src/tools/simulation/search/kept-runs.ts';
+import { examineSchedule } from '../../../../../src/tools/simulation/search/schedule.ts';
+import { runSearch, Search } from '../../../../../src/tools/simulation/search/search.ts';
 import type { Failing } from '../../../../../src/tools/simulation/search/shrink.ts';
 import { isLong } from '../../../../long.ts';
 import { keptRunsOf } from '../support/kept-runs-of.ts';
 
-/** Search time per protocol. Runs that have started by then still finish. */
-const UNTIL_MS = isLong ? 60_000 : 1500;
+/** Search time per protocol. A run that has started by then still finishes. */
+const UNTIL_MS = 120_000;
+const RUNS_MAX = isLong ? Number.POSITIVE_INFINITY : 5;
 const REPORT_INTERVAL_MS = 30_000;
 const KEPT_MAX = 1000;
 
@@ -22,20 +26,22 @@ const FOLDER = join(tmpdir(), 'synod-kept-runs');
 
 /**
  * Searches an unmodified protocol, in long runs from the last saved corpus. Returns the failing run, if any.
+ * The search stays on this thread, because a new thread takes longer to warm up than to execute a few runs.
  */
-async function search(protocol: SimulatedProtocolName): Promise<Failing | undefined> {
+async function firstFailingRun(protocol: SimulatedProtocolName): Promise<Failing | undefined> {
   const corpusFile = join(FOLDER, `${protocol}.jsonl`);
   const kept = readKeptRuns(isLong && existsSync(corpusFile) ? corpusFile : keptRunsOf(protocol), protocol);
   let failing: Failing | undefined;
   let runs = 0;
   let reportedMs = performance.now();
-  const { corpus } = await guidedSwarm({
-    protocol,
-    // CI repeats the same search. In long runs the seed changes with the size of the corpus.
-    seed: isLong ? kept.length + 1 : 1,
-    kept,
+  // CI repeats the same search. In long runs the seed changes with the size of the corpus.
+  const search = new Search({ seed: isLong ? kept.length + 1 : 1, stormMs: STORM_MS, kept });
+  await runSearch({
+    search,
+    examine: (schedule) =>
+      examineSchedule({ protocol: SIMULATED_PROTOCOLS[protocol], stormMs: STORM_MS }, schedule),
+    runsMax: RUNS_MAX,
     untilMs: UNTIL_MS,
-    signal: new AbortController().signal,
     onExamined: ({ schedule, failure }, { reached, size }) => {
       runs += 1;
       if (failure !== undefined) failing = { schedule, failure };
@@ -48,7 +54,7 @@ async function search(protocol: SimulatedProtocolName): Promise<Failing | undefi
   });
   if (isLong) {
     mkdirSync(FOLDER, { recursive: true });
-    writeKeptRuns(corpusFile, protocol, corpus.best(KEPT_MAX));
+    writeKeptRuns(corpusFile, protocol, search.corpus.best(KEPT_MAX));
   }
   return failing;
 }
@@ -57,7 +63,7 @@ describe('a guided search without planted bugs', function () {
   this.timeout(UNTIL_MS + 300_000);
   for (const protocol of SIMULATED_PROTOCOL_NAMES) {
     it(`finds no violation in ${protocol}`, async () => {
-      const failing = await search(protocol);
+      const failing = await firstFailingRun(protocol);
       if (failing === undefined) return;
       const file = join(tmpdir(), `synod-found-${protocol}.jsonl`);
       const { message, lines } = await explain(failing, { protocol, file });
