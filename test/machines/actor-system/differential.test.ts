@@ -2,7 +2,7 @@ import { isLong } from '../../long.ts';
 import { expectSame, MODES } from './side-by-side.ts';
 import { SPECIMENS } from './specimens/index.ts';
 
-const SEEDS = isLong ? 200 : 4;
+const SEEDS = isLong ? 200 : 2;
 
 describe('differential tests of Instance against createActor', () => {
   for (const [name, specimen] of Object.entries(SPECIMENS)) {

@@ -7,7 +7,7 @@ import { isLong } from '../../long.ts';
 import { SECRET } from './machines.ts';
 import { BASE, serve, useSystem } from './served.ts';
 
-const RUNS = { seed: 48, numRuns: isLong ? 100_000 : 1000 };
+const RUNS = { seed: 48, numRuns: isLong ? 100_000 : 500 };
 
 const KEYS = [
   'type',

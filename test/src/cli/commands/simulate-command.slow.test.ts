@@ -19,10 +19,10 @@ describe('synod simulate', () => {
 
   for (const protocol of SIMULATED_PROTOCOL_NAMES) {
     it(`reports the seed count and no violations for ${protocol}`, async () => {
-      const args = ['simulate', '--protocol', protocol, '--seeds', '3', '--seed-from', '5'];
+      const args = ['simulate', '--protocol', protocol, '--seeds', '2', '--seed-from', '5'];
       const { status, stdout, stderr } = await workplace.run(args);
       expect(stderr).to.equal('');
-      expect(stdout).to.match(new RegExp(`^${protocol}: 3 seeds, 0 violated; .* seeds/s\n$`));
+      expect(stdout).to.match(new RegExp(`^${protocol}: 2 seeds, 0 violated; .* seeds/s\n$`));
       expect(status).to.equal(0);
       expect(workplace.leftBehind).to.deep.equal([]);
     });

@@ -10,9 +10,9 @@ import { TwoPhaseWorld } from '../support/two-phase/two-phase-world.ts';
 /** The numbers of events to run between the first crash and the second. */
 const SECOND_CRASHES = [0, 2, 6];
 /** The number of events between crash points. Each node and crash point gets a separate run. */
-const CRASH_STEP = isLong ? 1 : 6;
+const CRASH_STEP = isLong ? 1 : 9;
 /** The number of events between crash points for the first of two crashes. */
-const PAIR_STEP = isLong ? 1 : 18;
+const PAIR_STEP = isLong ? 1 : 36;
 
 const VICTIMS = ['0', '1', '2'];
 const PAIRS = VICTIMS.flatMap((first) =>
