@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { blocksOf } from './doc-pages.ts';
+import { withExtraCertificates } from './extra-certificates.ts';
 import { ROOT } from './files.ts';
 import { needsNetworkNamespace, withOnlyLoopback } from './network-namespace.ts';
 import { installPackage, packPackage } from './packed-package.ts';
@@ -40,7 +41,11 @@ describe('the packed package in a framework', () => {
       cpSync(join(root, 'fixtures/frameworks'), join(parent, project), { recursive: true, filter });
     for (const project of ['hono', 'vite']) installPackage(tarball, join(parent, project));
     const flags = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', '--no-update-notifier'];
-    execFileSync('npm', ['ci', ...flags], { cwd: join(parent, 'next'), timeout: TIMEOUT_MS });
+    execFileSync('npm', ['ci', ...flags], {
+      cwd: join(parent, 'next'),
+      env: withExtraCertificates(),
+      timeout: TIMEOUT_MS,
+    });
     copyPackages(join(parent, 'hono'), join(parent, 'next'));
   });
 

@@ -6,7 +6,7 @@ import { ROOT } from './files.ts';
 
 const root = fileURLToPath(ROOT);
 
-/** Packs the package into a folder, and returns the path of the tarball. Packing is slow, so CI does it only once. */
+/** Packs the package into a folder, and returns the path of the tarball. Packing is slow, so the slow suite does it only once. */
 export function packPackage(folder: string): string {
   if (process.env.SYNOD_TARBALL) return process.env.SYNOD_TARBALL;
   const flags = ['--ignore-scripts', '--silent', '--pack-destination', folder];
