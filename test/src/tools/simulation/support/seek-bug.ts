@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { SimulatedProtocolName } from '../../../../../src/tools/simulation/protocols/index.ts';
-import { completed, examineSchedule } from '../../../../../src/tools/simulation/search/schedule.ts';
+import { completed } from '../../../../../src/tools/simulation/search/schedule.ts';
+import { examine } from '../../../../../src/tools/simulation/swarm/examine.ts';
 import { isLong } from '../../../../long.ts';
 import { Pins } from '../../../../pinned-seeds.ts';
 import { PLANTED_BUGS, type PlantedBug } from './planted-bugs.ts';
@@ -41,7 +42,7 @@ async function seek(
   // A TypeError would mean that the code which plants the bug is itself broken.
   expect(found!.failure.stack).to.not.match(/^TypeError/);
   const withoutBug = { stormMs: STORM_MS, ...experiment, instruments: [] };
-  const { failure } = await examineSchedule(withoutBug, completed(found!.schedule));
+  const { failure } = await examine({ ...withoutBug, ...completed(found!.schedule) });
   expect(failure?.message, 'without the bug').to.equal(undefined);
   if (!isLong) pins.update(what, found!.pin);
 }
