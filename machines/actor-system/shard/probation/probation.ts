@@ -36,6 +36,8 @@ import type { TrialLocks } from './trial-locks.ts';
 
 /** A shard is on probation after this many unclean ends. */
 const UNCLEAN_ENDS_MIN = 2;
+/** One actor is normally found after fewer ends than this. */
+const UNCLEAN_ENDS_MAX = 7;
 /** A run that lasts this long makes the shard forget earlier ends. No code is watched for longer. */
 const STEADY_MS = 64 * WATCH_MS;
 /** The calls that arrive this soon are suspect too, because callers repeat those that were not stored. */
@@ -85,7 +87,7 @@ interface Period {
   lastSequence: number;
   lastDueMs: number;
   lastTrialMs: number;
-  /** When any shard of the process last had a marker or a waiting trial. */
+  /** When any shard of the process last had a marker or a waiting trial, or may have been about to. */
   lastPendingMs: number;
 }
 
@@ -218,7 +220,7 @@ export class Probation {
       lastSequence: never,
       lastDueMs: never,
       lastTrialMs: startMs,
-      lastPendingMs: startMs,
+      lastPendingMs: startMs + WATCH_MS,
     };
     const { all } = suspects;
     locks.set('suspects', all.length);
@@ -251,7 +253,9 @@ export class Probation {
       if (!this.#hasPromises(actor) || ageMs >= STEADY_MS) this.#busy.delete(actor);
     const pending = this.#queued.size + this.#spaced.size + this.#watched.size;
     locks.set('pending', pending + Number(this.#trial !== undefined));
-    if (locks.sumOf('pending') > 0) period.lastPendingMs = nowMs;
+    // Innocent promises can keep the process busy until each death, which must not hide a slow one forever.
+    const isStuck = suspects.runs.uncleanEnds >= UNCLEAN_ENDS_MAX && this.#busy.size > this.#watched.size;
+    if (locks.sumOf('pending') > 0 && !isStuck) period.lastPendingMs = Math.max(period.lastPendingMs, nowMs);
     const isIdle = pending + this.#busy.size === 0 && (this.#trial ?? this.#spacing) === undefined;
     if (isIdle && ageMs >= ARRIVAL_MS && nowMs - period.lastTrialMs >= WATCH_MS) {
       this.#end();

@@ -130,6 +130,17 @@ describe('an actor that kills its process, in virtual time', () => {
     }
   });
 
+  it('is found if it kills just after its watch, while innocent promises are still marked', async () => {
+    await using world = await open('durable');
+    const victim = await world.run(world.start('0'));
+    const ids = Array.from({ length: 200 }, (_, index) => `other-${index}`);
+    await world.run(Promise.all(ids.map(async (id) => (await world.start(id)).ask({ type: 'work' }))));
+    await world.run(victim.send({ type: 'work', killsAfterMs: 1300 }));
+    expect(await world.run(failureOf(victim))).to.equal('SYNOD_POISONOUS_EVENT');
+    expect(world.deaths).to.be.at.most(15);
+    expect((await world.run(world.system.count({ status: 'error' }))).total).to.equal(1);
+  });
+
   it('is one of several, which all fail', async () => {
     await using world = await open('durable');
     const victims = await world.run(Promise.all(['a', 'b', 'c', 'd', 'e', 'f'].map(world.start)));

@@ -19,7 +19,15 @@ const SITUATIONS = [
     'rewinds',
     'migrations',
   ],
-  ...['lostRequests', 'lostResponses', 'lateRequests', 'repeatedCommits', 'fencedCommits', 'lostCommits'],
+  ...[
+    'lostRequests',
+    'lostResponses',
+    'lateRequests',
+    'repeatedCommits',
+    'fencedCommits',
+    'lostCommits',
+    'abandonedCommits',
+  ],
   ...['committedTransactions', 'abortedTransactions', 'overtakingTransactions'],
 ];
 const NO_FAULTS = Object.fromEntries(FAULT_NAMES.map((name) => [name, 0]));
