@@ -37,7 +37,7 @@ import type { TrialLocks } from './trial-locks.ts';
 /** A shard is on probation after this many unclean ends. */
 const UNCLEAN_ENDS_MIN = 2;
 /** One actor is normally found after fewer ends than this. */
-const UNCLEAN_ENDS_MAX = 7;
+const UNCLEAN_ENDS_MAX = 10;
 /** A run that lasts this long makes the shard forget earlier ends. No code is watched for longer. */
 const STEADY_MS = 64 * WATCH_MS;
 /** The calls that arrive this soon are suspect too, because callers repeat those that were not stored. */
