@@ -17,7 +17,7 @@ export function sharedTimeMemory(): SharedArrayBuffer {
 
 /**
  * The wall clock of a process, unless that is far from a reference which all hosts of a shard share. The reference
- * advances with the monotonic clock, so a jump of the wall clock is corrected at once.
+ * advances with the monotonic clock, so a jump of the wall clock is corrected immediately.
  */
 export class SharedTime {
   readonly #clocks: Clocks;

@@ -32,13 +32,13 @@ describe('a data folder whose process is killed by an actor', () => {
     it(`fails only the actor that has received ${type}, which retry can repair`, async () => {
       const [dataDir, file] = [newPath(), newPath()];
       const { deaths, output } = await supervise(dataDir, { type, file });
-      expect(output).to.contain(`SYNOD_POISONOUS_EVENT: resident/0 killed its process repeatedly ${says}`);
+      expect(output).to.contain(`SYNOD_POISONOUS_EVENT: patient/0 killed its process repeatedly ${says}`);
       expect(deaths).to.be.oneOf(expected);
       release(file);
       const machines = moduleBeside('./machines', import.meta.url);
       await using system = await createActorSystem<typeof import('./machines.ts')>({ machines, dataDir });
       expect((await system.count({ status: 'error' }, PATIENT)).total).to.equal(1);
-      const victim = system.get('resident', '0');
+      const victim = system.get('patient', '0');
       await victim.retry(PATIENT);
       await victim.send({ type: 'add' }, PATIENT);
       await victim.waitFor(({ context }) => context.count === (type === 'layMine' ? 1 : 2), PATIENT);

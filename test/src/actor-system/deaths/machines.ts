@@ -27,7 +27,7 @@ export const codecs = {
   },
 };
 
-export const resident = setup({
+export const patient = setup({
   types: {
     context: {} as { count: number; mine?: Mine },
     events: {} as { type: 'add' | 'wait' } | { type: 'kill' | 'killLater' | 'layMine'; file: string },

@@ -12,7 +12,7 @@ const system = await createActorSystem<typeof import('./machines.ts')>({
   onActorFailed() {},
 });
 const [victim, ...others] = await Promise.all(
-  Array.from({ length: 9 }, (_, id) => system.start('resident', { id: String(id), ...PATIENT })),
+  Array.from({ length: 9 }, (_, id) => system.start('patient', { id: String(id), ...PATIENT })),
 );
 if (event !== undefined) {
   for (const actor of others.slice(0, 4)) await actor.ask({ type: 'wait' }, PATIENT);

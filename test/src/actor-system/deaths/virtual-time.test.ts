@@ -11,8 +11,8 @@ import { Cluster } from '../../../../src/cluster/cluster.ts';
 import { PROTOCOLS } from '../../../../src/cluster/protocols.ts';
 import {
   FLEET_MACHINES_URL,
-  type ResidentEvent,
-  resident,
+  type PatientEvent,
+  patient,
 } from '../../../../src/tools/simulation/protocols/actors/fleet/fleet-machines.ts';
 import { Processes } from '../../../../src/tools/simulation/protocols/actors/fleet/processes.ts';
 import { openRun } from '../../../../src/tools/simulation/protocols/actors/simulated-machines.ts';
@@ -22,7 +22,7 @@ import { type CodedError, rejectionOf } from '../harness.ts';
 type Mode = 'durable' | 'replicated' | 'partitioned';
 
 const NO_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY };
-const CLIENT = { machines: { resident }, clientId: 'client', onActorFailed() {} };
+const CLIENT = { machines: { patient }, clientId: 'client', onActorFailed() {} };
 
 async function failureOf(actor: { output(options: typeof NO_TIMEOUT): Promise<unknown> }): Promise<unknown> {
   return ((await rejectionOf(actor.output(NO_TIMEOUT))).cause as CodedError).code;
@@ -58,7 +58,7 @@ async function open(mode: Mode) {
     system,
     now: () => host.clock.now(),
     pass: (ms: number) => run(pause(host.clock, ms)),
-    start: (id: string) => system.start('resident', { id, input: { run: registered.name }, ...NO_TIMEOUT }),
+    start: (id: string) => system.start('patient', { id, input: { run: registered.name }, ...NO_TIMEOUT }),
     async kill(node = '0'): Promise<void> {
       world.deaths += 1;
       void host.kill(node);
@@ -81,7 +81,7 @@ async function open(mode: Mode) {
 }
 
 describe('an actor that kills its process, in virtual time', () => {
-  const cases: readonly [Mode, ResidentEvent, deathsMax: number][] = [
+  const cases: readonly [Mode, PatientEvent, deathsMax: number][] = [
     ['durable', { type: 'killInAssign' }, 5],
     ['durable', { type: 'work', killsAfterMs: 50 }, 6],
     ['durable', { type: 'work', killsAfterMs: 40_000 }, 7],

@@ -63,7 +63,21 @@ describe('a fleet on PostgreSQL', () => {
     expect(await addToAll(healthy)).to.deep.equal(each(3));
   });
 
-  it("tells a caller in another process the database's error", async () => {
+  it('keeps the other shards working while the rows of one are locked', async () => {
+    await using deployment = new Deployment(server());
+    const system = await deployment.open();
+    await addToAll(system);
+    await using operator = await server().connect();
+    await operator.query(`BEGIN; SELECT FROM ${deployment.schema}.records WHERE shard = 0 FOR UPDATE`);
+    const [locked, ...others] = idsByShard('counter').map((id) =>
+      system.get('counter', id).ask({ type: 'add' }, PATIENT),
+    );
+    await Promise.all(others);
+    await operator.query('ROLLBACK');
+    expect((await locked!).context.count).to.equal(2);
+  });
+
+  it("gives a caller in another process the database's error", async () => {
     await using deployment = new Deployment(server());
     const { schema } = deployment;
     await deployment.open(await withRole(deployment));

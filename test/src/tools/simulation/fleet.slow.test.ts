@@ -9,7 +9,7 @@ import { patch } from './support/actor-bugs.ts';
 import { firstViolation, reachSituations } from './support/seek-seeds.ts';
 
 const CLEAN_SEEDS_MIN = isLong ? 5000 : 8;
-const TROUBLES = ['oneCannotCommit', 'noneCanCommit', 'crashLoop', 'poison', 'wrongClock'];
+const TROUBLES = ['oneCannotCommit', 'noneCanCommit', 'stuckShard', 'crashLoop', 'poison', 'wrongClock'];
 
 const { update } = Fitness.prototype;
 const BUGS = [

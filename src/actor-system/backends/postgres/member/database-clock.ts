@@ -21,7 +21,7 @@ export class DatabaseClock {
     this.#warn = warn;
   }
 
-  /** Whether the wall clock was set, or the host was suspended, since the last reading. Only a reading tells which. */
+  /** Whether the wall clock was set, or the host was suspended, since the last reading. Only a reading shows which. */
   get hasJumped(): boolean {
     return Math.abs(this.#time.skewMs - this.#skewMs) > PRECISION_MS;
   }

@@ -243,7 +243,7 @@ export class Lease {
       const { owner, token, run } = view.shards[shard]!;
       if (owner !== null && !live.has(owner)) this.#orphaned.add(shard);
       if (owner !== null && !this.#surrendered.has(shard)) this.#yielded.delete(shard);
-      // All members have the same plan, so each shard keeps a claimant, whoever they distrust.
+      // All members have the same plan, so each shard keeps a claimant, whichever members they distrust.
       const standsIn =
         this.#newcomers.isUnproven(planned) && (owner === member || mayStandIn) && !this.#yielded.has(shard);
       const isWanted = isUnfit

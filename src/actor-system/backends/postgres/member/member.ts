@@ -17,7 +17,6 @@ import type { FromShardFrame, MemberState, ToShardFrame } from '../link-messages
 import { DatabaseClock } from './database-clock.ts';
 import { Exchange, type Item } from './exchange.ts';
 import { Fitness } from './fitness.ts';
-import { Lane } from './lane.ts';
 import { Lease, type LeaseHolder } from './lease.ts';
 import { isUpgraded, receiversOf } from './plan.ts';
 import { ShardRun } from './shard-run.ts';
@@ -65,6 +64,8 @@ export class Member implements LeaseHolder {
   #view: View = { members: [], shards: [] };
   #isUpgraded = false;
   #problem: SynodError | undefined;
+  /** Whether a commit has written since the last renewal. */
+  #hasWritten = false;
   #isAwake = false;
   #closed: (() => void) | undefined;
 
@@ -86,8 +87,11 @@ export class Member implements LeaseHolder {
       { member, release: actors?.release, leaseMs, database, clock, databaseClock, fitness, random, wake },
       this,
     );
-    this.#commits = new SharedCommits(member, database, new Lane(clock, wake), {
-      committed: (fence) => this.#lease.noteCommitted(fence),
+    this.#commits = new SharedCommits(member, database, clock, {
+      committed: (fence, hasWritten) => {
+        this.#lease.noteCommitted(fence);
+        this.#hasWritten ||= hasWritten;
+      },
       fenced: (shard) => {
         this.stop(shard);
         this.#lease.refresh();
@@ -214,8 +218,10 @@ export class Member implements LeaseHolder {
     const { id, actors } = this.#options;
     const fitness = this.#fitness;
     const { isFit } = fitness;
-    if (actors !== undefined)
-      fitness.update(this.#workProblem, this.#runs.size > 0, this.#commits.hasProbeFailed);
+    // If other shards can write, the fault lies with one shard, which would fare no better elsewhere.
+    const error = this.#exchange.lane.problem ?? (this.#hasWritten ? undefined : this.#commits.problem);
+    this.#hasWritten = false;
+    if (actors !== undefined) fitness.update(error, this.#runs.size > 0, this.#commits.hasProbeFailed);
     if (fitness.isFit !== isFit) this.#lease.refresh();
     this.#view = view;
     this.#isUpgraded = isUpgraded(view);
@@ -288,15 +294,14 @@ export class Member implements LeaseHolder {
     return members.find(({ id }) => id === shards[shard]?.owner)?.id;
   }
 
-  /** Why the shards of this member would make no progress, even with a lease. */
-  get #workProblem(): SynodError | undefined {
-    return this.#commits.lane.problem ?? this.#exchange.lane.problem;
-  }
-
   /** Returns whether the member has a new kind of problem, or no longer has any. */
   #checkProblem(): boolean {
     const previous = this.#problem;
-    this.#problem = this.#lease.lane.problem ?? this.#workProblem ?? this.#fitness.problem;
+    this.#problem =
+      this.#lease.lane.problem ??
+      this.#commits.problem ??
+      this.#exchange.lane.problem ??
+      this.#fitness.problem;
     if (this.#problem?.code === previous?.code) return false;
     if (this.#problem !== undefined) this.#emit(warn(this.#problem));
     this.#announceProblem();

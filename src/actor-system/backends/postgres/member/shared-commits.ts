@@ -1,7 +1,8 @@
+import type { Clock } from '../../../../../actors/core/world.ts';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
 import type { Database, Fence, Loaded } from '../database.ts';
 import { STATEMENT_TIMEOUT } from '../errors.ts';
-import type { Lane } from './lane.ts';
+import { Lane } from './lane.ts';
 import { type Batch, ShardJournal } from './shard-journal.ts';
 
 /**
@@ -10,8 +11,21 @@ import { type Batch, ShardJournal } from './shard-journal.ts';
  */
 const COMMIT_BYTES = { min: 1, max: 16 * 1024 * 1024, shrinkage: 4, growth: 1.25 };
 
+/** After more rejections than this, a shard has a problem, and pauses for a multiple of the time that they take. */
+const REJECTIONS_MAX = 1;
+const PAUSE = { msMin: 100, factor: 2 };
+
+interface Rejection {
+  readonly kind: 'commit' | 'load';
+  readonly count: number;
+  readonly error: SynodError;
+  isPaused: boolean;
+}
+
+type Selector = (journal: ShardJournal) => boolean;
+
 export interface SharedCommitsListener {
-  committed(fence: Fence): void;
+  committed(fence: Fence, hasWritten: boolean): void;
   /** Called when the database has rejected the fence of an open journal. */
   fenced(shard: number): void;
   /** Called when a journal has a request to send. */
@@ -28,24 +42,35 @@ export class SharedCommits {
   hasProbeFailed = false;
   readonly #member: string;
   readonly #database: Database;
+  readonly #clock: Clock;
   readonly #listener: SharedCommitsListener;
   readonly #open = new Set<ShardJournal>();
   /** The journals that may have a request, in the order in which they began to wait. */
   readonly #waiting = new Set<ShardJournal>();
   /**
-   * The commit that was sent but not acknowledged. It is repeated unchanged unless it was too large, and never settled
+   * The commits that were sent but not acknowledged. Each is repeated unchanged unless it was too large, and never settled
    * by a read: the original may still land, or may be visible before it is replicated.
    */
   readonly #unsettled = new Map<ShardJournal, Batch>();
+  /** The journals whose request the server has rejected. Each goes alone, so that one locked row stops no other shard. */
+  readonly #rejected = new Map<ShardJournal, Rejection>();
+  #isAloneNext = false;
   #isLoadNext = false;
   #isProbeDue = false;
   #bytesMax = COMMIT_BYTES.max;
 
-  constructor(member: string, database: Database, lane: Lane, listener: SharedCommitsListener) {
+  constructor(member: string, database: Database, clock: Clock, listener: SharedCommitsListener) {
     this.#member = member;
     this.#database = database;
-    this.lane = lane;
+    this.#clock = clock;
+    this.lane = new Lane(clock, listener.wake);
     this.#listener = listener;
+  }
+
+  /** The error that keeps all shards, or one of them, from making progress. */
+  get problem(): SynodError | undefined {
+    for (const { count, error } of this.#rejected.values()) if (count > REJECTIONS_MAX) return error;
+    return this.lane.problem;
   }
 
   open(fence: Fence): ShardJournal {
@@ -59,7 +84,8 @@ export class SharedCommits {
 
   /** Drops the requests of a journal. One that is in flight may still land, until the shard has a new token. */
   close(journal: ShardJournal): void {
-    for (const journals of [this.#open, this.#waiting, this.#unsettled]) journals.delete(journal);
+    for (const journals of [this.#open, this.#waiting, this.#unsettled, this.#rejected])
+      journals.delete(journal);
   }
 
   /** Finds out whether commits would work, unless there is one to send. */
@@ -71,12 +97,22 @@ export class SharedCommits {
   /** Sends the next request, if the lane is free. */
   advance(): void {
     if (!this.lane.isFree) return;
-    if (this.#unsettled.size === 0) {
-      if (this.#isLoadNext && this.#load()) return;
-      this.#takeBatches();
+    const [alone] = [...this.#rejected].find(([, { isPaused }]) => !isPaused) ?? [];
+    const sendAlone = (): boolean => alone !== undefined && this.#send((journal) => journal === alone);
+    this.#isAloneNext = !this.#isAloneNext;
+    if (this.#isAloneNext && sendAlone()) return;
+    if (this.#send((journal) => !this.#rejected.has(journal)) || sendAlone()) return;
+    if (this.#isProbeDue || (this.lane.hasFailed && this.#rejected.size === 0)) this.#probe();
+  }
+
+  /** Returns whether any of the selected journals had a request. */
+  #send(selects: Selector): boolean {
+    const unsettled = (): ShardJournal[] => [...this.#unsettled.keys()].filter(selects);
+    if (unsettled().length === 0) {
+      if (this.#isLoadNext && this.#load(selects)) return true;
+      this.#takeBatches(selects);
     }
-    if (this.#unsettled.size > 0) this.#commit();
-    else if (!this.#load() && (this.#isProbeDue || this.lane.hasFailed)) this.#probe();
+    return this.#commit(unsettled()) || this.#load(selects);
   }
 
   #probe(): void {
@@ -90,9 +126,9 @@ export class SharedCommits {
     );
   }
 
-  #takeBatches(): void {
+  #takeBatches(selects: Selector): void {
     let bytesLeft = this.#bytesMax;
-    for (const journal of [...this.#waiting]) {
+    for (const journal of [...this.#waiting].filter(selects)) {
       if (bytesLeft <= 0) return;
       if (journal.hasQueued) {
         const batch = journal.takeBatch(bytesLeft);
@@ -104,48 +140,76 @@ export class SharedCommits {
     }
   }
 
-  #commit(): void {
+  #commit(journals: readonly ShardJournal[]): boolean {
+    if (journals.length === 0) return false;
     this.#isLoadNext = true;
     this.hasProbeFailed = false;
-    const batches = [...this.#unsettled.values()];
+    const batches = journals.map((journal) => this.#unsettled.get(journal)!);
     const bytes = batches.reduce((sum, batch) => sum + batch.bytes, 0);
-    const shrink = ({ code }: SynodError): void => {
-      if (code !== STATEMENT_TIMEOUT) return;
+    const reject = this.#rejecter(journals, 'commit');
+    const failed = (error: SynodError): void => {
+      reject(error);
+      if (error.code !== STATEMENT_TIMEOUT) return;
       this.#bytesMax = Math.max(Math.min(bytes, this.#bytesMax) / COMMIT_BYTES.shrinkage, COMMIT_BYTES.min);
-      for (const [journal, batch] of this.#unsettled) journal.abandon(batch);
-      this.#unsettled.clear();
+      for (const [index, journal] of journals.entries())
+        if (this.#unsettled.delete(journal)) journal.abandon(batches[index]!);
     };
     const settle = (fenced: readonly number[]): void => {
       if (bytes >= this.#bytesMax)
         this.#bytesMax = Math.min(COMMIT_BYTES.growth * this.#bytesMax, COMMIT_BYTES.max);
-      for (const [journal, batch] of this.#unsettled) {
-        this.#unsettled.delete(journal);
+      for (const [index, journal] of journals.entries()) {
+        const batch = batches[index]!;
+        if (!this.#unsettled.delete(journal)) continue;
         if (fenced.includes(batch.shard)) {
           this.#listener.fenced(batch.shard);
           continue;
         }
+        if (this.#rejected.get(journal)?.kind === 'commit') this.#rejected.delete(journal);
         journal.noteCommitted(batch);
-        this.#listener.committed(journal.fence);
+        this.#listener.committed(journal.fence, batch.bytes > 0);
       }
     };
-    this.#database.commit(batches, this.lane.begin(settle, shrink));
+    this.#database.commit(batches, this.lane.begin(settle, failed));
+    return true;
   }
 
-  /** Returns whether there was anything to load. */
-  #load(): boolean {
-    const journals = [...this.#waiting].filter(({ pendingLoad }) => pendingLoad !== undefined);
+  #load(selects: Selector): boolean {
+    const journals = [...this.#waiting].filter(
+      (journal) => journal.pendingLoad !== undefined && selects(journal),
+    );
     if (journals.length === 0) return false;
     this.#isLoadNext = false;
     const settle = (results: readonly Loaded[]): void => {
       for (const [index, journal] of journals.entries()) {
         const loaded = results[index];
         if (!this.#open.has(journal)) continue;
+        if (this.#rejected.get(journal)?.kind === 'load') this.#rejected.delete(journal);
         if (loaded === undefined) this.#listener.fenced(journal.fence.shard);
         else journal.noteLoaded(loaded);
       }
     };
     const loads = journals.map(({ pendingLoad }) => pendingLoad!);
-    this.#database.load(loads, this.lane.begin(settle));
+    this.#database.load(loads, this.lane.begin(settle, this.#rejecter(journals, 'load')));
     return true;
+  }
+
+  /** Returns the handler for the failure of a request that is sent now. */
+  #rejecter(journals: readonly ShardJournal[], kind: Rejection['kind']): (error: SynodError) => void {
+    const sentMs = this.#clock.now();
+    return (error) => {
+      if (!('sqlState' in error)) return;
+      for (const journal of journals.filter((one) => this.#open.has(one))) {
+        const count = (this.#rejected.get(journal)?.count ?? 0) + 1;
+        const rejection = { kind, count, error, isPaused: count > REJECTIONS_MAX };
+        this.#rejected.delete(journal);
+        this.#rejected.set(journal, rejection);
+        if (!rejection.isPaused) continue;
+        // The lane is busy while a request waits for a lock.
+        this.#clock.after(PAUSE.msMin + PAUSE.factor * (this.#clock.now() - sentMs), () => {
+          rejection.isPaused = false;
+          this.#listener.wake();
+        });
+      }
+    };
   }
 }

@@ -14,8 +14,13 @@ export interface FleetEvidence {
   /** The number of processes that an actor has killed, and the code of the error with which it has then failed. */
   kills: number;
   verdict?: string;
-  /** Set if no process could commit for a while. */
-  outage?: { readonly endMs: number; readonly moves: number; readonly movesMax: number };
+  /** Set if no process could commit for some actors for a while. */
+  outage?: {
+    readonly ids: readonly string[];
+    readonly endMs: number;
+    readonly moves: number;
+    readonly movesMax: number;
+  };
   /** From when the other processes must have noticed a crash loop. */
   loopKnownMs?: number;
   /** How often an event was applied whose call was repeated with its key. */
@@ -46,7 +51,8 @@ export const FLEET_INVARIANTS: readonly ActorInvariant<FleetEvidence>[] = [
     name: 'Healthy actors answer while one process is healthy',
     *violations(evidence) {
       for (const { id, startMs, endMs } of evidence.calls) {
-        const waitMs = endMs - Math.max(startMs, evidence.outage?.endMs ?? 0);
+        const waitMs =
+          endMs - Math.max(startMs, evidence.outage?.ids.includes(id) ? evidence.outage.endMs : 0);
         if (waitMs > answerMsMax(evidence)) yield `a call to ${id} at ${startMs} ms took ${waitMs} ms`;
       }
     },

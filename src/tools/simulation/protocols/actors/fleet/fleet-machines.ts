@@ -9,7 +9,7 @@ export * from '../simulated-machines.ts';
 export const FLEET_MACHINES_URL: string = import.meta.url;
 export const BEAT_MS = 400;
 
-export type ResidentEvent =
+export type PatientEvent =
   | { readonly type: 'count' | 'killInAction' | 'killInAssign' }
   /** Starts a promise that never ends. */
   | { readonly type: 'work'; readonly killsAfterMs?: number };
@@ -18,14 +18,14 @@ interface Input {
   readonly run: string;
 }
 
-interface ResidentContext extends Input {
+interface PatientContext extends Input {
   readonly count: number;
 }
 
 const fleetOf = ({ run }: Input): FleetEnvironment => environmentsOf(run).fleet();
 
-export const resident: Statechart<ResidentContext, ResidentEvent, Input> = setup({
-  types: {} as { context: ResidentContext; input: Input; events: ResidentEvent },
+export const patient: Statechart<PatientContext, PatientEvent, Input> = setup({
+  types: {} as { context: PatientContext; input: Input; events: PatientEvent },
   actors: {
     work: fromPromise<never, Input & { readonly killsAfterMs?: number }>(({ input, signal }) => {
       if (input.killsAfterMs !== undefined) fleetOf(input).kill(input.killsAfterMs, signal);
@@ -33,7 +33,7 @@ export const resident: Statechart<ResidentContext, ResidentEvent, Input> = setup
     }),
   },
 }).createMachine({
-  id: 'resident',
+  id: 'patient',
   context: ({ input }) => ({ ...input, count: 0 }),
   initial: 'idle',
   states: {

@@ -1,4 +1,5 @@
 import { pause } from '../../../../../../actors/core/world.ts';
+import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { FLEET_INVARIANTS, type FleetEvidence, KILLS_MAX } from '../../../invariants/actors/fleet.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
@@ -8,15 +9,22 @@ import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import { callError } from '../recorder/history.ts';
 import type { FleetEnvironment } from '../simulated-machines.ts';
 import type { PostgresWorld } from '../worlds/postgres-world.ts';
-import type { pulse, ResidentEvent, resident } from './fleet-machines.ts';
+import type { PatientEvent, patient, pulse } from './fleet-machines.ts';
 
 type FleetClient = Pick<
-  Actors<{ readonly resident: typeof resident; readonly pulse: typeof pulse }>,
+  Actors<{ readonly patient: typeof patient; readonly pulse: typeof pulse }>,
   'start' | 'get'
 >;
 
-const TROUBLES = ['oneCannotCommit', 'noneCanCommit', 'crashLoop', 'poison', 'wrongClock'] as const;
-const POISONS: readonly ResidentEvent[] = [
+const TROUBLES = [
+  'oneCannotCommit',
+  'noneCanCommit',
+  'stuckShard',
+  'crashLoop',
+  'poison',
+  'wrongClock',
+] as const;
+const POISONS: readonly PatientEvent[] = [
   { type: 'killInAction' },
   { type: 'killInAssign' },
   ...[0, 50, 1200].map((killsAfterMs) => ({ type: 'work', killsAfterMs }) as const),
@@ -53,8 +61,8 @@ export class FleetWorkload extends OptionalWorkload<FleetClient> implements Flee
   async run(): Promise<void> {
     const { client, clock, random } = this;
     const options = { input: { run: this.runName }, ...NO_TIMEOUT };
-    for (const id of [...CALLED, ...WORKING, VICTIM]) await client.start('resident', { id, ...options });
-    for (const id of WORKING) await client.get('resident', id).send({ type: 'work' }, NO_TIMEOUT);
+    for (const id of [...CALLED, ...WORKING, VICTIM]) await client.start('patient', { id, ...options });
+    for (const id of WORKING) await client.get('patient', id).send({ type: 'work' }, NO_TIMEOUT);
     await until(clock, () => this.isStopped);
     await this.#world.recovered();
     await pause(clock, SETTLE_MS);
@@ -65,6 +73,7 @@ export class FleetWorkload extends OptionalWorkload<FleetClient> implements Flee
     await {
       oneCannotCommit: () => this.#deny([node]),
       noneCanCommit: () => this.#deny(this.#world.nodes),
+      stuckShard: () => this.#denyShard(),
       crashLoop: () => this.#crashRepeatedly(node),
       poison: () => this.#poison(),
       wrongClock: () => this.#skew(node),
@@ -72,7 +81,7 @@ export class FleetWorkload extends OptionalWorkload<FleetClient> implements Flee
     this.#isOver = true;
     await Promise.all([...callers, ...this.#restarts]);
     for (const id of [...CALLED, ...WORKING, VICTIM]) {
-      const actor = client.get('resident', id);
+      const actor = client.get('patient', id);
       if ((await actor.getSnapshot(NO_TIMEOUT)).status !== 'active') this.#evidence.failed.push(id);
       await actor.delete(NO_TIMEOUT);
     }
@@ -98,7 +107,7 @@ export class FleetWorkload extends OptionalWorkload<FleetClient> implements Flee
   async #call(id: string): Promise<void> {
     while (!this.#isOver) {
       const startMs = this.clock.now();
-      await this.client.get('resident', id).ask({ type: 'count' }, NO_TIMEOUT);
+      await this.client.get('patient', id).ask({ type: 'count' }, NO_TIMEOUT);
       this.#evidence.calls.push({ id, startMs, endMs: this.clock.now() });
       await pause(this.clock, this.random.next() * CALL_PAUSE_MS_MAX);
     }
@@ -115,7 +124,17 @@ export class FleetWorkload extends OptionalWorkload<FleetClient> implements Flee
     network.denied.clear();
     if (!isOutage) return;
     const movesMax = server.tables.shards.length * (nodes.length - 1);
-    this.#evidence.outage = { endMs: this.clock.now(), moves: moves() - before, movesMax };
+    this.#evidence.outage = { ids: CALLED, endMs: this.clock.now(), moves: moves() - before, movesMax };
+  }
+
+  async #denyShard(): Promise<void> {
+    const { network, settings } = this.#world;
+    const shardOf = (id: string): number => placeAmong(['patient', id], settings.shards);
+    network.deniedShard = shardOf(pick(this.random, CALLED));
+    const ids = CALLED.filter((id) => shardOf(id) === network.deniedShard);
+    await pause(this.clock, DENIED_LEASES * settings.leaseMs + 2 * SETTLE_MS);
+    network.deniedShard = undefined;
+    this.#evidence.outage = { ids, endMs: this.clock.now(), moves: 0, movesMax: 0 };
   }
 
   async #crashRepeatedly(node: string): Promise<void> {
@@ -130,7 +149,7 @@ export class FleetWorkload extends OptionalWorkload<FleetClient> implements Flee
 
   async #poison(): Promise<void> {
     const evidence = this.#evidence;
-    const victim = this.client.get('resident', VICTIM);
+    const victim = this.client.get('patient', VICTIM);
     let error: unknown;
     const subscription = victim.subscribe({
       error(thrown) {
@@ -150,14 +169,14 @@ export class FleetWorkload extends OptionalWorkload<FleetClient> implements Flee
     const { processes, nodes } = this.#world;
     const beating = await client.start('pulse', { id: 'p', input: { run: this.runName }, ...NO_TIMEOUT });
     const countOnce = async (): Promise<void> =>
-      client.get('resident', VICTIM).send({ type: 'count' }, { idempotencyKey: 'once', ...NO_TIMEOUT });
+      client.get('patient', VICTIM).send({ type: 'count' }, { idempotencyKey: 'once', ...NO_TIMEOUT });
     await countOnce();
     this.beat();
     processes.setClock(node, pick(random, SKEWS_MS));
     // The process then owns every shard for a while, and finally starts with the wrong clock.
     await Promise.all(nodes.map((other) => other !== node && this.#killAndRestart(other, 2 * SETTLE_MS)));
     await countOnce();
-    this.#evidence.keyedCount = (await client.get('resident', VICTIM).getSnapshot(NO_TIMEOUT)).context.count;
+    this.#evidence.keyedCount = (await client.get('patient', VICTIM).getSnapshot(NO_TIMEOUT)).context.count;
     await this.#killAndRestart(node);
     await pause(clock, 6 * SETTLE_MS);
     this.beat();

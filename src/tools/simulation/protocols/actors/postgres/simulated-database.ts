@@ -10,14 +10,15 @@ import type {
   ShardLoad,
   View,
 } from '../../../../../actor-system/backends/postgres/database.ts';
-import { PostgresError, STATEMENT_TIMEOUT } from '../../../../../actor-system/backends/postgres/errors.ts';
+import { PostgresError } from '../../../../../actor-system/backends/postgres/errors.ts';
+import { explain } from '../../../../../actor-system/backends/postgres/sql/explain.ts';
 import type { Finish, Listener, SimulatedServer } from './simulated-server.ts';
 
 /** The time until a member notices a failed request. A few failures are silent, and take a timeout. */
 const FAILURE = { msMax: 20, timeoutProbability: 0.2, timeoutMsMax: 200 };
 const UNAVAILABLE = new PostgresError('SYNOD_POSTGRES_UNAVAILABLE', 'the simulated connection has failed');
-const TIMEOUT = new PostgresError(STATEMENT_TIMEOUT, 'the simulated statement has timed out');
-const DENIED = new PostgresError('SYNOD_POSTGRES_PRIVILEGE', 'the simulated role may not write');
+const TIMEOUT = explain({ code: '57014', message: 'the statement has timed out' }, 'the simulation');
+const DENIED = explain({ code: '42501', message: 'the write is denied' }, 'the simulation');
 
 /** The network between all members and the server. Faults change its fields. */
 export class DatabaseNetwork {
@@ -34,6 +35,9 @@ export class DatabaseNetwork {
   timeoutProbability = 0;
   /** The nodes whose writes the server rejects, and whether their probes show that. */
   readonly denied = new Map<string, { readonly failsProbes: boolean }>();
+
+  /** The shard whose writes the server rejects on all nodes. */
+  deniedShard: number | undefined;
 
   /** Also drops the late requests. */
   heal(): void {
@@ -95,7 +99,9 @@ export class SimulatedDatabase implements Database {
 
   commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void {
     const { node, server, network, random } = this.#options;
-    const isDenied = network.denied.has(node) && commits.some(({ records }) => records.size > 0);
+    const isDenied = commits.some(
+      ({ shard, records }) => records.size > 0 && (network.denied.has(node) || shard === network.deniedShard),
+    );
     const errorOf = (): PostgresError => {
       if (isDenied) return DENIED;
       if (network.timeoutProbability === 0 || random.next() >= network.timeoutProbability) return UNAVAILABLE;

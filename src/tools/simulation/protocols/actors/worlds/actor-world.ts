@@ -18,7 +18,7 @@ import {
 import { WatchedWorld } from '../../watched-world.ts';
 import * as lastRelease from '../deploys/release-3.ts';
 import type { NodeCode } from '../deploys/rollout.ts';
-import { FLEET_MACHINES_URL, pulse, resident } from '../fleet/fleet-machines.ts';
+import { FLEET_MACHINES_URL, patient, pulse } from '../fleet/fleet-machines.ts';
 import { Processes } from '../fleet/processes.ts';
 import { document, GROWTH_MACHINES_URL } from '../growth/growth-machines.ts';
 import { codecs } from '../growth/random-edits.ts';
@@ -49,7 +49,7 @@ export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; 
     narrator,
     ticker,
     till,
-    resident,
+    patient,
     pulse,
   }),
   codecs,
