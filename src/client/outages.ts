@@ -130,7 +130,8 @@ export class Outages {
 }
 
 /** Matches the end of a {@link TimeoutError}'s advice, which does not help if the cause is known. */
-const WAIT_LONGER = /(, or|\.) increase timeoutMs( to wait longer)?$/i;
+const WAIT_LONGER =
+  /(\. Check that the machine calls `reply`)?(, or|\.) increase timeoutMs( to wait longer)?$/i;
 
 /** Adds the reason why a call got no response to the message and the `cause` of its error. */
 function addCause(error: SynodError, cause: SynodError): SynodError {

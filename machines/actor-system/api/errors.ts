@@ -127,7 +127,7 @@ export class PoisonousEventError extends SynodError {
    */
   constructor(actor: string, event: string | undefined, reason: Symptom) {
     const { what, remedy } = SYMPTOMS[reason];
-    const elsewhere = `in ${reason === 'killed' ? 'its load, ' : ''}a promise or a callback`;
+    const elsewhere = `in ${reason === 'killed' ? 'its migration, a codec, its attributes, ' : ''}a promise or a callback`;
     const when = event === undefined ? elsewhere : `while processing ${event}`;
     super('SYNOD_POISONOUS_EVENT', `${actor} ${what} ${when}. ${remedy}`);
   }
@@ -150,12 +150,12 @@ export class ExecutorEndedError extends SynodError {
 
 /** Warns that actors start with a delay, because their code was running when a process died repeatedly. */
 export class SuspectedActorError extends SynodError {
-  constructor(actor: string, others: number) {
+  constructor(actor: string) {
     super(
       'SYNOD_ACTOR_SUSPECTED',
-      `processes have died repeatedly, most recently while the code of ${actor}${others > 0 ? ` and ${others} more` : ''} ` +
-        'was running. These actors start one at a time, and one that keeps killing its process fails. Look for the ' +
-        'cause of the deaths, such as the OOM killer',
+      `processes have died repeatedly, most recently while the code of ${actor} was running, and possibly that of other ` +
+        'actors. These start one at a time, so calls to them may wait, and one that keeps killing its process fails. ' +
+        'Look for the cause of the deaths, such as the OOM killer or a supervisor',
     );
   }
 }

@@ -188,6 +188,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
       transaction,
       clock,
       advance: (actor) => supervisor.advance(actor),
+      wake: (key) => wakeUps.noteInterrupted(key),
       poison(actor, entry) {
         supervisor.poison(actor, entry?.operation as MachineOperation | undefined, 'killed');
         runner.advance(actor);

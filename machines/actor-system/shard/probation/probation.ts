@@ -36,8 +36,8 @@ import type { TrialLocks } from './trial-locks.ts';
 
 /** A shard is on probation after this many unclean ends. */
 const UNCLEAN_ENDS_MIN = 2;
-/** One actor is normally found after fewer ends than this. */
-const UNCLEAN_ENDS_MAX = 10;
+/** An event is found after this many ends, and a promise that kills soon after a few more. */
+const USUAL_ENDS = { event: 5, promise: 8 };
 /** A run that lasts this long makes the shard forget earlier ends. No code is watched for longer. */
 const STEADY_MS = 64 * WATCH_MS;
 /** The calls that arrive this soon are suspect too, because callers repeat those that were not stored. */
@@ -73,6 +73,8 @@ export interface ProbationOptions {
   readonly clock: ShardClock;
   /** Continues with the mailbox of an actor. */
   readonly advance: (actor: ManagedActor) => void;
+  /** Loads an actor soon. */
+  readonly wake: (key: ActorKey) => void;
   /** Fails an actor, because of the first entry of its mailbox or because of other code. */
   readonly poison: (actor: ManagedActor, entry: Entry | undefined) => void;
 }
@@ -126,8 +128,8 @@ export class Probation {
   /** Calls `load` now, or in a trial. */
   admitLoad(actor: ManagedActor, load: () => void): void {
     const { suspects, poison } = this.#options;
-    // The code may have been repaired.
-    if (isConvicted(suspects.get(actor.name))) suspects.set(actor.key, undefined);
+    const mayBeRepaired = this.#period === undefined || actor.mailbox.at(0)?.retry !== undefined;
+    if (mayBeRepaired && isConvicted(suspects.get(actor.name))) suspects.set(actor.key, undefined);
     if (!this.#isLoadSuspect(actor)) {
       load();
       return;
@@ -144,10 +146,15 @@ export class Probation {
 
   /** Admits work that reads the snapshot of an actor without loading it. */
   admitRead(key: ActorKey, work: Work): void {
-    if (isConvicted(this.#options.suspects.get(uniqueName(key)))) work.giveUp();
+    const giveUp = (): void => {
+      work.giveUp();
+      // The load of the actor would kill the process too, and fails it instead.
+      this.#options.wake(key);
+    };
+    if (isConvicted(this.#options.suspects.get(uniqueName(key)))) giveUp();
     else if (!this.#isBackgroundSuspect) work.start();
     // The actor may enter memory meanwhile, and then has trials of its own.
-    else this.#queue({ ...work, actor: new ManagedActor(key, undefined), sequence: NO_ENTRY });
+    else this.#queue({ ...work, giveUp, actor: new ManagedActor(key, undefined), sequence: NO_ENTRY });
   }
 
   /** Returns whether the load of an actor is waiting for its trial or is in it. No entry may follow it yet. */
@@ -225,7 +232,7 @@ export class Probation {
     const { all } = suspects;
     locks.set('suspects', all.length);
     const [key] = all.find(([, { deaths }]) => deaths > 0) ?? all[0] ?? [];
-    if (key !== undefined) transaction.warn(new SuspectedActorError(key.join('/'), all.length - 1));
+    if (key !== undefined) transaction.warn(new SuspectedActorError(key.join('/')));
     this.#check();
   }
 
@@ -243,6 +250,7 @@ export class Probation {
     const period = this.#period!;
     const nowMs = clock.now();
     const ageMs = nowMs - period.startMs;
+    const { lifetimeMs, watchMs } = suspects.runs;
     if (ageMs >= ARRIVAL_MS && period.lastSequence === Number.POSITIVE_INFINITY) {
       period.lastSequence = entries.last;
       period.lastDueMs = clock.timeMs();
@@ -252,23 +260,40 @@ export class Probation {
     for (const actor of this.#busy)
       if (!this.#hasPromises(actor) || ageMs >= STEADY_MS) this.#busy.delete(actor);
     const pending = this.#queued.size + this.#spaced.size + this.#watched.size;
+    locks.set('busy', this.#busy.size);
     locks.set('pending', pending + Number(this.#trial !== undefined));
-    // Innocent promises can keep the process busy until each death, which must not hide a slow one forever.
-    const isStuck = suspects.runs.uncleanEnds >= UNCLEAN_ENDS_MAX && this.#busy.size > this.#watched.size;
-    if (locks.sumOf('pending') > 0 && !isStuck) period.lastPendingMs = Math.max(period.lastPendingMs, nowMs);
+    if (locks.sumOf('pending') > 0) period.lastPendingMs = Math.max(period.lastPendingMs, nowMs);
     const isIdle = pending + this.#busy.size === 0 && (this.#trial ?? this.#spacing) === undefined;
     if (isIdle && ageMs >= ARRIVAL_MS && nowMs - period.lastTrialMs >= WATCH_MS) {
       this.#end();
       return;
     }
-    const { lifetimeMs, watchMs } = suspects.runs;
     if (ageMs + CHECK_MS >= lifetimeMs && lifetimeMs < STEADY_MS)
       suspects.updateRuns({ lifetimeMs: 2 * lifetimeMs });
-    // A death without any marker would show that a promise has outlasted its watch by this long.
-    const unwatchedMs = nowMs - period.lastPendingMs;
-    if (unwatchedMs > 0 && period.watchMs + unwatchedMs >= watchMs && watchMs < STEADY_MS)
+    if (this.#busy.size > this.#watched.size && watchMs < this.#neededWatchMs(nowMs - period.lastPendingMs))
       suspects.updateRuns({ watchMs: 2 * watchMs });
     this.#cancelCheck = clock.after(CHECK_MS, () => this.#check());
+  }
+
+  /**
+   * Returns how long the next run should watch promises, if this one dies now while one of them has no marker.
+   *
+   * Suspects wait for each other's watches, and repeated kills from outside make suspects of all running promises. The
+   * watch therefore grows quickly only if there are few of them, and no marker in the process could explain the death.
+   */
+  #neededWatchMs(unmarkedMs: number): number {
+    const { suspects, locks } = this.#options;
+    const { uncleanEnds } = suspects.runs;
+    const { watchMs } = this.#period!;
+    const doublings = uncleanEnds < USUAL_ENDS.event ? 0 : 1 + Math.max(0, uncleanEnds - USUAL_ENDS.promise);
+    const quickMs = Math.min(
+      watchMs + unmarkedMs,
+      Math.max(2 * WATCH_MS, STEADY_MS / (locks.sumOf('busy') - 1) ** 2),
+    );
+    return Math.min(
+      STEADY_MS,
+      Math.max(Math.min(2 ** doublings * WATCH_MS, 2 * watchMs), unmarkedMs > 0 ? quickMs : 0),
+    );
   }
 
   #isLoadSuspect(actor: ManagedActor): boolean {
@@ -349,7 +374,9 @@ export class Probation {
       } else if (this.#isGuilty(trial)) {
         this.#spaced.delete(actor);
         suspects.set(actor.key, trial.sequence === NO_ENTRY ? CONVICTED : undefined);
+        this.#period!.lastTrialMs = clock.now();
         trial.giveUp();
+        clock.requestTurn();
       } else if (deaths === 0 || deaths >= DEATHS_MAX || clock.now() >= dueMs) {
         if (!((isHitOnce && actor.record?.dueMs !== ALWAYS_DUE) || this.#takeSpacing(actor))) continue;
         this.#spaced.delete(actor);
@@ -408,13 +435,15 @@ export class Probation {
     if (this.#hasRunningCode(actor) && nowMs < untilMs) {
       const { deaths, sharedDeaths } = suspects.get(actor.name) ?? UNSUSPECTED;
       const spacing = this.#spacing?.actor === actor ? this.#spacing : undefined;
-      const part = deaths > 0 ? 1 : Math.min(1, SPREAD ** sharedDeaths / locks.sumOf('suspects'));
+      const count = locks.sumOf('suspects');
+      const gapMs =
+        deaths > 0 || count <= 2 ? watchMs : Math.min(watchMs, (SPREAD ** sharedDeaths * WATCH_MS) / count);
       if (spacing !== undefined && spacing.untilMs === undefined) {
-        spacing.untilMs = nowMs + part * watchMs;
-        clock.after(part * watchMs, () => {});
+        spacing.untilMs = nowMs + gapMs;
+        clock.after(gapMs, () => {});
       }
       this.#watched.set(actor, untilMs);
-      this.#mark(actor, { marked: NO_ENTRY, isShared: spacing === undefined || part < 1 });
+      this.#mark(actor, { marked: NO_ENTRY, isShared: spacing === undefined || gapMs < watchMs });
     } else {
       this.#unwatch(actor);
     }

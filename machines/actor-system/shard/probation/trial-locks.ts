@@ -7,14 +7,15 @@ export type Lock = 'step' | 'spacing';
 /**
  * - `suspects`: the actors that were marked at an earlier death.
  * - `pending`: the actors that have a marker or wait for a trial.
+ * - `busy`: the tried actors whose promises are running.
  */
-export type Count = 'suspects' | 'pending';
+export type Count = 'suspects' | 'pending' | 'busy';
 
 const LOCKS: Readonly<Record<Lock, number>> = { step: 0, spacing: 1 };
 const FREE = 0;
 /** The positions among the slots of each shard, which follow the locks. */
-const SLOTS = { hasRun: 0, suspects: 1, pending: 2 } as const;
-const SLOTS_PER_SHARD = 3;
+const SLOTS = { hasRun: 0, suspects: 1, pending: 2, busy: 3 } as const;
+const SLOTS_PER_SHARD = 4;
 const FIRST_SLOT = 2;
 
 /** Returns the memory that the shards of one process share, even if they run on different threads. */
@@ -63,7 +64,6 @@ export class TrialLocks {
   leave(): void {
     this.release('step');
     this.release('spacing');
-    this.set('suspects', 0);
-    this.set('pending', 0);
+    for (const count of ['suspects', 'pending', 'busy'] as const) this.set(count, 0);
   }
 }

@@ -9,8 +9,16 @@ const SUPERVISED = nodeArguments(moduleBeside('./supervised', import.meta.url));
 const CAUSES = [
   { type: 'kill', deaths: [5], says: "while processing the event 'kill'" },
   // On a busy host, the first trial of the promise can end before or after its load is stored.
-  { type: 'killLater', deaths: [5, 6, 7, 8], says: 'in its load, a promise or a callback' },
-  { type: 'layMine', deaths: [5], says: 'in its load, a promise or a callback' },
+  {
+    type: 'killLater',
+    deaths: [5, 6, 7, 8],
+    says: 'in its migration, a codec, its attributes, a promise or a callback',
+  },
+  {
+    type: 'layMine',
+    deaths: [5],
+    says: 'in its migration, a codec, its attributes, a promise or a callback',
+  },
 ];
 
 /** Restarts the process until it exits normally. */

@@ -45,7 +45,7 @@ async function open(mode: Mode) {
     program: program.reference,
     loadWorker: processes.loadWorker,
   });
-  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 900_000);
+  const run = <Result>(promise: Promise<Result>) => host.runWhile(promise, 1_800_000);
   const group = mode === 'durable' ? new LocalBackend(host) : new Cluster('raft', host, {});
   if (group instanceof Cluster) await run(group.start());
   type Machines = typeof CLIENT.machines;
@@ -151,6 +151,35 @@ describe('an actor that kills its process, in virtual time', () => {
     const codes = await world.run(Promise.all(victims.map((victim) => failureOf(victim))));
     expect(codes).to.deep.equal(victims.map(() => 'SYNOD_POISONOUS_EVENT'));
   });
+
+  it('is found beside many promises if it kills after 20 s', async () => {
+    await using world = await open('durable');
+    const ids = Array.from({ length: 10 }, (_, index) => String(index));
+    const [victim, ...others] = await world.run(Promise.all(ids.map(world.start)));
+    await world.run(Promise.all(others.map((other) => other.ask({ type: 'work' }))));
+    await world.run(victim!.send({ type: 'work', killsAfterMs: 20_000 }));
+    expect(await world.run(failureOf(victim!))).to.equal('SYNOD_POISONOUS_EVENT');
+    expect(world.deaths).to.be.at.most(25);
+    expect((await world.run(world.system.count({ status: 'error' }))).total).to.equal(1);
+  });
+
+  for (const lifetimeMs of [1500, 5000])
+    it(`is not sought for long among 100 promises after eight kills from outside, ${lifetimeMs} ms apart`, async () => {
+      await using world = await open('durable');
+      const actors = await world.run(
+        Promise.all(Array.from({ length: 100 }, (_, id) => world.start(String(id)))),
+      );
+      const askAll = () =>
+        world.run(Promise.all(actors.map((actor) => actor.ask({ type: 'work' }, NO_TIMEOUT))));
+      await askAll();
+      for (let round = 0; round < 8; round++) {
+        await world.pass(lifetimeMs);
+        await world.run(world.kill());
+      }
+      const startMs = world.now();
+      await askAll();
+      expect(world.now() - startMs).to.be.below(20_000);
+    });
 
   for (const lifetimesMs of [[300], [2000], [500, 2500, 1200], [20_000]])
     it(`is not confused with a supervisor that kills the process after ${lifetimesMs} ms`, async () => {

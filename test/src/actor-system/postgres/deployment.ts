@@ -56,6 +56,10 @@ export class Replica {
     });
   }
 
+  get hasExited(): boolean {
+    return (this.#process.exitCode ?? this.#process.signalCode) !== null;
+  }
+
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.#process.kill(signal);
   }

@@ -4,11 +4,14 @@ import { chmodSync, chownSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import type { ActorSystem } from 'synod';
 import { moduleBeside } from '../../../files.ts';
 import { startPgBouncer, usePostgres } from '../../../postgres-server.ts';
 import { needs } from '../../../requirements.ts';
-import { type CodedError, PATIENT, rejectionOf, until, untilBalanced } from '../harness.ts';
+import { type CodedError, PATIENT, rejectionOf, temporaryPaths, until, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, SHARDS, type System } from './deployment.ts';
+
+type Patients = typeof import('../deaths/machines.ts');
 
 const healthOf = async ({ metricsAddress }: System) =>
   (await fetch(`http://${metricsAddress}/health`)).status;
@@ -27,6 +30,7 @@ const each = (count: number) => Array(SHARDS).fill(count);
 
 describe('a fleet on PostgreSQL', () => {
   const server = usePostgres();
+  const newPath = temporaryPaths();
 
   /** Creates the schema and a role with the documented grants, and returns the options for that role. */
   async function withRole(deployment: Deployment, settings = '') {
@@ -92,6 +96,41 @@ describe('a fleet on PostgreSQL', () => {
     expect(error!.code).to.equal('SYNOD_TIMEOUT');
     expect(error!.cause).to.include({ code: 'SYNOD_POSTGRES_PRIVILEGE' });
     await server().query(`GRANT INSERT ON ${schema}.records TO ${schema}`);
+  });
+
+  it('fails an actor whose snapshot kills the processes that reindex it', async () => {
+    await using deployment = new Deployment(server(), { leaseMs: 1000, shards: 1 });
+    const machines = moduleBeside('../deaths/machines', import.meta.url);
+    const file = newPath();
+    {
+      await using system = (await deployment.open({ machines })) as unknown as ActorSystem<Patients>;
+      await (await system.start('patient', { id: 'a', ...PATIENT })).send({ type: 'layMine', file }, PATIENT);
+    }
+    const indexed = moduleBeside('../deaths/indexed-machines', import.meta.url);
+    const observer = await deployment.connect({ machines: indexed });
+    let failures = 0;
+    for (let starts = 1; failures === 0; starts++) {
+      expect(starts).to.be.at.most(10);
+      const replica = await deployment.spawn({ machines: indexed }).catch(() => undefined);
+      await until(async () => {
+        const counted = await observer.count({ status: 'error' }, { timeoutMs: 500 }).catch(() => undefined);
+        failures = counted?.total ?? 0;
+        return failures > 0 || replica === undefined || replica.hasExited;
+      });
+    }
+  });
+
+  it('releases the shards that a hanging commit has locked', async () => {
+    await using deployment = new Deployment(server(), { leaseMs: 2000 });
+    const { schema } = deployment;
+    await deployment.open(await withRole(deployment));
+    const healthy = await deployment.open();
+    await untilBalanced(healthy, 2);
+    await server().query(`
+      CREATE FUNCTION ${schema}.hang() RETURNS trigger LANGUAGE plpgsql AS $$
+      BEGIN IF current_user = '${schema}' THEN PERFORM pg_sleep(600); END IF; RETURN NEW; END $$;
+      CREATE TRIGGER hang BEFORE INSERT ON ${schema}.records FOR EACH ROW EXECUTE FUNCTION ${schema}.hang()`);
+    expect(await addToAll(healthy)).to.deep.equal(each(1));
   });
 
   it('keeps its connections through an idle time and an SQL error', async () => {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../../actors/core/world.ts';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
 import type { Database, Fence, Loaded } from '../database.ts';
-import { STATEMENT_TIMEOUT } from '../errors.ts';
+import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
 import { Lane } from './lane.ts';
 import { type Batch, ShardJournal } from './shard-journal.ts';
 
@@ -200,7 +200,11 @@ export class SharedCommits {
       if (!('sqlState' in error)) return;
       for (const journal of journals.filter((one) => this.#open.has(one))) {
         const count = (this.#rejected.get(journal)?.count ?? 0) + 1;
-        const rejection = { kind, count, error, isPaused: count > REJECTIONS_MAX };
+        const named = new PostgresError(
+          error.code as `SYNOD_${string}`,
+          `${error.message} (shard ${journal.fence.shard})`,
+        );
+        const rejection = { kind, count, error: named, isPaused: count > REJECTIONS_MAX };
         this.#rejected.delete(journal);
         this.#rejected.set(journal, rejection);
         if (!rejection.isPaused) continue;

@@ -17,9 +17,15 @@ const CLOSE_MS = 1000;
 const PATIENCE_MAX = 64;
 /** A statement that the server has cancelled this often cannot be made smaller, and runs without `statement_timeout`. */
 const CANCELLATIONS_MAX = 2;
-/** The setting exists from PostgreSQL 14 on. */
-const STAY_WHILE_IDLE =
-  "SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'idle_session_timeout'";
+/**
+ * Keeps an idle session, and ends the statement of a connection that was given up, so that it releases its locks. The
+ * settings exist from PostgreSQL 14 on, and a server on Windows rejects the second.
+ */
+const SESSION_SETTINGS = [
+  ['idle_session_timeout', '0'],
+  ['client_connection_check_interval', '1s'],
+];
+const SET_IF_KNOWN = 'SELECT set_config(name, $2, false) FROM pg_settings WHERE name = $1';
 
 export interface ConnectionOptions {
   /** How long a statement may transfer nothing. A connection that is cut silently reports no error. */
@@ -141,7 +147,10 @@ export class Connection implements AsyncDisposable {
     const isDirect =
       isLasting && (await client.query('SELECT pg_backend_pid() AS pid')).rows[0].pid === processID;
     this.#session = isDirect ? { hasStatementTimeout: true } : undefined;
-    if (isDirect) await client.query(STAY_WHILE_IDLE);
+    for (const setting of isDirect ? SESSION_SETTINGS : [])
+      await client.query(SET_IF_KNOWN, setting).catch((error: unknown) => {
+        if (!isOrdinary(error)) throw error;
+      });
     await opened?.(client, isDirect);
   }
 

@@ -1,7 +1,7 @@
 import type { ActorInvariant } from './invariant.ts';
 
 /** The most processes that one event, load or promise may kill in a simulated run. */
-export const KILLS_MAX = 10;
+export const KILLS_MAX = 12;
 
 export interface FleetEvidence {
   readonly leaseMs: number;

@@ -1,0 +1,5 @@
+export * from './machines.ts';
+
+export const attributes = {
+  patient: ({ context }: { context: { count: number } }) => ({ count: context.count }),
+};
