@@ -198,6 +198,7 @@ function warnOfEnd(_node: number, error: Error | undefined): void {
  * corrected.
  */
 const IMPORTANT: ReadonlySet<string> = new Set([
+  'SYNOD_ACTOR_SUSPECTED',
   'SYNOD_ACTOR_UNREADABLE',
   'SYNOD_BAD_MIGRATION',
   'SYNOD_CLUSTER_CHANGED',
