@@ -40,8 +40,10 @@ const UNCLEAN_ENDS_MIN = 2;
 const USUAL_ENDS = { event: 5, promise: 8 };
 /** A run that lasts this long makes the shard forget earlier ends. No code is watched for longer. */
 const STEADY_MS = 64 * WATCH_MS;
-/** The calls that arrive this soon are suspect too, because callers repeat those that were not stored. */
-const ARRIVAL_MS = 2000;
+/** The first calls that arrive are suspect too, because callers repeat those that were not stored. */
+const ARRIVALS = { withinMs: 2000, countMax: 64 };
+/** After its first entry, an actor's backlog is tried in batches, whose entries are tried alone only after a death. */
+const BATCH_ENTRIES_MAX = 64;
 /** Each further death under a shared marker spreads the suspects over this many times as long. */
 const SPREAD = 4;
 /** A shard lets the others have the lock after this long, and they ask for it at this interval. */
@@ -59,8 +61,9 @@ export interface Work {
 
 interface Trial extends Work {
   readonly actor: ManagedActor;
-  /** The mailbox entry to process, or `NO_ENTRY` for other work. */
+  /** The last mailbox entry to process, or `NO_ENTRY` for other work. */
   readonly sequence: number;
+  readonly isBatch?: boolean;
   hasStarted?: boolean;
 }
 
@@ -85,9 +88,9 @@ interface Period {
   /** How long blamed actors wait, and how long promises are watched. */
   readonly waitMs: number;
   readonly watchMs: number;
-  /** The last suspect entry and due time. Infinite while calls are still suspect. */
+  /** The last suspect entry and due time. */
   lastSequence: number;
-  lastDueMs: number;
+  readonly lastDueMs: number;
   lastTrialMs: number;
   /** When any shard of the process last had a marker or a waiting trial, or may have been about to. */
   lastPendingMs: number;
@@ -167,20 +170,24 @@ export class Probation {
     if (this.#period === undefined) return true;
     const { sequence } = entry;
     const trial = this.#trialOf(actor);
-    if (trial !== undefined) return trial.sequence === sequence && trial.hasStarted === true;
+    if (trial !== undefined) return sequence <= trial.sequence && trial.hasStarted === true;
     if (sequence > this.#period.lastSequence && !this.#loaded.has(actor) && !this.#wasMarked(actor))
       return true;
     if (entry !== actor.mailbox.at(0)) return false;
-    const { advance, poison } = this.#options;
-    const { activation } = actor;
+    const { suspects, advance, poison } = this.#options;
+    const { activation, mailbox } = actor;
+    const isAlone =
+      this.#loaded.has(actor) || this.#wasMarked(actor) || suspects.get(actor.name)?.blamed !== undefined;
+    const last = isAlone ? entry : mailbox.at(Math.min(mailbox.length, BATCH_ENTRIES_MAX) - 1)!;
     this.#queue({
       actor,
-      sequence,
+      sequence: last.sequence,
+      isBatch: last !== entry,
       start: () => advance(actor),
       isPending: () =>
         actor.activation === activation &&
         (actor.state === 'loading' || actor.state === 'running') &&
-        actor.mailbox.at(0) === entry,
+        isPendingIn(actor, last.sequence),
       giveUp: () => poison(actor, entry),
     });
     return false;
@@ -212,20 +219,20 @@ export class Probation {
   }
 
   #begin(): void {
-    const { suspects, locks, transaction, clock } = this.#options;
+    const { suspects, locks, entries, transaction, clock } = this.#options;
     const { uncleanEnds, lifetimeMs: waitMs, watchMs } = suspects.runs;
     this.#cancelCheck?.();
     if (uncleanEnds < UNCLEAN_ENDS_MIN) {
       if (uncleanEnds > 0) this.#cancelCheck = clock.after(STEADY_MS, () => this.#end());
       return;
     }
-    const [startMs, never] = [clock.now(), Number.POSITIVE_INFINITY];
+    const startMs = clock.now();
     this.#period = {
       startMs,
       waitMs,
       watchMs,
-      lastSequence: never,
-      lastDueMs: never,
+      lastSequence: entries.last + ARRIVALS.countMax,
+      lastDueMs: clock.timeMs() + ARRIVALS.withinMs,
       lastTrialMs: startMs,
       lastPendingMs: startMs + WATCH_MS,
     };
@@ -251,10 +258,7 @@ export class Probation {
     const nowMs = clock.now();
     const ageMs = nowMs - period.startMs;
     const { lifetimeMs, watchMs } = suspects.runs;
-    if (ageMs >= ARRIVAL_MS && period.lastSequence === Number.POSITIVE_INFINITY) {
-      period.lastSequence = entries.last;
-      period.lastDueMs = clock.timeMs();
-    }
+    if (ageMs >= ARRIVALS.withinMs) period.lastSequence = Math.min(period.lastSequence, entries.last);
     for (const [actor, untilMs] of this.#watched)
       if (nowMs >= untilMs || !this.#hasRunningCode(actor)) this.#unwatch(actor);
     for (const actor of this.#busy)
@@ -264,7 +268,7 @@ export class Probation {
     locks.set('pending', pending + Number(this.#trial !== undefined));
     if (locks.sumOf('pending') > 0) period.lastPendingMs = Math.max(period.lastPendingMs, nowMs);
     const isIdle = pending + this.#busy.size === 0 && (this.#trial ?? this.#spacing) === undefined;
-    if (isIdle && ageMs >= ARRIVAL_MS && nowMs - period.lastTrialMs >= WATCH_MS) {
+    if (isIdle && ageMs >= ARRIVALS.withinMs && nowMs - period.lastTrialMs >= WATCH_MS) {
       this.#end();
       return;
     }
@@ -414,7 +418,7 @@ export class Probation {
       return;
     }
     this.#trial = trial;
-    this.#mark(actor, { marked: sequence, isShared: false });
+    this.#mark(actor, { marked: sequence, isShared: trial.isBatch === true });
     transaction.afterDurable(() => {
       trial.hasStarted = true;
       if (trial.isPending()) trial.start();
@@ -461,7 +465,7 @@ export class Probation {
     if (this.#trial?.actor === actor) return;
     this.#watched.delete(actor);
     const suspect = suspects.get(actor.name);
-    const isBlamed = suspect?.blamed !== undefined && suspect.blamed === actor.mailbox.at(0)?.sequence;
+    const isBlamed = suspect?.blamed !== undefined && isPendingIn(actor, suspect.blamed);
     suspects.set(actor.key, isBlamed ? { ...suspect, marked: undefined } : undefined);
   }
 
@@ -485,4 +489,9 @@ export class Probation {
       this.#isPollScheduled = false;
     });
   }
+}
+
+/** Returns whether an actor has not yet processed all entries up to a sequence number. */
+function isPendingIn({ mailbox }: ManagedActor, sequence: number): boolean {
+  return mailbox.length > 0 && mailbox.at(0)!.sequence <= sequence;
 }

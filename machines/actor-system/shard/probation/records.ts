@@ -1,6 +1,7 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { actorKeyIn } from '../../data/actor-record.ts';
 import { put, putOrRemove, readValue, TABLES } from '../../data/records.ts';
+import { NO_ENTRY } from '../../messages/executor-messages.ts';
 import { type Format, PLAIN, tupleOf } from '../../messages/format.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 
@@ -28,11 +29,11 @@ export const STEADY: Runs = { isOpen: true, uncleanEnds: 0, lifetimeMs: WATCH_MS
 export interface Suspect {
   /** The marker: the mailbox entry that is being processed, or `NO_ENTRY` for a load or for running code. */
   readonly marked: number | undefined;
-  /** Whether the code of other marked actors may be running too. */
+  /** Whether the code of other marked actors may be running too, or the marker covers earlier entries as well. */
   readonly isShared: boolean;
-  /** The number of deaths under shared markers. They do not count against the actor. */
+  /** The number of deaths under the shared markers of running code. They do not count against the actor. */
   readonly sharedDeaths: number;
-  /** The number of deaths under the actor's own marker, and the value of that marker. */
+  /** The number of deaths under the actor's own marker, and the value of that marker or of that of a batch. */
   readonly deaths: number;
   readonly blamed: number | undefined;
 }
@@ -90,6 +91,7 @@ export function afterEnd(suspect: Suspect, hasDied: boolean): Suspect | undefine
   const { marked, isShared, sharedDeaths, deaths, blamed } = suspect;
   const unmarked = { ...suspect, marked: undefined };
   if (marked === undefined || !hasDied) return deaths + sharedDeaths === 0 ? undefined : unmarked;
+  if (isShared && marked !== NO_ENTRY) return { ...unmarked, blamed: marked };
   if (isShared) return { ...unmarked, sharedDeaths: sharedDeaths + 1 };
   return { ...unmarked, deaths: marked === blamed ? deaths + 1 : 1, blamed: marked };
 }

@@ -141,6 +141,23 @@ describe('an actor that kills its process, in virtual time', () => {
     expect((await world.run(world.system.count({ status: 'error' }))).total).to.equal(1);
   });
 
+  it('is found deep in a backlog, whose other events are not tried one by one', async () => {
+    await using world = await open('durable');
+    const victim = await world.run(world.start('victim'));
+    await world.run(victim.ask({ type: 'count' }));
+    for (let round = 0; round < 2; round++) await world.run(world.kill());
+    const startMs = world.now();
+    const send = (type: 'count' | 'killInAction') => victim.send({ type }, NO_TIMEOUT).catch(() => {});
+    for (let count = 1; count < 5000; count++) void send('count');
+    void send('killInAction');
+    expect(await world.run(failureOf(victim))).to.equal('SYNOD_POISONOUS_EVENT');
+    expect(
+      (await world.run(victim.retry({ skip: true }).then(() => victim.getSnapshot()))).context.count,
+    ).to.equal(5000);
+    expect(world.deaths).to.be.at.most(2 + 6);
+    expect(world.now() - startMs).to.be.below(8000);
+  });
+
   it('is one of several, which all fail', async () => {
     await using world = await open('durable');
     const victims = await world.run(Promise.all(['a', 'b', 'c', 'd', 'e', 'f'].map(world.start)));

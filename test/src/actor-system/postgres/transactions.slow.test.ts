@@ -444,7 +444,7 @@ describe("operations in the application's transactions", () => {
       client: { connectionString: server().url },
     });
     using _closing = { [Symbol.dispose]: () => database.close() };
-    const commit = { shard: 0, token: 'mine', sequence: 0, records: new Map(), delivered: [1] };
+    const commit = { shard: 0, token: 'mine', sequence: 0, abandoned: 0, records: new Map(), delivered: [1] };
     const fenced = () => new Promise((resolve) => database.commit([commit], resolve));
     expect(await fenced()).to.deep.equal([0]);
 
@@ -465,7 +465,14 @@ describe("operations in the application's transactions", () => {
       leaseMs: 60_000,
       client: { connectionString: server().url },
     });
-    const commit = { shard: 0, token: 'mine', sequence: 0, records: new Map(), delivered: [998, 999] };
+    const commit = {
+      shard: 0,
+      token: 'mine',
+      sequence: 0,
+      abandoned: 0,
+      records: new Map(),
+      delivered: [998, 999],
+    };
     expect(await new Promise((resolve) => database.commit([commit], resolve))).to.deep.equal([]);
     // The server publishes the statistics of a connection at the latest when it ends.
     database.close();

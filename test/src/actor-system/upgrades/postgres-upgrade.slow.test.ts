@@ -31,7 +31,8 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     {
       await using system = await connectActorSystem<Machines>({ machines, postgres: postgres() });
       await system.backUp(file, PATIENT);
-      const options = { transaction: server(), idempotencyKey: 'key' };
+      await using transaction = await server().connect();
+      const options = { transaction, idempotencyKey: 'key' };
       const error = await rejectionOf(
         system.get('conversation', 'a').send({ type: 'say', number: 0 }, options),
       );
