@@ -257,7 +257,7 @@ export class Probation {
     const period = this.#period!;
     const nowMs = clock.now();
     const ageMs = nowMs - period.startMs;
-    const { lifetimeMs, watchMs } = suspects.runs;
+    const { lifetimeMs } = suspects.runs;
     if (ageMs >= ARRIVALS.withinMs) period.lastSequence = Math.min(period.lastSequence, entries.last);
     for (const [actor, untilMs] of this.#watched)
       if (nowMs >= untilMs || !this.#hasRunningCode(actor)) this.#unwatch(actor);
@@ -274,30 +274,27 @@ export class Probation {
     }
     if (ageMs + CHECK_MS >= lifetimeMs && lifetimeMs < STEADY_MS)
       suspects.updateRuns({ lifetimeMs: 2 * lifetimeMs });
-    if (this.#busy.size > this.#watched.size && watchMs < this.#neededWatchMs(nowMs - period.lastPendingMs))
-      suspects.updateRuns({ watchMs: 2 * watchMs });
+    if (this.#busy.size > this.#watched.size) this.#lengthenWatch(nowMs - period.lastPendingMs);
     this.#cancelCheck = clock.after(CHECK_MS, () => this.#check());
   }
 
   /**
-   * Returns how long the next run should watch promises, if this one dies now while one of them has no marker.
+   * Makes the next run watch promises for longer, in case this one dies now while one of them has no marker.
    *
    * Suspects wait for each other's watches, and repeated kills from outside make suspects of all running promises. The
    * watch therefore grows quickly only if there are few of them, and no marker in the process could explain the death.
+   * @param unmarkedMs For how long the process has had no marker.
    */
-  #neededWatchMs(unmarkedMs: number): number {
+  #lengthenWatch(unmarkedMs: number): void {
     const { suspects, locks } = this.#options;
-    const { uncleanEnds } = suspects.runs;
+    const { uncleanEnds, watchMs: storedMs } = suspects.runs;
     const { watchMs } = this.#period!;
     const doublings = uncleanEnds < USUAL_ENDS.event ? 0 : 1 + Math.max(0, uncleanEnds - USUAL_ENDS.promise);
-    const quickMs = Math.min(
-      watchMs + unmarkedMs,
-      Math.max(2 * WATCH_MS, STEADY_MS / (locks.sumOf('busy') - 1) ** 2),
-    );
-    return Math.min(
-      STEADY_MS,
-      Math.max(Math.min(2 ** doublings * WATCH_MS, 2 * watchMs), unmarkedMs > 0 ? quickMs : 0),
-    );
+    const slowMs = Math.min(2 ** doublings * WATCH_MS, 2 * watchMs);
+    const quickMsMax = Math.max(2 * WATCH_MS, STEADY_MS / (locks.sumOf('busy') - 1) ** 2);
+    const quickMs = Math.min(watchMs + unmarkedMs, quickMsMax);
+    if (storedMs < Math.min(Math.max(slowMs, quickMs), STEADY_MS))
+      suspects.updateRuns({ watchMs: 2 * storedMs });
   }
 
   #isLoadSuspect(actor: ManagedActor): boolean {
@@ -466,6 +463,7 @@ export class Probation {
     this.#watched.delete(actor);
     const suspect = suspects.get(actor.name);
     const isBlamed = suspect?.blamed !== undefined && isPendingIn(actor, suspect.blamed);
+    if (this.#busy.has(actor) && this.#hasPromises(actor)) this.#lengthenWatch(0);
     suspects.set(actor.key, isBlamed ? { ...suspect, marked: undefined } : undefined);
   }
 

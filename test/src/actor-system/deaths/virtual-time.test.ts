@@ -84,6 +84,7 @@ describe('an actor that kills its process, in virtual time', () => {
   const cases: readonly [Mode, PatientEvent, deathsMax: number][] = [
     ['durable', { type: 'killInAssign' }, 5],
     ['durable', { type: 'work', killsAfterMs: 50 }, 6],
+    ['durable', { type: 'work', killsAfterMs: 1100 }, 11],
     ['durable', { type: 'work', killsAfterMs: 40_000 }, 7],
     ['replicated', { type: 'killInAction' }, 5],
     ['partitioned', { type: 'killInAction' }, 6],
