@@ -156,6 +156,8 @@ export interface Database {
    * commit has landed before, so that it can be repeated. Otherwise it also needs the delivered rows to exist.
    */
   commit(commits: readonly ShardCommit[], respond: Respond<readonly number[]>): void;
+  /** Makes a commit in flight fail, so that the server releases its locks. It may still land. */
+  abortCommit(): void;
   load(loads: readonly ShardLoad[], respond: Respond<readonly Loaded[]>): void;
   /** Writes and reads as commits and loads do, but changes nothing. It needs no shard. */
   probe(member: string, respond: Respond<null>): void;

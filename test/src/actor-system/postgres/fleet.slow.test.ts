@@ -130,6 +130,8 @@ describe('a fleet on PostgreSQL', () => {
       CREATE FUNCTION ${schema}.hang() RETURNS trigger LANGUAGE plpgsql AS $$
       BEGIN IF current_user = '${schema}' THEN PERFORM pg_sleep(600); END IF; RETURN NEW; END $$;
       CREATE TRIGGER hang BEFORE INSERT ON ${schema}.records FOR EACH ROW EXECUTE FUNCTION ${schema}.hang()`);
+    const starts = idsByShard('counter').map((id) => healthy.start('counter', { id, timeoutMs: 120_000 }));
+    await Promise.all(starts);
     expect(await addToAll(healthy)).to.deep.equal(each(1));
   });
 

@@ -229,10 +229,11 @@ export class Lease {
 
   /** @param isUnfit Whether the view shows that this member cannot commit. */
   #follow(view: View, isUnfit: boolean): void {
-    const { member, clock, fitness } = this.#options;
+    const { member, database, clock, fitness } = this.#options;
     const live = new Set(view.members.map(({ id }) => id));
     const isPatient = clock.now() < this.#patientUntilMs;
     const mayGiveUp = isUnfit && fitness.hasRelief(view);
+    if (mayGiveUp && view.shards.some(({ owner }) => owner === member)) database.abortCommit();
     const isLastResort = isUnfit && receiversOf(view).length === 0;
     const proven = view.members.filter(({ id }) => !this.#newcomers.isUnproven(id));
     const mayStandIn = receiversOf({ ...view, members: proven }).some(({ id }) => id === member);

@@ -79,6 +79,7 @@ export class Connection implements AsyncDisposable {
   readonly #cancellations = new Map<string, { readonly count: number; readonly extraMs: number }>();
   /** Undefined behind a pooler, which would pass the settings of the session on to other clients. */
   #session: { hasStatementTimeout: boolean } | undefined;
+  #isRunning = false;
   #isClosed = false;
   /** Set if the server has stopped waiting for its synchronous standbys, which it reports as a success. */
   #unreplicated: Error | undefined;
@@ -98,7 +99,6 @@ export class Connection implements AsyncDisposable {
     const client = this.#client ?? this.#createClient();
     this.#client = client;
     let cancel = (): void => {};
-    let isOpen = false;
     const { count = 0, extraMs: cancelledMs = 0 } = this.#cancellations.get(text) ?? {};
     const isAsLarge = extraMs >= cancelledMs / 2;
     try {
@@ -110,7 +110,7 @@ export class Connection implements AsyncDisposable {
       );
       if (isNew) await this.#prepare(client);
       await this.#applyStatementTimeout(client, count < CANCELLATIONS_MAX || !isAsLarge);
-      isOpen = true;
+      this.#isRunning = true;
       this.#unreplicated = undefined;
       const { rows } = await client.query(text, values);
       if (this.#unreplicated !== undefined) throw this.#unreplicated;
@@ -118,13 +118,20 @@ export class Connection implements AsyncDisposable {
       if (isAsLarge) this.#cancellations.delete(text);
       return rows;
     } catch (error) {
-      if (!(isOpen && this.#options.isLasting && isOrdinary(error))) this.#drop(client);
+      if (!(this.#isRunning && this.#options.isLasting && isOrdinary(error))) this.#drop(client);
       const explained = explain(error, `PostgreSQL at ${client.host}:${client.port}`, client.password);
       if (explained.code === STATEMENT_TIMEOUT) this.#cancellations.set(text, { count: count + 1, extraMs });
       throw explained;
     } finally {
+      this.#isRunning = false;
       cancel();
     }
+  }
+
+  /** Ends the connection if a statement is running, which then fails. */
+  abort(): void {
+    if (this.#isRunning)
+      this.#client?.connection.stream.destroy(new Error('no response, so the request was given up'));
   }
 
   async close(): Promise<void> {

@@ -98,6 +98,10 @@ export class SqlDatabase implements Database {
     settle(called, ([row]) => shards.filter((shard) => !row!.accepted.includes(shard)), respond);
   }
 
+  abortCommit(): void {
+    this.#journals.abort();
+  }
+
   load(loads: readonly ShardLoad[], respond: Respond<readonly Loaded[]>): void {
     type Row = { readonly number: number; readonly key: Buffer; readonly value: Buffer };
     const ranges = loads.flatMap(({ ranges }) => ranges);

@@ -114,6 +114,9 @@ export class SimulatedDatabase implements Database {
     );
   }
 
+  /** No simulated request holds a lock. */
+  abortCommit(): void {}
+
   probe(_member: string, respond: Respond<null>): void {
     const { node, network } = this.#options;
     const isDenied = network.denied.get(node)?.failsProbes === true;
