@@ -1,7 +1,7 @@
 /*
  * Runs the compiled slow tests in two Mocha processes, and passes its arguments to both.
  *
- * Tests in real time wait for timers and disks, but more of them at once would delay each other's timers. The
+ * Tests in real time wait for timers and disks, but more of them in parallel would delay each other's timers. The
  * simulations fill the idle time instead: they run at a low priority, which cannot change their results.
  */
 import { spawn } from 'node:child_process';

@@ -2,7 +2,7 @@
 
 const TOKEN_LENGTH_MAX = 40;
 
-/** Calls `visit` with each match of a pattern outside the strings of a text, until it returns true. Returns that match. */
+/** Calls `visit` with each match of a pattern outside the strings of JSON, until it returns true. Returns that match. */
 function findOutsideStrings(
   json: string,
   pattern: RegExp,

@@ -1,4 +1,4 @@
-// Runs one life of a process under a supervisor: `node supervised.js DATA_DIR [EVENT]`. The first life sends the event
+// Runs a process once under a supervisor: `node supervised.js DATA_DIR [EVENT]`. The first run sends the event
 // to the victim. Each calls all actors, and prints the victim's error if it survives that.
 import { createActorSystem } from 'synod';
 import { moduleBeside } from '../../../files.ts';

@@ -5,7 +5,7 @@ import type { SimulatedHostOptions } from '../../../../../../actors/hosts/simula
 
 type WallClock = Pick<WorkerContext, 'timeMs' | 'alarm'>;
 
-/** Makes nodes behave like processes: each has a wall clock of its own, and its actors can tell where they run. */
+/** Makes nodes behave like processes: each has a wall clock of its own, and its actors know where they run. */
 export class Processes {
   /** The node whose executor has last run the code of an actor, and a clock that stops with that executor. */
   current: { readonly node: string; readonly clock: Clock } | undefined;
