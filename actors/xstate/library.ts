@@ -4,6 +4,7 @@
  */
 import * as xstate from 'xstate';
 import { checkActorsOf, unsupportedXState } from './compatibility.ts';
+import { boundTransitionCache } from './machines.ts';
 
 const INSTALLED = 'the installed XState';
 
@@ -32,12 +33,16 @@ export const spawnChild: typeof xstate.spawnChild = exported('spawnChild');
 export const toPromise: typeof xstate.toPromise = exported('toPromise');
 export const transition: typeof xstate.transition = exported('transition');
 
-checkActorsOf(createMachine({}), INSTALLED, createActor);
+checkXStateOf(createMachine({}), INSTALLED);
 
 /**
- * Checks the copy of XState that a user's machine comes from, once for each copy.
+ * Checks and prepares the copy of XState that a user's machine comes from, once for each copy.
  * @throws XStateUnsupportedError if an executor cannot run its actors.
  */
-export function checkXStateOf(machine: xstate.AnyStateMachine): void {
-  checkActorsOf(machine, `the XState that created the machine '${machine.id}'`, createActor);
+export function checkXStateOf(
+  machine: xstate.AnyStateMachine,
+  source = `the XState that created the machine '${machine.id}'`,
+): void {
+  checkActorsOf(machine, source, createActor);
+  boundTransitionCache(machine);
 }

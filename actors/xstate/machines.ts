@@ -18,6 +18,29 @@ export function statesOf(state: AnyStateNode): AnyStateNode[] {
   return [state, ...Object.values<AnyStateNode>(state.states).flatMap(statesOf)];
 }
 
+const withBoundedCache = new WeakSet<object>();
+
+/**
+ * Stops the copy of XState that created a machine from caching the candidate transitions for event types that a state
+ * does not name. The cache is never cleared, and such types come from clients or contain the ids of children.
+ * This changes no result, so it applies to all machines, including those that `provide` and actions create later.
+ */
+export function boundTransitionCache(machine: AnyStateMachine): void {
+  const prototype: { next(snapshot: unknown, event: EventObject): unknown } = Object.getPrototypeOf(
+    machine.root ?? {},
+  );
+  const { next } = prototype;
+  if (typeof next !== 'function' || withBoundedCache.has(prototype)) return;
+  withBoundedCache.add(prototype);
+  prototype.next = function (this: AnyStateNode, snapshot, event) {
+    if (this.transitions.has(event.type)) return next.call(this, snapshot, event);
+    // The cache is a WeakMap by state, so the entry of a temporary copy is collected.
+    for (const descriptor of this.transitions.keys())
+      if (descriptor.endsWith('*')) return next.call(Object.create(this), snapshot, event);
+    return undefined;
+  };
+}
+
 /** Returns the active states in the order of their entry. Snapshots share the array until a state is entered. */
 export function enteredStatesOf(snapshot: AnyMachineSnapshot): readonly AnyStateNode[] {
   return snapshot._nodes;

@@ -29,8 +29,9 @@ const system = DATABASE_URL
   ? await createActorSystem<typeof machines>({ ...options, postgres: DATABASE_URL })
   : await createActorSystem<typeof machines>({ ...options, dataDir: DATA });
 
-const handler = createHandler(system, {
+export const handler = createHandler(system, {
   basePath: '/actors',
+  multiplex: true,
   view: { conversation: viewOf },
   // A real service would also identify the user here, and let only its staff approve a refund.
   async authorize({ machine, id, event }) {

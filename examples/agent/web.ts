@@ -2,8 +2,6 @@
 import type { SnapshotFrom } from 'xstate';
 import type { conversation } from './conversation.ts';
 
-export type View = ReturnType<typeof viewOf>;
-
 export function viewOf({ context: { messages, unread, calls } }: SnapshotFrom<typeof conversation>) {
   return {
     // The results of tools stay on the server.

@@ -4,6 +4,27 @@ import type { StateValue } from 'xstate';
 /** An idle stream carries a comment this often, so that proxies keep it open and clients notice a dead link. */
 export const HEARTBEAT_MS = 10_000;
 
+/** The path of the multiplexed stream. The paths of actors have at least two segments. */
+export const MULTIPLEX_PATH = 'streams';
+/** The most subscriptions that one multiplexed stream carries. */
+export const SUBSCRIPTIONS_MAX = 1000;
+
+/** Marks the responses of a handler that has the `multiplex` option. */
+export const MULTIPLEX_HEADER = 'synod-multiplex';
+/** Marks a response that `authorize` has returned. Its status and body say nothing about the actor. */
+export const UNAUTHORIZED_HEADER = 'synod-unauthorized';
+
+export const UNAUTHORIZED_MESSAGE =
+  'the server has not authorized this call. If the user has logged out or the login has expired, log in and connect again';
+
+/** One stream within a multiplexed stream. */
+export interface SubscriptionRequest {
+  /** The path of its own route, without `basePath`. */
+  readonly path: string;
+  /** The id of the last message that the client has received. */
+  readonly lastId?: string | undefined;
+}
+
 /** All that a client learns about the state of an actor. */
 export interface PublicSnapshot {
   readonly value: StateValue;
@@ -15,4 +36,9 @@ export interface PublicSnapshot {
 /** The body of an error response, and the data of a stream's `failure`. */
 export interface Failure {
   readonly error: { readonly code: string; readonly message: string; readonly status: number };
+}
+
+/** Carries the types of a handler's machines and views to `connectActor`. The property never has a value. */
+export interface Serving<Actors> {
+  readonly '~actors'?: Actors;
 }

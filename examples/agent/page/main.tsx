@@ -2,11 +2,10 @@ import { useSelector } from '@xstate/react';
 import { type SubmitEvent, useEffect, useState } from 'react';
 import { createRoot } from 'react-dom/client';
 import { connectActor } from 'synod/browser';
-import type { conversation } from '../conversation.ts';
-import type { View } from '../web.ts';
+import type { handler } from '../server.ts';
 
 const id = new URLSearchParams(location.search).get('id') ?? 'acme.c-1';
-const actor = connectActor<typeof conversation, View>({ url: '/actors', machine: 'conversation', id });
+const actor = connectActor<typeof handler, 'conversation'>({ url: '/actors', machine: 'conversation', id });
 
 const CONNECTIONS = {
   connecting: 'Connecting…',

@@ -1,5 +1,5 @@
 import type { AnyActorRef, EventObject } from 'xstate';
-import { BadOptionError } from '../../../actors/support/errors.ts';
+import { BadOptionError, isSynodError } from '../../../actors/support/errors.ts';
 import { checkOption, type Rule } from '../../../actors/support/options.ts';
 import type { EventOperation } from '../messages/operations.ts';
 import {
@@ -76,6 +76,25 @@ export function replyWithError(request: EventObject, error: unknown): void {
 function respond(request: EventObject, response: Response): void {
   checkOption(AN_EVENT, request, 'request');
   (request as { readonly [REPLY_TO]?: { send?(response: Response): void } })[REPLY_TO]?.send?.(response);
+}
+
+/** `failure`: the actor has failed with the error. `reply`: it has passed the error to `replyWithError`. */
+export type ErrorOrigin = 'failure' | 'reply';
+
+const origins = new WeakMap<object, ErrorOrigin>();
+
+/** Records that a value has come from an actor, if it is one of Synod's errors. Returns the value. */
+export function withOrigin(value: unknown, origin: ErrorOrigin): unknown {
+  if (isSynodError(value)) origins.set(value, origin);
+  return value;
+}
+
+/**
+ * Returns how an actor has passed on one of Synod's errors, or undefined if the error is about the call itself.
+ * The code of an error that was passed on may describe another actor.
+ */
+export function originOf(error: object): ErrorOrigin | undefined {
+  return origins.get(error);
 }
 
 /** Returns the only segment of a child's {@link invocationPath} if the child is waiting for a response. */

@@ -25,14 +25,19 @@ export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
   reply: REPLY,
 });
 
-/** Returns the operation that delivers an event at most once for an idempotency key. */
+/**
+ * Returns the operation that delivers an event at most once for an idempotency key.
+ * @param origin For a relayed call: the caller whose keys are separate from all others, and the event that it has sent.
+ */
 export function keyedOperation(
   { machine, id, data }: Pick<EventOperation, 'machine' | 'id' | 'data'>,
   idempotencyKey: string,
   awaits: Milestone,
+  origin?: { readonly caller: string | undefined; readonly data: Uint8Array },
 ): KeyedOperation {
-  const hash = hashOf(JSON.stringify([machine, id, idempotencyKey]));
-  return { kind: 'keyed', machine, id, data, hash, digest: digestOf(data), awaits };
+  const scope = origin?.caller === undefined ? [] : [origin.caller];
+  const hash = hashOf(JSON.stringify([machine, id, idempotencyKey, ...scope]));
+  return { kind: 'keyed', machine, id, data, hash, digest: digestOf(origin?.data ?? data), awaits };
 }
 
 /** Returns whether the outcome of a key's first call is still unknown. */

@@ -4,7 +4,7 @@ import { BadOptionError, isSynodError, SynodError } from '../../../actors/suppor
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import { DataLossError } from '../../../machines/actor-system/api/errors.ts';
 import type { Outgoing } from '../../../machines/actor-system/api/remote-actor.ts';
-import { checkNotStopEvent } from '../../../machines/actor-system/api/responses.ts';
+import { checkNotStopEvent, withOrigin } from '../../../machines/actor-system/api/responses.ts';
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { type CodecSource, hasReferences } from '../../../machines/actor-system/data/codec/data-codec.ts';
 import { randomCodecIn } from '../../../machines/actor-system/data/event-digest.ts';
@@ -31,7 +31,7 @@ import { placeActor } from '../../../machines/actor-system/messages/placement.ts
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';
-import type { CallLimits } from './call-limits.ts';
+import { type CallLimits, RELAYED, type RelayedOptions } from './call-limits.ts';
 import { ActorFailedError } from './errors.ts';
 import { EventReads, type PendingPage } from './event-reads.ts';
 import { describeActor, describeOperation, rejectionError } from './outcomes.ts';
@@ -170,9 +170,17 @@ export class ActorClient implements Outgoing {
    * Adds an idempotency key to the operation that delivers an event.
    * @throws SynodError if a repetition of the call could not be recognized.
    */
-  withKey(operation: EventOperation, event: unknown, key: string, awaits: Milestone): KeyedOperation {
-    const keyed = keyedOperation(operation, key, awaits);
-    const codec = randomCodecIn(event, keyed.digest, this.#codecs);
+  withKey(
+    operation: EventOperation,
+    event: unknown,
+    key: string,
+    awaits: Milestone,
+    options?: object,
+  ): KeyedOperation {
+    const { caller, event: sent = event } = (options as RelayedOptions | undefined)?.[RELAYED] ?? {};
+    const data = sent === event ? operation.data : this.pack(keyOf(operation), 'event', sent);
+    const keyed = keyedOperation(operation, key, awaits, { caller, data });
+    const codec = randomCodecIn(sent, keyed.digest, this.#codecs);
     if (codec === undefined) return keyed;
     throw new SynodError(
       'SYNOD_UNSUPPORTED',
@@ -182,7 +190,7 @@ export class ActorClient implements Outgoing {
 
   /** Unpacks an error or an event for a callback. Never throws. */
   unpack(bytes: Uint8Array | undefined): unknown {
-    return this.data.unpack(bytes, true);
+    return withOrigin(this.data.unpack(bytes, true), 'failure');
   }
 
   /**

@@ -17,6 +17,18 @@ export interface CallLimits {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The key of a private option of `send` and `request`, with which `synod/http` makes a call for a client. */
+export const RELAYED: unique symbol = Symbol.for('synod.relayed');
+
+export interface RelayedOptions {
+  readonly [RELAYED]?: {
+    /** The idempotency keys of a caller are separate from all others. */
+    readonly caller: string | undefined;
+    /** If the event was replaced, the one that the client has sent. Repetitions are compared with it. */
+    readonly event: unknown;
+  };
+}
+
 const DEFAULT_LIMITS: CallLimits = { timeoutMs: CALL_MS };
 
 export const WAIT_RULES: Rules<WaitOptions> = {

@@ -64,6 +64,8 @@ export interface SubscriptionsHost {
 export class Subscriptions {
   readonly #host: SubscriptionsHost;
   readonly #subscriptions = new Map<number, Subscription>();
+  /** The subscriptions whose first snapshot was large, by actor. */
+  readonly #holders = new Map<string, Set<Subscription>>();
   #lastId = 0;
   #stream = 1;
   #received = 0;
@@ -100,8 +102,12 @@ export class Subscriptions {
     });
     const [machine, actorId] = key;
     return () => {
-      if (this.#subscriptions.delete(id))
-        this.#host.submit({ kind: 'unsubscribe', machine, id: actorId, subscription: id });
+      const subscription = this.#subscriptions.get(id);
+      if (subscription === undefined) return;
+      this.#subscriptions.delete(id);
+      const holders = this.#holders.get(key.join('/'));
+      if (holders?.delete(subscription) && holders.size === 0) this.#holders.delete(key.join('/'));
+      this.#host.submit({ kind: 'unsubscribe', machine, id: actorId, subscription: id });
     };
   }
 
@@ -163,6 +169,7 @@ export class Subscriptions {
   close(): void {
     const all = [...this.#subscriptions.values()];
     this.#subscriptions.clear();
+    this.#holders.clear();
     for (const { observer } of all) observer.closed?.();
   }
 
@@ -192,8 +199,23 @@ export class Subscriptions {
     if (snapshot !== undefined && snapshot.byteLength < PATCHED_BYTES_MIN) snapshot = undefined;
     // A view would keep the whole frame in memory.
     else if (snapshot?.buffer.byteLength !== snapshot?.byteLength) snapshot = new Uint8Array(snapshot!);
+    if (change.kind === 'current' && snapshot !== undefined) snapshot = this.#share(readers[0]!, snapshot);
     for (const reader of readers) reader.snapshot = snapshot;
-    return change.kind === 'step' ? { ...change, notifications } : change;
+    return change.kind === 'step'
+      ? { ...change, notifications }
+      : { ...change, snapshot: snapshot ?? change.snapshot };
+  }
+
+  /**
+   * Returns the equal snapshot that an earlier subscription to the actor holds, or else the given one. Otherwise, each
+   * subscription would keep and decode a copy until the next step.
+   */
+  #share(reader: Subscription, snapshot: Uint8Array): Uint8Array {
+    const holders = this.#holders.get(reader.key.join('/')) ?? new Set();
+    this.#holders.set(reader.key.join('/'), holders.add(reader));
+    const [earliest] = holders;
+    const held = earliest!.snapshot;
+    return held !== undefined && Buffer.compare(held, snapshot) === 0 ? held : snapshot;
   }
 
   #apply(id: number, change: Change): void {

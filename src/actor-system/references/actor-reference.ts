@@ -16,7 +16,7 @@ import {
 } from '../../../actors/support/options.ts';
 import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
-import type { Response } from '../../../machines/actor-system/api/responses.ts';
+import { type Response, withOrigin } from '../../../machines/actor-system/api/responses.ts';
 import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type {
   ActorKey,
@@ -167,7 +167,8 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     const sent = this.#operationOf('send', event);
     const limits = limitsOf(options, SEND_OPTIONS);
     const key = options?.idempotencyKey;
-    const operation = key === undefined ? sent : this.#client.withKey(sent, event, key, 'acceptance');
+    const operation =
+      key === undefined ? sent : this.#client.withKey(sent, event, key, 'acceptance', options);
     if (options?.transaction !== undefined)
       await this.#client.writeIn(options.transaction, operation, limits.signal);
     else this.#client.accepted(operation, await this.#client.submit(operation, limits));
@@ -224,7 +225,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     const operation: Operation =
       key === undefined
         ? { ...asked, wantsResponse: true }
-        : this.#client.withKey(asked, event, key, 'response');
+        : this.#client.withKey(asked, event, key, 'response', options);
     const reply = this.#client.accepted(operation, await this.#client.submit(operation, limits));
     if (reply?.kind !== 'response')
       throw new SynodError(
@@ -233,7 +234,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
       );
     const { kind, value } = this.#client.data.unpack(reply.data) as Response;
     if (kind === 'reply') return value as Value;
-    throw value;
+    throw withOrigin(value, 'reply');
   }
 
   /**

@@ -29,13 +29,17 @@ const RUNTIME_PEERS = ['pg', '@opentelemetry/api'];
 
 /**
  * Adds Synod to a configuration of Next.js 16 or later. The machines module is then compiled with its imports,
- * the system follows hot reloads, and standalone output contains the files that Synod's threads load.
+ * the system follows hot reloads, and standalone output contains the files that Synod's threads load. As in Next.js, the
+ * configuration may be an object, a promise, or a function that returns either.
  *
  * @example
  * // next.config.ts
  * export default withSynod({ output: 'standalone' });
  */
 export function withSynod<Config extends object>(config: Config = {} as Config): Config {
+  if (typeof config === 'function')
+    return ((...args: unknown[]) => withSynod(Reflect.apply(config, undefined, args))) as Config;
+  if (config instanceof Promise) return config.then(withSynod) as Config;
   const { serverExternalPackages = [], outputFileTracingIncludes, turbopack, webpack }: NextSettings = config;
   const options: InlineOptions = {
     external: serverExternalPackages,

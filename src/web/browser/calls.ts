@@ -1,6 +1,6 @@
 import type { EventObject } from 'xstate';
 import { toPublicJson } from '../json.ts';
-import { type Endpoint, isTemporary, parse, pause, unexpected } from './endpoint.ts';
+import { backoffMs, type Endpoint, isTemporary, parse, unexpected } from './endpoint.ts';
 import { badOption, ConnectedActorError, givenUp } from './errors.ts';
 import type { CallOptions } from './types.ts';
 
@@ -37,7 +37,8 @@ export class Calls {
     const earlier = this.#sent;
     const result = repeat(earlier, timeoutMs, options.signal, async (signal) => {
       let text = '';
-      for await (const part of this.#endpoint.exchange(route, init, signal)) text += part;
+      for await (const part of this.#endpoint.exchange(`${this.#endpoint.path}/${route}`, init, signal))
+        text += part;
       const { reply, ...others } = Object(parse(text));
       if (Object.keys(others).length > 0) throw unexpected('is not the result of a call');
       return reply;
@@ -80,4 +81,17 @@ async function repeat(
     clearTimeout(timer);
     given?.removeEventListener('abort', stop);
   }
+}
+
+/** Waits before the next attempt, for longer after each failure. Resolves early if the signal is aborted. */
+function pause(failures: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = setTimeout(end, signal.aborted ? 0 : backoffMs(failures));
+    signal.addEventListener('abort', end);
+  });
 }

@@ -3,15 +3,19 @@ import { createActor, matchesState } from '../../../actors/xstate/browser.ts';
 import type { StreamedEvent } from '../../actor-system/references/event-types.ts';
 import type { PublicSnapshot } from '../protocol.ts';
 import { Calls } from './calls.ts';
-import { Endpoint } from './endpoint.ts';
+import { Endpoint, parse } from './endpoint.ts';
 import { ConnectedActorError, givenUp } from './errors.ts';
 import { follow } from './follow.ts';
+import { initialInReact } from './hydration.ts';
 import type {
+  ActorsOf,
   CallOptions,
   ConnectActorOptions,
   ConnectedActor,
+  ConnectedActorOf,
   ConnectedSnapshot,
   EventsOptions,
+  ServingFunction,
 } from './types.ts';
 
 const CHANGED = 'synod.changed';
@@ -37,18 +41,29 @@ const INITIAL: ConnectedSnapshot = {
  * Returns a started XState actor that mirrors an actor on a server, and forwards events to it. It reconnects until it is
  * stopped, the actor finishes or fails, or the server refuses it.
  *
- * @typeParam Machine The type of the machine. Import it with `import type`, so that its code stays on the server.
- * @typeParam View The type of the context that the handler's `view` returns.
+ * @typeParam Handler The type of the result of `createHandler`. Import it with `import type`, so that its code stays on
+ * the server.
+ * @typeParam Name The name of the machine. The context has the type that the handler's `view` returns for it.
  * @throws ConnectedActorError if an option is invalid.
  *
  * @example
- * const order = connectActor<typeof orderMachine>({ url: '/actors', machine: 'order', id: 'o-17' });
+ * const order = connectActor<typeof handler, 'order'>({ url: '/actors', machine: 'order', id: 'o-17' });
  * const isPaid = useSelector(order, (snapshot) => snapshot.matches('paid'));
  * await order.send({ type: 'pay', card: '4242' });
  */
+export function connectActor<Handler extends ServingFunction, Name extends keyof ActorsOf<Handler> & string>(
+  options: ConnectActorOptions & { readonly machine: Name },
+): ConnectedActorOf<Handler, Name>;
+/**
+ * Connects to an actor whose handler's type is not available.
+ *
+ * @typeParam Machine The type of the machine.
+ * @typeParam View The type of the context that the handler's `view` returns.
+ */
 export function connectActor<Machine extends AnyStateMachine = AnyStateMachine, View = ContextFrom<Machine>>(
   options: ConnectActorOptions,
-): ConnectedActor<Machine, View> {
+): ConnectedActor<Machine, View>;
+export function connectActor(options: ConnectActorOptions): unknown {
   const endpoint = new Endpoint(options);
   const calls = new Calls(endpoint);
   const stopper = new AbortController();
@@ -68,20 +83,30 @@ export function connectActor<Machine extends AnyStateMachine = AnyStateMachine, 
   };
   const actor = createActor(logic, { id: options.id });
   const { send, stop, subscribe } = actor;
+  const current = actor.getSnapshot.bind(actor);
+  /** What `getSnapshot` returns until the first observer subscribes. */
+  let unobserved: WeakMap<ConnectedSnapshot, ConnectedSnapshot> | undefined = new WeakMap([
+    [INITIAL, INITIAL],
+  ]);
   const update = (change: Change): void => send({ type: CHANGED, change });
   // Without an observer, XState would rethrow the error globally, even in a program that only makes calls.
   actor.subscribe({ error() {} });
 
   async function mirror(): Promise<void> {
-    const snapshots = follow<PublicSnapshot>(endpoint, 'snapshots', {
+    const snapshots = follow(endpoint, 'snapshots', {
       signal: stopper.signal,
       onInterrupted: (connectionError) => update({ connection: 'reconnecting', connectionError }),
     });
     try {
-      for await (const snapshot of snapshots) update(changeOf(snapshot));
+      let last: string | undefined;
+      for await (const data of snapshots) {
+        // A new stream repeats or confirms the last snapshot, which observers must not notice.
+        if (data !== undefined && data !== last) update(changeOf(parse(data)));
+        else if (current().connection !== 'open') update({ connection: 'open', connectionError: undefined });
+        last = data ?? last;
+      }
     } catch (error) {
-      const isDeleted =
-        (error as ConnectedActorError).code === 'SYNOD_NO_SUCH_ACTOR' && actor.getSnapshot().value;
+      const isDeleted = (error as ConnectedActorError).code === 'SYNOD_ACTOR_ENDED';
       // As in `fromReference`, observers then get a last snapshot, which a stopped actor would not give them.
       update({ ...CLOSED, ...(isDeleted ? { status: 'done' } : { status: 'error', error }) });
     }
@@ -91,7 +116,7 @@ export function connectActor<Machine extends AnyStateMachine = AnyStateMachine, 
     endpoint.assertReachable();
     const reader = new AbortController();
     const end = (): void => reader.abort();
-    const onData = (): void => {
+    const opened = (): void => {
       onOpen?.();
       onOpen = undefined;
     };
@@ -100,7 +125,11 @@ export function connectActor<Machine extends AnyStateMachine = AnyStateMachine, 
       signal?.addEventListener('abort', end);
       readers.add(reader);
       try {
-        yield* follow<StreamedEvent>(endpoint, 'events', { after, signal: reader.signal, onData });
+        for await (const data of follow(endpoint, 'events', { after, signal: reader.signal })) {
+          opened();
+          if (data !== undefined && !reader.signal.aborted) yield parse(data);
+        }
+        if (!reader.signal.aborted) opened();
         if (signal?.aborted) throw givenUp(signal);
       } finally {
         signal?.removeEventListener('abort', end);
@@ -123,9 +152,15 @@ export function connectActor<Machine extends AnyStateMachine = AnyStateMachine, 
     send: (event: AnyEventObject, options?: CallOptions) => calls.make('send', event, options),
     request: (event: AnyEventObject, options?: CallOptions) => calls.make('request', event, options),
     events,
+    getSnapshot() {
+      const snapshot = current();
+      if (unobserved?.has(snapshot) === false) unobserved.set(snapshot, initialInReact(snapshot, INITIAL));
+      return unobserved?.get(snapshot) ?? snapshot;
+    },
     // A server that renders a component never subscribes, so a relative URL is an error only now.
     subscribe(...observer: Parameters<typeof subscribe>) {
       endpoint.assertReachable();
+      unobserved = undefined;
       return subscribe.apply(actor, observer);
     },
     on() {
@@ -137,7 +172,7 @@ export function connectActor<Machine extends AnyStateMachine = AnyStateMachine, 
     },
   });
   if (endpoint.isReachable) void mirror();
-  return actor as unknown as ConnectedActor<Machine, View>;
+  return actor;
 }
 
 function changeOf({ value, status, tags, context }: PublicSnapshot): Change {

@@ -1,12 +1,15 @@
 /* Single HTTP exchanges with the handler, and the rules for repeating them. */
 import { jsonReader, TAGS } from '../json.ts';
-import { type Failure, HEARTBEAT_MS } from '../protocol.ts';
+import { type Failure, HEARTBEAT_MS, UNAUTHORIZED_HEADER, UNAUTHORIZED_MESSAGE } from '../protocol.ts';
 import { badOption, ConnectedActorError } from './errors.ts';
+import { page } from './page.ts';
 import type { ConnectActorOptions } from './types.ts';
 
 /** The server responds to a call within one heartbeat too. */
 const SILENCE_MS = 3 * HEARTBEAT_MS;
 const PAUSE = { firstMs: 250, maxMs: 5000 };
+/** After a multiplexed stream has failed, as during a deploy, the next one is tried no sooner than this. */
+const UNSHARED_MS = 30_000;
 
 const read = jsonReader({
   tags: {
@@ -29,11 +32,41 @@ export function errorOf({ error: { code, message, status } }: Failure): Connecte
   return new ConnectedActorError(code, message, { status });
 }
 
+/** Returns the error for a response that has an error status or the wrong type. */
+async function refusalOf(response: Response, type: string): Promise<ConnectedActorError> {
+  const { ok, status, headers, redirected, url } = response;
+  const isByAuthorize = headers.has(UNAUTHORIZED_HEADER);
+  const failure = (ok || isByAuthorize || (await response.json().catch(() => {}))) as
+    | Partial<Failure>
+    | undefined;
+  if (failure?.error?.status === status && /^SYNOD_/.test(failure.error.code))
+    return errorOf(failure as Failure);
+  // Middleware refuses a user with one of these statuses, or redirects to its login page.
+  if (!isByAuthorize && status !== 401 && status !== 403 && (!redirected || status >= 500))
+    return unexpected(ok ? `is not ${type}` : `has the status ${status}`, status);
+  const detail = redirected ? `redirected to ${url}` : `status ${status}`;
+  return new ConnectedActorError('SYNOD_UNAUTHORIZED', `${UNAUTHORIZED_MESSAGE} (${detail})`, { status });
+}
+
+const functionIds = new WeakMap<object, number>();
+let lastFunctionId = 0;
+
+/** Returns a value for which JSON is equal if the option is. */
+function identityOf(option: unknown): unknown {
+  if (typeof option !== 'function') return option && [...new Headers(option as Record<string, string>)];
+  if (!functionIds.has(option)) functionIds.set(option, ++lastFunctionId);
+  return functionIds.get(option);
+}
+
 /** The URL and the headers of one actor. */
 export class Endpoint {
+  /** The actor's path, relative to the handler. */
+  readonly path: string;
   readonly #options: ConnectActorOptions;
-  /** Undefined if the URL is relative and there is no page, as when a server renders a component. */
+  /** The handler's URL. Undefined if it is relative and there is no page, as when a server renders a component. */
   readonly #url: URL | undefined;
+  /** The time from which the actor's streams may be multiplexed. */
+  #sharesAt = 0;
 
   constructor(options: ConnectActorOptions) {
     const { url, machine, id } = Object(options) as ConnectActorOptions;
@@ -43,13 +76,34 @@ export class Endpoint {
       if (typeof value !== 'string' || /^\.{0,2}$|\p{Cs}/u.test(value))
         throw badOption(name, "a well-formed string other than '', '.' and '..'");
     this.#options = options;
+    this.path = [machine, id].map(encodeURIComponent).join('/');
     try {
-      this.#url = new URL(url, (globalThis as { location?: URL }).location?.href);
-      this.#url.pathname = [
-        this.#url.pathname.replace(/\/+$/, ''),
-        ...[machine, id].map(encodeURIComponent),
-      ].join('/');
+      this.#url = new URL(url, page.location?.href);
+      this.#url.pathname = this.#url.pathname.replace(/\/*$/, '/');
     } catch {}
+  }
+
+  get origin(): string {
+    return this.#url!.origin;
+  }
+
+  /** Endpoints with the same key can share a connection. Undefined if this one cannot. */
+  get key(): string | undefined {
+    const { headers, fetch } = this.#options;
+    try {
+      if (performance.now() >= this.#sharesAt)
+        return JSON.stringify([this.#url, identityOf(headers), identityOf(fetch)]);
+    } catch {
+      // `exchange` reports invalid headers.
+    }
+    return undefined;
+  }
+
+  /** Records whether the server that has last responded can multiplex. */
+  noteMultiplexing(isMultiplexing: boolean): void {
+    this.#sharesAt = isMultiplexing
+      ? Math.min(this.#sharesAt, performance.now() + UNSHARED_MS)
+      : Number.POSITIVE_INFINITY;
   }
 
   get isReachable(): boolean {
@@ -64,12 +118,15 @@ export class Endpoint {
 
   /**
    * Makes one request, and yields the text of its response as it arrives. Yields nothing only for the status 204.
+   * @param path Relative to the handler.
+   * @param onResponse Called before the text, unless the response is an error.
    * @throws ConnectedActorError for every failure, including an abort and a silent connection.
    */
   async *exchange(
-    route: string,
+    path: string,
     init: { readonly headers: Record<string, string> & { accept: string }; readonly body?: string },
     signal: AbortSignal,
+    onResponse?: (response: Response) => void,
   ): AsyncGenerator<string, void> {
     const { headers, fetch = globalThis.fetch } = this.#options;
     const attempt = new AbortController();
@@ -77,10 +134,12 @@ export class Endpoint {
     let timer = setTimeout(abort, SILENCE_MS);
     let problem = 'was not called, because the `headers` option failed';
     signal.addEventListener('abort', abort);
+    // A page in the back/forward cache would hold the connection until the reply. It repeats the request if it returns.
+    if (path.endsWith('/request')) page.addEventListener?.('pagehide', abort);
     try {
       signal.throwIfAborted();
       const url = new URL(this.#url!);
-      url.pathname += `/${route}`;
+      url.pathname += path;
       const all = new Headers(typeof headers === 'function' ? await headers() : headers);
       for (const [name, value] of Object.entries(init.headers)) all.set(name, value);
       problem = 'does not respond, or does not allow the origin of this page';
@@ -94,22 +153,18 @@ export class Endpoint {
         signal: attempt.signal,
       } as RequestInit);
       const { ok, status } = response;
-      if (!ok) {
-        const failure = (await response.json().catch(() => {})) as Partial<Failure> | undefined;
-        throw failure?.error?.status === status
-          ? errorOf(failure as Failure)
-          : unexpected(`has the status ${status}`, status);
-      }
+      const { accept } = init.headers;
+      if (!ok || (status !== 204 && !response.headers.get('content-type')?.startsWith(accept)))
+        throw await refusalOf(response, accept);
+      attempt.signal.throwIfAborted();
+      onResponse?.(response);
       if (status === 204) return;
-      if (!response.headers.get('content-type')?.startsWith(init.headers.accept))
-        throw unexpected(`is not ${init.headers.accept}`);
       const reader = response.body!.getReader();
       const decoder = new TextDecoder();
       attempt.signal.addEventListener('abort', () => reader.cancel().catch(() => {}));
       for (;;) {
         const { done, value } = await reader.read();
         attempt.signal.throwIfAborted();
-        // The time that the consumer takes is not silence.
         clearTimeout(timer);
         yield decoder.decode(value, { stream: !done });
         if (done) return;
@@ -117,10 +172,11 @@ export class Endpoint {
       }
     } catch (cause) {
       if (cause instanceof ConnectedActorError) throw cause;
-      throw new ConnectedActorError('SYNOD_NOT_REACHED', `${this.#url!.origin} ${problem}`, { cause });
+      throw new ConnectedActorError('SYNOD_NOT_REACHED', `${this.origin} ${problem}`, { cause });
     } finally {
       clearTimeout(timer);
       signal.removeEventListener('abort', abort);
+      page.removeEventListener?.('pagehide', abort);
       abort();
     }
   }
@@ -131,17 +187,7 @@ export function isTemporary({ status }: ConnectedActorError): boolean {
   return status === undefined || status === 408 || status === 429 || status >= 500;
 }
 
-/** Waits before the next attempt, for longer after each failure. Resolves early if the signal is aborted. */
-export function pause(failures: number, signal: AbortSignal): Promise<void> {
-  // The jitter spreads the clients of a server that has restarted.
-  const ms = Math.min(PAUSE.firstMs * 2 ** failures, PAUSE.maxMs) * (1 - Math.random() / 2);
-  return new Promise((resolve) => {
-    const end = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', end);
-      resolve();
-    };
-    const timer = setTimeout(end, signal.aborted ? 0 : ms);
-    signal.addEventListener('abort', end);
-  });
+/** Returns the pause before the next attempt. The jitter spreads the clients of a server that has restarted. */
+export function backoffMs(failures: number): number {
+  return Math.min(PAUSE.firstMs * 2 ** failures, PAUSE.maxMs) * (1 - Math.random() / 2);
 }

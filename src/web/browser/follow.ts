@@ -1,55 +1,70 @@
-import { createParser, type EventSourceMessage } from 'eventsource-parser';
-import { type Endpoint, errorOf, isTemporary, parse, pause } from './endpoint.ts';
-import type { ConnectedActorError } from './errors.ts';
+import { join, leave } from './connections.ts';
+import { type Endpoint, isTemporary } from './endpoint.ts';
+import { ConnectedActorError } from './errors.ts';
+import type { Delivery, Subscription } from './streams.ts';
 
-/** A stream that has lasted this long was healthy, so the next failure counts as the first. */
-const HEALTHY_MS = 1000;
+/** A subscription whose reader is this many characters behind leaves its connection, which must not wait for it. */
+const QUEUED_LENGTH_MAX = 1_000_000;
 
 export interface FollowOptions {
   /** Ends the stream without an error. */
   readonly signal: AbortSignal;
   readonly after?: number | undefined;
-  /** Called whenever data arrives. */
-  readonly onData?: () => void;
   /** Called with each temporary failure. */
   readonly onInterrupted?: (error: ConnectedActorError) => void;
 }
 
 /**
- * Yields the messages of a stream until the actor has finished, and reconnects from the last one after an interruption.
+ * Yields the data of a stream's messages until the actor has finished, and undefined whenever the server confirms that
+ * there is nothing new. It resumes from the last message after an interruption.
  * @throws ConnectedActorError if reconnecting cannot help.
  */
-export async function* follow<Message>(
+export async function* follow(
   endpoint: Endpoint,
-  route: 'snapshots' | 'events',
-  { signal, after, onData, onInterrupted }: FollowOptions,
-): AsyncGenerator<Message, void> {
-  let lastId = after?.toString();
-  for (let failures = 0; !signal.aborted; await pause(failures++, signal)) {
-    const messages: EventSourceMessage[] = [];
-    const parser = createParser({ onEvent: (message) => messages.push(message) });
-    const headers = { accept: 'text/event-stream', ...(lastId !== undefined && { 'last-event-id': lastId }) };
-    let openedAt: number | undefined;
-    try {
-      for await (const text of endpoint.exchange(route, { headers }, signal)) {
-        openedAt ??= performance.now();
-        onData?.();
-        parser.feed(text);
-        for (const { event, id, data } of messages.splice(0)) {
-          if (signal.aborted || event === 'end') return;
-          if (event === 'failure') throw errorOf(parse(data));
-          lastId = id ?? lastId;
-          if (event !== 'position') yield parse(data);
-        }
+  route: Subscription['route'],
+  { signal, after, onInterrupted }: FollowOptions,
+): AsyncGenerator<string | undefined, void> {
+  const queue: Delivery[] = [];
+  let length = 0;
+  let hasExisted = false;
+  let wake = (): void => {};
+  const lengthOf = (delivery: Delivery): number => 100 + ('data' in delivery ? delivery.data.length : 0);
+  const subscription: Subscription = {
+    endpoint,
+    route,
+    lastId: after?.toString(),
+    deliver(delivery) {
+      if (length > QUEUED_LENGTH_MAX) leave(subscription);
+      length += lengthOf(delivery);
+      queue.push(delivery);
+      wake();
+    },
+  };
+  const stop = (): void => {
+    leave(subscription);
+    wake();
+  };
+  signal.addEventListener('abort', stop);
+  try {
+    while (!signal.aborted) {
+      const delivery = queue.shift();
+      if (delivery === undefined) {
+        join(subscription);
+        await new Promise<void>((resolve) => (wake = resolve));
+        continue;
       }
-      // Only the status 204 has no data. Otherwise, the server wants a new request, which is not an interruption.
-      if (openedAt === undefined) return onData?.();
-    } catch (thrown) {
-      const error = thrown as ConnectedActorError;
-      if (signal.aborted) return;
-      if (!isTemporary(error)) throw error;
-      onInterrupted?.(error);
+      length -= lengthOf(delivery);
+      if ('data' in delivery) {
+        if (delivery.event === 'end') return;
+        hasExisted = true;
+        yield delivery.event === 'position' ? undefined : delivery.data;
+      } else if (isTemporary(delivery)) onInterrupted?.(delivery);
+      else if (hasExisted && delivery.code === 'SYNOD_NO_SUCH_ACTOR')
+        throw new ConnectedActorError('SYNOD_ACTOR_ENDED', 'the actor was deleted', { status: 409 });
+      else throw delivery;
     }
-    if (openedAt !== undefined && performance.now() - openedAt > HEALTHY_MS) failures = 0;
+  } finally {
+    signal.removeEventListener('abort', stop);
+    stop();
   }
 }

@@ -9,6 +9,7 @@ export type {
   CallOptions,
   ConnectActorOptions,
   ConnectedActor,
+  ConnectedActorOf,
   ConnectedSnapshot,
   ConnectionState,
   EventsOptions,

@@ -4,6 +4,7 @@ import type {
   StreamedEvent,
   StreamedFrom,
 } from '../../actor-system/references/event-types.ts';
+import type { Serving } from '../protocol.ts';
 import type { ConnectedActorError } from './errors.ts';
 
 /** Options for `connectActor`. */
@@ -13,7 +14,10 @@ export interface ConnectActorOptions {
   /** The name under which the machines module exports the machine. */
   readonly machine: string;
   readonly id: string;
-  /** Additional headers, such as `Authorization`. A function is called for every request. */
+  /**
+   * Additional headers, such as `Authorization`. A function is called for every request. Actors share a connection only
+   * if they have equal objects, or the same function.
+   */
   readonly headers?:
     | Record<string, string>
     | (() => Record<string, string> | Promise<Record<string, string>>);
@@ -82,3 +86,20 @@ export interface ConnectedActor<
    */
   events(options?: EventsOptions): AsyncGenerator<StreamedEvent<StreamedFrom<Machine>>, void>;
 }
+
+/** The result of `createHandler` from `synod/http`. */
+export type ServingFunction = ((request: never) => unknown) & Serving<unknown>;
+
+/** The machine and the visible context of each actor that a handler serves, by the name of the machine. */
+export type ActorsOf<Handler extends ServingFunction> = NonNullable<Handler['~actors']>;
+
+/** The result of `connectActor<Handler, Name>`. */
+export type ConnectedActorOf<
+  Handler extends ServingFunction,
+  Name extends keyof ActorsOf<Handler>,
+> = ActorsOf<Handler>[Name] extends {
+  readonly machine: infer Machine extends AnyStateMachine;
+  readonly context: infer View;
+}
+  ? ConnectedActor<Machine, View>
+  : never;

@@ -1,19 +1,25 @@
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
-import type { Failure } from '../protocol.ts';
+import { RELAYED } from '../../actor-system/client/call-limits.ts';
+import { type Failure, MULTIPLEX_HEADER, UNAUTHORIZED_HEADER } from '../protocol.ts';
 import { BadRequestError, PRIVATE_HEADERS } from '../requests.ts';
-import { EventStreams } from './event-streams.ts';
-import { failureOf, Refusal } from './failures.ts';
+import { authorize } from './authorization.ts';
+import { END, failureMessageOf, type Message, stopperOf, streamResponse } from './event-streams.ts';
+import { failureOf, Refusal, RefusedWithResponse } from './failures.ts';
+import { multiplex } from './multiplex.ts';
 import {
-  type ActorCall,
+  type Handler,
   type HandlerOptions,
   type ServedSystem,
   type Settings,
   settingsOf,
+  type Views,
 } from './options.ts';
 import { checkOrigin, preflightResponse } from './origins.ts';
-import { type Call, parseCall, WrongMethodError } from './parse-call.ts';
-import { eventsOf, publicJsonOf, publicSnapshotOf, snapshotsOf } from './sources.ts';
+import { type Call, parseCall, parseSubscriptions } from './parse-call.ts';
+import { checkMethod, methodsOf, routeOf, WrongMethodError } from './routes.ts';
+import { eventsOf, publicJsonOf, snapshotsOf, Viewer } from './sources.ts';
+import { Subscriptions } from './subscriptions.ts';
 
 /**
  * Returns a function that serves the actors of a system to untrusted clients, such as `connectActor` from
@@ -24,78 +30,149 @@ import { eventsOf, publicJsonOf, publicSnapshotOf, snapshotsOf } from './sources
  * @example
  * const handler = createHandler(system, {
  *   basePath: '/actors',
+ *   multiplex: true,
  *   authorize: async ({ request, machine, id }) => machine === 'cart' && id === (await userOf(request)),
  *   view: { cart: ({ context }) => ({ total: context.total }) },
  * });
  * app.all('/actors/*', (c) => handler(c.req.raw));
  */
-export function createHandler<Module>(
+export function createHandler<Module, View extends Views<Module> = Views<Module>>(
   system: ServedSystem<Module>,
-  options: HandlerOptions<NoInfer<Module>>,
-): (request: Request) => Promise<Response> {
+  options: HandlerOptions<NoInfer<Module>, View>,
+): Handler<Module, View> {
   const served = system as unknown as ServedSystem;
-  const settings = settingsOf(served, options as unknown as HandlerOptions);
-  const streams = new EventStreams(settings);
-  const onError = isolatedCallback('onError', settings.onError);
+  const service = new Service(served, settingsOf(served, options as unknown as HandlerOptions));
+  return (request) => service.handle(request);
+}
 
-  return async (request) => {
-    const describe = (thrown: unknown): Failure => failureOf(thrown, (error) => onError(error, request));
+class Service {
+  readonly basePath: string;
+  readonly #system: ServedSystem;
+  readonly #settings: Settings;
+  readonly #subscriptions: Subscriptions;
+  readonly #viewer: Viewer;
+  readonly #onError: Settings['onError'];
+
+  constructor(system: ServedSystem, settings: Settings) {
+    this.basePath = settings.basePath;
+    this.#system = system;
+    this.#settings = settings;
+    this.#subscriptions = new Subscriptions(settings.streamsMax);
+    this.#viewer = new Viewer(settings.view);
+    this.#onError = isolatedCallback('onError', settings.onError);
+  }
+
+  async handle(request: Request): Promise<Response> {
     const headers: Record<string, string> = { ...PRIVATE_HEADERS };
+    if (this.#settings.multiplex) headers[MULTIPLEX_HEADER] = '1';
     let response: Response;
     try {
-      Object.assign(headers, checkOrigin(request, settings.origins));
-      if (request.method === 'OPTIONS' && 'access-control-allow-origin' in headers)
-        response = preflightResponse(request);
-      else {
-        const call = await parseCall(request, served, settings);
-        await authorize(request, call, settings);
-        response = await respond(request, call, describe);
-      }
+      Object.assign(headers, checkOrigin(request, this.#settings.origins));
+      response =
+        request.method === 'OPTIONS' && 'access-control-allow-origin' in headers
+          ? preflightResponse(request)
+          : await this.#route(request);
     } catch (thrown) {
-      const failure = describe(thrown);
+      const failure = this.describe(thrown, request);
       if (thrown instanceof WrongMethodError) headers.allow = thrown.allowed;
-      response = Response.json(failure, { status: failure.error.status });
+      if (thrown instanceof RefusedWithResponse) {
+        headers[UNAUTHORIZED_HEADER] = '1';
+        response = thrown.copy();
+      } else response = Response.json(failure, { status: failure.error.status });
+    }
+    if (request.method === 'HEAD') {
+      void response.body?.cancel().catch(() => {});
+      response = new Response(null, { status: response.status, headers: response.headers });
     }
     for (const [name, value] of Object.entries(headers))
       if (!response.headers.has(name)) response.headers.set(name, value);
     return response;
-  };
+  }
 
-  async function respond(
-    request: Request,
-    call: Call,
-    describe: (thrown: unknown) => Failure,
-  ): Promise<Response> {
+  describe(thrown: unknown, request: Request): Failure {
+    return failureOf(thrown, (error) => this.#onError(error, request));
+  }
+
+  async *follow(request: Request, signal: AbortSignal): AsyncGenerator<Message, boolean> {
+    const route = routeOf(request, this.basePath);
+    if (route.name !== 'snapshots' && route.name !== 'events')
+      throw new BadRequestError(400, 'the path of a subscription must end with /snapshots or /events');
+    const call = await parseCall(request, route, this.#system, this.#settings);
+    const { caller } = await authorize(request, call, this.#settings);
+    return yield* this.#messagesOf(call, caller, signal, true);
+  }
+
+  async #route(request: Request): Promise<Response> {
+    const settings = this.#settings;
+    const route = routeOf(request, this.basePath);
+    if (request.method === 'OPTIONS')
+      return new Response(null, { status: 204, headers: { allow: methodsOf(route) } });
+    // Middleware that guards the exact path must see it. With `multiplex`, only `authorize` can guard an actor.
+    if (route.withoutSlash !== undefined && !settings.multiplex)
+      return new Response(null, { status: 308, headers: { location: route.withoutSlash } });
+    checkMethod(request, route);
+    if (route.name === 'multiplex') {
+      // Unlike 404, this status is not logged as an error by browsers.
+      if (!settings.multiplex) return new Response(null, { status: 204 });
+      const subscriptions = await parseSubscriptions(request, settings);
+      const stopper = stopperOf(request);
+      return streamResponse(multiplex(request, subscriptions, this, stopper.signal), stopper, settings);
+    }
+    const call = await parseCall(request, route, this.#system, settings);
+    const { caller, event } = await authorize(request, call, settings);
     const { actor } = call;
-    const { signal } = request;
-    const probe = (stream: AbortSignal) => actor.getSnapshot({ signal: stream });
-    switch (call.route) {
-      case 'snapshot':
-        return Response.json(publicSnapshotOf(actor, await actor.getSnapshot({ signal }), settings));
-      case 'snapshots':
-        return streams.open(request, snapshotsOf(actor, settings), probe, describe);
-      case 'events':
-        return streams.open(request, eventsOf(actor, call.after), probe, describe);
-      case 'send':
-        await actor.send(call.event, { idempotencyKey: call.idempotencyKey, signal });
-        return Response.json({});
-      case 'request': {
-        const reply = await actor
-          .request(call.event, { idempotencyKey: call.idempotencyKey, signal })
-          .catch((error: unknown) => {
-            throw isSynodError(error) ? error : new Refusal('SYNOD_REQUEST_REJECTED');
-          });
-        return Response.json(publicJsonOf({ reply }, `a reply of ${actor.machine}`));
+    if (call.route === 'snapshot') {
+      const snapshot = await actor.getSnapshot({ signal: request.signal });
+      return Response.json(this.#viewer.jsonOf(actor.machine, snapshot, caller));
+    }
+    if (!('event' in call)) return this.#stream(request, call, caller);
+    // Without the request's signal, a call completes even if its page is reloaded.
+    const options = {
+      idempotencyKey: call.idempotencyKey,
+      [RELAYED]: { caller, event: event && call.original() },
+    };
+    if (call.route === 'send') return actor.send(event ?? call.event, options).then(() => Response.json({}));
+    const reply = await actor.request(event ?? call.event, options).catch((error: unknown) => {
+      throw isSynodError(error) ? error : new Refusal('SYNOD_REQUEST_REJECTED');
+    });
+    return Response.json(publicJsonOf({ reply }, `a reply of ${actor.machine}`));
+  }
+
+  /** The response waits for the first message, so that an earlier error gets its own status. */
+  async #stream(request: Request, call: Call, caller: string | undefined): Promise<Response> {
+    const stopper = stopperOf(request);
+    const messages = this.#messagesOf(call, caller, stopper.signal, false);
+    const first = await messages.next();
+    // This status stops an `EventSource` from reconnecting.
+    if (first.done) return new Response(null, { status: 204 });
+    const describe = (error: unknown): Failure => this.describe(error, request);
+    async function* all(next: IteratorResult<Message, boolean>): AsyncGenerator<Message, void> {
+      try {
+        for (; !next.done; next = await messages.next()) yield next.value;
+        if (next.value) yield END;
+      } catch (error) {
+        yield failureMessageOf(describe(error));
       }
     }
+    return streamResponse(all(first), stopper, this.#settings);
   }
-}
 
-/** @throws BadRequestError unless the application allows the call. */
-async function authorize(request: Request, call: Call, settings: Settings): Promise<void> {
-  const { machine, id } = call.actor;
-  const action = call.route === 'snapshots' ? 'snapshot' : call.route;
-  const event = 'event' in call ? call.event : undefined;
-  const decision: unknown = await settings.authorize({ request, action, machine, id, event } as ActorCall);
-  if (decision !== true) throw new BadRequestError(403, 'the server has not authorized this call');
+  #messagesOf(
+    call: Call,
+    caller: string | undefined,
+    signal: AbortSignal,
+    isMultiplexed: boolean,
+  ): AsyncGenerator<Message, boolean> {
+    const { actor } = call;
+    const source =
+      call.route === 'events'
+        ? eventsOf(actor, call.after)
+        : snapshotsOf(
+            actor,
+            (snapshot) => this.#viewer.messageOf(actor.machine, snapshot, caller),
+            'lastId' in call ? call.lastId : undefined,
+            isMultiplexed,
+          );
+    return this.#subscriptions.follow(actor, source, signal);
+  }
 }

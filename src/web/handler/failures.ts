@@ -1,6 +1,7 @@
 /* What a client learns about an error. The messages of errors can contain user data, addresses and file names. */
-import { isSynodError } from '../../../actors/support/errors.ts';
-import type { Failure } from '../protocol.ts';
+import { isSynodError, type SynodError } from '../../../actors/support/errors.ts';
+import { originOf } from '../../../machines/actor-system/api/responses.ts';
+import { type Failure, UNAUTHORIZED_MESSAGE } from '../protocol.ts';
 import { BadRequestError, statusOf } from '../requests.ts';
 
 const UNAVAILABLE = 'the server is unavailable. Repeat the call later, with the same idempotency key';
@@ -19,6 +20,8 @@ const MESSAGES = {
   SYNOD_MAILBOX_FULL: 'the actor has too many unprocessed events. Repeat the call later',
   SYNOD_OVERLOADED: 'the server has too many calls or streams. Repeat the call later',
   SYNOD_CLOSED: UNAVAILABLE,
+  SYNOD_AUTHORIZE_FAILED:
+    "the server could not check the authorization. Repeat the call later, or see the server's log",
   SYNOD_TIMEOUT: 'the actor has not responded in time. Repeat the call with the same idempotency key',
   SYNOD_RESULT_FORGOTTEN: "the event was accepted, but its reply is lost. Read the actor's snapshot",
   SYNOD_UNSUPPORTED: "the actor system does not support this call. See the server's log",
@@ -43,20 +46,56 @@ const MESSAGE_LENGTH_MAX = 300;
 export class Refusal extends Error {
   readonly code: PublicCode;
 
-  constructor(code: PublicCode) {
-    super(MESSAGES[code]);
+  /** @param options Its `cause` is reported to `onError`. */
+  constructor(code: PublicCode, options?: ErrorOptions) {
+    super(MESSAGES[code], options);
     this.code = code;
   }
 }
 
+/** `authorize` has refused a call with a response of its own. */
+export class RefusedWithResponse extends Error {
+  readonly response: Response;
+
+  constructor(response: Response) {
+    super(UNAUTHORIZED_MESSAGE);
+    this.response = response;
+  }
+
+  /** The application may return the same response again, and its headers may be immutable. */
+  copy(): Response {
+    const { status, headers, bodyUsed } = this.response;
+    return new Response(bodyUsed ? null : this.response.clone().body, {
+      status,
+      headers: new Headers(headers),
+    });
+  }
+}
+
+/** Returns whether an error describes this actor. The message of such an error starts with the actor's name. */
+export function isAbout(error: SynodError, { machine, id }: { machine: string; id: string }): boolean {
+  return [`${machine} '${id}' `, `${machine}/${id} `].some((name) => error.message.startsWith(name));
+}
+
+function codeOf(error: SynodError): string {
+  const origin = originOf(error);
+  if (origin === 'reply') return 'SYNOD_REQUEST_REJECTED';
+  // An unreadable actor has not failed: it continues once fitting code is deployed.
+  if (origin === 'failure' && error.code !== 'SYNOD_ACTOR_UNREADABLE') return 'SYNOD_ACTOR_FAILED';
+  return EQUIVALENTS[error.code] ?? error.code;
+}
+
 /** Returns what the client may see of an error, and reports the errors that need a developer. */
 export function failureOf(thrown: unknown, report: (error: unknown) => void): Failure {
+  if (thrown instanceof RefusedWithResponse)
+    return { error: { code: 'SYNOD_UNAUTHORIZED', message: thrown.message, status: thrown.response.status } };
   if (thrown instanceof BadRequestError) {
     const { code, message, status } = thrown;
     return { error: { code, message: message.slice(0, MESSAGE_LENGTH_MAX), status } };
   }
-  const known = isSynodError(thrown) ? (EQUIVALENTS[thrown.code] ?? thrown.code) : '';
+  const known = isSynodError(thrown) ? codeOf(thrown) : '';
   const code = Object.hasOwn(MESSAGES, known) ? (known as PublicCode) : 'SYNOD_INTERNAL';
-  if (code === 'SYNOD_INTERNAL' || code === 'SYNOD_UNSUPPORTED') report(thrown);
+  if (thrown instanceof Refusal && 'cause' in thrown) report(thrown.cause);
+  else if (code === 'SYNOD_INTERNAL' || code === 'SYNOD_UNSUPPORTED') report(thrown);
   return { error: { code, message: MESSAGES[code], status: statusOf(code) } };
 }

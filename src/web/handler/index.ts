@@ -1,3 +1,12 @@
 /** Serves actors to browsers and other servers, as a function from a `Request` to a `Response`. See docs/web.md. */
+export { allow } from './authorization.ts';
 export { createHandler } from './create-handler.ts';
-export type { ActorCall, HandlerOptions, ServedSystem, Views } from './options.ts';
+export type {
+  ActorCall,
+  Allowed,
+  AllowOptions,
+  Handler,
+  HandlerOptions,
+  ServedSystem,
+  Views,
+} from './options.ts';

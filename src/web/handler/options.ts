@@ -4,6 +4,7 @@ import {
   checkOption,
   checkOptions,
   countMax,
+  flag,
   having,
   listOf,
   milliseconds,
@@ -15,6 +16,7 @@ import {
 } from '../../../actors/support/options.ts';
 import type { MachineName, MachineOf } from '../../actor-system/client/types.ts';
 import type { BaseActorSystem } from '../../actor-system/system/base-actor-system.ts';
+import type { Serving } from '../protocol.ts';
 import { BODY_BYTES_MAX } from '../requests.ts';
 
 /** Any actor system, including one from `connectActorSystem`. */
@@ -39,26 +41,65 @@ export type ActorCall<Module = Record<string, AnyStateMachine>> = {
     }
 );
 
-/** For each machine, a function that returns the context that clients see. */
+/** Options for `allow`. */
+export interface AllowOptions<Event extends EventObject = EventObject> {
+  /** Identifies the user. Each caller has its own idempotency keys, and `view` receives it. */
+  readonly caller?: string | undefined;
+  /** Replaces the client's event. A repeated call is still compared with the event that the client has sent. */
+  readonly event?: Event | undefined;
+}
+
+declare const BRAND: unique symbol;
+
+/** The result of `allow`. */
+export interface Allowed {
+  readonly [BRAND]: true;
+}
+
+type Decision = boolean | Allowed | Response;
+
+/** For each machine, a function that returns the context that clients see. `caller` comes from `allow`. */
 export type Views<Module> = {
-  readonly [Name in MachineName<Module>]?: (snapshot: SnapshotFrom<MachineOf<Module, Name>>) => object;
+  readonly [Name in MachineName<Module>]?: (
+    snapshot: SnapshotFrom<MachineOf<Module, Name>>,
+    caller: string | undefined,
+  ) => object;
 };
 
+/** The result of `createHandler`. Pass its type to `connectActor`, which then knows the machines and their views. */
+export type Handler<Module = Record<string, AnyStateMachine>, View = Views<Module>> = ((
+  request: Request,
+) => Promise<Response>) &
+  Serving<{
+    readonly [Name in MachineName<Module>]: {
+      readonly machine: MachineOf<Module, Name>;
+      readonly context: View extends Record<Name, (...args: never) => infer Context> ? Context : object;
+    };
+  }>;
+
 /** Options for `createHandler`. */
-export interface HandlerOptions<Module = Record<string, AnyStateMachine>> {
+export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View = Views<Module>> {
   /** The path at which the handler is mounted, such as `/api/actors`. Defaults to `/`. */
   readonly basePath?: string;
-  /** Decides every call. Only `true` allows it. */
-  readonly authorize: (call: ActorCall<Module>) => boolean | Promise<boolean>;
+  /**
+   * Decides every call. Only `true` and the result of `allow` allow it. A `Response` with a status of 400 or above is
+   * sent as the refusal. If the function throws, the client repeats the call.
+   */
+  readonly authorize: (call: ActorCall<Module>) => Decision | Promise<Decision>;
+  /**
+   * Lets a client follow many actors on one connection. Its path names no actor, so only `authorize`, and no middleware,
+   * can then decide who may follow which actor. Defaults to `false`.
+   */
+  readonly multiplex?: boolean;
   /** Clients see an empty context for a machine that has no view. */
-  readonly view?: Views<Module>;
+  readonly view?: View & { readonly [Name in keyof View]: Name extends keyof Module ? unknown : never };
   /** Other origins whose pages may call the handler, with their cookies, such as `https://app.example.com`. */
   readonly origins?: readonly string[];
-  /** Called with each unexpected error, of which the client sees only `SYNOD_INTERNAL`. Defaults to `console.error`. */
+  /** Called with each unexpected error, of which the client sees only a code. Defaults to `console.error`. */
   readonly onError?: (error: unknown, request: Request) => void;
   /** The size limit of a request body. Defaults to 1 MiB. */
   readonly bodyBytesMax?: number;
-  /** How many streams may be open at once. Defaults to 10,000. */
+  /** How many streams may be open at once, counting each subscription of a multiplexed one. Defaults to 10,000. */
   readonly streamsMax?: number;
   /** How long a stream lasts before its client must reconnect and be authorized again. Defaults to 300,000. */
   readonly streamMs?: number;
@@ -70,6 +111,7 @@ export type Settings = Required<HandlerOptions>;
 
 const DEFAULTS: Omit<Settings, 'authorize'> = {
   basePath: '/',
+  multiplex: false,
   view: {},
   origins: [],
   onError: (error) => console.error(error),
@@ -91,6 +133,7 @@ const OPTIONS = required(
       ...callback,
       expected: 'a function that returns true for each call that it allows',
     }),
+    multiplex: flag,
     view: object,
     origins: listOf(
       "origins without a path, such as 'https://app.example.com'",

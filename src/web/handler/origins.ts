@@ -1,3 +1,4 @@
+import { MULTIPLEX_HEADER, UNAUTHORIZED_HEADER } from '../protocol.ts';
 import { BadRequestError } from '../requests.ts';
 
 /**
@@ -7,7 +8,11 @@ import { BadRequestError } from '../requests.ts';
 export function checkOrigin({ headers, url }: Request, origins: readonly string[]): Record<string, string> {
   const origin = headers.get('origin');
   if (origin !== null && origins.includes(origin))
-    return { 'access-control-allow-origin': origin, 'access-control-allow-credentials': 'true' };
+    return {
+      'access-control-allow-origin': origin,
+      'access-control-allow-credentials': 'true',
+      'access-control-expose-headers': `${MULTIPLEX_HEADER}, ${UNAUTHORIZED_HEADER}`,
+    };
   // A page cannot set this header, and it stays correct behind a proxy that rewrites the host. Browsers send it only to
   // HTTPS sites and to localhost.
   const site = headers.get('sec-fetch-site');
@@ -17,9 +22,12 @@ export function checkOrigin({ headers, url }: Request, origins: readonly string[
         [headers.get('host'), new URL(url).host].includes(origin.replace(/^https?:\/\//, ''))
       : site === 'same-origin' || site === 'none';
   if (isOwn) return {};
+  const remedy = `add ${origin ?? 'its origin'} to the handler's origins`;
   throw new BadRequestError(
     403,
-    "pages of another origin are not allowed, unless it is in the handler's origins",
+    site === null
+      ? `the page's origin differs from the Host header. If a reverse proxy rewrites Host, make it pass the header on, with its port. Otherwise, ${remedy}`
+      : `the page has another origin than the handler. To allow it, ${remedy}`,
   );
 }
 
@@ -28,7 +36,7 @@ export function preflightResponse({ headers }: Request): Response {
   return new Response(null, {
     status: 204,
     headers: {
-      'access-control-allow-methods': 'GET, POST',
+      'access-control-allow-methods': 'GET, HEAD, POST',
       'access-control-allow-headers': headers.get('access-control-request-headers') ?? '',
       'access-control-max-age': '600',
     },

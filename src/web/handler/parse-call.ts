@@ -6,30 +6,26 @@ import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
 import { IDEMPOTENCY_KEY_RULE } from '../../actor-system/client/call-limits.ts';
 import type { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { jsonReader, matching, TAGS } from '../json.ts';
+import { SUBSCRIPTIONS_MAX, type SubscriptionRequest } from '../protocol.ts';
 import { BadRequestError, bodyOf, checkBodySize, eventCheck, keyInHeader } from '../requests.ts';
 import type { ServedSystem, Settings } from './options.ts';
+import type { ActorRoute } from './routes.ts';
 
 export type Call = { readonly actor: ActorReference } & (
-  | { readonly route: 'snapshot' | 'snapshots' }
+  | { readonly route: 'snapshot' }
+  | { readonly route: 'snapshots'; readonly lastId: string | undefined }
   | { readonly route: 'events'; readonly after: number | undefined }
   | {
       readonly route: 'send' | 'request';
       readonly event: EventObject;
+      /** Returns the event as it was sent, even if `authorize` has modified it. */
+      readonly original: () => unknown;
       readonly idempotencyKey: string | undefined;
     }
 );
 
-/** The path exists, but not for the method of the request. */
-export class WrongMethodError extends BadRequestError {
-  readonly allowed: string;
-
-  constructor(allowed: string) {
-    super(405, `this path needs the method ${allowed}`);
-    this.allowed = allowed;
-  }
-}
-
-const PATH = /^([^/]+)\/([^/]+)(?:\/(snapshots|events|send|request))?$/;
+/** Fits the most subscriptions with the longest ids. */
+const SUBSCRIPTIONS_BYTES_MAX = 2 * 1024 * 1024;
 
 const checkEvent = eventCheck('xstate.', 'synod.');
 
@@ -49,38 +45,42 @@ const readEvent = jsonReader({
 });
 
 /** @throws BadRequestError if the request is malformed or exceeds a limit. */
-export async function parseCall(request: Request, system: ServedSystem, settings: Settings): Promise<Call> {
-  const { pathname, searchParams } = new URL(request.url);
-  const { basePath } = settings;
-  const [, machine, id, last] =
-    (pathname.startsWith(basePath) && PATH.exec(pathname.slice(basePath.length))) || [];
-  if (machine === undefined || id === undefined)
-    throw new BadRequestError(
-      404,
-      `unknown path ${pathname}; use ${basePath}MACHINE/ID, optionally followed by /snapshots, /events, /send or /request`,
-    );
-  const route = (last ?? 'snapshot') as Call['route'];
-  const method = route === 'send' || route === 'request' ? 'POST' : 'GET';
-  if (request.method !== method) throw new WrongMethodError(method);
+export async function parseCall(
+  request: Request,
+  { name: route, machine, id }: ActorRoute,
+  system: ServedSystem,
+  settings: Settings,
+): Promise<Call> {
   try {
     const actor = actorOf(system, decoded(machine), decoded(id));
-    if (route === 'snapshot' || route === 'snapshots') return { actor, route };
+    const lastId = request.headers.get('last-event-id') ?? undefined;
+    if (route === 'snapshot') return { actor, route };
+    if (route === 'snapshots') return { actor, route, lastId };
     // When an `EventSource` reconnects, its URL still has the first offset.
     if (route === 'events')
-      return {
-        actor,
-        route,
-        after: offsetOf(request.headers.get('last-event-id') ?? searchParams.get('after')),
-      };
+      return { actor, route, after: offsetOf(lastId ?? new URL(request.url).searchParams.get('after')) };
     const header = request.headers.get('idempotency-key');
     const idempotencyKey = header === null ? undefined : keyInHeader(header);
     checkOption(IDEMPOTENCY_KEY_RULE, idempotencyKey, 'Idempotency-Key');
-    const event = readEvent(await jsonOf(request, settings), 'event');
+    const json = await jsonOf(request, settings.bodyBytesMax, settings.stallMs);
+    const event = readEvent(json, 'event') as EventObject;
     checkEvent(event);
-    return { actor, route, event: event as EventObject, idempotencyKey };
+    return { actor, route, event, original: () => readEvent(json, 'event'), idempotencyKey };
   } catch (error) {
     throw error instanceof BadOptionError ? new BadRequestError(400, error.message) : error;
   }
+}
+
+/** @throws BadRequestError if the body of a request for a multiplexed stream is malformed or exceeds a limit. */
+export async function parseSubscriptions(
+  request: Request,
+  { stallMs }: Settings,
+): Promise<SubscriptionRequest[]> {
+  const list = await jsonOf(request, SUBSCRIPTIONS_BYTES_MAX, stallMs);
+  const isValid = (item: Partial<SubscriptionRequest> | null): boolean =>
+    typeof item?.path === 'string' && (item.lastId === undefined || matching(/^[!-~]+$/)(item.lastId));
+  if (Array.isArray(list) && list.length <= SUBSCRIPTIONS_MAX && list.every(isValid)) return list;
+  throw new BadRequestError(400, `the body must be an array of up to ${SUBSCRIPTIONS_MAX} { path, lastId }`);
 }
 
 function decoded(segment: string): string {
@@ -114,13 +114,13 @@ function abbreviated(path: string): string {
   return path.length > 80 ? `${path.slice(0, 80)}…` : path;
 }
 
-async function jsonOf(request: Request, { bodyBytesMax, stallMs }: Settings): Promise<unknown> {
+async function jsonOf(request: Request, bodyBytesMax: number, stallMs: number): Promise<unknown> {
   // A form cannot have this type, and a page of another origin must ask before it uses it.
   if (!/^application\/json\s*(;|$)/i.test(request.headers.get('content-type') ?? ''))
     throw new BadRequestError(415, 'the Content-Type must be application/json');
   checkBodySize(Number(request.headers.get('content-length')), bodyBytesMax);
   const reader = request.body?.getReader();
-  if (reader === undefined) throw new BadRequestError(400, 'the request needs an event as its body');
+  if (reader === undefined) throw new BadRequestError(400, 'the request needs a body');
   // Cancelling the body would make some servers close the connection before they have sent the refusal.
   const chunks = {
     [Symbol.asyncIterator]: () => ({

@@ -1,16 +1,24 @@
 /* The messages of the two streams of an actor. */
+import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import type { AnyMachineSnapshot } from 'xstate';
 import { BadOptionError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
 import type { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { type Json, toPublicJson } from '../json.ts';
 import type { PublicSnapshot } from '../protocol.ts';
-import { messageOf, type Source } from './event-streams.ts';
-import { Refusal } from './failures.ts';
+import { dataOf, type Message, positionAt } from './event-streams.ts';
+import { isAbout, Refusal } from './failures.ts';
 import type { Settings } from './options.ts';
 
 /** A client that falls further behind misses the oldest snapshots. */
 const QUEUED_SNAPSHOTS_MAX = 16;
+const ID_BYTES = 12;
+
+/**
+ * Yields the messages of a stream, and returns true if the actor has finished. A source ends soon after its signal is
+ * aborted.
+ */
+export type Source = (signal: AbortSignal) => AsyncGenerator<Message, boolean>;
 
 /** @param name What the value is, for the server's log. */
 export function publicJsonOf(value: unknown, name: string): Json {
@@ -20,21 +28,49 @@ export function publicJsonOf(value: unknown, name: string): Json {
   );
 }
 
-export function publicSnapshotOf(
-  { machine }: ActorReference,
-  snapshot: AnyMachineSnapshot,
-  { view }: Settings,
-): Json {
-  const { value, status, tags } = snapshot;
-  // An actor that has failed at its start has no context.
-  const hasContext = status !== 'error' || Object.keys(snapshot.context ?? {}).length > 0;
-  const select = hasContext && Object.hasOwn(view, machine) ? view[machine] : undefined;
-  const context = select?.(snapshot) ?? {};
-  const visible = { value, status, tags: [...tags], context } as PublicSnapshot;
-  return publicJsonOf(visible, `the result of view.${machine}`);
+/** Applies the views of a handler. */
+export class Viewer {
+  readonly #views: Settings['view'];
+  /** The subscriptions of an actor receive the same snapshot object, so they can share its message too. */
+  readonly #last = new WeakMap<AnyMachineSnapshot, { caller: string | undefined; message: Message }>();
+
+  constructor(views: Settings['view']) {
+    this.#views = views;
+  }
+
+  jsonOf(machine: string, snapshot: AnyMachineSnapshot, caller: string | undefined): Json {
+    const { value, status, tags } = snapshot;
+    // An actor that has failed at its start has no context.
+    const hasContext = status !== 'error' || Object.keys(snapshot.context ?? {}).length > 0;
+    const select = hasContext && Object.hasOwn(this.#views, machine) ? this.#views[machine] : undefined;
+    const context = select?.(snapshot, caller) ?? {};
+    const visible = { value, status, tags: [...tags], context } as PublicSnapshot;
+    return publicJsonOf(visible, `the result of view.${machine}`);
+  }
+
+  /** The id is a hash of what the client sees. A revision would reveal that something private has changed. */
+  messageOf(machine: string, snapshot: AnyMachineSnapshot, caller: string | undefined): Message {
+    const last = this.#last.get(snapshot);
+    if (last !== undefined && last.caller === caller) return last.message;
+    const data = dataOf(this.jsonOf(machine, snapshot, caller));
+    const message = last?.message.data.equals(data)
+      ? last.message
+      : { id: createHash('sha256').update(data).digest().toString('base64url', 0, ID_BYTES), data };
+    this.#last.set(snapshot, { caller, message });
+    return message;
+  }
 }
 
-export function snapshotsOf(actor: ActorReference, settings: Settings): Source {
+/**
+ * @param lastId The id of the snapshot that the client has.
+ * @param isMultiplexed Otherwise, only the final snapshot has an id, and a client always gets an active one again.
+ */
+export function snapshotsOf(
+  actor: ActorReference,
+  messageOf: (snapshot: AnyMachineSnapshot) => Message,
+  lastId: string | undefined,
+  isMultiplexed: boolean,
+): Source {
   return async function* (signal) {
     const queue: AnyMachineSnapshot[] = [];
     let end: { readonly error?: unknown } | undefined;
@@ -43,26 +79,35 @@ export function snapshotsOf(actor: ActorReference, settings: Settings): Source {
       end = reason;
       wake();
     };
-    signal.addEventListener('abort', () => wake());
     const subscription = actor.subscribe({
       next(snapshot) {
         if (queue.push(snapshot) > QUEUED_SNAPSHOTS_MAX) queue.shift();
         wake();
       },
-      error: (error) => finish({ error: isAboutActor(error) ? error : new Refusal('SYNOD_ACTOR_FAILED') }),
-      // After a deletion, or when the system closes, the client's next request learns which it was.
+      // Any other error is what the machine has thrown.
+      error: (error) =>
+        finish({
+          error: isSynodError(error) && isAbout(error, actor) ? error : new Refusal('SYNOD_ACTOR_FAILED'),
+        }),
+      // After a deletion, or when the system closes, the next subscription learns which it was.
       complete: () => finish({}),
     });
+    signal.addEventListener('abort', () => wake());
     try {
       let previous: string | undefined;
       while (!signal.aborted) {
         const snapshot = queue.shift();
         if (snapshot !== undefined) {
-          const message = messageOf(publicSnapshotOf(actor, snapshot, settings));
-          // A repetition would reveal that something private has changed.
-          if (message !== previous) yield message;
-          if (snapshot.status === 'done') return true;
-          previous = message;
+          const { id, data } = messageOf(snapshot);
+          const isFinal = snapshot.status === 'done';
+          const isKnown = id === (previous ?? lastId);
+          if (isKnown && isFinal) return true;
+          if (id !== previous) {
+            if (isKnown && isMultiplexed) yield positionAt(id!);
+            else yield { id: isFinal || isMultiplexed ? id : undefined, data };
+          }
+          if (isFinal) return true;
+          previous = id;
         } else if (end === undefined) await new Promise<void>((resolve) => (wake = resolve));
         else if ('error' in end) throw end.error;
         else break;
@@ -72,11 +117,6 @@ export function snapshotsOf(actor: ActorReference, settings: Settings): Source {
       subscription.unsubscribe();
     }
   };
-}
-
-/** Returns whether a subscription's error says that the actor is unavailable. Any other is what its machine threw. */
-function isAboutActor(error: unknown): boolean {
-  return isSynodError(error) && ['SYNOD_NO_SUCH_ACTOR', 'SYNOD_ACTOR_UNREADABLE'].includes(error.code);
 }
 
 export function eventsOf(actor: ActorReference, after: number | undefined): Source {
@@ -89,13 +129,12 @@ export function eventsOf(actor: ActorReference, after: number | undefined): Sour
       await Promise.race([opened, first]);
       // If there are events already, or the stream has ended, `first` settles without any I/O. Otherwise the client
       // needs the position, or it could not notice that it has missed events while it reconnected.
-      if ((await Promise.race([first, setImmediate('idle')])) === 'idle')
-        yield `event: position\n${messageOf({}, await opened)}`;
+      if ((await Promise.race([first, setImmediate('idle')])) === 'idle') yield positionAt(`${await opened}`);
       // Unlike an unexpected error, this one makes the client stop reconnecting.
       const invalid = (expected: string): Error =>
         new SynodError('SYNOD_UNSUPPORTED', `an emitted event of ${actor.machine}: expected ${expected}`);
       for (let next = await first; !next.done; next = await events.next())
-        yield messageOf(toPublicJson(next.value, invalid), next.value.offset);
+        yield { id: `${next.value.offset}`, data: dataOf(toPublicJson(next.value, invalid)) };
       return true;
     } finally {
       void events.return();

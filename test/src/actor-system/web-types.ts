@@ -1,8 +1,8 @@
 /* Compiled, but never run: see types.slow.test.ts. */
 import { useSelector } from '@xstate/react';
 import { connectActorSystem, createActorSystem } from 'synod';
-import { connectActor } from 'synod/browser';
-import { createHandler } from 'synod/http';
+import { type ConnectedActorOf, connectActor } from 'synod/browser';
+import { allow, createHandler, type HandlerOptions } from 'synod/http';
 import { type AnyActorRef, waitFor } from 'xstate';
 import type * as machines from '../web/machines.ts';
 
@@ -49,3 +49,43 @@ viewed.getSnapshot().context.count satisfies number | undefined;
 viewed.getSnapshot().context.secret;
 await connectActor(options).send({ type: 'anything', at: 1 });
 connectActor(options).getSnapshot().matches('anything');
+
+const handler = createHandler(system, {
+  multiplex: true,
+  authorize: ({ event }) =>
+    event?.type === 'pay'
+      ? new Response(null, { status: 401 })
+      : allow({ caller: 'anna', event: event && { ...event, by: 1 } }),
+  view: { cart: ({ context }, caller) => ({ count: context.items.length, isOwn: caller === 'anna' }) },
+});
+// @ts-expect-error The module has no such machine.
+createHandler(system, { authorize: () => true, view: { cart: () => ({}), carts: () => ({}) } });
+// @ts-expect-error Only the result of `allow` allows a call.
+createHandler(system, { authorize: () => ({ caller: 'anna' }) });
+createHandler<Machines>(system, {
+  authorize: () => allow({ event: { type: 'add', item: 1 } }),
+  view: { cart: ({ context }) => context },
+});
+({
+  authorize: () => true,
+  view: { cart: ({ context }) => context.items },
+}) satisfies HandlerOptions<Machines>;
+
+const served = connectActor<typeof handler, 'cart'>({ ...options, machine: 'cart' });
+served satisfies ConnectedActorOf<typeof handler, 'cart'>;
+served.getSnapshot().context satisfies { count?: number; isOwn?: boolean };
+served.getSnapshot().context.count satisfies number | undefined;
+// @ts-expect-error The view hides it.
+served.getSnapshot().context.items;
+// @ts-expect-error The event lacks its item.
+await served.send({ type: 'add' });
+// @ts-expect-error The machine has no such state.
+useSelector(served, ({ matches }) => matches('shipped'));
+// @ts-expect-error The state has no such child.
+served.getSnapshot().matches({ paying: 'cash' });
+// @ts-expect-error The handler has no such machine.
+connectActor<typeof handler, 'order'>({ ...options, machine: 'order' });
+// @ts-expect-error The option names another machine.
+connectActor<typeof handler, 'cart'>({ ...options, machine: 'vault' });
+// @ts-expect-error A machine without a view has an empty context.
+connectActor<typeof handler, 'vault'>({ ...options, machine: 'vault' }).getSnapshot().context.secret;

@@ -205,10 +205,7 @@ describe('connectActor', () => {
 
   it('rejects a refused call immediately, and continues with the next', async () => {
     let posts = 0;
-    const handler = serve(system(), {
-      authorize: ({ event }) => event?.type !== 'pay' || expect.fail(),
-      onError() {},
-    });
+    const handler = serve(system(), { authorize: ({ event }) => event?.type !== 'pay' });
     const actor = connect((await newCart()).id, (request) => {
       if (request.method === 'POST') posts++;
       return handler(request);
@@ -227,7 +224,7 @@ describe('connectActor', () => {
     expect([await Promise.all(calls), posts]).to.deep.equal([
       [
         'SYNOD_BAD_REQUEST',
-        'SYNOD_INTERNAL',
+        'SYNOD_UNAUTHORIZED',
         'SYNOD_BAD_OPTION',
         'SYNOD_BAD_OPTION',
         'SYNOD_REQUEST_REJECTED',

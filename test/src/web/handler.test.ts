@@ -193,8 +193,8 @@ describe('createHandler', () => {
       'an unknown route': [() => post('cart/c/delete', {}), 404, 'unknown path'],
       'an unknown machine': [() => get('constructor/c'), 404, 'unknown machine'],
       'an export that is not a machine': [() => get('SECRET/c'), 404, 'unknown machine'],
-      'a GET that sends': [() => get('cart/c/send'), 405, 'POST'],
-      'a POST that reads': [() => post('cart/c', ADD), 405, 'GET'],
+      'a GET that sends': [() => get('cart/c/send'), 405, 'POST, OPTIONS'],
+      'a POST that reads': [() => post('cart/c', ADD), 405, 'GET, HEAD, OPTIONS'],
       'a malformed id': [() => get('cart/%ff'), 400, 'percent-encoded'],
       'a long id': [() => get(`cart/${'x'.repeat(513)}`), 400, 'id: expected'],
       'a malformed offset': [() => get('cart/c/events', { 'last-event-id': '1e3' }), 400, 'offset'],
@@ -308,7 +308,6 @@ describe('createHandler', () => {
       const cycle: unknown[] = [];
       cycle.push(cycle);
       const CAUSES = [
-        [{ authorize: fail }, SECRET],
         [{ view: { cart: fail } }, SECRET],
         [{ view: { cart: async () => ({}) } }, 'the result of view.cart: expected data, not a promise'],
         [{ view: { cart: () => ({ cycle }) } }, 'no cycle'],
