@@ -8,6 +8,7 @@ import { withExtraCertificates } from './extra-certificates.ts';
 import { ROOT } from './files.ts';
 import { needsNetworkNamespace, withOnlyLoopback } from './network-namespace.ts';
 import { installPackage, packPackage } from './packed-package.ts';
+import { usePostgres } from './postgres-server.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 
 const root = fileURLToPath(ROOT);
@@ -20,7 +21,9 @@ function copyPackages(linked: string, project: string): void {
   );
   const paths = Object.entries(lock.packages)
     .filter(
-      ([path, { dev }]) => path.startsWith('node_modules/') && (!dev || /\/@?(esbuild|xstate)\b/.test(path)),
+      ([path, { dev }]) =>
+        path.startsWith('node_modules/') &&
+        (!dev || /\/@?(esbuild|xstate|pg|pgpass|postgres|split2|xtend)\b/.test(path)),
     )
     .map(([path]) => path);
   for (const path of ['node_modules/synod', ...paths])
@@ -34,6 +37,7 @@ describe('the packed package in a framework', () => {
     needsNetworkNamespace(this);
   });
 
+  const postgres = usePostgres({ unix_socket_directories: '.' });
   const folder = useFolderOnce(async (parent) => {
     const tarball = packPackage(parent);
     const filter = (path: string): boolean => basename(path) !== 'node_modules';
@@ -63,8 +67,12 @@ describe('the packed package in a framework', () => {
     run('next', 'check.js', 'reload');
   });
 
-  it('builds with Next.js without opening the data, and runs from a copy of the standalone output', () => {
-    run('next', 'check.js', 'standalone');
+  it('streams snapshots from Next.js on PostgreSQL, also after a hot reload', () => {
+    run('next', 'check.js', 'reload', postgres().socketUrl, postgres().newSchema());
+  });
+
+  it('builds with Next.js without opening the data, and runs the standalone output on a folder and on PostgreSQL', () => {
+    run('next', 'check.js', 'standalone', postgres().socketUrl, postgres().newSchema());
   });
 
   it("serves the README's live page from Hono, and applies an event that was sent during a restart", () => {

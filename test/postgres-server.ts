@@ -82,7 +82,7 @@ export class PostgresServer implements AsyncDisposable {
     await server.run('initdb', '-D', server.#data, ...flags);
     writeFileSync(
       join(server.#data, 'pg_hba.conf'),
-      'host all secured 127.0.0.1/32 scram-sha-256\nhost all,replication all 127.0.0.1/32 trust\n',
+      'host all secured 127.0.0.1/32 scram-sha-256\nhost all,replication all 127.0.0.1/32 trust\nlocal all all trust\n',
     );
     // The tests crash the server but never the host, so what the server has written survives without fsync.
     const all = { listen_addresses: '127.0.0.1', unix_socket_directories: '', fsync: 'off', ...settings };
@@ -99,6 +99,11 @@ export class PostgresServer implements AsyncDisposable {
   /** The superuser's connection string. */
   get url(): string {
     return `postgres://postgres@127.0.0.1:${this.#port}/postgres`;
+  }
+
+  /** A connection string that works in other network namespaces too. It needs `unix_socket_directories: '.'`. */
+  get socketUrl(): string {
+    return `postgres://postgres@${encodeURIComponent(this.#data)}:${this.#port}/postgres`;
   }
 
   /** Returns an unused schema name. The schema is not created. */

@@ -4,47 +4,16 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { createElement } from 'react';
 import { renderToString } from 'react-dom/server';
-import { type ConnectActorOptions, type ConnectedActor, connectActor } from 'synod/browser';
+import { connectActor } from 'synod/browser';
 import { Actor, createActor, createMachine, sendTo, waitFor } from 'xstate';
 import { isLong } from '../../long.ts';
 import { codeOf, rejectionOf, until } from '../actor-system/harness.ts';
-import type { cart } from './machines.ts';
+import { type Cart, cutAfter, isOpen, unreachable, useClients } from './clients.ts';
 import { all, BASE, EVENTS_MAX, type Handler, serve, useSystem } from './served.ts';
-
-type Cart = ConnectedActor<typeof cart, { items: unknown[] }>;
-
-const isOpen = (actor: Cart) => waitFor(actor, ({ connection }) => connection === 'open');
-const unreachable = () => Promise.reject(new TypeError('fetch failed'));
-
-/** Returns a response whose body fails after a number of bytes. */
-function cutAfter(response: Response, bytes: number): Response {
-  let left = bytes;
-  const cut = new TransformStream<Uint8Array, Uint8Array>({
-    transform(chunk, controller) {
-      controller.enqueue(chunk.subarray(0, left));
-      left -= chunk.byteLength;
-      if (left <= 0) controller.error(new TypeError('terminated'));
-    },
-  });
-  return new Response(response.body?.pipeThrough(cut), response);
-}
 
 describe('connectActor', () => {
   const { system, newCart } = useSystem();
-  const connected: Cart[] = [];
-  afterEach(() => {
-    for (const actor of connected.splice(0)) actor.stop();
-  });
-
-  function connect(
-    id: string,
-    handler: Handler = serve(system()),
-    options: Partial<ConnectActorOptions> = {},
-  ): Cart {
-    const fetch = (url: string, init: RequestInit) => handler(new Request(url, init));
-    connected.push(connectActor({ url: BASE, machine: 'cart', id, fetch, ...options }));
-    return connected.at(-1)!;
-  }
+  const connect = useClients(() => serve(system()));
 
   it('keeps an idle stream while its heartbeats arrive, and gives it up after 30 s of silence', async () => {
     await system().start('cart', { id: 'idle' });
@@ -329,6 +298,16 @@ describe('connectActor', () => {
     expect(renderToString(createElement(Status))).to.equal('connecting');
     expect(() => actor.subscribe({})).to.throw('url: expected');
     expect(await codeOf(actor.send({ type: 'pay' }))).to.equal('SYNOD_BAD_OPTION');
+  });
+
+  it('renders the initial snapshot on a server after it has connected, without hiding the current one from others', async () => {
+    const actor = connect((await newCart()).id);
+    await until(() => actor.getSnapshot().connection === 'open');
+    expect(actor.getSnapshot()).to.include({ status: 'active', value: 'open' });
+    const Status = () => useSelector(actor, ({ connection }) => connection);
+    expect(renderToString(createElement(Status))).to.equal('connecting');
+    actor.subscribe({});
+    expect(renderToString(createElement(Status))).to.equal('open');
   });
 
   it('rejects invalid options, and on()', () => {

@@ -78,6 +78,49 @@ describe('createHandler', () => {
     expect(await response.json()).to.deep.equal({ reply: 1 });
   });
 
+  describe('conventions', () => {
+    const call = (method: string, path: string) => new Request(`${BASE}/${path}`, { method });
+
+    it('responds to HEAD as to GET, without a body and without keeping a stream', async () => {
+      const { id } = await newCart();
+      const handler = serve(system(), { streamsMax: 1, authorize: (call) => call.id !== 'private' });
+      for (const path of [id, `${id}/snapshots`, `${id}/events`, 'absent', 'private']) {
+        const head = await handler(call('HEAD', `cart/${path}`));
+        const full = await handler(call('GET', `cart/${path}`));
+        expect([head.status, [...head.headers], head.body], path).to.deep.equal([
+          full.status,
+          [...full.headers],
+          null,
+        ]);
+        await full.body!.cancel();
+      }
+    });
+
+    it('lists the methods of a path for OPTIONS, without calling authorize', async () => {
+      const handler = serve(system(), { authorize: () => false });
+      for (const [path, allowed] of [
+        ['cart/c', 'GET, HEAD, OPTIONS'],
+        ['cart/c/send/', 'POST, OPTIONS'],
+      ] as const) {
+        const { status, headers } = await handler(call('OPTIONS', path));
+        expect([status, headers.get('allow')]).to.deep.equal([204, allowed]);
+      }
+    });
+
+    it('redirects a trailing slash past middleware, and ignores it with multiplex', async () => {
+      const { id } = await newCart();
+      for (const path of [id, `${id}/events`]) {
+        const request = get(`cart/${path}/?after=0`);
+        const { status, headers } = await serve(system())(request);
+        expect([status, new URL(headers.get('location')!, request.url).href]).to.deep.equal([
+          308,
+          `${BASE}/cart/${path}?after=0`,
+        ]);
+        expect(await outcomeOf(serve(system(), { multiplex: true })(request))).to.equal('200');
+      }
+    });
+  });
+
   describe('authorization', () => {
     const everyRoute = (id: string) => [
       ...['', '/snapshots', '/events'].map((route) => get(`cart/${id}${route}`)),
@@ -155,6 +198,17 @@ describe('createHandler', () => {
         );
         expect((await cart.getSnapshot()).context.items).to.have.length(outcome === '200' ? 1 : 0);
       });
+
+    it('blames a proxy only if the Host header has decided', async () => {
+      const messageOf = async (headers: Record<string, string>) =>
+        (await serve(system())(post('cart/c/send', ADD, { origin: OTHER, ...headers }))).text();
+      expect(await messageOf({}))
+        .to.include('reverse proxy')
+        .and.include(`add ${OTHER} to`);
+      expect(await messageOf({ 'sec-fetch-site': 'cross-site' }))
+        .to.include(`add ${OTHER} to`)
+        .and.not.include('proxy');
+    });
 
     it('allows the listed origins, with a preflight and readable errors', async () => {
       const handler = serve(system(), { origins: [OTHER] });

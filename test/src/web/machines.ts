@@ -1,5 +1,5 @@
-import { reply, replyWithError } from 'synod/actor';
-import { assign, emit, enqueueActions, setup } from 'xstate';
+import { actorOf, fromRequest, reply, replyWithError } from 'synod/actor';
+import { type AnyActorRef, assign, type EventObject, emit, enqueueActions, setup } from 'xstate';
 
 export const SECRET = 'hunter2';
 
@@ -78,5 +78,40 @@ export const vault = setup({}).createMachine({
 export const broken = setup({}).createMachine({
   context: () => {
     throw new Error(SECRET);
+  },
+});
+
+const askMissingCart = {
+  src: 'ask',
+  input: ({ self }: { self: AnyActorRef }) => ({
+    to: actorOf(self, 'cart', 'missing'),
+    event: { type: 'count' },
+  }),
+} as const;
+
+/** Replies or fails with the error of a cart that does not exist. */
+export const relay = setup({
+  types: { context: {} as { request?: EventObject } },
+  actors: { ask: fromRequest() },
+}).createMachine({
+  context: {},
+  initial: 'idle',
+  states: {
+    idle: {
+      on: {
+        pass: { target: 'passing', actions: assign({ request: ({ event }) => event }) },
+        fail: 'failing',
+      },
+    },
+    passing: {
+      invoke: {
+        ...askMissingCart,
+        onError: {
+          target: 'idle',
+          actions: ({ context, event }) => replyWithError(context.request!, event.error),
+        },
+      },
+    },
+    failing: { invoke: askMissingCart },
   },
 });

@@ -115,7 +115,7 @@ describe('the parsing of createHandler', () => {
         const response = await handler(new Request(url, init));
         statuses.add(response.status);
         expect(response.status).to.be.below(500);
-        if (response.status < 400) return response.body?.cancel();
+        if (response.status < 400 || init.method === 'HEAD') return response.body?.cancel();
         const text = await response.text();
         expect(text).to.have.length.below(2000).and.not.include(SECRET);
         expect(JSON.parse(text).error).to.have.keys('code', 'message', 'status');

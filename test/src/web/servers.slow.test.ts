@@ -68,6 +68,25 @@ for (const [name, mount] of Object.entries(SERVERS))
       });
     });
 
+    it('passes on HEAD, OPTIONS, a trailing slash and a multiplexed stream', async () => {
+      const { id } = await newCart();
+      for (const multiplex of [false, true]) {
+        using server = await listening(await mount(serve(system(), { multiplex })));
+        const url = `${server.url}/api/actors`;
+        for (const [method, suffix, outcome] of [
+          ['HEAD', '', '200'],
+          ['HEAD', '/events', '200'],
+          ['OPTIONS', '/send', '204'],
+          ['GET', '/', '200'],
+        ] as const)
+          expect(await outcomeOf(fetch(`${url}/cart/${id}${suffix}`, { method })), method + suffix).to.equal(
+            outcome,
+          );
+        const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '[]' };
+        expect(await outcomeOf(fetch(`${url}/streams`, init))).to.equal(multiplex ? '200' : '204');
+      }
+    });
+
     it('drops a socket that does not read', async () => {
       const cart = await newCart();
       using server = await listening(await mount(serve(system(), { streamsMax: 1, stallMs: 300 })));

@@ -75,6 +75,32 @@ describe('the streams of createHandler', () => {
     ]);
   });
 
+  it('responds with 204 to a client that has the final snapshot, and repeats an active one', async () => {
+    const cart = await newCart();
+    const read = (headers = {}) => serve(system())(get(`cart/${cart.id}/snapshots`, headers));
+    const live = all(messagesOf(await read({ 'last-event-id': 'other' })));
+    await cart.send({ type: 'close' });
+    const [active, final] = await live;
+    expect([active!.id, active!.data.status]).to.deep.equal([undefined, 'active']);
+    expect(await outcomeOf(read({ 'last-event-id': final!.id }))).to.equal('204');
+    expect((await all(messagesOf(await read())))[0]).to.deep.equal(final);
+  });
+
+  it('passes one snapshot to the view once for all streams of a caller, whenever they have opened', async () => {
+    const cart = await newCart();
+    await cart.ask({ type: 'add', item: 'x'.repeat(100_000) });
+    const viewed: unknown[] = [];
+    const handler = serve(system(), {
+      view: { cart: (snapshot) => ({ status: viewed.push(snapshot) && snapshot.status }) },
+    });
+    const streams: Promise<unknown[]>[] = [];
+    for (let count = 0; count < 5; count++)
+      streams.push(all(messagesOf(await handler(get(`cart/${cart.id}/snapshots`)))));
+    await cart.send({ type: 'close' });
+    expect((await Promise.all(streams)).map(({ length }) => length)).to.deep.equal(Array(5).fill(3));
+    expect(viewed).to.have.length(2);
+  });
+
   it('skips to the latest snapshots for a reader that is behind', async () => {
     const cart = await newCart();
     const response = await serve(system())(get(`cart/${cart.id}/snapshots`));

@@ -1,6 +1,6 @@
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import { type Browser, chromium, type LaunchOptions, type Page } from 'playwright-core';
 import { needs } from '../../../requirements.ts';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome'];
@@ -21,12 +21,13 @@ function findChromium(): string | undefined {
 }
 
 /** Starts the system's Chromium, restricted to loopback. See {@link needs} if it is not installed. */
-export async function startBrowser(context: Mocha.Context): Promise<Browser> {
+export async function startBrowser(context: Mocha.Context, options: LaunchOptions = {}): Promise<Browser> {
   const executablePath = findChromium();
   needs(context, 'Chromium', executablePath !== undefined);
   return chromium.launch({
+    ...options,
     executablePath,
-    args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'],
+    args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1', ...(options.args ?? [])],
   });
 }
 
