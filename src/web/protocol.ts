@@ -14,8 +14,23 @@ export const MULTIPLEX_HEADER = 'synod-multiplex';
 /** Marks a response that `authorize` has returned. Its status and body say nothing about the actor. */
 export const UNAUTHORIZED_HEADER = 'synod-unauthorized';
 
-export const UNAUTHORIZED_MESSAGE =
-  'the server has not authorized this call. If the user has logged out or the login has expired, log in and connect again';
+/** Returns whether a later attempt may succeed. Without a status, the server has not responded. */
+export function isTemporary({ status }: { readonly status: number | undefined }): boolean {
+  return status === undefined || status === 408 || status === 429 || status >= 500;
+}
+
+/** Describes a refusal by the application, of which only the status is known. */
+export function refusalWith(status: number): Failure['error'] {
+  if (isTemporary({ status }))
+    return {
+      code: 'SYNOD_AUTHORIZE_FAILED',
+      message: 'the server has refused this call for now. Repeat it later',
+      status,
+    };
+  const message =
+    'the server has not authorized this call. If the user has logged out or the login has expired, log in and connect again';
+  return { code: 'SYNOD_UNAUTHORIZED', message, status };
+}
 
 /** One stream within a multiplexed stream. */
 export interface SubscriptionRequest {

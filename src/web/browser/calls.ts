@@ -1,6 +1,7 @@
 import type { EventObject } from 'xstate';
 import { toPublicJson } from '../json.ts';
-import { backoffMs, type Endpoint, isTemporary, parse, unexpected } from './endpoint.ts';
+import { isTemporary } from '../protocol.ts';
+import { backoffMs, type Endpoint, parse, unexpected } from './endpoint.ts';
 import { badOption, ConnectedActorError, givenUp } from './errors.ts';
 import type { CallOptions } from './types.ts';
 

@@ -3,16 +3,20 @@
  * new stream whenever its set of subscriptions has changed. A connection that may not hold a stream polls: it opens
  * one, and closes it as soon as every subscription has received something.
  */
-import { SUBSCRIPTIONS_MAX } from '../protocol.ts';
-import { backoffMs, isTemporary } from './endpoint.ts';
+import { isTemporary, SUBSCRIPTIONS_MAX } from '../protocol.ts';
+import { backoffMs } from './endpoint.ts';
 import type { ConnectedActorError } from './errors.ts';
 import { hasFewConnections, pageState, watchPage } from './page.ts';
 import { type Delivery, readStream, type Subscription } from './streams.ts';
 
 /** Changes within this time cause one new stream. */
 const DEBOUNCE_MS = 30;
-/** A stream that has lasted this long was healthy. A change waits this long for the first messages of a stream. */
+/** A stream that has lasted this long was healthy, so the next failure counts as the first. */
 const HEALTHY_MS = 1000;
+/** New subscriptions wait this long for the first messages of a stream. Then they get a second connection for a while. */
+const SETTLE_MS = 1000;
+/** The pause before multiplexing is tried again doubles with each rejection, because middleware may always reject it. */
+const SHARE_AGAIN = { firstMs: 500, maxMs: 30_000 };
 /** Of a browser's six connections, this leaves one for polls and one for other requests. */
 const STREAMS_MAX = 4;
 const POLL = {
@@ -72,6 +76,10 @@ class Connection {
   /** Undefined if the only member cannot share. */
   #key: string | undefined;
   #attempt: Attempt | undefined;
+  /** Whether a second connection has taken the new subscriptions. The members follow when both have settled. */
+  #isSuperseded = false;
+  /** When the only member may try to share again. */
+  #sharesAt: number | undefined;
   #failures = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #dueAt = Number.POSITIVE_INFINITY;
@@ -134,21 +142,26 @@ class Connection {
   #open(): void {
     clearTimeout(this.#timer);
     this.#dueAt = Number.POSITIVE_INFINITY;
+    if (this.#sharesAt !== undefined) {
+      const waitMs = this.#sharesAt - performance.now();
+      if (waitMs > 0) this.#openIn(waitMs);
+      else for (const { endpoint } of this.#members) endpoint.mayShare = true;
+    }
+    const mustMove = (member: Subscription): boolean =>
+      this.#isSuperseded || member.endpoint.key !== this.#key;
     const current = this.#attempt;
     if (current !== undefined) {
-      if (!current.isOutdated && current.live.size === this.#members.size) return;
-      // Otherwise, a set that keeps changing would never get a message through a slow link.
-      if (
-        current.silent.size > 0 &&
-        performance.now() - current.startedAt < HEALTHY_MS * 2 ** this.#failures
-      ) {
+      const isComplete = current.live.size === this.#members.size;
+      if (isComplete && !current.isOutdated && ![...this.#members].some(mustMove)) return;
+      // Replacing a stream too early would starve its slowest subscriptions, and would hide that they time out.
+      if (!this.#isSettled || (this.#isSuperseded && !(byKey.get(this.#key!) ?? this).#isSettled)) {
+        if (!isComplete && performance.now() - current.startedAt > SETTLE_MS) this.#supersede(current);
         this.#openIn(DEBOUNCE_MS);
         return;
       }
-      if (!current.hasMessage) this.#failures++;
       this.#close();
     }
-    this.#regroup((member) => member.endpoint.key !== this.#key);
+    this.#regroup(mustMove);
     const [first] = this.#members;
     if (first === undefined || pageState() === 'suspended') return;
     const streaming = (): Connection[] =>
@@ -165,6 +178,23 @@ class Connection {
     this.#attempt = attempt;
     if (attempt.isPoll) polls = polls.then(() => this.#run(attempt));
     else void this.#run(attempt);
+  }
+
+  get #isSettled(): boolean {
+    return this.#attempt?.silent.size === 0;
+  }
+
+  /** Moves the members that are waiting for a stream to a second connection, unless their key has two already. */
+  #supersede({ live }: Attempt): void {
+    const key = this.#key!;
+    if (
+      byKey.get(key) !== this ||
+      [...connections].some((other) => other.#isSuperseded && other.#key === key)
+    )
+      return;
+    byKey.delete(key);
+    this.#isSuperseded = true;
+    this.#regroup((member) => !live.has(member));
   }
 
   async #run(attempt: Attempt): Promise<void> {
@@ -187,7 +217,10 @@ class Connection {
     }
     // An earlier release or the application's middleware does not know the path. Each route gives its own answer.
     if (error !== undefined && carried.length > 1 && (!isTemporary(error) || error.status === 500)) {
-      for (const { endpoint } of this.#members) endpoint.noteMultiplexing(false);
+      for (const { endpoint } of this.#members) {
+        endpoint.mayShare = false;
+        endpoint.rejections++;
+      }
       this.#regroup(() => true);
     } else if (error !== undefined) for (const member of attempt.live) deliver(member, error);
   }
@@ -195,10 +228,16 @@ class Connection {
   #opened(carried: readonly Subscription[], isMultiplexing: boolean): void {
     if (carried.length > 1) return;
     const [{ endpoint }] = carried as [Subscription];
-    endpoint.noteMultiplexing(isMultiplexing);
-    if (endpoint.key === undefined) {
+    if (!isMultiplexing) {
+      endpoint.mayShare = false;
+      this.#sharesAt = undefined;
       this.#stopSharing();
       this.#regroup((member) => member !== carried[0]);
+    } else if (!endpoint.mayShare && this.#sharesAt === undefined) {
+      // A deploy has reached this server.
+      const waitMs = Math.min(SHARE_AGAIN.firstMs * 2 ** endpoint.rejections, SHARE_AGAIN.maxMs);
+      this.#sharesAt = performance.now() + waitMs;
+      this.#openIn(waitMs);
     }
     const isCrowded =
       connections.size > STREAMS_MAX && (!isMultiplexing || hasFewConnections(endpoint.origin));
@@ -258,6 +297,7 @@ class Connection {
   #stopSharing(): void {
     if (byKey.get(this.#key!) === this) byKey.delete(this.#key!);
     this.#key = undefined;
+    this.#isSuperseded = false;
   }
 
   /** Moves members to the connections that their keys name now. */

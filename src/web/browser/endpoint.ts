@@ -1,6 +1,6 @@
 /* Single HTTP exchanges with the handler, and the rules for repeating them. */
 import { jsonReader, TAGS } from '../json.ts';
-import { type Failure, HEARTBEAT_MS, UNAUTHORIZED_HEADER, UNAUTHORIZED_MESSAGE } from '../protocol.ts';
+import { type Failure, HEARTBEAT_MS, refusalWith, UNAUTHORIZED_HEADER } from '../protocol.ts';
 import { badOption, ConnectedActorError } from './errors.ts';
 import { page } from './page.ts';
 import type { ConnectActorOptions } from './types.ts';
@@ -8,8 +8,6 @@ import type { ConnectActorOptions } from './types.ts';
 /** The server responds to a call within one heartbeat too. */
 const SILENCE_MS = 3 * HEARTBEAT_MS;
 const PAUSE = { firstMs: 250, maxMs: 5000 };
-/** After a multiplexed stream has failed, as during a deploy, the next one is tried no sooner than this. */
-const UNSHARED_MS = 30_000;
 
 const read = jsonReader({
   tags: {
@@ -44,8 +42,9 @@ async function refusalOf(response: Response, type: string): Promise<ConnectedAct
   // Middleware refuses a user with one of these statuses, or redirects to its login page.
   if (!isByAuthorize && status !== 401 && status !== 403 && (!redirected || status >= 500))
     return unexpected(ok ? `is not ${type}` : `has the status ${status}`, status);
+  const error = refusalWith(status);
   const detail = redirected ? `redirected to ${url}` : `status ${status}`;
-  return new ConnectedActorError('SYNOD_UNAUTHORIZED', `${UNAUTHORIZED_MESSAGE} (${detail})`, { status });
+  return errorOf({ error: { ...error, message: `${error.message} (${detail})` } });
 }
 
 const functionIds = new WeakMap<object, number>();
@@ -65,8 +64,10 @@ export class Endpoint {
   readonly #options: ConnectActorOptions;
   /** The handler's URL. Undefined if it is relative and there is no page, as when a server renders a component. */
   readonly #url: URL | undefined;
-  /** The time from which the actor's streams may be multiplexed. */
-  #sharesAt = 0;
+  /** False while the server does not seem to multiplex the actor's streams. */
+  mayShare = true;
+  /** How many multiplexed streams with this actor the server has rejected. */
+  rejections = 0;
 
   constructor(options: ConnectActorOptions) {
     const { url, machine, id } = Object(options) as ConnectActorOptions;
@@ -91,19 +92,11 @@ export class Endpoint {
   get key(): string | undefined {
     const { headers, fetch } = this.#options;
     try {
-      if (performance.now() >= this.#sharesAt)
-        return JSON.stringify([this.#url, identityOf(headers), identityOf(fetch)]);
+      if (this.mayShare) return JSON.stringify([this.#url, identityOf(headers), identityOf(fetch)]);
     } catch {
       // `exchange` reports invalid headers.
     }
     return undefined;
-  }
-
-  /** Records whether the server that has last responded can multiplex. */
-  noteMultiplexing(isMultiplexing: boolean): void {
-    this.#sharesAt = isMultiplexing
-      ? Math.min(this.#sharesAt, performance.now() + UNSHARED_MS)
-      : Number.POSITIVE_INFINITY;
   }
 
   get isReachable(): boolean {
@@ -180,11 +173,6 @@ export class Endpoint {
       abort();
     }
   }
-}
-
-/** Returns whether a later attempt may succeed. */
-export function isTemporary({ status }: ConnectedActorError): boolean {
-  return status === undefined || status === 408 || status === 429 || status >= 500;
 }
 
 /** Returns the pause before the next attempt. The jitter spreads the clients of a server that has restarted. */

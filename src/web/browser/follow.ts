@@ -1,5 +1,6 @@
+import { isTemporary } from '../protocol.ts';
 import { join, leave } from './connections.ts';
-import { type Endpoint, isTemporary } from './endpoint.ts';
+import type { Endpoint } from './endpoint.ts';
 import { ConnectedActorError } from './errors.ts';
 import type { Delivery, Subscription } from './streams.ts';
 
@@ -32,7 +33,8 @@ export async function* follow(
   const subscription: Subscription = {
     endpoint,
     route,
-    lastId: after?.toString(),
+    // The server rejects an invalid offset, but it must not spoil the whole request.
+    lastId: after === undefined ? undefined : encodeURIComponent(after),
     deliver(delivery) {
       if (length > QUEUED_LENGTH_MAX) leave(subscription);
       length += lengthOf(delivery);

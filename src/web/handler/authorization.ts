@@ -3,7 +3,7 @@ import type { EventObject } from 'xstate';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { anyText, checkOptions, optionsOf } from '../../../actors/support/options.ts';
 import { AN_EVENT } from '../../../machines/actor-system/api/responses.ts';
-import { HEARTBEAT_MS, UNAUTHORIZED_MESSAGE } from '../protocol.ts';
+import { HEARTBEAT_MS, refusalWith } from '../protocol.ts';
 import { BadRequestError } from '../requests.ts';
 import { isAbout, Refusal, RefusedWithResponse } from './failures.ts';
 import type { ActorCall, Allowed, AllowOptions, Settings } from './options.ts';
@@ -13,6 +13,9 @@ import type { Call } from './parse-call.ts';
 const ALLOWED = Symbol.for('synod.allowed');
 /** Shorter than the silence after which a client gives up, which a multiplexed stream never has. */
 const AUTHORIZE_MS = 2.5 * HEARTBEAT_MS;
+
+/** These say nothing about an actor. A bad option is a bug, which a repetition would not fix. */
+const PASSED_CODES = ['SYNOD_CLOSED', 'SYNOD_BAD_OPTION'];
 
 const OPTIONS = optionsOf<AllowOptions>({ caller: anyText, event: { ...AN_EVENT, isRequired: false } });
 
@@ -49,7 +52,7 @@ export async function authorize(request: Request, call: Call, settings: Settings
       }),
     ]);
   } catch (error) {
-    if (isSynodError(error) && (error.code === 'SYNOD_CLOSED' || isAbout(error, call.actor))) throw error;
+    if (isSynodError(error) && (PASSED_CODES.includes(error.code) || isAbout(error, call.actor))) throw error;
     // A missing actor other than the requested one is usually the user's session.
     const isMissing =
       isSynodError(error) && ['SYNOD_NO_SUCH_ACTOR', 'SYNOD_ACTOR_ENDED'].includes(error.code);
@@ -62,7 +65,7 @@ export async function authorize(request: Request, call: Call, settings: Settings
   if (ALLOWED in Object(decision)) return Object(decision)[ALLOWED];
   throw isResponse(decision) && decision.status >= 400
     ? new RefusedWithResponse(decision)
-    : new BadRequestError(403, UNAUTHORIZED_MESSAGE);
+    : new BadRequestError(403, refusalWith(403).message);
 }
 
 /** Unlike `instanceof`, this works where an adapter has replaced the global class. */

@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { isolatedCallback } from '../../../actors/support/isolated-callback.ts';
 import { RELAYED } from '../../actor-system/client/call-limits.ts';
@@ -20,6 +21,9 @@ import { type Call, parseCall, parseSubscriptions } from './parse-call.ts';
 import { checkMethod, methodsOf, routeOf, WrongMethodError } from './routes.ts';
 import { eventsOf, publicJsonOf, snapshotsOf, Viewer } from './sources.ts';
 import { Subscriptions } from './subscriptions.ts';
+
+/** A client's new stream can arrive before the end of the one that it replaces, whose subscriptions still count. */
+const REPLACEMENT_MS = 500;
 
 /**
  * Returns a function that serves the actors of a system to untrusted clients, such as `connectActor` from
@@ -99,6 +103,7 @@ class Service {
       throw new BadRequestError(400, 'the path of a subscription must end with /snapshots or /events');
     const call = await parseCall(request, route, this.#system, this.#settings);
     const { caller } = await authorize(request, call, this.#settings);
+    if (this.#subscriptions.isFull) await setTimeout(REPLACEMENT_MS);
     return yield* this.#messagesOf(call, caller, signal, true);
   }
 

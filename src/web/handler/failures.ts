@@ -1,7 +1,7 @@
 /* What a client learns about an error. The messages of errors can contain user data, addresses and file names. */
 import { isSynodError, type SynodError } from '../../../actors/support/errors.ts';
 import { originOf } from '../../../machines/actor-system/api/responses.ts';
-import { type Failure, UNAUTHORIZED_MESSAGE } from '../protocol.ts';
+import { type Failure, refusalWith } from '../protocol.ts';
 import { BadRequestError, statusOf } from '../requests.ts';
 
 const UNAVAILABLE = 'the server is unavailable. Repeat the call later, with the same idempotency key';
@@ -58,7 +58,7 @@ export class RefusedWithResponse extends Error {
   readonly response: Response;
 
   constructor(response: Response) {
-    super(UNAUTHORIZED_MESSAGE);
+    super();
     this.response = response;
   }
 
@@ -87,8 +87,7 @@ function codeOf(error: SynodError): string {
 
 /** Returns what the client may see of an error, and reports the errors that need a developer. */
 export function failureOf(thrown: unknown, report: (error: unknown) => void): Failure {
-  if (thrown instanceof RefusedWithResponse)
-    return { error: { code: 'SYNOD_UNAUTHORIZED', message: thrown.message, status: thrown.response.status } };
+  if (thrown instanceof RefusedWithResponse) return { error: refusalWith(thrown.response.status) };
   if (thrown instanceof BadRequestError) {
     const { code, message, status } = thrown;
     return { error: { code, message: message.slice(0, MESSAGE_LENGTH_MAX), status } };

@@ -63,7 +63,7 @@ export type Views<Module> = {
   readonly [Name in MachineName<Module>]?: (
     snapshot: SnapshotFrom<MachineOf<Module, Name>>,
     caller: string | undefined,
-  ) => object;
+  ) => object & { readonly then?: never };
 };
 
 /** The result of `createHandler`. Pass its type to `connectActor`, which then knows the machines and their views. */

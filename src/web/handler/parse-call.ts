@@ -78,7 +78,7 @@ export async function parseSubscriptions(
 ): Promise<SubscriptionRequest[]> {
   const list = await jsonOf(request, SUBSCRIPTIONS_BYTES_MAX, stallMs);
   const isValid = (item: Partial<SubscriptionRequest> | null): boolean =>
-    typeof item?.path === 'string' && (item.lastId === undefined || matching(/^[!-~]+$/)(item.lastId));
+    typeof item?.path === 'string' && (item.lastId === undefined || matching(/^[!-~]*$/)(item.lastId));
   if (Array.isArray(list) && list.length <= SUBSCRIPTIONS_MAX && list.every(isValid)) return list;
   throw new BadRequestError(400, `the body must be an array of up to ${SUBSCRIPTIONS_MAX} { path, lastId }`);
 }

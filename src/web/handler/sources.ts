@@ -89,7 +89,6 @@ export function snapshotsOf(
         finish({
           error: isSynodError(error) && isAbout(error, actor) ? error : new Refusal('SYNOD_ACTOR_FAILED'),
         }),
-      // After a deletion, or when the system closes, the next subscription learns which it was.
       complete: () => finish({}),
     });
     signal.addEventListener('abort', () => wake());
@@ -110,6 +109,7 @@ export function snapshotsOf(
           previous = id;
         } else if (end === undefined) await new Promise<void>((resolve) => (wake = resolve));
         else if ('error' in end) throw end.error;
+        else if (await isReachable(actor)) throw new Refusal('SYNOD_NO_SUCH_ACTOR');
         else break;
       }
       return false;
@@ -117,6 +117,14 @@ export function snapshotsOf(
       subscription.unsubscribe();
     }
   };
+}
+
+/** Distinguishes a subscription whose actor was deleted, and perhaps started again, from one whose system has closed. */
+function isReachable(actor: ActorReference): Promise<boolean> {
+  return actor.getSnapshot().then(
+    () => true,
+    (error) => error?.code === 'SYNOD_NO_SUCH_ACTOR',
+  );
 }
 
 export function eventsOf(actor: ActorReference, after: number | undefined): Source {

@@ -23,6 +23,10 @@ export class Subscriptions {
     this.#countMax = countMax;
   }
 
+  get isFull(): boolean {
+    return this.#count >= this.#countMax;
+  }
+
   /**
    * Yields the messages of a source, and returns true if the actor has finished. Returns false if the signal is aborted,
    * or if the actor can no longer be reached. A source waits silently through an outage, but a new subscription fails, or
@@ -31,7 +35,7 @@ export class Subscriptions {
    * @throws Refusal if there are too many subscriptions, or the source has no first message in time.
    */
   async *follow(actor: ActorReference, source: Source, given: AbortSignal): AsyncGenerator<Message, boolean> {
-    if (this.#count >= this.#countMax) throw new Refusal('SYNOD_OVERLOADED');
+    if (this.isFull) throw new Refusal('SYNOD_OVERLOADED');
     const stopper = new AbortController();
     const { signal } = stopper;
     const messages = source(signal);

@@ -60,6 +60,8 @@ const handler = createHandler(system, {
 });
 // @ts-expect-error The module has no such machine.
 createHandler(system, { authorize: () => true, view: { cart: () => ({}), carts: () => ({}) } });
+// @ts-expect-error A view is synchronous.
+createHandler(system, { authorize: () => true, view: { cart: async () => ({}) } });
 // @ts-expect-error Only the result of `allow` allows a call.
 createHandler(system, { authorize: () => ({ caller: 'anna' }) });
 createHandler<Machines>(system, {

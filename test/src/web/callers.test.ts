@@ -162,6 +162,22 @@ describe('the endings of a connected actor', () => {
     await waitFor(actor, ({ status }) => status === 'done');
   });
 
+  it('is done if the actor is deleted, even if it is started again immediately', async () => {
+    const cart = await newCart();
+    const actor = connect(cart.id);
+    await isOpen(actor);
+    await Promise.all([cart.delete(), system().start('cart', { id: cart.id })]);
+    await waitFor(actor, ({ status }) => status === 'done');
+  });
+
+  it('takes neither a rate limit for a logout, nor a bad option for a temporary failure', async () => {
+    const limited = connect('c', serve(system(), { authorize: () => new Response(null, { status: 429 }) }));
+    const { connectionError } = await waitFor(limited, ({ connection }) => connection === 'reconnecting');
+    expect(connectionError).to.include({ code: 'SYNOD_AUTHORIZE_FAILED', status: 429 });
+    const handler = serve(system(), { authorize: () => allow({ caller: 7 as never }), onError() {} });
+    expect(await codeOf(connect('c', handler).send(ADD))).to.equal('SYNOD_INTERNAL');
+  });
+
   it('does not take the error of another actor for its own', async () => {
     const relay = await system().start('relay', { id: 'r' });
     const actor = connect('r', undefined, { machine: 'relay' });

@@ -144,6 +144,62 @@ describe('multiplexed streams', () => {
     expect(handler.requested()).to.have.length.below(4);
   });
 
+  it('serve new actors while a slow one waits for authorize, never starve that one, and merge again', async () => {
+    const [slow, other] = await newCarts(2);
+    let release = (_: boolean): void => {};
+    const allowed = new Promise<boolean>((resolve) => (release = resolve));
+    let calls = 0;
+    const handler = multiplexing({ authorize: ({ id }) => id !== slow!.id || (++calls > 0 && allowed) });
+    const [waiting] = [slow!, other!].map(({ id }) => connect(id, handler));
+    await until(() => calls === 1);
+    for (let count = 0; count < 3; count++) await isOpen(connect(other!.id, handler));
+    expect([calls, handler.open().length]).to.deep.equal([1, 2]);
+    release(true);
+    await isOpen(waiting!);
+    await until(() => calls === 2 && handler.open().length === 1);
+    await Promise.all([slow!.send(ADD), hasItems(waiting!, 1)]);
+  });
+
+  it('are not refused because of the stream that they replace', async () => {
+    const { id } = await newCart();
+    const handler = multiplexing({ streamsMax: 3 });
+    // The server learns late that a client has closed its stream.
+    const lagging: Handler = async (request) => {
+      const { body, headers } = await handler(new Request(request, { signal: null }));
+      const reader = body!.getReader();
+      const pull = async (out: ReadableStreamDefaultController) => out.enqueue((await reader.read()).value);
+      return new Response(new ReadableStream({ pull, cancel: () => sleep(50).then(() => reader.cancel()) }), {
+        headers,
+      });
+    };
+    const actors = [connect(id, lagging), connect(id, lagging)];
+    await Promise.all(actors.map(isOpen));
+    actors.push(connect(id, lagging));
+    const seen = new Set<string>();
+    for (const actor of actors) actor.subscribe(({ connection }) => seen.add(connection));
+    await Promise.all([system().get('cart', id).send(ADD), ...actors.map((actor) => hasItems(actor, 1))]);
+    expect([...seen]).to.deep.equal(['open']);
+  });
+
+  it('resume soon after a replica of an earlier release has rejected one', async () => {
+    const [current, earlier] = [
+      serve(system(), { multiplex: true }),
+      async () => new Response('', { status: 404 }),
+    ];
+    const handler = recording((request) => (handler.requested().length === 1 ? earlier() : current(request)));
+    const actors = (await newCarts(3)).map(({ id }) => connect(id, handler));
+    await Promise.all(actors.map(isOpen));
+    await until(() => handler.open().join() === 'streams');
+  });
+
+  it('reject an invalid offset by itself', async () => {
+    const handler = multiplexing();
+    const actor = connect((await newCart()).id, handler);
+    const codes = ['a\nb', -1, ''].map((after) => codeOf(actor.events({ after: after as number }).next()));
+    expect(await Promise.all(codes)).to.deep.equal(Array(3).fill('SYNOD_BAD_REQUEST'));
+    expect(handler.requested()).to.deep.equal(['streams']);
+  });
+
   for (const seed of Array.from({ length: isLong ? 50 : 2 }, (_, index) => index + 1))
     it(`repeat, reorder and skip nothing while their set changes on a faulty network (seed ${seed})`, async () => {
       const draws = fc.sample(fc.noBias(fc.nat(999)), { seed, numRuns: 5000 });
