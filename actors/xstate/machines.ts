@@ -23,7 +23,8 @@ const withBoundedCache = new WeakSet<object>();
 /**
  * Stops the copy of XState that created a machine from caching the candidate transitions for event types that a state
  * does not name. The cache is never cleared, and such types come from clients or contain the ids of children.
- * This changes no result, so it applies to all machines, including those that `provide` and actions create later.
+ * `next` is undocumented, so a version without it is left alone. This changes no result, so it applies to all machines,
+ * including those that `provide` and actions create later.
  */
 export function boundTransitionCache(machine: AnyStateMachine): void {
   const prototype: { next(snapshot: unknown, event: EventObject): unknown } = Object.getPrototypeOf(

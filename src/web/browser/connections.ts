@@ -27,7 +27,7 @@ const POLL = {
   /** The slow polls of many tabs must not fill the connections either. */
   pausePerDuration: 4,
   /** The time for further events, after the first. */
-  lingerMs: 100,
+  lingerMs: 500,
 };
 
 const connections = new Set<Connection>();
