@@ -31,12 +31,13 @@ const LAYERS = [
   ...within('machines/actor-system/', 'messages/ api/ data/ legacy/'),
   ...within(
     'machines/actor-system/shard/',
-    'settings.ts probation/trial-locks.ts backend.ts clock.ts storage/ responses/ state/ executors/',
+    'settings.ts probation/trial-locks.ts backend.ts clock.ts storage/ responses/ state/ executors/ limiter/',
   ),
   ...within(
     'machines/actor-system/shard/',
-    'probation/ lifecycle/ delivery/ timers/ queries/ recovery.ts assemble.ts shard',
+    'probation/ mailboxes/ activations/ lifecycle/ supervision/ deploys/ reports.ts',
   ),
+  ...within('machines/actor-system/shard/', 'delivery/ timers/ queries/ recovery.ts assemble.ts shard'),
   ...within(
     'machines/actor-system/executor/',
     'module/ definitions/ reconcile/ instance/ monitoring/ activation/',

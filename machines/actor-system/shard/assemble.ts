@@ -4,6 +4,8 @@ import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
 import { keyOf, type MachineOperation, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
+import { Activations } from './activations/activations.ts';
+import { recordingsOf } from './activations/recordings.ts';
 import type { ShardBackend } from './backend.ts';
 import { ShardClock } from './clock.ts';
 import { CallKeys } from './delivery/call-keys.ts';
@@ -11,22 +13,16 @@ import { Intake } from './delivery/intake.ts';
 import { Outbox } from './delivery/outbox.ts';
 import { Senders } from './delivery/senders.ts';
 import { isRejected, restoredOperationsIn, StoredOperations } from './delivery/stored-operations.ts';
+import { Background } from './deploys/background.ts';
+import { Deploys } from './deploys/deploys.ts';
+import { Reindex } from './deploys/reindex.ts';
 import { Balancer } from './executors/balancer.ts';
 import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from './executors/executors.ts';
-import { Permits } from './executors/permits.ts';
-import { Activations } from './lifecycle/activations.ts';
-import { Background } from './lifecycle/background.ts';
-import { Deploys } from './lifecycle/deploys.ts';
-import { ExecutorCrashes } from './lifecycle/executor-crashes.ts';
-import { Mailboxes } from './lifecycle/mailboxes.ts';
 import { Monitor } from './lifecycle/monitor.ts';
-import { recordingsOf } from './lifecycle/recordings.ts';
-import { Reindex } from './lifecycle/reindex.ts';
-import { Reports } from './lifecycle/reports.ts';
 import { Runner } from './lifecycle/runner.ts';
-import { StrandedActors } from './lifecycle/stranded-actors.ts';
-import { Supervisor } from './lifecycle/supervisor.ts';
-import { Watchers } from './lifecycle/watchers.ts';
+import { Limiter } from './limiter/limiter.ts';
+import { Mailboxes } from './mailboxes/mailboxes.ts';
+import { Watchers } from './mailboxes/watchers.ts';
 import { Probation } from './probation/probation.ts';
 import { Suspects } from './probation/suspects.ts';
 import { Answers } from './queries/answers.ts';
@@ -36,6 +32,7 @@ import { EventServer } from './queries/event-server.ts';
 import { InquiryServer } from './queries/inquiry-server.ts';
 import { Lists } from './queries/lists.ts';
 import { Meter } from './queries/meter.ts';
+import { Reports } from './reports.ts';
 import { Notices } from './responses/notices.ts';
 import { Replies } from './responses/replies.ts';
 import { Streams } from './responses/streams.ts';
@@ -51,6 +48,9 @@ import { KeyRecords } from './storage/key-records.ts';
 import { MachineRecords } from './storage/machine-records.ts';
 import type { Reads, ShardJournal } from './storage/reads.ts';
 import { Transaction } from './storage/transaction.ts';
+import { ExecutorCrashes } from './supervision/executor-crashes.ts';
+import { StrandedActors } from './supervision/stranded-actors.ts';
+import { Supervisor } from './supervision/supervisor.ts';
 import { Eviction } from './timers/eviction.ts';
 import { startRetention } from './timers/retention.ts';
 import { WakeUps } from './timers/wake-ups.ts';
@@ -158,7 +158,9 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     listener,
     defer,
   );
-  const permits = new Permits({
+
+  // limiter/
+  const limiter = new Limiter({
     node,
     nodes,
     origin,
@@ -170,7 +172,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     clock,
   });
 
-  // lifecycle/
+  // probation/, mailboxes/, activations/, lifecycle/, supervision/ and deploys/
   /** Operations that actors have sent. The shard routes them before it commits. */
   const outgoing = new Queue<Operation>();
   const monitor = new Monitor({ node, tracer, inspection });
@@ -184,7 +186,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
       suspects: suspects!,
       locks: backend.probation.locks,
       entries,
-      permits,
+      limiter,
       transaction,
       clock,
       advance: (actor) => supervisor.advance(actor),
@@ -196,7 +198,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     });
   const activations = new Activations({
     executors,
-    permits,
+    limiter,
     replies,
     streams,
     probation,
@@ -250,7 +252,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     reindex,
     supervisor,
     watchers,
-    permits,
+    limiter,
     streams,
     monitor,
     transaction,
@@ -357,7 +359,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     runner,
     loads,
     executors,
-    permits,
+    limiter,
     records,
     clock,
     isDurable,
@@ -365,7 +367,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     reads,
   });
   const eviction = isDurable
-    ? new Eviction({ directory, loads, runner, permits, wakeUps, records, transaction, clock, settings })
+    ? new Eviction({ directory, loads, runner, limiter, wakeUps, records, transaction, clock, settings })
     : undefined;
   startRetention(
     { directory, index, runner, intake, reads, transaction, clock, isDurable },
@@ -389,7 +391,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     index,
     lists,
     notices,
-    permits,
+    limiter,
     records,
     journal,
     history,
@@ -397,7 +399,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     isDurable,
     fitsKey,
   });
-  const meter = new Meter({ directory, entries, monitor, notices, permits, balancer, run, timeMs });
+  const meter = new Meter({ directory, entries, monitor, notices, limiter, balancer, run, timeMs });
   const inquiries = new InquiryServer({
     answers,
     meter,
@@ -445,8 +447,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     replies,
     notices,
     outbox,
-    permits.pools,
-    permits.quotas,
+    limiter,
     machines,
     stranded,
     suspects,
@@ -464,7 +465,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     streams,
     notices,
     executors,
-    permits,
+    limiter,
     monitor,
     watchers,
     probation,

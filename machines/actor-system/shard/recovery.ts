@@ -5,7 +5,7 @@ import { keyOf } from '../messages/operations.ts';
 import type { ShardBackend } from './backend.ts';
 import { Sessions } from './delivery/sessions.ts';
 import { restoredOperationsIn } from './delivery/stored-operations.ts';
-import { firstRateDueMs } from './executors/rate-records.ts';
+import { firstRateDueMs } from './limiter/rate-records.ts';
 import { readReplies } from './responses/stored-replies.ts';
 import { ActorRecords } from './storage/actor-records.ts';
 import { keyHashOf, keyTimesIn } from './storage/key-records.ts';

@@ -114,7 +114,7 @@ export class Shard {
       clock,
       transaction,
       executors,
-      permits,
+      limiter,
       activations,
       deploys,
       wakeUps,
@@ -138,7 +138,7 @@ export class Shard {
     this.#parts.intake.endTurn();
     inquiries.advance();
     this.#parts.events.advance();
-    if (isServing) permits.grant(this.#load);
+    if (isServing) limiter.grant(this.#load);
     if (isServing) eviction?.check();
     this.#reads.load();
     const hasSentTasks = executors.send();
@@ -196,7 +196,7 @@ export class Shard {
   readonly #isInMemory = (key: ActorKey): boolean => this.#parts.directory.inMemory(key) !== undefined;
 
   #handleMessage(message: Received<ToShard>): void {
-    const { transaction, directory, notices, permits, senders, outbox, inquiries, backups, balancer } =
+    const { transaction, directory, notices, limiter, senders, outbox, inquiries, backups, balancer } =
       this.#parts;
     switch (message.type) {
       case 'submit':
@@ -219,10 +219,8 @@ export class Shard {
         return;
       case 'permitDemand':
       case 'permitGrant':
-        permits.pools.receive(nodeOf(message.from), message);
-        return;
       case 'quotaNotes':
-        permits.quotas.receive(nodeOf(message.from), message);
+        limiter.receive(nodeOf(message.from), message);
         return;
       case 'list':
         inquiries.listKeys(message);

@@ -13,12 +13,12 @@ import {
   type Operation,
   uniqueName,
 } from '../../messages/operations.ts';
+import type { Activations } from '../activations/activations.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Executors } from '../executors/executors.ts';
-import type { Activations } from '../lifecycle/activations.ts';
-import type { Mailboxes } from '../lifecycle/mailboxes.ts';
 import type { Runner } from '../lifecycle/runner.ts';
-import type { Watchers } from '../lifecycle/watchers.ts';
+import type { Mailboxes } from '../mailboxes/mailboxes.ts';
+import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Stream, Streams } from '../responses/streams.ts';
 import type { Directory } from '../state/directory.ts';

@@ -3,7 +3,11 @@ import { revisionOf } from '../../data/actor-record.ts';
 import type { Change, Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import { detached, isEvent, isForMachine, isReadOnly, type Operation } from '../../messages/operations.ts';
+import { type Activations, isRepeatedRequest } from '../activations/activations.ts';
 import type { ShardClock } from '../clock.ts';
+import type { Mailboxes } from '../mailboxes/mailboxes.ts';
+import { beginRetry, endRetry, holdResponse } from '../mailboxes/retries.ts';
+import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Notices } from '../responses/notices.ts';
 import { snapshotReplyOf } from '../responses/stored-replies.ts';
 import type { Streams } from '../responses/streams.ts';
@@ -11,11 +15,7 @@ import { type LifecycleAction, type LifecycleEvent, stepLifecycle } from '../sta
 import type { Directory } from '../state/directory.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
-import { type Activations, isRepeatedRequest } from './activations.ts';
-import type { Mailboxes } from './mailboxes.ts';
 import type { Monitor } from './monitor.ts';
-import { beginRetry, endRetry, holdResponse } from './retries.ts';
-import type { Watchers } from './watchers.ts';
 
 type DiscardReason = Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected' | 'conflict'>;
 

@@ -4,7 +4,7 @@ import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
 import { type ActorKey, isInput, uniqueName } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
-import type { Permits } from '../executors/permits.ts';
+import type { Limiter } from '../limiter/limiter.ts';
 import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
 import { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
@@ -71,7 +71,7 @@ export interface ProbationOptions {
   readonly suspects: Suspects;
   readonly locks: TrialLocks;
   readonly entries: MailboxEntries;
-  readonly permits: Permits;
+  readonly limiter: Limiter;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
   /** Continues with the mailbox of an actor. */
@@ -330,7 +330,7 @@ export class Probation {
 
   /** An attempt that is waiting for a permit starts without a step. */
   #hasPromises({ state, key, hasPromises }: ManagedActor): boolean {
-    return state === 'running' && (hasPromises || this.#options.permits.hasClaims(key));
+    return state === 'running' && (hasPromises || this.#options.limiter.hasClaims(key));
   }
 
   #trialOf(actor: ManagedActor): Trial | undefined {

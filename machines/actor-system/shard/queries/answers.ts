@@ -15,7 +15,7 @@ import type {
 import type { ActorKey, Revision } from '../../messages/operations.ts';
 import type { GroupCount, Summary, SummaryFilter } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
-import type { Permits } from '../executors/permits.ts';
+import type { Limiter } from '../limiter/limiter.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { HistorySettings } from '../settings.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
@@ -29,7 +29,7 @@ export interface AnswersOptions {
   readonly index: ActorIndex;
   readonly lists: Lists;
   readonly notices: Notices;
-  readonly permits: Permits;
+  readonly limiter: Limiter;
   readonly records: ActorRecords;
   readonly journal: JournalView;
   readonly history: HistorySettings | false;
@@ -67,7 +67,7 @@ export class Answers implements Inquiries {
       summary: actor === undefined ? records.summary(key) : actor.summary,
       isStranded: this.#options.lists.isStranded(key),
       mailboxDepth: directory.mailboxDepthOf(key),
-      waiting: this.#options.permits.waitingTicketsOf(key),
+      waiting: this.#options.limiter.waitingTicketsOf(key),
       nowMs: timeMs(),
     });
   }

@@ -4,9 +4,9 @@ import { type ActorKey, idOf, keyOf, machineOf } from '../../messages/operations
 import { hasTerms, isSearch, type SummaryFilter } from '../../messages/summary.ts';
 import { unindexedTermOf } from '../../messages/terms.ts';
 import type { ShardBackend } from '../backend.ts';
+import type { Deploys } from '../deploys/deploys.ts';
+import type { Reindex } from '../deploys/reindex.ts';
 import type { Executors } from '../executors/executors.ts';
-import type { Deploys } from '../lifecycle/deploys.ts';
-import type { Reindex } from '../lifecycle/reindex.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
 import { pageOf, readPage, type Scanned, scannedById } from '../state/index-scans.ts';

@@ -1,7 +1,7 @@
 import type { Measurement } from '../../messages/measurements.ts';
 import type { Balancer } from '../executors/balancer.ts';
-import type { Permits } from '../executors/permits.ts';
 import type { Monitor } from '../lifecycle/monitor.ts';
+import type { Limiter } from '../limiter/limiter.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Directory } from '../state/directory.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
@@ -11,7 +11,7 @@ export interface MeterOptions {
   readonly entries: MailboxEntries;
   readonly monitor: Monitor;
   readonly notices: Notices;
-  readonly permits: Permits;
+  readonly limiter: Limiter;
   readonly balancer: Balancer | undefined;
   readonly run: number;
   readonly timeMs: () => number;
@@ -27,7 +27,7 @@ export class Meter {
   }
 
   measure(groups: Measurement['groups']): Measurement {
-    const { directory, entries, monitor, notices, permits, balancer, run, timeMs } = this.#options;
+    const { directory, entries, monitor, notices, limiter, balancer, run, timeMs } = this.#options;
     this.#epoch ??= `${run} ${timeMs()}`;
     let mailboxDepthMax = 0;
     for (const { mailbox, parked } of directory.all)
@@ -40,7 +40,7 @@ export class Meter {
       inMemory: directory.size,
       mailboxDepth: entries.size,
       mailboxDepthMax,
-      attemptsWaiting: permits.waitingCount,
+      attemptsWaiting: limiter.waitingCount,
       groups,
       partitions: balancer?.status.map(({ node, partitions }) => ({ node, count: partitions })),
     };

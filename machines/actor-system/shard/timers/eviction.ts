@@ -1,8 +1,8 @@
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
+import type { Loads } from '../activations/loads.ts';
 import type { ShardClock } from '../clock.ts';
-import type { Permits } from '../executors/permits.ts';
-import type { Loads } from '../lifecycle/loads.ts';
 import type { Runner } from '../lifecycle/runner.ts';
+import type { Limiter } from '../limiter/limiter.ts';
 import type { ResolvedSettings } from '../settings.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -18,7 +18,7 @@ export interface EvictionOptions {
   readonly directory: Directory;
   readonly loads: Loads;
   readonly runner: Runner;
-  readonly permits: Permits;
+  readonly limiter: Limiter;
   readonly wakeUps: WakeUps;
   readonly records: ActorRecords;
   readonly transaction: Transaction;
@@ -91,14 +91,14 @@ export class Eviction {
   }
 
   #evict(actors: readonly ManagedActor[]): void {
-    const { directory, runner, permits, wakeUps, records } = this.#options;
+    const { directory, runner, limiter, wakeUps, records } = this.#options;
     this.#isEvicting = false;
     records.settle();
     for (const actor of actors) {
       if (actor.isUsed || !this.#isIdle(actor)) continue;
       if (actor.state === 'running') runner.change(actor, 'evict');
       directory.forget(actor);
-      if (permits.park(actor, (key) => wakeUps.noteInterrupted(key))) continue;
+      if (limiter.park(actor, (key) => wakeUps.noteInterrupted(key))) continue;
       // Waking an unreadable actor would be futile. Its due time stays in the journal for the next run.
       if (actor.record?.dueMs !== undefined && actor.state !== 'unreadable')
         wakeUps.noteEvicted(actor.record.dueMs);
@@ -106,7 +106,7 @@ export class Eviction {
   }
 
   #isIdle(actor: ManagedActor): boolean {
-    return isIdle(actor) && !this.#options.permits.isHeldBy(actor);
+    return isIdle(actor) && !this.#options.limiter.isHeldBy(actor);
   }
 }
 

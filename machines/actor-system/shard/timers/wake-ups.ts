@@ -2,11 +2,11 @@ import type { Cancel } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { DuePosition } from '../../data/actor-record.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import type { Loads } from '../activations/loads.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors, Partition } from '../executors/executors.ts';
-import type { Permits } from '../executors/permits.ts';
-import type { Loads } from '../lifecycle/loads.ts';
 import type { Runner } from '../lifecycle/runner.ts';
+import type { Limiter } from '../limiter/limiter.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
@@ -30,7 +30,7 @@ export interface WakeUpsOptions {
   readonly runner: Runner;
   readonly loads: Loads;
   readonly executors: Executors;
-  readonly permits: Permits;
+  readonly limiter: Limiter;
   readonly records: ActorRecords;
   readonly reads: Reads;
   readonly clock: ShardClock;
@@ -200,7 +200,7 @@ export class WakeUps {
   }
 
   *#stored(): IterableIterator<ActorKey | undefined> {
-    const { directory, permits, records, reads, clock } = this.#options;
+    const { directory, limiter, records, reads, clock } = this.#options;
     const nowMs = clock.timeMs();
     for (const due of reads.scan(records.due(this.#from))) {
       if (due === undefined) {
@@ -215,7 +215,7 @@ export class WakeUps {
         this.#setAlarm(dueMs);
         return;
       }
-      if (directory.inMemory(key) !== undefined || permits.hasClaims(key)) continue;
+      if (directory.inMemory(key) !== undefined || limiter.hasClaims(key)) continue;
       if (lane !== undefined) this.noteInterrupted(key, lane);
       yield lane === undefined ? key : undefined;
     }

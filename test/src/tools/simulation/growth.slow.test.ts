@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { Sessions } from '../../../../machines/actor-system/shard/delivery/sessions.ts';
-import type { Mailboxes } from '../../../../machines/actor-system/shard/lifecycle/mailboxes.ts';
+import type { Mailboxes } from '../../../../machines/actor-system/shard/mailboxes/mailboxes.ts';
 import type { Replies } from '../../../../machines/actor-system/shard/responses/replies.ts';
 import { readReplies } from '../../../../machines/actor-system/shard/responses/stored-replies.ts';
 import { type ExperimentOptions, experiment } from '../../../../src/tools/simulation/experiment.ts';
@@ -36,7 +36,7 @@ const SITUATIONS = [
 async function countInShards(add: (situation: string, count: number) => void): Promise<Disposable> {
   const replies = await prototypeOf<Replies>('shard/responses/replies', 'Replies');
   const sessions = await prototypeOf<Sessions>('shard/delivery/sessions', 'Sessions');
-  const mailboxes = await prototypeOf<Mailboxes>('shard/lifecycle/mailboxes', 'Mailboxes');
+  const mailboxes = await prototypeOf<Mailboxes>('shard/mailboxes/mailboxes', 'Mailboxes');
   const [{ detach }, { collect }, { postpone }, { checkDisk }] = [
     replies,
     sessions,

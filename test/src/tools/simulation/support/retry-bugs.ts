@@ -4,9 +4,9 @@ import type { Instance } from '../../../../../machines/actor-system/executor/ins
 import type { InstanceGate } from '../../../../../machines/actor-system/executor/instance/instance-gate.ts';
 import type { InstanceTimers } from '../../../../../machines/actor-system/executor/instance/instance-timers.ts';
 import { attemptOf } from '../../../../../machines/actor-system/index.ts';
-import type { PermitLedger } from '../../../../../machines/actor-system/shard/executors/permit-ledger.ts';
-import type { Permits } from '../../../../../machines/actor-system/shard/executors/permits.ts';
-import type { RateRecords } from '../../../../../machines/actor-system/shard/executors/rate-records.ts';
+import type { Limiter } from '../../../../../machines/actor-system/shard/limiter/limiter.ts';
+import type { PermitLedger } from '../../../../../machines/actor-system/shard/limiter/permit-ledger.ts';
+import type { RateRecords } from '../../../../../machines/actor-system/shard/limiter/rate-records.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
 
@@ -69,7 +69,7 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Concurrency is limited'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<PermitLedger>('shard/executors/permit-ledger', 'PermitLedger');
+      const prototype = await prototypeOf<PermitLedger>('shard/limiter/permit-ledger', 'PermitLedger');
       const { note } = prototype;
       return patch(prototype, {
         note(this: PermitLedger, node, demand) {
@@ -83,7 +83,7 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Rates are respected'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<RateRecords>('shard/executors/rate-records', 'RateRecords');
+      const prototype = await prototypeOf<RateRecords>('shard/limiter/rate-records', 'RateRecords');
       const { collect } = prototype;
       return patch(prototype, {
         collect(this: RateRecords) {
@@ -97,10 +97,10 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Retries finish'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<Permits>('shard/executors/permits', 'Permits');
+      const prototype = await prototypeOf<Limiter>('shard/limiter/limiter', 'Limiter');
       const { noteState } = prototype;
       return patch(prototype, {
-        noteState(this: Permits, actor) {
+        noteState(this: Limiter, actor) {
           const { pools, quotas } = this;
           const { release } = pools;
           const { release: releaseQuota } = quotas;

@@ -1,10 +1,12 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
+import type { Writes } from '../../data/records.ts';
+import type { ToShard } from '../../messages/client-messages.ts';
 import type { Claim } from '../../messages/executor-messages.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import type { Executors } from '../executors/executors.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
-import type { Executors } from './executors.ts';
 import { PermitPools, type PermitPoolsOptions } from './permit-pools.ts';
 import { Quotas, type QuotasOptions } from './quotas.ts';
 
@@ -29,7 +31,7 @@ interface Claimant {
   cancelAlarm: Cancel | undefined;
 }
 
-export interface PermitsOptions extends PermitPoolsOptions, QuotasOptions {
+export interface LimiterOptions extends PermitPoolsOptions, QuotasOptions {
   readonly executors: Executors;
 }
 
@@ -41,16 +43,29 @@ export interface PermitsOptions extends PermitPoolsOptions, QuotasOptions {
  * overdue since it began to wait. The next run of the shard therefore loads these actors in their original
  * order, and they report their claims again.
  */
-export class Permits {
+export class Limiter {
   readonly pools: PermitPools<Request>;
   readonly quotas: Quotas<Request>;
-  readonly #options: PermitsOptions;
+  readonly #options: LimiterOptions;
   readonly #claimants = new Map<string, Claimant>();
 
-  constructor(options: PermitsOptions) {
+  constructor(options: LimiterOptions) {
     this.#options = options;
     this.pools = new PermitPools(options);
     this.quotas = new Quotas(options);
+  }
+
+  receive(
+    node: string,
+    message: Extract<ToShard, { type: 'permitDemand' | 'permitGrant' | 'quotaNotes' }>,
+  ): void {
+    if (message.type === 'quotaNotes') this.quotas.receive(node, message);
+    else this.pools.receive(node, message);
+  }
+
+  collect(writes: Writes): void {
+    this.pools.collect(writes);
+    this.quotas.collect(writes);
   }
 
   /** Returns whether an actor is waiting for a permit or holds one. */

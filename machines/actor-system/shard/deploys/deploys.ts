@@ -2,17 +2,17 @@ import { MachineMissingError } from '../../api/errors.ts';
 import { TABLES } from '../../data/records.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import { type ActorKey, idOf } from '../../messages/operations.ts';
+import type { Loads } from '../activations/loads.ts';
 import type { ExecutorLink } from '../executors/executors.ts';
+import type { Runner } from '../lifecycle/runner.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { MachineRecords } from '../storage/machine-records.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import type { StrandedActors } from '../supervision/stranded-actors.ts';
 import type { Background, Work } from './background.ts';
-import type { Loads } from './loads.ts';
 import type { Reindex } from './reindex.ts';
-import type { Runner } from './runner.ts';
-import type { StrandedActors } from './stranded-actors.ts';
 
 /** This limit is lower than the one for wake-ups, so that due timers go first. */
 const LOADING_BYTES_MAX = 1024 * 1024;

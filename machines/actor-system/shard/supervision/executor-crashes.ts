@@ -1,13 +1,13 @@
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
 import { ExecutorEndedError } from '../../api/errors.ts';
 import { ADAPTING } from '../../messages/executor-messages.ts';
+import type { Activations } from '../activations/activations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ExecutorLink, Executors, Partition } from '../executors/executors.ts';
+import type { Runner } from '../lifecycle/runner.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Transaction } from '../storage/transaction.ts';
-import type { Activations } from './activations.ts';
-import type { Runner } from './runner.ts';
 import type { Supervisor } from './supervisor.ts';
 
 /**

@@ -13,7 +13,8 @@ import {
 } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
-import type { Permits } from '../executors/permits.ts';
+import type { Limiter } from '../limiter/limiter.ts';
+import { retryPartsOf } from '../mailboxes/retries.ts';
 import type { Probation } from '../probation/probation.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Streams } from '../responses/streams.ts';
@@ -22,13 +23,12 @@ import type { ManagedActor } from '../state/managed-actor.ts';
 import { LoadHazards } from './load-hazards.ts';
 import { Loads } from './loads.ts';
 import type { RecordingFor } from './recordings.ts';
-import { retryPartsOf } from './retries.ts';
 
 const RESUME_INTERVAL_MS = 100;
 
 export interface ActivationsOptions {
   readonly executors: Executors;
-  readonly permits: Permits;
+  readonly limiter: Limiter;
   readonly replies: Replies;
   readonly streams: Streams;
   readonly probation: Probation | undefined;
@@ -58,7 +58,7 @@ export class Activations {
   /** Releases what an actor no longer needs in the lifecycle state that it has entered. */
   noteState(actor: ManagedActor): void {
     this.loads.delete(actor);
-    this.#options.permits.noteState(actor);
+    this.#options.limiter.noteState(actor);
   }
 
   activate(actor: ManagedActor): void {

@@ -4,17 +4,17 @@ import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
 import { EVENT_CAUSE } from '../../messages/executor-messages.ts';
 import { type InputOperation, isEnd, type MachineOperation, machineOf } from '../../messages/operations.ts';
+import type { Monitor } from '../lifecycle/monitor.ts';
+import type { Runner } from '../lifecycle/runner.ts';
+import { failedOperationOf, undoRetry } from '../mailboxes/retries.ts';
+import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Notices } from '../responses/notices.ts';
 import type { Streams } from '../responses/streams.ts';
 import type { Supervision } from '../settings.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
-import type { Monitor } from './monitor.ts';
 import { noteFailure } from './restart-count.ts';
-import { failedOperationOf, undoRetry } from './retries.ts';
-import type { Runner } from './runner.ts';
 import type { StrandedActors } from './stranded-actors.ts';
-import type { Watchers } from './watchers.ts';
 
 /** Why an actor has failed. */
 export type FailureCause =

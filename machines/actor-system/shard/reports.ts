@@ -1,22 +1,22 @@
-import { UncaughtError } from '../../api/errors.ts';
-import { ALWAYS_DUE, revisionOf } from '../../data/actor-record.ts';
-import { DataCodec } from '../../data/codec/data-codec.ts';
-import { summaryOfStored } from '../../data/stored-snapshot.ts';
-import type { Report, StateReport } from '../../messages/executor-messages.ts';
-import { detached, type MachineOperation, machineOf } from '../../messages/operations.ts';
-import type { Permits } from '../executors/permits.ts';
-import { updateSnapshot } from '../responses/step-notifications.ts';
-import { snapshotReplyOf } from '../responses/stored-replies.ts';
-import type { Streams } from '../responses/streams.ts';
-import type { Directory } from '../state/directory.ts';
-import type { ManagedActor } from '../state/managed-actor.ts';
-import type { Transaction } from '../storage/transaction.ts';
-import type { Activations } from './activations.ts';
-import type { Monitor } from './monitor.ts';
-import type { Reindex } from './reindex.ts';
-import type { Runner } from './runner.ts';
-import type { Supervisor } from './supervisor.ts';
-import { endWatch, type Watchers } from './watchers.ts';
+import { UncaughtError } from '../api/errors.ts';
+import { ALWAYS_DUE, revisionOf } from '../data/actor-record.ts';
+import { DataCodec } from '../data/codec/data-codec.ts';
+import { summaryOfStored } from '../data/stored-snapshot.ts';
+import type { Report, StateReport } from '../messages/executor-messages.ts';
+import { detached, type MachineOperation, machineOf } from '../messages/operations.ts';
+import type { Activations } from './activations/activations.ts';
+import type { Reindex } from './deploys/reindex.ts';
+import type { Monitor } from './lifecycle/monitor.ts';
+import type { Runner } from './lifecycle/runner.ts';
+import type { Limiter } from './limiter/limiter.ts';
+import { endWatch, type Watchers } from './mailboxes/watchers.ts';
+import { updateSnapshot } from './responses/step-notifications.ts';
+import { snapshotReplyOf } from './responses/stored-replies.ts';
+import type { Streams } from './responses/streams.ts';
+import type { Directory } from './state/directory.ts';
+import type { ManagedActor } from './state/managed-actor.ts';
+import type { Transaction } from './storage/transaction.ts';
+import type { Supervisor } from './supervision/supervisor.ts';
 
 type ActorReport = Extract<Report, { readonly activation: number }>;
 
@@ -27,7 +27,7 @@ export interface ReportsOptions {
   readonly reindex: Reindex;
   readonly supervisor: Supervisor;
   readonly watchers: Watchers;
-  readonly permits: Permits;
+  readonly limiter: Limiter;
   readonly streams: Streams;
   readonly monitor: Monitor;
   readonly transaction: Transaction;
@@ -57,7 +57,7 @@ export class Reports {
       runner.change(actor, 'stopped');
       runner.advance(actor);
     } else if (report.kind === 'started') {
-      if (actor !== undefined) this.#options.permits.noteStarted(actor, report.ticket);
+      if (actor !== undefined) this.#options.limiter.noteStarted(actor, report.ticket);
     } else if (actor?.state === 'loading' || actor?.state === 'running') {
       const cause = report.kind === 'stepped' || report.kind === 'threw' ? actor.mailbox.at(0) : undefined;
       if (report.kind !== 'loaded') transaction.hurry();
@@ -97,10 +97,10 @@ export class Reports {
 
   #applyState(actor: ManagedActor, { kind, state }: StateReport): void {
     const { snapshot, dueMs: nextMs, output, notifications, type, value, claims, hasLosses = false } = state;
-    const { directory, runner, watchers, permits, streams, monitor, timeMs } = this.#options;
+    const { directory, runner, watchers, limiter, streams, monitor, timeMs } = this.#options;
     const record = actor.record!;
     const before = monitor.tracedState(actor);
-    const dueMs = permits.update(actor, claims, nextMs);
+    const dueMs = limiter.update(actor, claims, nextMs);
     if (snapshot !== undefined || dueMs !== record.dueMs) directory.noteChanged(actor);
     record.dueMs = dueMs;
     actor.hasLosses = hasLosses;
