@@ -8,7 +8,8 @@ const root = fileURLToPath(ROOT);
 const SOURCE_FOLDERS = ['actors', 'machines', 'src'];
 const FILES_PER_FOLDER_MAX = 25;
 
-const within = (folder: string, layers: string): string[] => layers.split(' ').map((layer) => folder + layer);
+const within = (folder: string, layers: string): string[] =>
+  layers.split(' ').map((layer) => posix.join(folder, layer));
 
 /** A file may import only from its own layer and from the layers before it. See docs/architecture.md. */
 const LAYERS = [
@@ -28,16 +29,19 @@ const LAYERS = [
   'machines/two-phase-commit/',
   'machines/paxos-commit/',
   'machines/eventual/',
-  ...within('machines/actor-system/', 'messages/ api/ data/ legacy/'),
+  ...within('machines/actor-system/', 'legacy/disguise.ts messages/ api/ data/ legacy/'),
   ...within(
     'machines/actor-system/shard/',
-    'settings.ts probation/trial-locks.ts backend.ts clock.ts storage/ responses/ state/ executors/ limiter/',
+    'settings.ts probation/trial-locks.ts backend.ts clock.ts storage/transaction.ts durability.ts storage/ responses/ state/ executors/ limiter/',
   ),
   ...within(
     'machines/actor-system/shard/',
     'probation/ mailboxes/ activations/ lifecycle/ supervision/ deploys/ reports.ts',
   ),
-  ...within('machines/actor-system/shard/', 'delivery/ timers/ queries/ recovery.ts assemble.ts shard'),
+  ...within(
+    'machines/actor-system/shard/',
+    'delivery/ ../operations/ timers/ queries/ recovery.ts assemble.ts shard',
+  ),
   ...within(
     'machines/actor-system/executor/',
     'module/ definitions/ reconcile/ instance/ monitoring/ activation/',
@@ -76,7 +80,9 @@ const LAYERS = [
 ];
 
 function layerOf(file: string): number {
-  const layer = LAYERS.findIndex((prefix) => file.startsWith(prefix));
+  // The definition of an operation lies beside its handler, but is a message.
+  const path = file.replace(/\/operations\/(\w+\/)?definition\.ts$/, '/messages/');
+  const layer = LAYERS.findIndex((prefix) => path.startsWith(prefix));
   if (layer < 0) throw new Error(`${file} is in no layer. Add its folder to LAYERS.`);
   return layer;
 }

@@ -52,6 +52,14 @@ describe('startup', () => {
     expect(node.filter((file) => file.includes('/actors/network/'))).to.deep.equal([]);
   });
 
+  it('imports no handler of an operation with the client of an actor system', () => {
+    const operations = sourcesOf('src/actor-system/references/actors').filter((file) =>
+      file.includes('/actor-system/operations/'),
+    );
+    expect(operations.filter((file) => file.endsWith('/definition.ts'))).to.have.length.above(5);
+    expect(operations.filter((file) => file.includes('handler'))).to.deep.equal([]);
+  });
+
   it('has one copy of a merged module, whose URL is still that of its own file', async () => {
     expect((await import(built('actors/support/errors').href)).SynodError).to.equal(SynodError);
     expect(kv.module).to.equal(built('src/applications/key-value-store/application').href);

@@ -25,7 +25,7 @@ export type ActorsApplication = Application<never, unknown, ActorQuery, Encoded<
 
 export interface ReplicatedSettings
   extends ActorSettings,
-    Pick<ShardSettings, 'resultsWaitMs' | 'inspection' | 'partitions'> {
+    Pick<ShardSettings, 'resultsWaitMs' | 'checksReads' | 'inspection' | 'partitions'> {
   /** The number of executors on each node. Defaults to 1. */
   readonly threads?: number | undefined;
 }
@@ -55,8 +55,8 @@ export function replicatedActors({
   config,
   settings: overrides,
 }: ReplicatedActorsOptions): ActorsApplication {
-  const { resultsWaitMs, inspection, partitions } = overrides;
-  const settings = { ...actorSettings(overrides), resultsWaitMs, inspection, partitions };
+  const { resultsWaitMs, checksReads, inspection, partitions } = overrides;
+  const settings = { ...actorSettings(overrides), resultsWaitMs, checksReads, inspection, partitions };
   return replicatedProgram({
     name,
     module,

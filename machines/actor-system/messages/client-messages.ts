@@ -84,7 +84,7 @@ export type RetryRejection = 'notFailed' | 'restarting' | 'noSnapshot' | 'noInpu
 
 /**
  * The shard's immediate result for an operation: null if it is stored, `pending` if a {@link Reply} will
- * follow, or a rejection. `accepted` takes the place of null for an operation with an idempotency key.
+ * follow, or a rejection. `accepted` takes the place of null for a disguised operation.
  */
 export type Result = null | 'accepted' | 'pending' | Rejection;
 

@@ -4,6 +4,7 @@ import { Queue } from '../../shared/queue.ts';
 import type { Writes } from '../data/records.ts';
 import { keyOf, type MachineOperation, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
+import { HANDLERS } from '../operations/handlers.ts';
 import { Activations } from './activations/activations.ts';
 import { recordingsOf } from './activations/recordings.ts';
 import type { ShardBackend } from './backend.ts';
@@ -16,6 +17,7 @@ import { isRejected, restoredOperationsIn, StoredOperations } from './delivery/s
 import { Background } from './deploys/background.ts';
 import { Deploys } from './deploys/deploys.ts';
 import { Reindex } from './deploys/reindex.ts';
+import { durable, IN_MEMORY } from './durability.ts';
 import { Balancer } from './executors/balancer.ts';
 import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from './executors/executors.ts';
 import { Monitor } from './lifecycle/monitor.ts';
@@ -31,6 +33,7 @@ import { EventPages } from './queries/event-pages.ts';
 import { EventServer } from './queries/event-server.ts';
 import { InquiryServer } from './queries/inquiry-server.ts';
 import { Lists } from './queries/lists.ts';
+import { MemoryLists } from './queries/memory-lists.ts';
 import { Meter } from './queries/meter.ts';
 import { Reports } from './reports.ts';
 import { Notices } from './responses/notices.ts';
@@ -44,7 +47,7 @@ import { Histories } from './state/histories.ts';
 import { IndexRepair } from './state/index-repair.ts';
 import { MailboxEntries } from './state/mailbox-entries.ts';
 import { ActorRecords } from './storage/actor-records.ts';
-import { KeyRecords } from './storage/key-records.ts';
+import { KeyRecords, keysInMemory } from './storage/key-records.ts';
 import { MachineRecords } from './storage/machine-records.ts';
 import type { Reads, ShardJournal } from './storage/reads.ts';
 import { Transaction } from './storage/transaction.ts';
@@ -95,9 +98,10 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
 
   // storage/
   const transaction = new Transaction();
+  const durability = isDurable ? durable(transaction) : IN_MEMORY;
   const records = new ActorRecords(journal);
   const machines = new MachineRecords(journal, transaction);
-  const keyRecords = new KeyRecords({ journal, records, transaction, clock, isDurable });
+  const keyRecords = isDurable ? new KeyRecords({ journal, records, transaction, clock }) : keysInMemory();
 
   // responses/
   const replies = new Replies(journal, transaction, clock);
@@ -119,9 +123,9 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     mayHaveUnindexedRuns,
     timeMs,
   });
-  const histories = new Histories({ history, isDurable }, timeMs);
+  const histories = new Histories({ history, durability }, timeMs);
   const eventsMax = settings.emitted === false ? undefined : settings.emitted.eventsMax;
-  const logs = new EventLogs({ journal, transaction, clock, eventsMax, isDurable, nonce });
+  const logs = new EventLogs({ journal, transaction, clock, eventsMax, durability, nonce });
   const directory = new Directory({
     logs,
     records: isDurable ? records : undefined,
@@ -177,7 +181,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   const outgoing = new Queue<Operation>();
   const monitor = new Monitor({ node, tracer, inspection });
   const watchers = new Watchers(directory, replies, outgoing);
-  const mailboxes = new Mailboxes({ entries, replies, transaction, isDurable, reads, outgoing });
+  const mailboxes = new Mailboxes({ entries, replies, transaction, durability, reads, outgoing });
   const recordingFor = recordingsOf(settings, nonce);
   const suspects = backend.probation && new Suspects(journal, transaction);
   const probation: Probation | undefined =
@@ -207,6 +211,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   });
   const { loads } = activations;
   const runner = new Runner({
+    handlers: HANDLERS,
     directory,
     mailboxes,
     activations,
@@ -215,7 +220,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     notices,
     monitor,
     clock,
-    isDurable,
+    durability,
   });
   const stranded = new StrandedActors({ records, transaction, clock, nonce, place });
   index.onRemoved = (key) => {
@@ -278,7 +283,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     background,
     transaction,
     place,
-    isDurable,
+    durability,
   });
   /** An in-memory shard has no earlier code to compare with. */
   const introduce = (link: ExecutorLink): void => {
@@ -317,13 +322,13 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     notices,
     outgoing,
     reads,
-    transaction,
     clock,
-    isDurable,
+    durability,
     isUpgraded: backend.isUpgraded,
     keysMs: settings.retention.keysMs,
   });
   const intake = new Intake({
+    handlers: HANDLERS,
     keys,
     directory,
     mailboxes,
@@ -335,7 +340,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     streams,
     timeMs,
     mailboxMax,
-    isDurable,
+    durability,
     fitsKey,
     nonce,
   });
@@ -362,17 +367,13 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     limiter,
     records,
     clock,
-    isDurable,
-    inMemoryMax: settings.inMemoryMax,
+    inMemoryMax: isDurable ? settings.inMemoryMax : Number.POSITIVE_INFINITY,
     reads,
   });
   const eviction = isDurable
     ? new Eviction({ directory, loads, runner, limiter, wakeUps, records, transaction, clock, settings })
     : undefined;
-  startRetention(
-    { directory, index, runner, intake, reads, transaction, clock, isDurable },
-    settings.retention,
-  );
+  startRetention({ directory, index, runner, intake, reads, clock, durability }, settings.retention);
 
   // queries/
   const lists = new Lists({
@@ -383,7 +384,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     reindex,
     executors,
     journal,
-    isDurable,
+    memory: isDurable ? undefined : new MemoryLists(directory),
     fitsKey,
   });
   const answers = new Answers({
@@ -392,11 +393,10 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     lists,
     notices,
     limiter,
-    records,
+    records: isDurable ? records : undefined,
     journal,
     history,
     timeMs,
-    isDurable,
     fitsKey,
   });
   const meter = new Meter({ directory, entries, monitor, notices, limiter, balancer, run, timeMs });
@@ -409,10 +409,10 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     repair,
     transaction,
     clock,
-    isDurable,
+    durability,
     reads,
   });
-  const pages = new EventPages({ directory, records, journal, eventsMax, isDurable, fitsKey });
+  const pages = new EventPages({ directory, records, journal, eventsMax, fitsKey });
   const events = new EventServer({ pages, reads, transaction, clock, inbox: backend.inbox });
   logs.onChange = (name) => events.noteChange(name);
   const backups = new BackupServer({ nodes, snapshot, senders, transaction, clock, nonce });

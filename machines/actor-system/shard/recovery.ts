@@ -1,14 +1,16 @@
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { TABLES } from '../data/records.ts';
 import { convertFormat4 } from '../legacy/format-4.ts';
-import { keyOf } from '../messages/operations.ts';
+import { keyOf, type Operation } from '../messages/operations.ts';
+import { HANDLERS } from '../operations/handlers.ts';
 import type { ShardBackend } from './backend.ts';
+import type { Acceptor } from './delivery/intake.ts';
 import { Sessions } from './delivery/sessions.ts';
 import { restoredOperationsIn } from './delivery/stored-operations.ts';
 import { firstRateDueMs } from './limiter/rate-records.ts';
 import { readReplies } from './responses/stored-replies.ts';
 import { ActorRecords } from './storage/actor-records.ts';
-import { keyHashOf, keyTimesIn } from './storage/key-records.ts';
+import { keyTimesIn } from './storage/key-records.ts';
 import type { Reads } from './storage/reads.ts';
 
 /** The tables that a shard reads completely when it starts. None of them grows with the number of idle actors. */
@@ -49,7 +51,8 @@ export function canRecover(reads: Reads, nodes: readonly string[], { fitsKey }: 
     for (const node of nodes) journal.get([TABLES.forwarded, node]);
     for (const { operation } of restoredOperationsIn(journal)) {
       if (fitsKey(keyOf(operation))) records.probe(keyOf(operation));
-      const hash = keyHashOf(operation);
+      const { needs }: Acceptor<Operation> = HANDLERS[operation.kind];
+      const hash = needs.key?.(operation);
       if (hash !== undefined) journal.get([TABLES.key, hash]);
     }
   };

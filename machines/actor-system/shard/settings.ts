@@ -84,6 +84,8 @@ export interface ResolvedSettings extends Required<ActorSettings> {
 export interface ShardSettings extends ResolvedSettings {
   /** How long a commit waits for the results of its operations. A test system, whose calls take no time, sets 0. */
   readonly resultsWaitMs?: number | undefined;
+  /** Turns on the `ReadCheck`, as simulations do. */
+  readonly checksReads?: boolean | undefined;
   /** The number of partitions to spread over the executors of all members. By default, the leader runs all actors. */
   readonly partitions?: number | undefined;
   /** The channel to the observers of the system, if it runs on threads. */

@@ -39,6 +39,8 @@ interface Arguments {
 type OnlyContext = Pick<Arguments, 'context'>;
 
 const EARLY_REQUESTS_MAX = 10_000;
+/** The tests of Synod set this variable, which reaches all their threads and processes. */
+const CHECKS_READS = process.env.SYNOD_CHECK_READS === '1';
 
 /**
  * Requests that add work. A draining shard ignores them, and senders retry with the next leader or after the
@@ -125,7 +127,11 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
   id: 'shard',
   context: ({ input }) => ({
     ...input,
-    reads: new Reads(input.options.journal, input.options.wake),
+    reads: new Reads(
+      input.options.journal,
+      input.options.wake,
+      input.options.settings.checksReads ?? CHECKS_READS,
+    ),
     isReading: false,
     early: [],
     isEndOfTurnScheduled: false,

@@ -83,8 +83,7 @@ export class Shard {
     const mayRun = (): boolean => {
       if (!this.isServing) return true;
       if (operations().some(({ machine }) => leavesToSuccessor?.(machine))) return false;
-      // The inbox may hold the start of an actor, or events that precede its deletion.
-      return !intake.dependsOnExistence(operations()) || isInboxRead!();
+      return !intake.needsInbox(operations()) || isInboxRead!();
     };
     this.#reads.when(
       message.from,
@@ -147,6 +146,7 @@ export class Shard {
     const { resultsWaitMs = RESULTS_WAIT_MS } = settings;
     if (mayWait && hasSentTasks) this.#cancelWait ??= clock.after(resultsWaitMs, () => transaction.hurry());
     const effects = mayWait && this.#cancelWait !== undefined ? [] : this.#commit();
+    this.#reads.endTurn();
     return effects.concat(transaction.takeWarnings());
   }
 

@@ -62,7 +62,7 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'notUpgraded':
       return new SynodError(
         'SYNOD_UNSUPPORTED',
-        `${describeOperation(operation)} was rejected, because it has an idempotency key, and a member runs an earlier release of Synod or has never reported its release. Upgrade and start all members, and repeat the call`,
+        `${describeOperation(operation)} was rejected, because ${operation.kind === 'keyed' ? 'it has an idempotency key' : `it needs the operation '${operation.kind}'`}, and a member runs an earlier release of Synod or has never reported its release. Upgrade and start all members, and repeat the call`,
       );
     case 'keysFull':
       return new SynodError(

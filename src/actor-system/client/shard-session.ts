@@ -1,5 +1,6 @@
 import type { Message } from '../../../actors/core/address.ts';
 import { ClosedError } from '../../../actors/support/errors.ts';
+import { isDisguised } from '../../../machines/actor-system/legacy/disguise.ts';
 import {
   bytesOfReply,
   type FromShard,
@@ -264,7 +265,7 @@ export class ShardSession implements GatewayUser {
       else queue.nextToSend = queue.first;
       if (submission.hasReply) continue;
       if (result === 'pending') this.#awaiting.set(number, submission);
-      else if (result === null && submission.operation.kind === 'keyed')
+      else if (result === null && isDisguised(submission.operation.kind))
         this.#settle(submission, { kind: 'notUpgraded' });
       else this.#settle(submission, result === null || result === 'accepted' ? null : { kind: result });
     }

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { MemoryJournal } from '../../../actors/storage/memory-journal.ts';
+import { IN_MEMORY } from '../../../machines/actor-system/shard/durability.ts';
 import { Reads } from '../../../machines/actor-system/shard/storage/reads.ts';
 import { Sweeper, type SweeperOptions } from '../../../machines/actor-system/shard/storage/sweeper.ts';
 
@@ -9,7 +10,7 @@ describe('Sweeper', () => {
     let sweep = (): void => {};
     let stored = 0;
     const options = {
-      isDurable: false,
+      durability: IN_MEMORY,
       clock: {
         timeMs: () => 0,
         alarm: (_atMs: number, run: () => void) => {

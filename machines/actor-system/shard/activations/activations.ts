@@ -10,6 +10,7 @@ import {
   type MachineOperation,
   type Operation,
   partiesOf,
+  roleOf,
 } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
@@ -114,7 +115,7 @@ export class Activations {
   }
 
   /**
-   * Pipelines entries to the executor without waiting for earlier results. Stops at a `stop`, a `retry`, a
+   * Pipelines entries to the executor without waiting for earlier results. Stops at a barrier, a
    * repeated request, a poisoned entry, or one that needs a trial.
    */
   dispatch(actor: ManagedActor): void {
@@ -125,7 +126,7 @@ export class Activations {
     for (; actor.dispatched < mailbox.length; actor.dispatched++) {
       const entry = mailbox.at(actor.dispatched)!;
       const { sequence, operation, producer, poison, incarnation, afterTimersMs, childFloor } = entry;
-      if (operation.kind === 'stop' || operation.kind === 'retry' || poison !== undefined) return;
+      if (roleOf(operation) === 'barrier' || poison !== undefined) return;
       if (isRepeatedRequest(operation)) return;
       if (this.mustWait(actor, entry)) return;
       if (!isForMachine(operation)) continue;

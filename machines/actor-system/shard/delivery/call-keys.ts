@@ -21,14 +21,14 @@ import type { ShardBackend } from '../backend.ts';
 import type { Notices } from '../responses/notices.ts';
 import { type Replies, replyOf } from '../responses/replies.ts';
 import type { Directory } from '../state/directory.ts';
-import { type KeyRecords, type KeyTime, keyTimesIn } from '../storage/key-records.ts';
+import { type KeyStore, type KeyTime, keyTimesIn } from '../storage/key-records.ts';
 import { Sweeper, type SweeperOptions } from '../storage/sweeper.ts';
 
 /** A shard that has just started learns within this time whether all members are upgraded. */
 const UPGRADE_CHECK_MS = 5000;
 
 export interface CallKeysOptions extends SweeperOptions {
-  readonly keyRecords: KeyRecords;
+  readonly keyRecords: KeyStore;
   readonly directory: Directory;
   readonly replies: Replies;
   readonly notices: Notices;
@@ -66,9 +66,9 @@ export class CallKeys {
     if (oldest !== undefined) this.#sweeper.note(oldest);
   }
 
-  /** Makes the read that an operation needs, if any. See `Reads`. */
-  probe(operation: Operation): void {
-    this.#options.keyRecords.probe(operation);
+  /** Makes the read of a key, if any. See `Reads`. */
+  probe(hash: string | undefined): void {
+    if (hash !== undefined) this.#options.keyRecords.probe(hash);
   }
 
   /** Returns whether it is too early to accept or reject an operation. Its sender repeats it. */

@@ -2,6 +2,7 @@ import type { Address } from '../../../../actors/core/address.ts';
 import { nodeOf, type Received } from '../../../../actors/core/address.ts';
 import type { Random } from '../../../../actors/core/world.ts';
 import type { Writes } from '../../data/records.ts';
+import { isDisguised } from '../../legacy/disguise.ts';
 import type {
   CloseSession,
   Forward,
@@ -98,7 +99,7 @@ export class Senders {
       // A session is stored up to some operation, so any other outcome confirms the operations before it.
       if (entries.last > last && entries.confirmed < entries.last) tentative += 1;
       else if (entries.confirm()) transaction.require();
-      return result;
+      return result ?? (isDisguised(operation.kind) ? 'accepted' : null);
     });
     if (applied.kind === 'expired') {
       transaction.send<FromShard>(from, { type: 'sessionExpired', session, first });
@@ -169,6 +170,8 @@ export class Senders {
     }
     const { run, first, acknowledged, from } = message;
     const operations = message.operations.map(OPERATION.decode);
+    // The sender repeats them until a release that knows them owns this shard.
+    if (operations.some(({ kind }) => kind === 'unknown')) return;
     let peer = this.#peers.get(nodeOf(from));
     if (peer === undefined || run < peer.run) return;
     if (run > peer.run) {

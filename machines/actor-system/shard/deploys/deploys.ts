@@ -3,6 +3,7 @@ import { TABLES } from '../../data/records.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
 import { type ActorKey, idOf } from '../../messages/operations.ts';
 import type { Loads } from '../activations/loads.ts';
+import type { Durability } from '../durability.ts';
 import type { ExecutorLink } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Directory } from '../state/directory.ts';
@@ -30,7 +31,7 @@ export interface DeploysOptions {
   readonly reindex: Reindex;
   readonly background: Background;
   readonly transaction: Transaction;
-  readonly isDurable: boolean;
+  readonly durability: Durability;
   /** Names the shard in warnings. Undefined if the system has only one. */
   readonly place: string | undefined;
 }
@@ -75,10 +76,10 @@ export class Deploys {
   }
 
   noteMachines(summaries: readonly MachineSummary[]): void {
-    const { machines, reindex, isDurable } = this.#options;
+    const { machines, reindex, durability } = this.#options;
     const isFirst = this.#deployed === undefined;
     this.#deployed = new Map(summaries.map((summary) => [summary.machine, summary]));
-    if (!isDurable) return;
+    if (!durability.stores) return;
     const changed = summaries.filter((summary) => machines.noteDeployed(summary));
     const hasLostJobs = reindex.noteMachines(summaries);
     if (!isFirst && changed.length === 0 && !hasLostJobs) return;

@@ -1,12 +1,20 @@
 import { requesterOf } from '../../api/responses.ts';
-import { revisionOf } from '../../data/actor-record.ts';
-import type { Change, Reply } from '../../messages/client-messages.ts';
+import type { Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
-import { detached, isEvent, isForMachine, isReadOnly, type Operation } from '../../messages/operations.ts';
+import {
+  detached,
+  isEvent,
+  isForMachine,
+  isReadOnly,
+  type Kind,
+  type Operation,
+  roleOf,
+} from '../../messages/operations.ts';
 import { type Activations, isRepeatedRequest } from '../activations/activations.ts';
 import type { ShardClock } from '../clock.ts';
+import type { Durability } from '../durability.ts';
 import type { Mailboxes } from '../mailboxes/mailboxes.ts';
-import { beginRetry, endRetry, holdResponse } from '../mailboxes/retries.ts';
+import { endRetry, holdResponse } from '../mailboxes/retries.ts';
 import type { Watchers } from '../mailboxes/watchers.ts';
 import type { Notices } from '../responses/notices.ts';
 import { snapshotReplyOf } from '../responses/stored-replies.ts';
@@ -19,7 +27,19 @@ import type { Monitor } from './monitor.ts';
 
 type DiscardReason = Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected' | 'conflict'>;
 
+/** The second half of an operation's handler: what happens when the operation reaches the head of its mailbox. */
+export interface Processor<Op> {
+  /**
+   * An observer has left the mailbox, and is finished afterwards. A barrier is still at its head, and is passed again
+   * until it calls `Runner.complete`. Neither is passed while the actor is loading or stopping.
+   */
+  process(operation: Op, actor: ManagedActor, parts: RunnerParts, entry: Entry): void;
+}
+
+export type RunnerParts = RunnerOptions & { readonly runner: Runner };
+
 export interface RunnerOptions {
+  readonly handlers: Readonly<Record<Kind, object & Partial<Processor<Operation>>>>;
   readonly directory: Directory;
   readonly mailboxes: Mailboxes;
   readonly activations: Activations;
@@ -28,7 +48,7 @@ export interface RunnerOptions {
   readonly notices: Notices;
   readonly monitor: Monitor;
   readonly clock: ShardClock;
-  readonly isDurable: boolean;
+  readonly durability: Durability;
 }
 
 /**
@@ -38,10 +58,10 @@ export interface RunnerOptions {
 export class Runner {
   /** The actors whose first mailbox entry is waiting for an executor. */
   readonly busy: Set<ManagedActor> = new Set();
-  readonly #options: RunnerOptions;
+  readonly #options: RunnerParts;
 
   constructor(options: RunnerOptions) {
-    this.#options = options;
+    this.#options = { ...options, runner: this };
   }
 
   change(actor: ManagedActor, event: LifecycleEvent): void {
@@ -137,12 +157,12 @@ export class Runner {
   }
 
   #process(actor: ManagedActor): void {
-    const { directory, mailboxes, activations, isDurable } = this.#options;
+    const { directory, mailboxes, activations, durability } = this.#options;
     if (actor.state === 'evicted') this.change(actor, isStop(actor.mailbox.at(0)) ? 'stop' : 'load');
     while (actor.mailbox.length > 0 && this.#handleHead(actor, actor.mailbox.at(0)!));
     if (actor.state === 'loading' || actor.state === 'running') activations.dispatch(actor);
     else if (actor.state === 'unreadable') mailboxes.park(actor);
-    else if (actor.state === 'absent' && !isDurable) directory.forget(actor);
+    else if (actor.state === 'absent' && !durability.evicts) directory.forget(actor);
   }
 
   /**
@@ -153,13 +173,8 @@ export class Runner {
     const { state } = actor;
     const { operation } = head;
     if (state === 'loading' || state === 'stopping') return false;
-    if (operation.kind === 'stop') {
-      if (state === 'absent') this.complete(actor, null);
-      else this.change(actor, 'stop');
-    } else if (operation.kind === 'retry') {
-      const rejection = beginRetry(this.#options, actor, operation.isSkipping);
-      if (rejection === undefined) this.change(actor, 'retry');
-      else this.complete(actor, rejection);
+    if (roleOf(operation) === 'barrier') {
+      this.#callHandler(actor, head);
     } else if (state === 'backingOff' || state === 'unreadable') {
       // A queued `stop` does not wait for an actor that may never process its mailbox.
       if (actor.stops === 0) return false;
@@ -186,37 +201,33 @@ export class Runner {
     return true;
   }
 
-  /** Handles a read, subscribe, watch or unwatch operation that was removed from the mailbox. */
+  #callHandler(actor: ManagedActor, entry: Entry): void {
+    const { operation } = entry;
+    this.#options.handlers[operation.kind].process?.(operation, actor, this.#options, entry);
+  }
+
+  /** Handles an observer that was removed from the mailbox. */
   #observe(actor: ManagedActor, entry: Entry): void {
-    const { operation, subscription } = entry;
-    const { directory, mailboxes, watchers, streams } = this.#options;
-    if (subscription !== undefined) streams.activate(subscription, this.#firstChange(actor));
-    if (operation.kind === 'unwatch' && actor.removeWatcher(operation.watcher)) directory.noteChanged(actor);
-    if (operation.kind === 'watch') watchers.watch(actor, operation.watcher);
+    const { mailboxes } = this.#options;
+    this.#callHandler(actor, entry);
     if (entry.retry !== undefined) endRetry(this.#options, actor, entry.retry);
     if (entry.retry !== undefined) mailboxes.finish(entry, null);
     else mailboxes.finish(entry, this.read(actor) ?? snapshotReplyOf(actor));
   }
 
-  #firstChange({ state, record, result }: ManagedActor): Change {
-    const error = state === 'unreadable' ? result : record?.error;
-    if (error !== undefined) return { kind: 'failed', error };
-    if (record?.snapshot === undefined) return { kind: 'absent' };
-    return { kind: 'current', revision: revisionOf(record), snapshot: record.snapshot.bytes };
-  }
-
   #execute(action: LifecycleAction, actor: ManagedActor): void {
-    const { directory, mailboxes, activations, watchers, streams, monitor, clock, isDurable } = this.#options;
+    const { directory, mailboxes, activations, watchers, streams, monitor, clock, durability } =
+      this.#options;
     switch (action) {
       case 'activate':
         activations.activate(actor);
         return;
       case 'deactivate':
-        // The activation of an in-memory actor has the values that its snapshot lacks, which a retry needs.
-        if (isDurable || actor.state !== 'failed') activations.deactivate(actor);
+        // An actor that is never evicted keeps the values that its snapshot lacks, also for a retry.
+        if (durability.evicts || actor.state !== 'failed') activations.deactivate(actor);
         return;
       case 'acknowledgeLoaded':
-        if (isDurable) mailboxes.acknowledgeSends(actor);
+        if (!durability.waitsForStep) mailboxes.acknowledgeSends(actor);
         return;
       case 'acknowledgeSends':
         mailboxes.acknowledgeSends(actor);

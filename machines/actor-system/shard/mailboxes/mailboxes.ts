@@ -11,6 +11,7 @@ import {
   type NoResponse,
   type Operation,
 } from '../../messages/operations.ts';
+import type { Durability } from '../durability.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
@@ -22,7 +23,7 @@ export interface MailboxesOptions {
   readonly replies: Replies;
   readonly transaction: Transaction;
   readonly reads: Reads;
-  readonly isDurable: boolean;
+  readonly durability: Durability;
   readonly outgoing: Queue<Operation>;
 }
 
@@ -55,7 +56,7 @@ export class Mailboxes {
    * recurs after a crash has lost it.
    */
   offer(actor: ManagedActor, operation: Operation, details?: Partial<StoredEntry>): Entry {
-    const isTentative = this.#options.isDurable && actor.state === 'running' && actor.stops === 0;
+    const isTentative = this.#options.durability.stores && actor.state === 'running' && actor.stops === 0;
     return isTentative
       ? this.#create(actor, detached(operation), details)
       : this.store(actor, operation, details);
@@ -117,8 +118,8 @@ export class Mailboxes {
    * actor for as long as it stays unreadable, so only the sequence numbers are kept.
    */
   park(actor: ManagedActor): void {
-    const { isDurable, entries, transaction } = this.#options;
-    if (!isDurable || actor.mailbox.length === 0 || this.#parking.has(actor)) return;
+    const { durability, entries, transaction } = this.#options;
+    if (!durability.stores || actor.mailbox.length === 0 || this.#parking.has(actor)) return;
     const { last } = entries;
     this.#parking.add(actor);
     transaction.afterDurable(() => {

@@ -30,11 +30,11 @@ export interface AnswersOptions {
   readonly lists: Lists;
   readonly notices: Notices;
   readonly limiter: Limiter;
-  readonly records: ActorRecords;
+  /** Undefined for an in-memory shard. */
+  readonly records: ActorRecords | undefined;
   readonly journal: JournalView;
   readonly history: HistorySettings | false;
   readonly timeMs: () => number;
-  readonly isDurable: boolean;
   readonly fitsKey: ShardBackend['fitsKey'];
 }
 
@@ -58,13 +58,13 @@ export class Answers implements Inquiries {
   }
 
   describe(key: ActorKey): InquiryResult<'describe'> {
-    const { directory, records, isDurable, fitsKey, timeMs } = this.#options;
+    const { directory, records, fitsKey, timeMs } = this.#options;
     const actor = directory.inMemory(key);
-    const isStored = actor === undefined && isDurable && fitsKey(key);
-    const record = isStored ? records.actor(key)?.record : actor?.record;
+    const isStored = actor === undefined && fitsKey(key);
+    const record = isStored ? records?.actor(key)?.record : actor?.record;
     if (record === undefined) return null;
     return describeRecord(record, {
-      summary: actor === undefined ? records.summary(key) : actor.summary,
+      summary: actor === undefined ? records?.summary(key) : actor.summary,
       isStranded: this.#options.lists.isStranded(key),
       mailboxDepth: directory.mailboxDepthOf(key),
       waiting: this.#options.limiter.waitingTicketsOf(key),
@@ -83,8 +83,8 @@ export class Answers implements Inquiries {
   }
 
   #storedRecord(key: ActorKey): ActorRecord | undefined {
-    const { isDurable, directory, records, fitsKey } = this.#options;
-    if (!isDurable) return directory.inMemory(key)?.record;
+    const { directory, records, fitsKey } = this.#options;
+    if (records === undefined) return directory.inMemory(key)?.record;
     records.settle();
     return fitsKey(key) ? records.actor(key)?.record : undefined;
   }

@@ -17,7 +17,7 @@ import type { ShardJournal } from '../storage/reads.ts';
 const PAGE = { countMax: 1000, bytesMax: 1024 * 1024 };
 const NO_LOG: EventLog = { origin: 0, first: 1, last: 0, largestBytes: 0, writer: '', since: 0 };
 
-export interface EventPagesOptions extends Pick<ShardBackend, 'isDurable' | 'fitsKey'> {
+export interface EventPagesOptions extends Pick<ShardBackend, 'fitsKey'> {
   readonly directory: Directory;
   readonly records: ActorRecords;
   readonly journal: ShardJournal;
@@ -75,13 +75,13 @@ export class EventPages {
   }
 
   #find(key: ActorKey): Emitter | undefined {
-    const { directory, records, journal, isDurable, fitsKey } = this.#options;
+    const { directory, records, journal, fitsKey } = this.#options;
     const actor = directory.inMemory(key);
     if (actor !== undefined) {
       const { record, summary } = actor;
       return record && { emitted: record.emitted, error: record.error, status: summary?.status };
     }
-    if (!isDurable || !fitsKey(key)) return undefined;
+    if (!fitsKey(key)) return undefined;
     const status = records.summary(key)?.status;
     const outline = readOutline(journal.settled ?? journal, key);
     return outline && { ...outline, status };

@@ -14,6 +14,7 @@ import { INQUIRY, resultFormat, resultOfInquiry } from '../../messages/inquiries
 import { MEASUREMENT } from '../../messages/measurements.ts';
 import { keyOf, namesOf, uniqueName } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
+import type { Durability } from '../durability.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Directory } from '../state/directory.ts';
 import type { IndexRepair } from '../state/index-repair.ts';
@@ -38,7 +39,7 @@ export interface InquiryServerOptions {
   readonly reads: Reads;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
-  readonly isDurable: boolean;
+  readonly durability: Durability;
 }
 
 interface Waiting {
@@ -128,7 +129,7 @@ export class InquiryServer {
   }
 
   #finish(waiting: Waiting): void {
-    const { answers, reads, transaction, isDurable } = this.#options;
+    const { answers, reads, durability } = this.#options;
     const { inquiry, respond, cancelTimeout } = waiting;
     this.#waiting.delete(waiting);
     cancelTimeout();
@@ -136,7 +137,7 @@ export class InquiryServer {
     const answer = () => (this.#lacksIndex(inquiry) ? undefined : resultOfInquiry(inquiry, answers));
     const run = (): void => reads.when(waiting, answer, () => respond(answer()));
     // These two read the journal, which must first have all changes so far.
-    if (isDurable && (kind === 'list' || kind === 'history')) transaction.afterDurable(run);
+    if (kind === 'list' || kind === 'history') durability.afterStored(run);
     else run();
   }
 

@@ -1,17 +1,17 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorPage, ListCursor, SearchState } from '../../messages/inquiries.ts';
-import { type ActorKey, idOf, keyOf, machineOf } from '../../messages/operations.ts';
-import { hasTerms, isSearch, type SummaryFilter } from '../../messages/summary.ts';
-import { unindexedTermOf } from '../../messages/terms.ts';
+import { type ActorKey, keyOf, machineOf } from '../../messages/operations.ts';
+import { isSearch, type SummaryFilter } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Deploys } from '../deploys/deploys.ts';
 import type { Reindex } from '../deploys/reindex.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { ActorIndex } from '../state/actor-index.ts';
 import type { Directory } from '../state/directory.ts';
-import { pageOf, readPage, type Scanned, scannedById } from '../state/index-scans.ts';
+import { readPage } from '../state/index-scans.ts';
 import { searchPage, unindexedIdOf } from '../state/index-search.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
+import type { MemoryLists } from './memory-lists.ts';
 
 export interface ListsOptions {
   readonly directory: Directory;
@@ -21,15 +21,14 @@ export interface ListsOptions {
   readonly reindex: Reindex;
   readonly executors: Executors;
   readonly journal: JournalView;
-  readonly isDurable: boolean;
+  /** Takes the place of the journal in an in-memory shard. */
+  readonly memory: MemoryLists | undefined;
   readonly fitsKey: ShardBackend['fitsKey'];
 }
 
 /** Lists the actors of a shard, a page at a time. */
 export class Lists {
   readonly #options: ListsOptions;
-  /** The sorted keys of an in-memory shard's actors, captured at the most recent request for a first page. */
-  #sorted: readonly ActorKey[] = [];
 
   constructor(options: ListsOptions) {
     this.#options = options;
@@ -56,9 +55,8 @@ export class Lists {
   readonly #isMissing = (machine: string): boolean => this.#options.deploys.deployed?.has(machine) === false;
 
   #read(filter: SummaryFilter, from: ListCursor | undefined, countMax: number): ActorPage {
-    const { directory, index, records, journal, isDurable, fitsKey } = this.#options;
-    if (!isDurable)
-      return pageOf(this.#inMemory(filter, from?.kind === 'id' ? keyOf(from) : undefined), filter, countMax);
+    const { directory, index, records, journal, memory, fitsKey } = this.#options;
+    if (memory !== undefined) return memory.page(filter, from, countMax, this.isStranded);
     const groups = index.groups(filter);
     if (!isSearch(filter)) return readPage({ journal, fitsKey, groups }, filter, from, countMax);
     records.settle();
@@ -70,47 +68,16 @@ export class Lists {
   }
 
   #searchState({ machine, terms, isStranded }: SummaryFilter, isFirstPage: boolean): SearchState {
-    const { deploys, reindex, executors, isDurable } = this.#options;
+    const { deploys, reindex, executors, journal, memory } = this.#options;
     const { deployed } = deploys;
     // Only a search makes an in-memory shard ask for the machines.
-    if (deployed === undefined && !isDurable) deploys.introduce([...executors.links][0]!);
+    if (deployed === undefined && memory !== undefined) deploys.introduce([...executors.links][0]!);
     if (deployed === undefined || (isStranded && !deploys.hasFoundStranded())) return { kind: 'reloading' };
     if (terms === undefined) return { kind: 'ready' };
     if (deployed.get(machine!)?.attributes === undefined) return { kind: 'noFunction' };
-    const state: SearchState = isDurable ? reindex.stateOf(machine!) : { kind: 'ready' };
+    const state: SearchState = memory === undefined ? reindex.stateOf(machine!) : { kind: 'ready' };
     return state.kind === 'ready' && isFirstPage
-      ? { ...state, unindexedId: this.#unindexedId(machine!) }
+      ? { ...state, unindexedId: memory ? memory.unindexedId(machine!) : unindexedIdOf(journal, machine!) }
       : state;
   }
-
-  #unindexedId(machine: string): string | undefined {
-    const { directory, journal, isDurable } = this.#options;
-    if (isDurable) return unindexedIdOf(journal, machine);
-    const term = unindexedTermOf(machine);
-    for (const { key, summary } of directory.all) if (summary?.terms?.includes(term)) return idOf(key);
-    return undefined;
-  }
-
-  *#inMemory(filter: SummaryFilter, from: ActorKey | undefined): IterableIterator<Scanned> {
-    const { directory } = this.#options;
-    if (from === undefined) this.#sorted = Array.from(directory.all, ({ key }) => key).sort(compare);
-    const sorted = this.#sorted;
-    let [low, high] = [0, from === undefined ? 0 : sorted.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (compare(sorted[middle]!, from!) < 0) low = middle + 1;
-      else high = middle;
-    }
-    for (let position = low; position < sorted.length; position++) {
-      const key = sorted[position]!;
-      const summary = directory.inMemory(key)?.summary;
-      if (summary === undefined || !hasTerms(summary, filter)) continue;
-      if (!filter.isStranded || this.isStranded(key)) yield scannedById(key, summary);
-    }
-  }
-}
-
-function compare([machine, id]: ActorKey, [otherMachine, otherId]: ActorKey): number {
-  if (machine !== otherMachine) return machine < otherMachine ? -1 : 1;
-  return id === otherId ? 0 : id < otherId ? -1 : 1;
 }

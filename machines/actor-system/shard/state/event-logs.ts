@@ -6,6 +6,7 @@ import { put, readValue, remove, TABLES, type Writes } from '../../data/records.
 import { bytesOfEmit, type EmitBatch, PACKED_EMIT } from '../../messages/emitted-events.ts';
 import type { ActorKey } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
+import type { Durability } from '../durability.ts';
 import type { ShardJournal } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { ManagedActor } from './managed-actor.ts';
@@ -21,7 +22,7 @@ export interface EventLogsOptions {
   readonly clock: ShardClock;
   /** Undefined without the `emitted` option. See {@link EventLogs.noteStep} for the logs of earlier runs. */
   readonly eventsMax: number | undefined;
-  readonly isDurable: boolean;
+  readonly durability: Durability;
   /** Unique across all runs of all shards. */
   readonly nonce: string;
 }
@@ -64,7 +65,7 @@ export class EventLogs {
 
   /** If the actor had no log, the caller must mark its record as changed. */
   append(actor: ManagedActor, { dropped, events }: EmitBatch): void {
-    const { transaction, eventsMax, isDurable, nonce } = this.#options;
+    const { transaction, eventsMax, durability, nonce } = this.#options;
     const record = actor.record!;
     record.emitted ??= this.#create(actor.key);
     const log = record.emitted;
@@ -78,12 +79,12 @@ export class EventLogs {
       log.tail.push(event);
       log.last += 1;
       log.largestBytes = Math.max(log.largestBytes, bytesOfEmit(event));
-      if (isDurable) this.#writes.push(put(eventKey(actor.key, log.last), event, PACKED_EMIT));
+      if (durability.stores) this.#writes.push(put(eventKey(actor.key, log.last), event, PACKED_EMIT));
     }
     log.first = Math.max(first, log.last - eventsMax! + 1);
     trimTail(log, log.first - 1);
     this.#discard(actor.key, first, Math.min(last, log.first - 1));
-    if (isDurable) this.#appended.set(actor, log);
+    if (durability.stores) this.#appended.set(actor, log);
     // An eviction that has already begun would drop events that are not durable.
     actor.isUsed = true;
     transaction.hurry();
@@ -159,19 +160,19 @@ export class EventLogs {
    * log lacks the events of that time, so it must not continue.
    */
   #orphanOf(actor: ActorKey): EventLog | undefined {
-    const { journal, isDurable } = this.#options;
-    return isDurable ? readLog(journal.settled ?? journal, actor) : undefined;
+    const { journal } = this.#options;
+    return readLog(journal.settled ?? journal, actor);
   }
 
   #delete(actor: ActorKey, { first, last }: EventLog): void {
     // The unused offset keeps a reader at the end of this log from continuing in the next one.
     this.#floor = Math.max(this.#floor, last + 1);
     this.#discard(actor, first, last);
-    if (this.#options.isDurable) this.#writes.push(remove(eventKey(actor, HEAD)));
+    if (this.#options.durability.stores) this.#writes.push(remove(eventKey(actor, HEAD)));
   }
 
   #discard(actor: ActorKey, first: number, last: number): void {
-    if (this.#options.isDurable && first <= last) this.#discarded.push({ actor, first, last });
+    if (this.#options.durability.stores && first <= last) this.#discarded.push({ actor, first, last });
   }
 }
 

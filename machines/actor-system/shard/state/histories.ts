@@ -5,6 +5,7 @@ import { bytesOfStep, chunksOf, detailsOf, type History, STEPS, type Step } from
 import type { HistoryPage } from '../../messages/inquiries.ts';
 import type { ActorKey, MachineOperation, Revision } from '../../messages/operations.ts';
 import { NO_STATE } from '../../messages/summary.ts';
+import type { Durability } from '../durability.ts';
 import type { HistorySettings, ResolvedSettings } from '../settings.ts';
 import type { ManagedActor } from './managed-actor.ts';
 
@@ -12,7 +13,7 @@ import type { ManagedActor } from './managed-actor.ts';
 const TAIL = { countMax: 8, bytesMax: 512 };
 const PAGE_BYTES_MAX = 1024 * 1024;
 
-type Settings = Pick<ResolvedSettings, 'history'> & { readonly isDurable: boolean };
+type Settings = Pick<ResolvedSettings, 'history'> & { readonly durability: Durability };
 
 /** Records the steps of a shard's actors. The caller must mark the actor's record as changed. */
 export class Histories {
@@ -27,7 +28,7 @@ export class Histories {
 
   /** Records a step that has led to the actor's current state, or that has failed with `error`. */
   add(actor: ManagedActor, type: string, operation: MachineOperation | undefined, error?: Uint8Array): void {
-    const { history: settings, isDurable } = this.#settings;
+    const { history: settings, durability } = this.#settings;
     if (settings === false) {
       this.clear(actor);
       return;
@@ -44,7 +45,7 @@ export class Histories {
       this.#dropChunks(actor.key, history, settings);
       history.tail.splice(0, history.tail.length - settings.eventsMax);
     }
-    if (isDurable && isFull(history.tail)) this.#seal(actor.key, history, settings);
+    if (durability.stores && isFull(history.tail)) this.#seal(actor.key, history, settings);
   }
 
   clear({ key, record }: ManagedActor): void {

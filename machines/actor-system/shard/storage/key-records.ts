@@ -2,7 +2,6 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { KEY_RECORD, type KeyRecord, keyTimeKey, keyWrites } from '../../data/key-record.ts';
 import { readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { bytesOfReply } from '../../messages/client-messages.ts';
-import { keyAddressOf, type Operation } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ActorRecords } from './actor-records.ts';
 import type { ShardJournal } from './reads.ts';
@@ -26,58 +25,76 @@ export interface KeyRecordsOptions {
   readonly records: ActorRecords;
   readonly transaction: Transaction;
   readonly clock: ShardClock;
-  readonly isDurable: boolean;
 }
 
-/** Reads and writes the records of idempotency keys. Reads reflect all changes, including those that are not durable yet. */
-export class KeyRecords {
+/** The records of idempotency keys. Reads reflect all changes, including those that are not durable yet. */
+export interface KeyStore {
+  readonly isFull: boolean;
+  get(hash: string): KeyRecord | undefined;
+  /** Makes the read of {@link get}. See `Reads`. */
+  probe(hash: string): void;
+  /** Returns whether a key may have changed since the journal was last written. */
+  isChanged(hash: string): boolean;
+  /** @param previousMs The `sinceMs` of the record that is replaced or deleted. */
+  set(hash: string, record: KeyRecord | null, previousMs: number | undefined): void;
+  collect(writes: Writes): void;
+}
+
+export function keysInMemory(): KeyStore {
+  const records = new Map<string, KeyRecord>();
+  let bytes = 0;
+  return {
+    get isFull() {
+      return bytes >= IN_MEMORY.bytesMax;
+    },
+    get: (hash) => records.get(hash),
+    probe() {},
+    isChanged: () => true,
+    set(hash, record) {
+      bytes += sizeOf(record) - sizeOf(records.get(hash));
+      if (record === null) records.delete(hash);
+      else records.set(hash, record);
+    },
+    collect() {},
+  };
+}
+
+/** Keeps the keys in the journal. */
+export class KeyRecords implements KeyStore {
+  readonly isFull = false;
   readonly #options: KeyRecordsOptions;
-  /** The latest changes, where null is a deletion. An in-memory shard has all its records here. */
+  /** The latest changes, where null is a deletion. */
   #recent = new Map<string, KeyRecord | null>();
   /** Earlier changes, until the journal reflects them. */
   #older: ReadonlyMap<string, KeyRecord | null> | undefined;
   /** The changed keys, each with the time under which the journal lists it. */
   readonly #unwritten = new Map<string, number | undefined>();
   #isCaching = false;
-  /** The size of the records of an in-memory shard. */
-  #bytes = 0;
 
   constructor(options: KeyRecordsOptions) {
     this.#options = options;
   }
 
-  get isFull(): boolean {
-    return this.#bytes >= IN_MEMORY.bytesMax;
-  }
-
   get(hash: string): KeyRecord | undefined {
-    const { journal, isDurable } = this.#options;
+    const { journal } = this.#options;
     const changed = this.#changeOf(hash);
-    if (changed !== undefined || !isDurable) return changed ?? undefined;
+    if (changed !== undefined) return changed ?? undefined;
     return readValue((journal.settled ?? journal).get([TABLES.key, hash]), KEY_RECORD);
   }
 
-  /** Makes the read that an operation needs, if any. See `Reads`. */
-  probe(operation: Operation): void {
-    const hash = keyHashOf(operation);
-    if (hash !== undefined && this.#changeOf(hash) === undefined)
-      this.#options.journal.get([TABLES.key, hash]);
+  probe(hash: string): void {
+    const { journal } = this.#options;
+    if (!this.isChanged(hash)) (journal.settled ?? journal).get([TABLES.key, hash]);
   }
 
-  /** Returns whether a key may have changed since the journal was last written. */
   isChanged(hash: string): boolean {
-    return !this.#options.isDurable || this.#changeOf(hash) !== undefined;
+    return this.#changeOf(hash) !== undefined;
   }
 
-  /** @param previousMs The `sinceMs` of the record that is replaced or deleted. */
   set(hash: string, record: KeyRecord | null, previousMs: number | undefined): void {
-    const { transaction, isDurable } = this.#options;
-    if (!isDurable) this.#bytes += sizeOf(record) - sizeOf(this.#recent.get(hash));
-    if (record === null && !isDurable) this.#recent.delete(hash);
-    else this.#recent.set(hash, record);
-    if (!isDurable) return;
+    this.#recent.set(hash, record);
     if (!this.#unwritten.has(hash)) this.#unwritten.set(hash, previousMs);
-    transaction.require();
+    this.#options.transaction.require();
     if (!this.#isCaching) this.#scheduleRelease();
   }
 
@@ -114,11 +131,6 @@ export class KeyRecords {
 
 function sizeOf(record: KeyRecord | null | undefined): number {
   return record ? IN_MEMORY.overheadBytes + record.id.length + bytesOfReply(record.reply ?? null) : 0;
-}
-
-/** Returns the idempotency key that an operation uses or responds to. */
-export function keyHashOf(operation: Operation): string | undefined {
-  return operation.kind === 'keyed' ? operation.hash : keyAddressOf(operation)?.hash;
 }
 
 /** Yields the durable keys from a time on, oldest first. */

@@ -6,6 +6,7 @@ import type {
   OnDemand,
 } from '../../../../actors/storage/journal.ts';
 import { Queue } from '../../../shared/queue.ts';
+import { ReadCheck } from './read-check.ts';
 
 /** How many records of a range are loaded at first, and by which factor that number grows if it is too small. */
 const RANGE = { countMax: 256, growth: 4 };
@@ -25,7 +26,7 @@ interface Waiting {
  * that is not present appears not to exist, and is noted. The end of the turn loads all noted records together, and
  * the turn after that load repeats the probes. A probe whose reads depend on earlier ones may take several loads.
  *
- * With any other journal, no probe is called and no work waits.
+ * With any other journal, no work waits, and probes are called only for a {@link ReadCheck}.
  */
 export class Reads {
   /** The view through which the shard must make all its reads. */
@@ -33,6 +34,7 @@ export class Reads {
   readonly #source: JournalView;
   readonly #onDemand: OnDemand | undefined;
   readonly #wake: () => void;
+  readonly #check: ReadCheck | undefined;
   readonly #queues = new Map<unknown, Queue<Waiting>>();
   #waitingCount = 0;
   /** All that this turn has probed. Present records are requested too, so that the load does not evict them. */
@@ -43,11 +45,11 @@ export class Reads {
   #isLoading = false;
 
   /** @param wake Requests a turn. */
-  constructor(journal: ShardJournal, wake: () => void) {
+  constructor(journal: ShardJournal, wake: () => void, isChecked = false) {
     this.#source = journal;
     this.#onDemand = journal.onDemand;
     this.#wake = wake;
-    this.journal =
+    const view: ShardJournal =
       journal.onDemand === undefined
         ? journal
         : {
@@ -57,6 +59,11 @@ export class Reads {
                 ? journal.range(prefix, from)
                 : this.#probeRange(prefix, from, this.#countMax),
           };
+    const check = isChecked ? new ReadCheck(() => this.#countMax !== undefined) : undefined;
+    this.#check = check;
+    this.journal = check
+      ? { ...check.watch(view), ...(view.settled && { settled: check.watch(view.settled) }) }
+      : view;
   }
 
   /** Whether a load is in flight. A turn follows when it ends. */
@@ -74,7 +81,7 @@ export class Reads {
    * @param countMax The number of records that the probe is expected to read from each range.
    */
   isReady(probe: () => unknown, countMax: number = RANGE.countMax): boolean {
-    if (this.#onDemand === undefined) return true;
+    if ((this.#onDemand ?? this.#check) === undefined) return true;
     const misses = this.#misses;
     this.#countMax = countMax;
     probe();
@@ -99,7 +106,7 @@ export class Reads {
 
   /** Yields the items of a generator that reads a range. Ends with undefined if the next item must be loaded first. */
   *scan<Item>(items: IterableIterator<Item>): IterableIterator<Item | undefined> {
-    if (this.#onDemand === undefined) return yield* items;
+    if ((this.#onDemand ?? this.#check) === undefined) return yield* items;
     try {
       let next: IteratorResult<Item>;
       const advance = (): void => {
@@ -141,6 +148,11 @@ export class Reads {
       this.#isLoading = false;
       this.#wake();
     });
+  }
+
+  /** The records that this turn has probed may be gone in the next. */
+  endTurn(): void {
+    this.#check?.endTurn();
   }
 
   #isDue({ probe, mayRun }: Waiting): boolean {

@@ -1,8 +1,8 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { ShardClock } from '../clock.ts';
+import type { Durability } from '../durability.ts';
 import type { Reads } from './reads.ts';
-import type { Transaction } from './transaction.ts';
 
 /** The number of items that a sweep may remove if no others are added, so that the shard keeps serving calls. */
 const REMOVALS_PER_SWEEP = 1000;
@@ -16,9 +16,8 @@ export interface Expiring {
 
 export interface SweeperOptions {
   readonly reads: Reads;
-  readonly transaction: Transaction;
   readonly clock: ShardClock;
-  readonly isDurable: boolean;
+  readonly durability: Durability;
 }
 
 /** A kind of item that expires. */
@@ -59,7 +58,7 @@ export class Sweeper<Item extends Expiring> {
 
   /** Notes a new item. */
   note(item: Item): void {
-    if (!this.#options.isDurable) this.#noted.push(item);
+    if (!this.#options.durability.stores) this.#noted.push(item);
     this.#notedMs = Math.min(this.#notedMs, item.sinceMs);
     if (this.#addedSinceFull !== undefined) this.#addedSinceFull += 1;
     if (!this.#isSweeping) this.#setAlarm(item.sinceMs);
@@ -67,12 +66,10 @@ export class Sweeper<Item extends Expiring> {
 
   /** Removes expired items, and schedules the next sweep. */
   sweep(): void {
-    const { isDurable, transaction } = this.#options;
     this.#isSweeping = true;
     this.#fromMs = Math.min(this.#fromMs, this.#notedMs);
     this.#notedMs = Number.POSITIVE_INFINITY;
-    if (isDurable) transaction.afterDurable(() => this.#removeExpired());
-    else this.#removeExpired();
+    this.#options.durability.afterStored(() => this.#removeExpired());
   }
 
   #removeExpired(): void {
@@ -112,7 +109,7 @@ export class Sweeper<Item extends Expiring> {
   /** A candidate is consumed only when the next one is requested. */
   *#candidates(): IterableIterator<Item> {
     for (; this.#noted.length > 0; this.#noted.shift()) yield this.#noted.at(0)!;
-    if (this.#options.isDurable) yield* this.#swept.stored(this.#fromMs);
+    yield* this.#swept.stored(this.#fromMs);
   }
 
   #setAlarm(sinceMs: number): void {

@@ -34,7 +34,6 @@ export interface WakeUpsOptions {
   readonly records: ActorRecords;
   readonly reads: Reads;
   readonly clock: ShardClock;
-  readonly isDurable: boolean;
   readonly inMemoryMax: number;
 }
 
@@ -57,7 +56,7 @@ export class WakeUps {
   readonly #unread = new Map<string, ActorKey>();
   /** No evicted actor is due before this position. */
   #from: DuePosition = { dueMs: 0 };
-  #isDue: boolean;
+  #isDue = true;
   #isMailFirst = false;
   /** The number of actors in memory beyond which a backlog of mail waits, and since when it has been waiting. */
   #backlogLimit: number;
@@ -68,7 +67,6 @@ export class WakeUps {
 
   constructor(options: WakeUpsOptions) {
     this.#options = options;
-    this.#isDue = options.isDurable;
     this.#backlogLimit = options.inMemoryMax;
   }
 
@@ -134,11 +132,11 @@ export class WakeUps {
    * or wait for an actor in the backlog.
    */
   #hasRoomForMail(): boolean {
-    const { directory, clock, isDurable, inMemoryMax } = this.#options;
+    const { directory, clock, inMemoryMax } = this.#options;
     if (directory.size < inMemoryMax) this.#backlogLimit = inMemoryMax;
     if (clock.now() - (this.#stalledMs ?? clock.now()) >= BACKLOG.stallMs)
       this.#backlogLimit = 2 * directory.size;
-    if (!isDurable || directory.size <= this.#backlogLimit || directory.unloaded.size <= BACKLOG_MIN) {
+    if (directory.size <= this.#backlogLimit || directory.unloaded.size <= BACKLOG_MIN) {
       this.#stalledMs = undefined;
       return true;
     }

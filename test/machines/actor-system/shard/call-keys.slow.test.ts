@@ -268,13 +268,26 @@ describe('calls with an idempotency key', () => {
     world.drops = ({ message }) => {
       if (message.type !== 'submit') return false;
       const { operations } = message as unknown as Numbered<unknown[]>;
-      for (const operation of operations) if (operation[3] === 'keyed') operation[3] = 'no such subscription';
+      for (const operation of operations) if (operation[3] === 'keyed') operation[3] = -1;
       return false;
     };
     expect(await world.until(codeOf(desk.send({ type: 'count' }, keyed('key'))))).to.equal(
       'SYNOD_UNSUPPORTED',
     );
     expect(await world.until(desk.request({ type: 'count' }))).to.equal(1);
+  });
+
+  it('are rejected in the same way as an operation of a later release, which blocks no other call', async () => {
+    await using test = await withDesk();
+    const { world, desk } = test;
+    world.drops = ({ message }) => {
+      if (message.type !== 'submit') return false;
+      const { operations } = message as unknown as Numbered<unknown[]>;
+      for (const operation of operations) if (operation[3] === 'keyed') operation.splice(3, 9, 'later', [{}]);
+      return false;
+    };
+    const calls = [codeOf(desk.send({ type: 'count' }, keyed('key'))), desk.request({ type: 'count' })];
+    expect(await world.until(Promise.all(calls))).to.deep.equal(['SYNOD_UNSUPPORTED', 1]);
   });
 
   it('reject an invalid key, and any key for ask', async () => {

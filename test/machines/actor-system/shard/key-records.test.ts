@@ -1,13 +1,10 @@
 import { expect } from 'chai';
 import type { KeyRecord } from '../../../../machines/actor-system/data/key-record.ts';
-import {
-  KeyRecords,
-  type KeyRecordsOptions,
-} from '../../../../machines/actor-system/shard/storage/key-records.ts';
+import { keysInMemory } from '../../../../machines/actor-system/shard/storage/key-records.ts';
 
 describe('the idempotency keys of an in-memory shard', () => {
   it('are full at 1 GiB, until one is deleted', () => {
-    const records = new KeyRecords({ isDurable: false } as KeyRecordsOptions);
+    const records = keysInMemory();
     const record = { id: 'a', reply: { kind: 'response', data: new Uint8Array(2 ** 20) } } as KeyRecord;
     let count = 0;
     while (!records.isFull && count < 2000) records.set(String(count++), record, undefined);

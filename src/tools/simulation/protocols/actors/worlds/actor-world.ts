@@ -5,7 +5,7 @@ import { type LifeEvent, SimulatedHost } from '../../../../../../actors/hosts/si
 import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
 import type { Codecs } from '../../../../../../machines/actor-system/data/codec/codecs.ts';
 import { machinesOf } from '../../../../../../machines/actor-system/executor/module/machines-module.ts';
-import { actorSettings } from '../../../../../../machines/actor-system/shard/settings.ts';
+import { actorSettings, type ShardSettings } from '../../../../../../machines/actor-system/shard/settings.ts';
 import type { NodeGroup, NodeGroupOptions } from '../../../../../cluster/node-group.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import { STORED_INVARIANTS } from '../../../invariants/actors/stored-actors.ts';
@@ -76,11 +76,12 @@ function machinesUrlOf({
 export function programOptions(
   settings: ActorExperimentSettings,
   code: NodeCode = { machines: machinesUrlOf(settings) },
-): ReturnType<typeof actorSettings> & NodeCode {
+): ShardSettings & NodeCode {
   const { restartsMax, backOffMs, idleMs, inMemoryMax, mailboxMax, eventsMax } = settings;
   const supervision = { restartsMax, backOffMs };
   return {
     ...code,
+    checksReads: true,
     ...actorSettings({
       supervision,
       idleMs,

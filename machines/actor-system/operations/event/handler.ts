@@ -1,0 +1,65 @@
+import type { Caller } from '../../messages/addresses.ts';
+import { callerAt, keyAddressAt } from '../../messages/addresses.ts';
+import type { Result } from '../../messages/client-messages.ts';
+import { isEvent } from '../../messages/operations.ts';
+import type { IntakeParts } from '../../shard/delivery/intake.ts';
+import type { ManagedActor } from '../../shard/state/managed-actor.ts';
+import type { Handler } from '../handler.ts';
+import type { EndOperation, EventOperation } from './definition.ts';
+
+export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
+  needs: { actor: true, inbox: 'ifMissing', key: ({ path }) => keyAddressAt(path)?.hash },
+  isPostponable: true,
+
+  /** A response to a caller or to an idempotency key ends here. */
+  intercept(operation, { caller }, { replies, keys }) {
+    if (caller !== undefined) return undefined;
+    const [requester, address] = [callerAt(operation.path), keyAddressAt(operation.path)];
+    if (requester !== undefined) replies.respond(requester, operation);
+    else if (address !== undefined) keys.settle(address, operation);
+    else return undefined;
+    return null;
+  },
+
+  accept(operation, actor, { caller }, parts) {
+    const rejection = rejectEvent(operation, actor, caller, parts);
+    if (rejection !== undefined) return rejection;
+    const { kind } = operation;
+    const { record, stops } = actor!;
+    const state = stops === 0 ? actor!.state : undefined;
+    // An actor that is not loaded yet may turn out to be unreadable or done, so the reply has to wait.
+    const isUnknown = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
+    const needsReply =
+      kind === 'ask' || isUnknown || (parts.durability.waitsForStep && state !== 'backingOff');
+    const waiting = needsReply && (kind === 'send' || kind === 'ask') ? caller : undefined;
+    return parts.intake.enqueue(actor!, operation, waiting, undefined, caller !== undefined);
+  },
+};
+
+/** Rejects an event that its actor cannot accept. Returns undefined if the event may be queued. */
+export function rejectEvent(
+  operation: EventOperation | EndOperation,
+  actor: ManagedActor | undefined,
+  caller: Caller | undefined,
+  { intake, executors, mailboxMax }: IntakeParts,
+): Result | undefined {
+  const { kind } = operation;
+  const waiting = kind === 'send' || kind === 'ask' ? caller : undefined;
+  if (actor?.exists !== true) return intake.reject(actor, operation, 'noActor');
+  const { record, mailbox } = actor;
+  // If a `stop` is queued, the event is for the next actor with this id, so the current state does not
+  // apply.
+  const state = actor.stops === 0 ? actor.state : undefined;
+  if (state === 'done') return intake.reject(actor, operation, 'ended');
+  if (waiting !== undefined && (state === 'failed' || state === 'unreadable'))
+    return intake.reply(waiting, { kind: 'failed', error: record?.error ?? actor.result });
+  if (state === 'failed') return intake.reject(actor, operation, 'failed');
+
+  const head = mailbox.at(0);
+  const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;
+  const queued = actor.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
+  const parked = waiting === undefined ? (actor.parked?.length ?? 0) : 0;
+  if (caller !== undefined && queued + parked >= mailboxMax)
+    return waiting === undefined ? intake.reject(actor, operation, 'full') : 'full';
+  return undefined;
+}

@@ -1,0 +1,25 @@
+import { beginRetry } from '../../shard/mailboxes/retries.ts';
+import type { Handler } from '../handler.ts';
+
+/** A retry waits this long for a supervised restart. After a longer wait, its caller would no longer expect an effect. */
+const RESTART_WAIT_MS_MAX = 5000;
+
+export const retry: Handler<'retry'> = {
+  needs: { actor: true, inbox: 'ifMissing' },
+  isPostponable: false,
+
+  accept(operation, actor, { caller }, { intake, timeMs }) {
+    if (actor?.exists !== true) return 'noActor';
+    const state = actor.stops === 0 ? actor.state : undefined;
+    if (state === 'unreadable') return intake.reply(caller!, { kind: 'failed', error: actor.result });
+    if (state === 'backingOff' && actor.record!.restartMs - timeMs() > RESTART_WAIT_MS_MAX)
+      return 'restarting';
+    return intake.enqueue(actor, operation, caller);
+  },
+
+  process({ isSkipping }, actor, parts) {
+    const rejection = beginRetry(parts, actor, isSkipping);
+    if (rejection === undefined) parts.runner.change(actor, 'retry');
+    else parts.runner.complete(actor, rejection);
+  },
+};

@@ -1,0 +1,21 @@
+import { keyOf } from '../../messages/addresses.ts';
+import type { Handler } from '../handler.ts';
+
+export const start: Handler<'start'> = {
+  needs: { actor: true, inbox: 'ifMissing' },
+  isPostponable: true,
+
+  intercept: (operation, _, { fitsKey }) => (fitsKey(keyOf(operation)) ? undefined : 'tooLong'),
+
+  accept(operation, actor, { caller }, { intake, directory, durability }) {
+    if (actor?.exists) return null;
+    // Actors cannot be evicted while they load, so a start then resolves only after it has been processed.
+    const waiting = intake.isLoadingTooMuch || durability.waitsForStep ? caller : undefined;
+    return intake.enqueue(
+      actor ?? directory.create(keyOf(operation)),
+      operation,
+      waiting,
+      intake.nextIncarnation(),
+    );
+  },
+};

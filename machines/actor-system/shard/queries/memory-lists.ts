@@ -1,0 +1,65 @@
+import type { ActorPage, ListCursor } from '../../messages/inquiries.ts';
+import { type ActorKey, idOf, keyOf } from '../../messages/operations.ts';
+import { hasTerms, type SummaryFilter } from '../../messages/summary.ts';
+import { unindexedTermOf } from '../../messages/terms.ts';
+import type { Directory } from '../state/directory.ts';
+import { pageOf, type Scanned, scannedById } from '../state/index-scans.ts';
+
+type IsStranded = (key: ActorKey) => boolean;
+
+/** Lists the actors of an in-memory shard, which has no index to read. */
+export class MemoryLists {
+  readonly #directory: Directory;
+  /** The sorted keys, captured at the most recent request for a first page. */
+  #sorted: readonly ActorKey[] = [];
+
+  constructor(directory: Directory) {
+    this.#directory = directory;
+  }
+
+  page(
+    filter: SummaryFilter,
+    from: ListCursor | undefined,
+    countMax: number,
+    isStranded: IsStranded,
+  ): ActorPage {
+    return pageOf(
+      this.#scan(filter, from?.kind === 'id' ? keyOf(from) : undefined, isStranded),
+      filter,
+      countMax,
+    );
+  }
+
+  unindexedId(machine: string): string | undefined {
+    const term = unindexedTermOf(machine);
+    for (const { key, summary } of this.#directory.all) if (summary?.terms?.includes(term)) return idOf(key);
+    return undefined;
+  }
+
+  *#scan(
+    filter: SummaryFilter,
+    from: ActorKey | undefined,
+    isStranded: IsStranded,
+  ): IterableIterator<Scanned> {
+    const directory = this.#directory;
+    if (from === undefined) this.#sorted = Array.from(directory.all, ({ key }) => key).sort(compare);
+    const sorted = this.#sorted;
+    let [low, high] = [0, from === undefined ? 0 : sorted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compare(sorted[middle]!, from!) < 0) low = middle + 1;
+      else high = middle;
+    }
+    for (let position = low; position < sorted.length; position++) {
+      const key = sorted[position]!;
+      const summary = directory.inMemory(key)?.summary;
+      if (summary === undefined || !hasTerms(summary, filter)) continue;
+      if (!filter.isStranded || isStranded(key)) yield scannedById(key, summary);
+    }
+  }
+}
+
+function compare([machine, id]: ActorKey, [otherMachine, otherId]: ActorKey): number {
+  if (machine !== otherMachine) return machine < otherMachine ? -1 : 1;
+  return id === otherId ? 0 : id < otherId ? -1 : 1;
+}
