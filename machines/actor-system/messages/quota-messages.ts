@@ -10,12 +10,13 @@ export interface Limits {
   readonly rate?: Rate | undefined;
 }
 
-/** A change of one ticket, which stands for an attempt. Each run of a shard numbers its own tickets. */
+/** A step of the limiter's FIFO protocol. A ticket is a request for a permit, numbered by its shard's run. */
 export type QuotaNote =
-  /** Announces a ticket to the home shard. Only a home shard that has restarted receives one that is not waiting. */
+  /** Announces a ticket to the coordinator. Only a coordinator that has restarted receives one that is not waiting. */
   | (Limits & {
       readonly kind: 'opened';
       readonly ticket: number;
+      /** The name of the semaphore. */
       readonly pool: string;
       readonly state: 'waiting' | 'granted' | 'started';
     })

@@ -1,93 +1,102 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
+import type { JournalWrite } from '../../../../actors/storage/journal.ts';
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
-import type { ToShard } from '../../messages/client-messages.ts';
-import type { Claim } from '../../messages/executor-messages.ts';
-import { NO_ENTRY } from '../../messages/executor-messages.ts';
+import type { PermitDemand, PermitGrant } from '../../messages/client-messages.ts';
+import { type Claim, NO_ENTRY } from '../../messages/executor-messages.ts';
 import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import type { QuotaNotes } from '../../messages/quota-messages.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
-import { PermitPools, type PermitPoolsOptions } from './permit-pools.ts';
-import { Quotas, type QuotasOptions } from './quotas.ts';
+import { CountingClient } from './counting-client.ts';
+import { FifoClient } from './fifo-client.ts';
+import type { PermitRequest, ProtocolOptions } from './protocol.ts';
+import { RateRecords } from './rate-records.ts';
 
-/** Bounds the length of a lane's name. */
-const LANE_POOLS_MAX = 4;
-
-interface Request {
-  readonly claimant: Claimant;
-  readonly ticket: string;
-  readonly pool: string;
-  readonly isQuota: boolean;
-  /** `granted`: the permit is reserved while the actor loads. `sent`: the executor may run the attempt. */
-  state: 'waiting' | 'granted' | 'sent';
-}
+/** A lane is stored with each waiting actor, so its name must not grow with the number of the actor's claims. */
+const LANE_SEMAPHORES_MAX = 4;
 
 /** An actor that has claims. Unlike its `ManagedActor`, this entry stays in memory when it is evicted. */
 interface Claimant {
-  readonly key: ActorKey;
-  requests: readonly Request[];
+  readonly requests: readonly PermitRequest[];
   /** The due time of the actor's next timer. */
-  timerMs: number | undefined;
-  cancelAlarm: Cancel | undefined;
+  readonly timerMs: number | undefined;
+  cancelAlarm?: Cancel;
 }
 
-export interface LimiterOptions extends PermitPoolsOptions, QuotasOptions {
+export interface LimiterOptions extends Omit<ProtocolOptions, 'persist'> {
   readonly executors: Executors;
 }
 
 /**
- * Enforces the limits of `withRetry` for the actors of a shard. Logic with a key or a rate gets its permits from
- * {@link Quotas}. Other logic gets them from {@link PermitPools}, whose messages earlier releases understand too.
+ * Enforces `concurrencyMax` and `rate` of `withRetry`. Each logic and key has one semaphore for the whole system,
+ * and an attempt runs only while it holds one of its permits. Messages and records call a semaphore a pool or a quota.
+ *
+ * Executors report the attempts that need a permit as claims. This class turns each claim into a request to the
+ * semaphore's coordinator, which is the shard that its name hashes to, and passes the permit to the executor. One of
+ * two protocols carries the request:
+ *
+ * - Logic with a `key`, a `rate` or a `limitName` uses `FifoClient`. It sends each request over `FifoChannels` to
+ *   `FifoCoordinator`, which serves the waiters in order. `RateRecords` stores the sliding window of each rate.
+ * - Other logic uses `CountingClient`. It sends only the number of its waiters to `CountingCoordinator`, which
+ *   serves the shards round-robin. Earlier releases use this protocol for such logic, and the protocols share no
+ *   permits, so changing it would allow twice the limit during a rolling deploy.
  *
  * Permits are not stored, so none can leak in a crash or a failover. Instead, an actor with claims is stored as
  * overdue since it began to wait. The next run of the shard therefore loads these actors in their original
- * order, and they report their claims again.
+ * order, and they report their claims again. Each run has a higher epoch, which invalidates the messages of earlier
+ * runs. A protocol stores its epoch on first use, so a system without limits stores nothing.
  */
 export class Limiter {
-  readonly pools: PermitPools<Request>;
-  readonly quotas: Quotas<Request>;
   readonly #options: LimiterOptions;
+  readonly #counting: CountingClient;
+  readonly #fifo: FifoClient;
+  readonly #rates: RateRecords;
+  readonly #writes: JournalWrite[] = [];
   readonly #claimants = new Map<string, Claimant>();
 
   constructor(options: LimiterOptions) {
     this.#options = options;
-    this.pools = new PermitPools(options);
-    this.quotas = new Quotas(options);
+    const persist = (write: JournalWrite): void => {
+      this.#writes.push(write);
+      options.transaction.require();
+    };
+    const shared: ProtocolOptions = { ...options, persist };
+    this.#rates = new RateRecords(shared);
+    this.#counting = new CountingClient(shared);
+    this.#fifo = new FifoClient(shared, this.#rates);
   }
 
-  receive(
-    node: string,
-    message: Extract<ToShard, { type: 'permitDemand' | 'permitGrant' | 'quotaNotes' }>,
-  ): void {
-    if (message.type === 'quotaNotes') this.quotas.receive(node, message);
-    else this.pools.receive(node, message);
+  receive(node: string, message: PermitDemand | PermitGrant | QuotaNotes): void {
+    if (message.type === 'quotaNotes') this.#fifo.receive(node, message);
+    else this.#counting.receive(node, message);
   }
 
   collect(writes: Writes): void {
-    this.pools.collect(writes);
-    this.quotas.collect(writes);
+    for (const write of this.#writes.splice(0)) writes?.push(write);
+    this.#rates.collect(writes);
   }
 
   /** Returns whether an actor is waiting for a permit or holds one. */
   hasClaims(key: ActorKey): boolean {
-    return this.#claimants.size > 0 && this.#claimants.has(uniqueName(key));
+    return this.#claimants.has(uniqueName(key));
   }
 
   /** The number of attempts that are waiting for a permit. */
   get waitingCount(): number {
     let count = 0;
-    for (const claimant of this.#claimants.values()) count += waitingIn(claimant).length;
+    for (const { requests } of this.#claimants.values()) count += requests.filter(isWaiting).length;
     return count;
   }
 
-  /** Returns the tickets of the attempts of an actor that are waiting for a permit, or undefined if it has no claims. */
+  /** Returns the tickets of an actor's attempts that are waiting for a permit, or undefined if it has no claims. */
   waitingTicketsOf(key: ActorKey): string[] | undefined {
     const claimant = this.#claimants.get(uniqueName(key));
-    return claimant && waitingIn(claimant).map(({ ticket }) => ticket);
+    return claimant?.requests.filter(isWaiting).map(({ ticket }) => ticket);
   }
 
   isHeldBy({ name }: ManagedActor): boolean {
-    return this.#claimants.get(name)?.requests.some(({ state }) => state !== 'waiting') === true;
+    return this.#claimants.get(name)?.requests.every(isWaiting) === false;
   }
 
   /** Replaces an actor's claims with those that its executor reported. Returns the due time to store. */
@@ -102,26 +111,17 @@ export class Limiter {
       return dueMs;
     }
     const added = new Map(claims.map((claim) => [claim.ticket, claim]));
-    this.#retain(actor, ({ ticket }) => added.delete(ticket));
-    const { key, name, record } = actor;
-    const claimant = this.#claimants.get(name) ?? { key, requests: [], timerMs: 0, cancelAlarm: undefined };
-    this.#claimants.set(name, claimant);
-    claimant.timerMs = dueMs;
-    const requests = Array.from(added.values(), ({ ticket, pool, limit, quota }) => {
-      const request: Request = { claimant, ticket, pool, isQuota: quota !== undefined, state: 'waiting' };
-      if (quota === undefined) this.pools.request(pool, limit, request);
-      else this.quotas.request(pool, { concurrencyMax: limit, rate: quota.rate }, request);
-      return request;
-    });
-    claimant.requests = claimant.requests.concat(requests);
-    for (const request of claimant.requests) if (request.state === 'granted') this.#send(actor, request);
-    const nowMs = Math.max(1, Math.floor(this.#options.clock.timeMs()));
-    return Math.min(dueMs ?? nowMs, record!.dueMs || nowMs, nowMs);
+    const requests = this.#retain(actor, ({ ticket }) => added.delete(ticket));
+    for (const claim of added.values()) requests.push(this.#acquire(actor, claim));
+    this.#claimants.set(actor.name, { requests, timerMs: dueMs });
+    for (const request of requests) if (request.state === 'granted') this.#send(actor, request);
+    const nowMs = Math.max(ALWAYS_DUE + 1, Math.floor(this.#options.clock.timeMs()));
+    return Math.min(dueMs ?? nowMs, actor.record!.dueMs || nowMs, nowMs);
   }
 
   noteStarted({ name }: ManagedActor, ticket: string): void {
     const request = this.#claimants.get(name)?.requests.find((other) => other.ticket === ticket);
-    if (request?.isQuota) this.quotas.noteStarted(request);
+    request?.client.noteStarted?.(request);
   }
 
   /** Releases the permits that an actor cannot use in the lifecycle state that it has entered. */
@@ -130,9 +130,9 @@ export class Limiter {
     if (state === 'loading' || state === 'running' || state === 'stopping') return;
     // An actor that is evicted, or has lost its executor, keeps its position in the queue.
     this.#retain(actor, (request) => {
-      // The executor may have ended before it could report the start.
-      if (request.isQuota && request.state === 'sent') this.quotas.noteStarted(request);
-      return state === 'evicted' && request.state === 'waiting';
+      // The executor may have exited before it could report the start.
+      if (request.state === 'sent') request.client.noteStarted?.(request);
+      return state === 'evicted' && isWaiting(request);
     });
   }
 
@@ -140,30 +140,38 @@ export class Limiter {
    * Takes over the wake-up of an evicted actor that is waiting for a permit, because its stored due time hides
    * that of its next timer. Returns false if the actor is not waiting.
    */
-  park({ name }: ManagedActor, wake: (key: ActorKey) => void): boolean {
+  park({ key, name }: ManagedActor, wake: (key: ActorKey) => void): boolean {
     const claimant = this.#claimants.get(name);
     if (claimant?.timerMs !== undefined) {
       claimant.cancelAlarm?.();
-      claimant.cancelAlarm = this.#options.clock.alarm(claimant.timerMs, () => wake(claimant.key));
+      claimant.cancelAlarm = this.#options.clock.alarm(claimant.timerMs, () => wake(key));
     }
     return claimant !== undefined;
   }
 
   /**
-   * Hands out the free permits. `load` loads the actor with this key if it is evicted, and returns it unless its
+   * Grants the free permits. `load` loads the actor with this key if it is evicted, and returns it unless its
    * records must be read first.
    */
   grant(load: (key: ActorKey) => ManagedActor | undefined): void {
-    const granted = (request: Request): void => {
+    const granted = (request: PermitRequest): void => {
       request.state = 'granted';
-      const actor = load(request.claimant.key);
+      const actor = load(request.key);
       if (actor?.state === 'running') this.#send(actor, request);
     };
-    this.pools.settle(granted);
-    this.quotas.settle(granted);
+    this.#counting.advance(granted);
+    this.#fifo.advance(granted);
   }
 
-  #send({ key, activation }: ManagedActor, request: Request): void {
+  #acquire({ key }: ManagedActor, { ticket, pool: semaphore, limit, quota }: Claim): PermitRequest {
+    const client = quota === undefined ? this.#counting : this.#fifo;
+    const limits = { concurrencyMax: limit, rate: quota?.rate };
+    const request: PermitRequest = { key, ticket, semaphore, limits, client, state: 'waiting' };
+    client.acquire(request);
+    return request;
+  }
+
+  #send({ key, activation }: ManagedActor, request: PermitRequest): void {
     request.state = 'sent';
     this.#options.executors.assign(key, {
       kind: 'permit',
@@ -173,26 +181,28 @@ export class Limiter {
     });
   }
 
-  #retain({ name }: ManagedActor, keeps: (request: Request) => boolean): void {
-    const claimant = this.#claimants.size === 0 ? undefined : this.#claimants.get(name);
-    if (claimant === undefined) return;
+  /** Releases the requests of an actor that `keeps` rejects, and returns the others. */
+  #retain({ name }: ManagedActor, keeps: (request: PermitRequest) => boolean): PermitRequest[] {
+    const claimant = this.#claimants.get(name);
+    if (claimant === undefined) return [];
     claimant.cancelAlarm?.();
-    claimant.cancelAlarm = undefined;
-    claimant.requests = claimant.requests.filter((request) => {
-      if (keeps(request)) return true;
-      if (request.isQuota) this.quotas.release(request);
-      else this.pools.release(request.pool, request);
-      return false;
-    });
-    if (claimant.requests.length === 0) this.#claimants.delete(name);
+    const requests: PermitRequest[] = [];
+    for (const request of claimant.requests) {
+      if (keeps(request)) requests.push(request);
+      else request.client.release(request);
+    }
+    if (requests.length === 0) this.#claimants.delete(name);
+    else this.#claimants.set(name, { requests, timerMs: claimant.timerMs });
+    return requests;
   }
 }
 
-function waitingIn({ requests }: Claimant): Request[] {
-  return requests.filter(({ state }) => state === 'waiting');
+function isWaiting({ state }: PermitRequest): boolean {
+  return state === 'waiting';
 }
 
+/** Names the lane of a waiting actor. A restarted shard loads from all lanes in turn, so no key starves another. */
 function laneOf(claims: readonly Claim[]): string | undefined {
-  const pools = new Set(claims.flatMap(({ pool, quota }) => (quota === undefined ? [] : pool)));
-  return [...pools].slice(0, LANE_POOLS_MAX).join() || undefined;
+  const semaphores = new Set(claims.flatMap(({ pool, quota }) => (quota === undefined ? [] : pool)));
+  return [...semaphores].slice(0, LANE_SEMAPHORES_MAX).join() || undefined;
 }

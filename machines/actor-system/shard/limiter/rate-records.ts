@@ -1,15 +1,13 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
-import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
+import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { RateWindow, type Starts } from '../../api/retry/rate-window.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
 import { PLAIN, tupleOf } from '../../messages/format.ts';
-import type { ShardClock } from '../clock.ts';
-import type { ActorRecords } from '../storage/actor-records.ts';
-import type { Reads } from '../storage/reads.ts';
-import type { Transaction } from '../storage/transaction.ts';
+import { type ProtocolOptions, throttle } from './protocol.ts';
 
-/** How often idle windows leave memory. It also spares a busy key from reading its record for each attempt. */
+/** Idle windows are evicted at this interval, so a busy key does not read its record for each attempt. */
 const EVICTION_MS = 1000;
+/** Bounds the reads and writes of one sweep, so that many keys that expire together do not stall the shard. */
 const SWEEP_COUNT_MAX = 250;
 const NOTHING = new Uint8Array(0);
 
@@ -24,7 +22,7 @@ interface RateRecord {
 
 const RATE_RECORD = tupleOf<RateRecord>({ perMs: PLAIN, starts: PLAIN, pending: PLAIN, dueMs: PLAIN });
 
-/** A window in memory, and what its record must say. */
+/** A sliding window in memory, with the other fields of its record. */
 export interface StoredWindow extends RateWindow {
   readonly name: string;
   pending: number;
@@ -33,31 +31,22 @@ export interface StoredWindow extends RateWindow {
   cancelAlarm?: Cancel;
 }
 
-export interface RateRecordsOptions {
-  /** 0 for a durable shard. */
-  readonly origin: number;
-  readonly reads: Reads;
-  readonly records: Pick<ActorRecords, 'settle'>;
-  readonly transaction: Transaction;
-  readonly clock: ShardClock;
-}
-
 /** Returns the earliest time at which a stored window may expire. */
 export function firstRateDueMs(journal: JournalView): number | undefined {
   const [first] = journal.range([TABLES.rateDue]);
   return first && Number(first[0][1]);
 }
 
-/** Stores the windows of rates, keeps only those in memory that are in use, and deletes them when they expire. */
+/** Stores the sliding windows of rates, caches those that are in use, and deletes them when they expire. */
 export class RateRecords {
-  readonly #options: RateRecordsOptions;
+  readonly #options: ProtocolOptions;
   readonly #journal: JournalView;
   readonly #windows = new Map<string, StoredWindow>();
   readonly #changed = new Set<StoredWindow>();
   /** The windows that are not in use, and those of them that leave memory once the current commit is durable. */
   #idle = new Set<StoredWindow>();
   #leaving: Set<StoredWindow> | undefined;
-  #isEvictionScheduled = false;
+  readonly #scheduleEviction: () => void;
   /** Only windows in memory have an entry in `rateDue` before this time. Starting here skips tombstones. */
   #fromMs: number;
   #alarmMs = Number.POSITIVE_INFINITY;
@@ -65,20 +54,21 @@ export class RateRecords {
   /** The latest time at which a permit that an earlier run has stored as pending can have been used. */
   #pendingMs = 0;
 
-  constructor(options: RateRecordsOptions) {
+  constructor(options: ProtocolOptions) {
     const { journal } = options.reads;
     this.#options = options;
     this.#journal = journal.settled ?? journal;
+    this.#scheduleEviction = throttle(options.clock, EVICTION_MS, () => this.#evict());
     this.#fromMs = firstRateDueMs(journal) ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Must be called first, once the ledger has tickets for all permits of earlier runs that are still unused. */
+  /** Must be called first, once the coordinator has tickets for all permits of earlier runs that are still unused. */
   begin(): void {
     this.#pendingMs = this.#nowMs;
     this.#setAlarm(this.#fromMs);
   }
 
-  /** Returns the window of a quota, or undefined if its record must be loaded first. */
+  /** Returns the window of a semaphore, or undefined if its record must be loaded first. */
   open(name: string, perMs: number): StoredWindow | undefined {
     const known = this.#windows.get(name);
     if (known !== undefined) {
@@ -110,37 +100,16 @@ export class RateRecords {
   close(window: StoredWindow): void {
     const { origin, clock } = this.#options;
     if (origin !== 0) {
+      // An in-memory shard has no record to read again, so it keeps the window until it expires.
       window.cancelAlarm = clock.alarm(window.endMs ?? 0, () => this.#windows.delete(window.name));
       return;
     }
     this.#idle.add(window);
-    if (this.#isEvictionScheduled) return;
-    this.#isEvictionScheduled = true;
-    clock.after(EVICTION_MS, () => {
-      this.#isEvictionScheduled = false;
-      this.#evict();
-    });
+    this.#scheduleEviction();
   }
 
   collect(writes: Writes): void {
-    if (this.#changed.size === 0) return;
-    const nowMs = this.#nowMs;
-    for (const window of writes === undefined ? [] : this.#changed) {
-      window.expire(nowMs);
-      const { name, perMs, starts, pending, stored } = window;
-      const endMs = pending > 0 ? nowMs + perMs : window.endMs;
-      // An entry that is not due yet stays, so that most changes write only one record.
-      const isKept = stored !== undefined && stored.dueMs > nowMs && stored.perMs === perMs;
-      const dueMs = endMs && (isKept ? stored.dueMs : Math.min(Math.ceil(endMs), Number.MAX_SAFE_INTEGER));
-      window.stored = dueMs === undefined ? undefined : { perMs, dueMs };
-      if (stored !== undefined && stored.dueMs !== dueMs) writes!.push(remove(dueKey(stored.dueMs, name)));
-      if (dueMs === undefined) {
-        writes!.push(remove(recordKey(name)));
-        continue;
-      }
-      if (stored?.dueMs !== dueMs) writes!.push({ key: dueKey(dueMs, name), value: NOTHING });
-      writes!.push(put(recordKey(name), { perMs, starts, pending, dueMs }, RATE_RECORD));
-    }
+    if (writes !== undefined) for (const window of this.#changed) this.#write(window, writes);
     this.#changed.clear();
   }
 
@@ -151,6 +120,24 @@ export class RateRecords {
   #noteChanged(window: StoredWindow): void {
     this.#changed.add(window);
     this.#options.transaction.require();
+  }
+
+  #write(window: StoredWindow, writes: JournalWrite[]): void {
+    const nowMs = this.#nowMs;
+    window.expire(nowMs);
+    const { name, perMs, starts, pending, stored } = window;
+    const endMs = pending > 0 ? nowMs + perMs : window.endMs;
+    // An entry that is not due yet stays, so that most changes write only one record.
+    const isKept = stored !== undefined && stored.dueMs > nowMs && stored.perMs === perMs;
+    const dueMs = endMs && (isKept ? stored.dueMs : Math.min(Math.ceil(endMs), Number.MAX_SAFE_INTEGER));
+    window.stored = dueMs === undefined ? undefined : { perMs, dueMs };
+    if (stored !== undefined && stored.dueMs !== dueMs) writes.push(remove(dueKey(stored.dueMs, name)));
+    if (dueMs === undefined) {
+      writes.push(remove(recordKey(name)));
+      return;
+    }
+    if (stored?.dueMs !== dueMs) writes.push({ key: dueKey(dueMs, name), value: NOTHING });
+    writes.push(put(recordKey(name), { perMs, starts, pending, dueMs }, RATE_RECORD));
   }
 
   /** Removes the idle windows from memory once their records can be read. Calls `done` then. */

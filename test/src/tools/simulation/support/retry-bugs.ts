@@ -4,8 +4,9 @@ import type { Instance } from '../../../../../machines/actor-system/executor/ins
 import type { InstanceGate } from '../../../../../machines/actor-system/executor/instance/instance-gate.ts';
 import type { InstanceTimers } from '../../../../../machines/actor-system/executor/instance/instance-timers.ts';
 import { attemptOf } from '../../../../../machines/actor-system/index.ts';
+import type { CountingCoordinator } from '../../../../../machines/actor-system/shard/limiter/counting-coordinator.ts';
 import type { Limiter } from '../../../../../machines/actor-system/shard/limiter/limiter.ts';
-import type { PermitLedger } from '../../../../../machines/actor-system/shard/limiter/permit-ledger.ts';
+import type { PermitClient } from '../../../../../machines/actor-system/shard/limiter/protocol.ts';
 import type { RateRecords } from '../../../../../machines/actor-system/shard/limiter/rate-records.ts';
 import { moduleBeside } from '../../../../files.ts';
 import { type ActorBug, patch } from './actor-bugs.ts';
@@ -69,11 +70,14 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     invariants: ['Concurrency is limited'],
     settings,
     async plant() {
-      const prototype = await prototypeOf<PermitLedger>('shard/limiter/permit-ledger', 'PermitLedger');
-      const { note } = prototype;
+      const prototype = await prototypeOf<CountingCoordinator>(
+        'shard/limiter/counting-coordinator',
+        'CountingCoordinator',
+      );
+      const { receive } = prototype;
       return patch(prototype, {
-        note(this: PermitLedger, node, demand) {
-          note.call(this, node, { ...demand, held: 0 });
+        receive(this: CountingCoordinator, node, demand) {
+          receive.call(this, node, { ...demand, held: 0 });
         },
       });
     },
@@ -98,25 +102,29 @@ export const RETRY_BUGS: readonly ActorBug[] = [
     settings,
     async plant() {
       const prototype = await prototypeOf<Limiter>('shard/limiter/limiter', 'Limiter');
+      const counting = await prototypeOf<PermitClient>('shard/limiter/counting-client', 'CountingClient');
+      const fifo = await prototypeOf<PermitClient>('shard/limiter/fifo-client', 'FifoClient');
       const { noteState } = prototype;
       return patch(prototype, {
         noteState(this: Limiter, actor) {
-          const { pools, quotas } = this;
-          const { release } = pools;
-          const { release: releaseQuota } = quotas;
-          using _leak = patch(pools, {
-            release: (name, request) =>
-              void (request.state === 'waiting' && release.call(pools, name, request)),
-          });
-          using _quotaLeak = patch(quotas, {
-            release: (request) => void (request.state === 'waiting' && releaseQuota.call(quotas, request)),
-          });
+          using _counting = leakPermits(counting);
+          using _fifo = leakPermits(fifo);
           noteState.call(this, actor);
         },
       });
     },
   },
 ];
+
+/** Makes a protocol withdraw waiting requests, but never release a permit. */
+function leakPermits(prototype: PermitClient): Disposable {
+  const { release } = prototype;
+  return patch(prototype, {
+    release(this: PermitClient, request) {
+      if (request.state === 'waiting') release.call(this, request);
+    },
+  });
+}
 
 /** Loads a class the way a simulated host does, because a TypeScript loader may give this file its own copy. */
 export async function prototypeOf<Class>(path: string, name: string): Promise<Class> {

@@ -1,0 +1,126 @@
+import { addressOf } from '../../../../actors/core/address.ts';
+import { Queue } from '../../../shared/queue.ts';
+import { put, readValue, TABLES } from '../../data/records.ts';
+import { SHARD } from '../../messages/client-messages.ts';
+import type { QuotaNote, QuotaNotes } from '../../messages/quota-messages.ts';
+import { type ProtocolOptions, RESEND_MS, throttle } from './protocol.ts';
+
+/** Each message repeats the unacknowledged notes. This window keeps it small when a shard has a large backlog. */
+const NOTES_PER_MESSAGE_MAX = 500;
+
+interface Channel {
+  readonly node: string;
+  /** The epoch of the other shard, or 0 until it has responded. */
+  readonly epoch: number;
+  readonly unacknowledged: Queue<QuotaNote>;
+  acknowledged: number;
+  /** The number of notes that were sent at least once. */
+  sent: number;
+  received: number;
+}
+
+export interface ChannelListener {
+  /** Called for each new run of another shard. All earlier notes from and to that shard are void. */
+  connected(node: string): void;
+  received(node: string, note: QuotaNote): void;
+  /** Returns whether any request may depend on another shard. */
+  isBusy(): boolean;
+}
+
+/**
+ * Delivers notes between the runs of two shards exactly once and in order. A channel is silent once its notes are
+ * acknowledged, however long its waiters wait, because a shard that has had channels reconnects when it restarts.
+ */
+export class FifoChannels {
+  /** Whether an earlier run of this shard may have had channels. An in-memory shard cannot know. */
+  readonly mayHaveRestarted: boolean;
+  readonly #options: ProtocolOptions;
+  readonly #listener: ChannelListener;
+  readonly #channels = new Map<string, Channel>();
+  /** The channels that must send a message, even if they have no new notes. */
+  readonly #due = new Set<Channel>();
+  readonly #epoch: number;
+  readonly #scheduleResend: () => void;
+  #hasChanged = false;
+
+  constructor(options: ProtocolOptions, listener: ChannelListener) {
+    const { origin, journal, clock } = options;
+    this.#options = options;
+    this.#listener = listener;
+    const previous = readValue<number>(journal.get([TABLES.quotaEpoch]));
+    this.mayHaveRestarted = origin !== 0 || previous !== undefined;
+    // The time keeps the epoch increasing if the database goes back to an earlier state.
+    this.#epoch = origin || Math.max((previous ?? 0) + 1, Math.floor(clock.timeMs()));
+    this.#scheduleResend = throttle(clock, RESEND_MS, () => this.#resend());
+    if (previous !== undefined) this.connectAll();
+  }
+
+  connectAll(): void {
+    for (const node of this.#options.nodes) if (node !== this.#options.node) this.#channelTo(node);
+  }
+
+  /** Drops the note if the channel is not connected yet. */
+  push(node: string, note: QuotaNote): void {
+    const channel = this.#channelTo(node);
+    if (channel.epoch !== 0) channel.unacknowledged.push(note);
+    this.#hasChanged = true;
+  }
+
+  receive(node: string, { epoch, peerEpoch, offset, received, notes }: QuotaNotes): void {
+    let channel = this.#channelTo(node);
+    if (epoch < channel.epoch) return;
+    if (epoch > channel.epoch) {
+      this.#due.delete(channel);
+      channel = this.#open(node, epoch);
+      this.#listener.connected(node);
+    }
+    this.#hasChanged = true;
+    if (peerEpoch !== this.#epoch || notes.length > 0) this.#due.add(channel);
+    if (peerEpoch !== this.#epoch) return;
+    for (; channel.acknowledged < received; channel.acknowledged++) channel.unacknowledged.shift();
+    // A message starts with the first unacknowledged note, so it never leaves a gap.
+    for (const note of notes.slice(channel.received - offset)) {
+      channel.received += 1;
+      this.#listener.received(node, note);
+    }
+  }
+
+  /** Sends the notes and acknowledgements of this turn. */
+  flush(): void {
+    if (!this.#hasChanged) return;
+    this.#hasChanged = false;
+    for (const channel of this.#channels.values()) {
+      const { node, epoch: peerEpoch, unacknowledged, acknowledged: offset, received } = channel;
+      const count = Math.min(unacknowledged.length, NOTES_PER_MESSAGE_MAX);
+      if (!this.#due.delete(channel) && offset + count === channel.sent) continue;
+      channel.sent = offset + count;
+      const notes = unacknowledged.slice(0, count);
+      const epochs = { epoch: this.#epoch, peerEpoch };
+      const message: QuotaNotes = { type: 'quotaNotes', ...epochs, offset, received, notes };
+      this.#options.transaction.send(addressOf(node, SHARD), message);
+    }
+    this.#scheduleResend();
+  }
+
+  #channelTo(node: string): Channel {
+    if (this.#channels.size === 0) this.#options.persist(put([TABLES.quotaEpoch], this.#epoch));
+    return this.#channels.get(node) ?? this.#open(node, 0);
+  }
+
+  #open(node: string, epoch: number): Channel {
+    const counts = { acknowledged: 0, sent: 0, received: 0 };
+    const channel: Channel = { node, epoch, unacknowledged: new Queue(), ...counts };
+    this.#channels.set(node, channel);
+    this.#due.add(channel);
+    this.#hasChanged = true;
+    return channel;
+  }
+
+  #resend(): void {
+    // An in-memory shard that has restarted does not know that it must reconnect, so the others poll it.
+    const mustPoll = this.#options.origin !== 0 && this.#listener.isBusy();
+    for (const channel of this.#channels.values())
+      if (mustPoll || channel.epoch === 0 || channel.unacknowledged.length > 0) this.#due.add(channel);
+    this.#hasChanged ||= this.#due.size > 0;
+  }
+}

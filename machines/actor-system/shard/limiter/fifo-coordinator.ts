@@ -1,0 +1,144 @@
+import type { Cancel } from '../../../../actors/core/world.ts';
+import { Quota } from '../../api/retry/quota.ts';
+import type { Limits, QuotaNote } from '../../messages/quota-messages.ts';
+import type { ProtocolOptions } from './protocol.ts';
+import type { RateRecords, StoredWindow } from './rate-records.ts';
+
+/** The coordinator's copy of a request, which is a waiter until it holds a permit. */
+interface Ticket extends Limits {
+  readonly node: string;
+  readonly number: number;
+  readonly semaphore: Semaphore;
+}
+
+interface Semaphore {
+  readonly name: string;
+  readonly queue: Quota<Ticket>;
+  /** Set once a ticket has had a rate. */
+  perMs?: number | undefined;
+  /** Undefined without a rate, and until the record has been read. */
+  window?: StoredWindow | undefined;
+  /** The number of starts that are not in the window yet. */
+  starts: number;
+  cancelAlarm?: Cancel | undefined;
+}
+
+/**
+ * Grants the permits of this shard's semaphores in order of arrival. A semaphore exists only while it has tickets, and
+ * tickets are not stored. After a restart, the coordinator grants nothing until every shard has listed its tickets.
+ */
+export class FifoCoordinator {
+  readonly #options: ProtocolOptions;
+  readonly #rates: RateRecords;
+  readonly #semaphores = new Map<string, Semaphore>();
+  /** By shard and number. */
+  readonly #tickets = new Map<string, Map<number, Ticket>>();
+  readonly #changed = new Set<Semaphore>();
+  /** The semaphores whose windows are being loaded. */
+  readonly #loading = new Set<Semaphore>();
+  readonly #awaited: Set<string>;
+
+  /** @param awaited The shards that may hold permits from an earlier run. */
+  constructor(options: ProtocolOptions, rates: RateRecords, awaited: readonly string[]) {
+    this.#options = options;
+    this.#rates = rates;
+    this.#awaited = new Set(awaited);
+    if (this.isRecovered) this.#rates.begin();
+  }
+
+  /** Whether every shard has listed its tickets, so that all held permits are known. */
+  get isRecovered(): boolean {
+    return this.#awaited.size === 0;
+  }
+
+  get isEmpty(): boolean {
+    return this.#semaphores.size === 0;
+  }
+
+  /** Whether {@link grant} has work to do. */
+  get hasChanged(): boolean {
+    return this.#changed.size > 0 && this.isRecovered;
+  }
+
+  receive(node: string, note: QuotaNote): void {
+    if (note.kind === 'complete') {
+      if (this.#awaited.delete(node) && this.isRecovered) this.#rates.begin();
+    } else if (note.kind === 'opened') {
+      this.#open(node, note);
+    } else {
+      const ticket = this.#tickets.get(node)!.get(note.ticket)!;
+      if (note.kind === 'started') this.#noteStart(ticket);
+      else this.#close(ticket);
+    }
+  }
+
+  /** Removes the tickets of a shard that has restarted. It may have used each permit that it was granted. */
+  forget(node: string): void {
+    for (const ticket of this.#tickets.get(node)?.values() ?? []) {
+      this.#noteStart(ticket);
+      this.#close(ticket);
+    }
+  }
+
+  /** Grants the free permits of the semaphores that have changed. Called on every turn. */
+  grant(granted: (ticket: Ticket) => void): void {
+    const { reads, clock } = this.#options;
+    if (!reads.isLoading) for (const semaphore of this.#loading) this.#changed.add(semaphore);
+    if (!this.hasChanged) return;
+    for (const semaphore of this.#changed) {
+      this.#changed.delete(semaphore);
+      const { name, queue, perMs } = semaphore;
+      if (perMs !== undefined) semaphore.window ??= this.#rates.open(name, perMs);
+      if (perMs !== undefined && semaphore.window === undefined) {
+        this.#loading.add(semaphore);
+        continue;
+      }
+      this.#loading.delete(semaphore);
+      this.#updateWindow(semaphore);
+      const nowMs = Math.floor(clock.timeMs());
+      const dueMs = queue.grant(semaphore.window, nowMs, granted);
+      this.#updateWindow(semaphore);
+      semaphore.cancelAlarm?.();
+      semaphore.cancelAlarm =
+        dueMs === undefined ? dueMs : clock.alarm(Math.ceil(dueMs), () => this.#changed.add(semaphore));
+      if (!queue.isEmpty) continue;
+      this.#semaphores.delete(name);
+      if (semaphore.window !== undefined) this.#rates.close(semaphore.window);
+    }
+  }
+
+  #open(node: string, note: Extract<QuotaNote, { readonly kind: 'opened' }>): void {
+    const { ticket: number, pool: name, state, concurrencyMax, rate } = note;
+    const semaphore = this.#semaphores.get(name) ?? { name, queue: new Quota<Ticket>(), starts: 0 };
+    const ticket = { node, number, semaphore, concurrencyMax, rate };
+    this.#semaphores.set(name, semaphore);
+    this.#tickets.set(node, (this.#tickets.get(node) ?? new Map()).set(number, ticket));
+    semaphore.perMs ??= rate?.perMs;
+    if (state === 'waiting') semaphore.queue.enqueue(ticket);
+    else semaphore.queue.hold(ticket);
+    // The stored window has this start already, at least as a pending one.
+    if (state === 'started') semaphore.queue.noteStart(ticket);
+    this.#changed.add(semaphore);
+  }
+
+  #noteStart(ticket: Ticket): void {
+    const { semaphore } = ticket;
+    if (semaphore.queue.noteStart(ticket)) semaphore.starts += 1;
+    this.#changed.add(semaphore);
+    // A shard that is closing grants nothing any more, but still stores what its executors report.
+    this.#updateWindow(semaphore);
+  }
+
+  #close(ticket: Ticket): void {
+    const { node, number, semaphore } = ticket;
+    this.#tickets.get(node)!.delete(number);
+    semaphore.queue.remove(ticket);
+    this.#changed.add(semaphore);
+  }
+
+  #updateWindow(semaphore: Semaphore): void {
+    if (semaphore.window === undefined) return;
+    this.#rates.update(semaphore.window, semaphore.starts, semaphore.queue.unstarted);
+    semaphore.starts = 0;
+  }
+}

@@ -1,0 +1,66 @@
+import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
+import type { ActorKey } from '../../messages/operations.ts';
+import { placeActor } from '../../messages/placement.ts';
+import type { Limits } from '../../messages/quota-messages.ts';
+import type { ShardClock } from '../clock.ts';
+import type { ActorRecords } from '../storage/actor-records.ts';
+import type { Reads } from '../storage/reads.ts';
+import type { Transaction } from '../storage/transaction.ts';
+
+/** A lost message delays a permit by this long. A healthy shard responds sooner, so few resends are needless. */
+export const RESEND_MS = 250;
+
+export interface ProtocolOptions {
+  readonly node: string;
+  readonly nodes: readonly string[];
+  /** A number that increases with each restart of an in-memory shard. 0 for a durable shard. */
+  readonly origin: number;
+  readonly journal: JournalView;
+  readonly reads: Reads;
+  readonly records: Pick<ActorRecords, 'settle'>;
+  readonly transaction: Transaction;
+  readonly clock: ShardClock;
+  /** Adds a write to the next commit, which the messages of this turn wait for. */
+  readonly persist: (write: JournalWrite) => void;
+}
+
+/** The request of one attempt for a permit. It lasts until the permit is released. */
+export interface PermitRequest {
+  readonly key: ActorKey;
+  /** Identifies the attempt within its actor. */
+  readonly ticket: string;
+  readonly semaphore: string;
+  readonly limits: Limits;
+  readonly client: PermitClient;
+  /** `granted`: the permit is reserved while the actor loads. `sent`: the executor may run the attempt. */
+  state: 'waiting' | 'granted' | 'sent';
+}
+
+/** A shard's side of one protocol. It also hosts the coordinators that the shard runs for that protocol. */
+export interface PermitClient {
+  acquire(request: PermitRequest): void;
+  /** Records that the attempt has started, or may have. Only a rate depends on this. */
+  noteStarted?(request: PermitRequest): void;
+  /** Withdraws a waiting request, or releases the permit of a granted one. */
+  release(request: PermitRequest): void;
+  /** Processes the messages and changes of this turn, and calls `granted` for each request that gets a permit. */
+  advance(granted: (request: PermitRequest) => void): void;
+}
+
+/** Returns the shard that grants the permits of a semaphore. */
+export function coordinatorOf(semaphore: string, nodes: readonly string[]): string {
+  return placeActor(['', semaphore], nodes);
+}
+
+/** Returns a function that schedules `run` after a delay, unless it is scheduled already. */
+export function throttle(clock: ShardClock, delayMs: number, run: () => void): () => void {
+  let isScheduled = false;
+  return () => {
+    if (isScheduled) return;
+    isScheduled = true;
+    clock.after(delayMs, () => {
+      isScheduled = false;
+      run();
+    });
+  };
+}
