@@ -8,7 +8,7 @@ type Data = readonly [kind: string, machine: string, id: string, ...fields: unkn
 
 const MASK = 'unsubscribe';
 
-/** The kinds that every release reads. Never add one. */
+/** The kinds that `af85779` reads. Never add one. */
 const PLAIN_KINDS: ReadonlySet<string> = new Set(
   'start send ask post done error outcome input timer read subscribe unsubscribe watch unwatch retry stop'.split(
     ' ',

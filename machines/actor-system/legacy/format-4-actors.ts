@@ -1,3 +1,4 @@
+/* Needed by the data of `bbbca7f`, which wrote format 4. */
 import type { RemoteActor } from '../api/remote-actor.ts';
 import { type ActorRecord, FORMAT_4_INCARNATION, newRecord } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';

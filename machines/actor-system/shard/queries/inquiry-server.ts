@@ -1,18 +1,18 @@
 import type { Address, Received } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { sizeMark } from '../../../shared/limits.ts';
-import type { List, Listed } from '../../messages/client-messages.ts';
+import { inquiryFor, listedFrom } from '../../legacy/key-lists.ts';
+import type { List } from '../../messages/client-messages.ts';
 import type {
+  ActorPage,
   Inquire,
   Inquired,
   Inquiry,
   InquiryResult,
-  ListCursor,
   Measured,
 } from '../../messages/inquiries.ts';
 import { INQUIRY, resultFormat, resultOfInquiry } from '../../messages/inquiries.ts';
 import { MEASUREMENT } from '../../messages/measurements.ts';
-import { keyOf, namesOf, uniqueName } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Runner } from '../lifecycle/runner.ts';
@@ -27,7 +27,6 @@ import type { Meter } from './meter.ts';
 
 /** How long an inquiry waits for earlier operations. An operator needs a response most when actors are stuck. */
 const CATCH_UP_MS = 1000;
-const LEGACY_PAGE_ACTORS = 1000;
 
 export interface InquiryServerOptions {
   readonly answers: Answers;
@@ -67,21 +66,10 @@ export class InquiryServer {
     else this.#wait(inquiry, (result) => this.#send(from, id, inquiry, result));
   }
 
-  /** Serves the clients of earlier releases. */
-  listKeys({ id, after, from }: Received<List>): void {
-    const cursor: ListCursor | undefined = after && { kind: 'id', ...namesOf(after) };
-    this.#wait({ kind: 'list', filter: {}, from: cursor, countMax: LEGACY_PAGE_ACTORS }, (result) => {
-      const page = result as InquiryResult<'list'> | undefined;
-      if (page === undefined) return;
-      const actors = page.actors
-        .map(keyOf)
-        .filter((key) => after === undefined || uniqueName(key) !== uniqueName(after));
-      this.#options.transaction.send<Listed>(from, {
-        type: 'listed',
-        id,
-        actors,
-        isLast: page.next === undefined,
-      });
+  listKeys(request: Received<List>): void {
+    this.#wait(inquiryFor(request), (page) => {
+      if (page !== undefined)
+        this.#options.transaction.send(request.from, listedFrom(request, page as ActorPage));
     });
   }
 
