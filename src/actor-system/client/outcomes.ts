@@ -24,7 +24,8 @@ export function describeActor([machine, id]: ActorKey): string {
 }
 
 export function describeOperation(operation: Operation): string {
-  return `${NAMES[operation.kind] ?? 'an event for'} ${describeActor(keyOf(operation))}`;
+  const fallback = 'data' in operation ? 'an event for' : `the operation '${operation.kind}' on`;
+  return `${NAMES[operation.kind] ?? fallback} ${describeActor(keyOf(operation))}`;
 }
 
 /**
@@ -62,7 +63,7 @@ export function rejectionError(operation: Operation, rejection: Rejection, cause
     case 'notUpgraded':
       return new SynodError(
         'SYNOD_UNSUPPORTED',
-        `${describeOperation(operation)} was rejected, because ${operation.kind === 'keyed' ? 'it has an idempotency key' : `it needs the operation '${operation.kind}'`}, and a member runs an earlier release of Synod or has never reported its release. Upgrade and start all members, and repeat the call`,
+        `${describeOperation(operation)} was rejected, because ${operation.kind === 'keyed' ? 'it has an idempotency key' : 'it is new in this release'}, and a member runs an earlier release of Synod or has never reported its release. Upgrade and start all members, and repeat the call`,
       );
     case 'keysFull':
       return new SynodError(

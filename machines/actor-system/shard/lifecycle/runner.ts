@@ -5,7 +5,6 @@ import {
   detached,
   isEvent,
   isForMachine,
-  isReadOnly,
   type Kind,
   type Operation,
   roleOf,
@@ -141,7 +140,7 @@ export class Runner {
       const { operation, caller, subscription } = entry;
       isBeforeStop &&= !isStop(entry);
       if (!isBeforeStop || (caller === undefined && subscription === undefined)) actor.push(entry);
-      else if (isReadOnly(operation)) this.#observe(actor, entry);
+      else if (roleOf(operation) === 'observer') this.#observe(actor, entry);
       else this.#options.mailboxes.finish(entry, { kind: 'failed', error: actor.result });
     }
     actor.exists = exists;
@@ -175,6 +174,11 @@ export class Runner {
     if (state === 'loading' || state === 'stopping') return false;
     if (roleOf(operation) === 'barrier') {
       this.#callHandler(actor, head);
+      // The mailbox would be processed forever.
+      if (actor.state === state && actor.mailbox.at(0) === head)
+        throw new Error(
+          `the handler of '${operation.kind}' must complete its entry, or change the actor's state`,
+        );
     } else if (state === 'backingOff' || state === 'unreadable') {
       // A queued `stop` does not wait for an actor that may never process its mailbox.
       if (actor.stops === 0) return false;

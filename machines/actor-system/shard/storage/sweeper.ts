@@ -98,7 +98,10 @@ export class Sweeper<Item extends Expiring> {
   #finishSweep(nowMs: number, countMax: number): void {
     const { expired, lastMs, nextMs } = this.#findExpired(nowMs, countMax);
     this.#fromMs = lastMs;
-    for (const item of expired) this.#swept.remove(item, nowMs);
+    for (const item of expired) {
+      this.#noted.shift();
+      this.#swept.remove(item, nowMs);
+    }
     const isFull = expired.length === countMax;
     this.#addedSinceFull = isFull ? 0 : undefined;
     if (expired.length > 0 && !isFull) this.#pauseEndMs = nowMs + PAUSE_MS;
@@ -106,9 +109,8 @@ export class Sweeper<Item extends Expiring> {
     this.#setAlarm(Math.min(nextMs, this.#notedMs));
   }
 
-  /** A candidate is consumed only when the next one is requested. */
   *#candidates(): IterableIterator<Item> {
-    for (; this.#noted.length > 0; this.#noted.shift()) yield this.#noted.at(0)!;
+    for (let index = 0; index < this.#noted.length; index++) yield this.#noted.at(index)!;
     yield* this.#swept.stored(this.#fromMs);
   }
 
