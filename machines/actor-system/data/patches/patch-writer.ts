@@ -31,7 +31,7 @@ interface Encoding {
  *
  * It keeps the items of the previous snapshot, whose strings are shared with the machine. It encodes only the items that
  * differ, and compares their bytes with those that they replace. Every snapshot is walked completely, because an action
- * may have changed any object in place.
+ * may have changed any object in place. Only the properties of small frozen objects are not read again.
  */
 export class PatchWriter {
   /** The size of the last snapshot. */

@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
-import { OBJECT, type Token } from '../codec/tags.ts';
+import { types } from 'node:util';
+import type { Token } from '../codec/tags.ts';
 import type { TokenWriter } from '../codec/token-writer.ts';
 import { TableShape } from './shape-table.ts';
 
@@ -7,6 +8,12 @@ import { TableShape } from './shape-table.ts';
 export type Item = Token | TableShape | Shadow;
 
 const FIXED = new WeakSet<object>();
+
+/**
+ * An object may be frozen at any time: Immer freezes a restored context only when it first updates it. A check in every
+ * snapshot would slow down mutable contexts, and would be wasted on frozen objects that are soon replaced.
+ */
+export const SNAPSHOTS_PER_FREEZE_CHECK = 32;
 
 /**
  * Declares that an object's own properties never change, and that a snapshot refers to it only once. Later snapshots
@@ -29,11 +36,17 @@ export class Shadow {
    * primitives. Undefined for any other object.
    */
   items: readonly Item[] | undefined;
+  /** The second item of a plain object. Reading it from `items` would cost two more cache misses. */
+  shape: TableShape | undefined;
   /** The approximate cost of encoding the items. */
   weight = 0;
   /** Where the shadow last was among the items of a snapshot. */
   position = 0;
-  /** `checked`: the source is fixed, and its items have proved to be exact. `constant`: so have all objects within it. */
+  /**
+   * `checked`: the source is fixed or frozen, and its items have proved to be exact, so it is not read again.
+   * `constant`: the source and all objects within it are fixed and checked. A frozen object never becomes constant,
+   * because the rest of the context may come to share its parts.
+   */
   trust: 'none' | 'fixed' | 'checked' | 'constant' = 'none';
   /** The number of objects within the source, including itself. */
   objects = 1;
@@ -48,20 +61,21 @@ export class Shadow {
    * It may return false in any doubtful case, because the object is then simply recorded again.
    */
   isUnchanged(snapshot: number): boolean {
-    const { source, items } = this;
+    const { source, items, shape } = this;
     if (source === undefined || items === undefined || this.snapshot === snapshot) return false;
+    if (shape?.isDropped) return false;
     if (this.trust === 'constant') return true;
-    if (this.trust === 'checked')
-      return items.every((item) => !(item instanceof Shadow) || item.isUnchanged(snapshot));
-    const isPlain =
-      items[0] === OBJECT ? hasFields(source, items, snapshot) : hasElements(source, items, snapshot);
+    if (this.trust === 'checked') return this.objects === 1 || arePartsUnchanged(items, snapshot);
+    // This precedes the comparison, during which the getter of a part could change the source and then freeze it.
+    const isFrozen = snapshot % SNAPSHOTS_PER_FREEZE_CHECK === 0 && hasFrozenValues(source);
+    const isPlain = shape ? hasFields(source, shape, items, snapshot) : hasElements(source, items, snapshot);
     if (!isPlain || Object.getOwnPropertySymbols(source).length > 0) return false;
     if (this.trust === 'fixed') {
-      if (items[1] instanceof TableShape) items[1].isPermanent = true;
+      if (shape) shape.isPermanent = true;
       this.trust = items.every((item) => !(item instanceof Shadow) || item.trust === 'constant')
         ? 'constant'
         : 'checked';
-    }
+    } else if (isFrozen) this.trust = 'checked';
     return true;
   }
 
@@ -70,20 +84,34 @@ export class Shadow {
     this.snapshot = snapshot;
     this.number = number;
     if (this.trust === 'constant') return number + this.objects;
-    const items = this.items!;
-    if (items[0] === OBJECT) (items[1] as TableShape).isUsed = true;
+    if (this.shape) this.shape.isUsed = true;
     let next = number + 1;
     for (let index = 2; next < number + this.objects; index++) {
-      const item = items[index];
+      const item = this.items![index];
       if (item instanceof Shadow) next = item.keep(snapshot, next);
     }
     return next;
   }
 }
 
-function hasFields(source: object, items: readonly Item[], snapshot: number): boolean {
-  const { keys, isDropped } = items[1] as TableShape;
-  if (isDropped || Object.getPrototypeOf(source) !== Object.prototype) return false;
+/**
+ * Returns whether an object's own properties can never change. `Object.isFrozen` alone also accepts getters, proxies,
+ * which may reorder their keys or be revoked, and in V8 a sealed empty array, whose length is still writable.
+ */
+function hasFrozenValues(source: object): boolean {
+  if (types.isProxy(source) || !Object.isFrozen(source)) return false;
+  return Reflect.ownKeys(source).every(
+    (key) => Object.getOwnPropertyDescriptor(source, key)!.writable === false,
+  );
+}
+
+function arePartsUnchanged(items: readonly Item[], snapshot: number): boolean {
+  for (const item of items) if (item instanceof Shadow && !item.isUnchanged(snapshot)) return false;
+  return true;
+}
+
+function hasFields(source: object, { keys }: TableShape, items: readonly Item[], snapshot: number): boolean {
+  if (Object.getPrototypeOf(source) !== Object.prototype) return false;
   let index = 0;
   // Unlike `Object.keys`, this loop allocates nothing, and V8 reads the values by their position.
   for (const key in source) {

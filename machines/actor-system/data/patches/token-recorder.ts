@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 import { ARRAY, isTag, OBJECT, REFERENCE } from '../codec/tags.ts';
 import { TokenSink } from '../codec/token-writer.ts';
 import { type Item, Shadow } from './shadow.ts';
-import type { ShapeTable } from './shape-table.ts';
+import type { ShapeTable, TableShape } from './shape-table.ts';
 
 /**
  * The first property of a snapshot that can be patched. Its objects define all shapes but that of the snapshot itself.
@@ -99,6 +99,7 @@ export class TokenRecorder extends TokenSink {
       if (typeof item === 'string') weight += Math.floor(item.length / CHARACTERS_PER_TOKEN);
       if ((weight > WEIGHT_MAX && shadow.trust === 'none') || isTag(item)) return;
     }
+    if (items[start] === OBJECT) shadow.shape = items[start + 1] as TableShape;
     shadow.weight = weight;
     shadow.objects = this.#objects - shadow.number;
     shadow.position = start;

@@ -1,12 +1,16 @@
 import { expect } from 'chai';
 import { unpack } from 'msgpackr';
+import { type Random, seededRandom } from '../../../../actors/core/world.ts';
+import { objectsIn } from '../../../../machines/actor-system/api/references.ts';
 import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
 import { applyPatches, isPatch } from '../../../../machines/actor-system/data/patches/patch.ts';
 import { PatchWriter } from '../../../../machines/actor-system/data/patches/patch-writer.ts';
-import { fixed } from '../../../../machines/actor-system/data/patches/shadow.ts';
+import { fixed, SNAPSHOTS_PER_FREEZE_CHECK } from '../../../../machines/actor-system/data/patches/shadow.ts';
 import {
+  Amount,
   codecs,
   edit,
+  type Fields,
   initialContext,
 } from '../../../../src/tools/simulation/protocols/actors/growth/random-edits.ts';
 import { isLong } from '../../../long.ts';
@@ -22,6 +26,33 @@ const loadedFrom = (bytes: Uint8Array) => new PatchWriter({ bytes, value: codec.
 function expectToHold(bytes: Uint8Array, context: unknown, message?: string): void {
   const stored = codec.unpack(bytes) as { context: unknown };
   expect(Buffer.compare(codec.pack(stored.context), codec.pack(context)), message).to.equal(0);
+}
+
+/** Writes an unchanged context until the writer has noticed its frozen objects. Returns the resulting snapshot. */
+function settle(writer: PatchWriter, context: unknown, base: Uint8Array = Uint8Array.of()): Uint8Array {
+  let bytes = base;
+  for (let count = 0; count <= SNAPSHOTS_PER_FREEZE_CHECK; count++)
+    bytes = applied(bytes, write(writer, context));
+  return bytes;
+}
+
+const applied = (bytes: Uint8Array, data: Uint8Array) => (isPatch(data) ? applyPatches(bytes, [data]) : data);
+
+/** Freezes each object but the context itself with a probability. */
+function freezeSome(context: object, percent: number, random: Random): void {
+  for (const object of objectsIn(context))
+    if (object !== context && !ArrayBuffer.isView(object) && random.integer(1, 100) <= percent)
+      Object.freeze(object);
+}
+
+/** Like `edit`, but stops at the first attempt to change a frozen object. */
+function editUnlessFrozen(context: Fields, seed: number): Fields {
+  try {
+    return edit(context, seed);
+  } catch (error) {
+    if (error instanceof TypeError) return context;
+    throw error;
+  }
 }
 
 describe('PatchWriter', () => {
@@ -47,6 +78,23 @@ describe('PatchWriter', () => {
     }
     expect(patches).to.be.above(300);
   });
+
+  for (const percent of [10, 100])
+    it(`reproduces the value after random edits if each step freezes ${percent}% of the objects`, () => {
+      for (let seed = 1; seed <= (isLong ? 500 : 6); seed++) {
+        const random = seededRandom(seed);
+        const writer = new PatchWriter();
+        let context = initialContext(seed);
+        let bytes: Uint8Array = write(writer, context);
+        for (let step = 1; step <= 30; step++) {
+          if (step % 8 === 2) bytes = settle(writer, context, bytes);
+          context = editUnlessFrozen(context, 100 * seed + step);
+          freezeSome(context, percent, random);
+          bytes = applied(bytes, write(writer, context));
+          expectToHold(bytes, context, `seed ${seed}, step ${step}`);
+        }
+      }
+    });
 
   const message = (id: number) => ({ id, role: 'user', isRead: false, tags: [], text: `text ${id % 3}` });
   const range = (length: number) => Array.from({ length }, (_, index) => index);
@@ -154,6 +202,101 @@ describe('PatchWriter', () => {
       expect(stored.output).to.deep.equal([{ count }]);
     }
     expect({ reads, losses }).to.deep.equal({ reads: 2, losses: 7 });
+  });
+
+  it('stops reading the objects that have been frozen since it first packed them', () => {
+    const context = { messages: range(200).map(message) };
+    const writer = new PatchWriter();
+    // A getter or a proxy would itself prevent the shortcut, but every read of an object includes this call.
+    const countReads = (): number => {
+      const { getPrototypeOf } = Object;
+      const objects = objectsIn(context);
+      let reads = 0;
+      Object.getPrototypeOf = (object) => {
+        if (objects.has(object)) reads += 1;
+        return getPrototypeOf(object);
+      };
+      try {
+        write(writer, context);
+      } finally {
+        Object.getPrototypeOf = getPrototypeOf;
+      }
+      return reads;
+    };
+    const countLaterReads = () =>
+      range(SNAPSHOTS_PER_FREEZE_CHECK + 1)
+        .map(countReads)
+        .at(-1);
+    expect(countLaterReads()).to.equal(402);
+    freezeSome(context, 100, seededRandom(1));
+    expect(countLaterReads()).to.equal(2);
+  });
+
+  const { freeze } = Object;
+  /** Each function returns a frozen value, and a change to it or to the properties around it. */
+  const FROZEN: Record<string, () => [value: unknown, change: (context: Fields) => unknown]> = {
+    'a mutable part': (part = { count: 0 }) => [freeze({ list: freeze([part]) }), () => part.count++],
+    'a getter': (count = 0) => [
+      freeze(Object.defineProperty({}, 'count', { enumerable: true, get: () => count })),
+      () => count++,
+    ],
+    'a Map': (map = new Map()) => [freeze([freeze(map)]), () => map.set(1, 1)],
+    'a Date': (date = new Date(0)) => [freeze([freeze(date)]), () => date.setTime(1)],
+    'a buffer': (buffer = new ArrayBuffer(1)) => [
+      freeze([freeze(buffer)]),
+      () => new Uint8Array(buffer).fill(1),
+    ],
+    'an instance whose codec reads hidden state': (cents = 0) => [
+      freeze([freeze(Object.create(Amount.prototype, { cents: { get: () => cents } }))]),
+      () => cents++,
+    ],
+    'an instance whose toJSON reads hidden state': (count = 0) => [
+      freeze([freeze(Object.create({ toJSON: () => count }))]),
+      () => count++,
+    ],
+    'a proxy that reorders its keys': (keys = ['a', 'b']) => [
+      new Proxy(freeze({ a: 1, b: 2 }), { ownKeys: () => keys }),
+      () => keys.reverse(),
+    ],
+    'the length of a sealed empty array': (list: unknown[] = Object.seal([])) => [
+      freeze({ list }),
+      () => Object.assign(list, { length: 1 }),
+    ],
+    'a part that becomes shared with an earlier property': (part = freeze({})) => [
+      freeze([freeze([part])]),
+      (context) => Object.assign(context, { earlier: part }),
+    ],
+    'a part that becomes shared with a later property': (part = freeze({})) => [
+      freeze([freeze([part])]),
+      (context) => Object.assign(context, { earlier: [], later: part }),
+    ],
+  };
+  for (const [title, create] of Object.entries(FROZEN))
+    it(`notices a change in frozen data through ${title}`, () => {
+      const [value, change] = create();
+      const context = { earlier: null, value, later: null, text: 'x'.repeat(5000) };
+      const writer = new PatchWriter();
+      const base = settle(writer, context);
+      change(context);
+      expectToHold(applyPatches(base, [write(writer, context)]), context);
+    });
+
+  it('restores the shape of a frozen object that returns to the context', () => {
+    const context = { item: freeze({ returns: true }), text: 'x'.repeat(5000) };
+    const writer = new PatchWriter();
+    let bytes = settle(writer, context);
+    for (const next of [{ ...context, item: { other: 1 } }, context])
+      bytes = applied(bytes, write(writer, next));
+    expectToHold(bytes, context);
+  });
+
+  it('reports the losses of a frozen object in every snapshot', () => {
+    const context = [freeze({ call: () => {} }), freeze({ [Symbol('key')]: 1 })];
+    const writer = new PatchWriter();
+    settle(writer, context);
+    let losses = 0;
+    writer.write((sink) => codec.walk({ context }, sink, () => losses++));
+    expect(losses).to.equal(2);
   });
 
   it('does not keep a deleted key in the snapshot', () => {
