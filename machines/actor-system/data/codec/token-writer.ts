@@ -20,7 +20,7 @@ import {
 const RECENT_SHAPES = 32;
 const BYTE_ORDER_MARK = 0xfeff;
 /** Room for the format byte and the array header, whose size is known only after the last token. */
-const PREFIX_BYTES = 6;
+export const PREFIX_BYTES = 6;
 /** The size of the largest number, which also exceeds that of any header. */
 const TOKEN_BYTES_MAX = 9;
 /** Up to this length, a loop copies a string faster than a call into Node.js. */

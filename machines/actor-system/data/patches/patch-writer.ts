@@ -1,20 +1,22 @@
 import { ARRAY_16 } from '../codec/message-pack.ts';
 import { FORMAT_BYTE } from '../codec/tags.ts';
-import { type TokenSink, TokenWriter } from '../codec/token-writer.ts';
+import { PREFIX_BYTES, type TokenSink, TokenWriter } from '../codec/token-writer.ts';
 import { commonRuns } from './common-runs.ts';
 import { join, PATCHED_BYTES_MIN, type Part, packPatch } from './patch.ts';
 import { type Item, writeItem } from './shadow.ts';
 import { ShapeTable } from './shape-table.ts';
 import { SHAPES, TokenRecorder } from './token-recorder.ts';
 
+/** Lengths of common runs. Long runs align lists of similar elements, and short ones find the items between edits. */
 const ITEM_RUNS = [256, 32, 4];
+/** The shortest run of bytes must pay for its range, and for the header of the binary that it splits. */
 const BYTE_RUNS = [256, 24];
 /** The size of a range in a patch. A shorter one is not worth copying. */
 const RANGE_BYTES = 10;
-/** Fewer changed bytes are not searched for unchanged parts. */
+/** In fewer changed bytes, a search could not save enough to be worth encoding the previous items again. */
 const SEARCHED_BYTES_MIN = 128;
-/** The format byte, and the header of an array with a count of 32 bits. */
-const HEADER_BYTES = 6;
+/** A larger patch saves little, because the shard soon replaces such patches with a whole snapshot. */
+const CHANGED_SHARE_MAX = 0.5;
 
 /** A packed snapshot, as the items that its bytes encode. */
 interface Encoding {
@@ -53,31 +55,27 @@ export class PatchWriter {
   write(walk: (sink: TokenSink) => void): Uint8Array<ArrayBuffer> {
     const previous = this.#previous;
     walk(this.#recorder);
-    const next = encodingOf(this.#recorder.finish());
+    const items = this.#recorder.finish();
+    const offsets = new Uint32Array(items.length + 1).fill(PREFIX_BYTES, 0, 1);
+    const next: Encoding = { items, offsets, counts: new Uint32Array(offsets.length) };
     const parts = changesBetween(previous, next);
     this.#previous = next;
-    this.size = next.offsets.at(-1)!;
+    this.size = offsets.at(-1)!;
     const header = Uint8Array.of(FORMAT_BYTE, ARRAY_16 + 1, 0, 0, 0, 0);
     new DataView(header.buffer).setUint32(2, next.counts.at(-1)!);
     const changed = parts.reduce(
       (sum, { bytes, start, end }) => sum + (bytes ? end - start : RANGE_BYTES),
       0,
     );
-    if (this.size >= PATCHED_BYTES_MIN && changed < this.size / 2)
+    if (this.size >= PATCHED_BYTES_MIN && changed < CHANGED_SHARE_MAX * this.size)
       return packPatch(previous.offsets.at(-1)!, [wholeOf(header), ...parts]);
+    // The first snapshot copies no range, and need not be encoded twice.
     const isComplete = parts.every(({ bytes }) => bytes !== undefined);
     return join(undefined, [
       wholeOf(header),
-      ...(isComplete ? parts : [wholeOf(encode(next, 0, next.items.length))]),
+      ...(isComplete ? parts : [wholeOf(encode(next, 0, items.length))]),
     ]);
   }
-}
-
-function encodingOf(items: readonly Item[]): Encoding {
-  const { length } = items;
-  const numbers = new Uint32Array(2 * (length + 1));
-  numbers[0] = HEADER_BYTES;
-  return { items, offsets: numbers.subarray(0, length + 1), counts: numbers.subarray(length + 1) };
 }
 
 /** Returns the parts of a snapshot that follow its header, and fills in its offsets and counts. */

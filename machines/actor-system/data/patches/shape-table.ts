@@ -1,6 +1,9 @@
 import { NULL_PROTOTYPE_OBJECT, OBJECT, type Token } from '../codec/tags.ts';
 import { areSameKeys } from '../codec/token-writer.ts';
 
+/** A change of the table's size renumbers all objects, so the table shrinks only if it has more slots than this. */
+const SLOTS_KEPT = { base: 16, perShape: 2 };
+
 export class TableShape {
   readonly keys: readonly string[];
   /** 0 until {@link ShapeTable.settle} has assigned it. */
@@ -71,8 +74,8 @@ export class ShapeTable {
       slots[free] = shape;
       shape.number = free + 1;
     }
-    // A change of the size renumbers all objects, so a few free slots are kept.
-    if (slots.length > 2 * this.#byName.size + 16) while (slots.length > 0 && !slots.at(-1)) slots.pop();
+    if (slots.length > SLOTS_KEPT.base + SLOTS_KEPT.perShape * this.#byName.size)
+      while (slots.length > 0 && !slots.at(-1)) slots.pop();
   }
 
   /** Describes one object for each slot, because the format defines a shape only as part of an object. That of a free slot has no prototype. */

@@ -12,6 +12,7 @@ export const SHAPES = 'shapes';
 
 /** A shadow is encoded again if any part of it changes, so it holds at most this many tokens, or a few kB of text. */
 const WEIGHT_MAX = 256;
+/** Text adds weight, so that a long string stays an item of its own, and is not encoded again with its neighbours. */
 const CHARACTERS_PER_TOKEN = 16;
 
 /**
