@@ -29,7 +29,10 @@ const LAYERS = [
   'machines/two-phase-commit/',
   'machines/paxos-commit/',
   'machines/eventual/',
-  ...within('machines/actor-system/', 'legacy/disguise.ts messages/ api/ data/ legacy/'),
+  ...within(
+    'machines/actor-system/',
+    'legacy/disguise.ts messages/ api/ legacy/unversioned-data.ts data/ legacy/',
+  ),
   ...within(
     'machines/actor-system/shard/',
     'settings.ts probation/trial-locks.ts backend.ts clock.ts storage/transaction.ts durability.ts storage/ responses/ state/ executors/ limiter/',
@@ -80,8 +83,10 @@ const LAYERS = [
 ];
 
 function layerOf(file: string): number {
-  // The definition of an operation lies beside its handler, but is a message.
-  const path = file.replace(/\/operations\/(\w+\/)?definition\.ts$/, '/messages/');
+  // The definition of an operation lies beside its handler, but is a message. One legacy file belongs to the executor.
+  const path = file
+    .replace(/\/operations\/([\w-]+\/)?definition\.ts$/, '/messages/')
+    .replace('/legacy/inferred-declarations.ts', '/executor/reconcile/');
   const layer = LAYERS.findIndex((prefix) => path.startsWith(prefix));
   if (layer < 0) throw new Error(`${file} is in no layer. Add its folder to LAYERS.`);
   return layer;

@@ -100,6 +100,21 @@ export function jsonReader({
   return (json, name) => read(json, name, 0);
 }
 
+/** Returns undefined for an object, a function or a symbol. */
+export function primitiveToJson(value: unknown): Json | undefined {
+  if (value === null || typeof value === 'boolean' || typeof value === 'string') return value;
+  if (value === undefined) return { $undefined: true };
+  if (typeof value === 'bigint') return { $bigint: String(value) };
+  if (Object.is(value, -0)) return { $number: '-0' };
+  if (typeof value === 'number') return Number.isFinite(value) ? value : { $number: String(value) };
+  return undefined;
+}
+
+/** Distinguishes a property from a tag. */
+export function escapedKey(key: string): string {
+  return key.startsWith('$') ? `$${key}` : key;
+}
+
 /** Bounds the work for objects that share their parts, whose JSON form can be exponentially larger. */
 const VALUES_MAX = 1_000_000;
 
@@ -114,14 +129,12 @@ export function toPublicJson(value: unknown, invalid: (expected: string) => Erro
   let count = 0;
   function write(value: unknown, depth: number): Json {
     if (++count > VALUES_MAX) throw invalid(`at most ${VALUES_MAX} values`);
-    if (value === null || typeof value === 'boolean' || typeof value === 'string') return value;
-    if (value === undefined) return { $undefined: true };
-    if (typeof value === 'bigint') return { $bigint: String(value) };
-    if (Object.is(value, -0)) return { $number: '-0' };
-    if (typeof value === 'number') return Number.isFinite(value) ? value : { $number: String(value) };
+    const primitive = primitiveToJson(value);
+    if (primitive !== undefined) return primitive;
     // Unlike `instanceof`, this recognizes the objects of other realms.
     const kind = Object.prototype.toString.call(value).slice('[object '.length, -1);
-    if (typeof value !== 'object' || kind === 'Promise') throw invalid(`data, not a ${kind.toLowerCase()}`);
+    if (typeof value !== 'object' || value === null || kind === 'Promise')
+      throw invalid(`data, not a ${kind.toLowerCase()}`);
     if (depth > DEPTH_MAX) throw invalid(`at most ${DEPTH_MAX} levels of nesting, and no cycle`);
     const inner = (item: unknown): Json => write(item, depth + 1);
     if (Array.isArray(value)) return Array.from(value, inner);
@@ -135,7 +148,7 @@ export function toPublicJson(value: unknown, invalid: (expected: string) => Erro
     // The content of a built-in object, such as a Blob, is not in its fields.
     if (kind !== 'Object') throw invalid(`data, not ${kind}. Use a Uint8Array for bytes`);
     const fields = Object.entries(value).filter(([, item]) => item !== undefined);
-    return Object.fromEntries(fields.map(([key, item]) => [key.replace(/^\$/, '$$$$'), inner(item)]));
+    return Object.fromEntries(fields.map(([key, item]) => [escapedKey(key), inner(item)]));
   }
   return write(value, 0);
 }

@@ -1,6 +1,6 @@
+import { unpackLegacy } from '../../legacy/unversioned-data.ts';
 import type { Codec, Codecs } from './codecs.ts';
 import type { DataLoss } from './data-loss.ts';
-import { unpackLegacy } from './legacy-format.ts';
 import { FORMAT_BYTE } from './tags.ts';
 import { type TokenSink, TokenWriter } from './token-writer.ts';
 import { ValueReader } from './value-reader.ts';

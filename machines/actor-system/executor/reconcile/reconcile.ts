@@ -11,6 +11,7 @@ import {
   type SavedMachine,
 } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
+import { inferDeclarations } from '../../legacy/inferred-declarations.ts';
 import { NewerVersionError } from '../../messages/versions.ts';
 import { declarationOf, declaredBy, hasOnDone, invokedLogicOf } from '../definitions/declarations.ts';
 import type { DeployedVersions } from '../definitions/deployed-versions.ts';
@@ -22,7 +23,6 @@ import { providedLogicOf } from '../module/provided-children.ts';
 import { reconcileDelays } from './delays.ts';
 import { fitHistory } from './history.ts';
 import { reconcileInvocations } from './invocations.ts';
-import { inferDeclarations } from './legacy-declarations.ts';
 import { applyMigration, childVersioningOf, markedChildrenOf, originOf } from './migrations.ts';
 import { enteredMsOf, pastStatesOf } from './past-states.ts';
 import { type CatchUp, type Comparison, Plan } from './plan.ts';

@@ -3,7 +3,16 @@ import { types } from 'node:util';
 import { classNameOf, isError, isObjectLiteral } from '../../../../actors/support/realms.ts';
 import { RemoteActor } from '../../../../machines/actor-system/api/remote-actor.ts';
 import { BadOptionError } from '../../../errors.ts';
-import { DEPTH_MAX, type Json, type JsonObject, jsonReader, matching, TAGS } from '../../../web/json.ts';
+import {
+  DEPTH_MAX,
+  escapedKey,
+  type Json,
+  type JsonObject,
+  jsonReader,
+  matching,
+  primitiveToJson,
+  TAGS,
+} from '../../../web/json.ts';
 
 export type { Json, JsonObject };
 
@@ -30,15 +39,12 @@ class JsonWriter {
 
   write(value: unknown): Json {
     this.#bytesLeft -= VALUE_BYTES;
-    if (value === null || typeof value === 'boolean') return value;
-    if (value === undefined) return { $undefined: true };
     if (typeof value === 'string') return this.#text(value, (text) => text);
     if (typeof value === 'bigint') return this.#text(String(value), ($bigint) => ({ $bigint }));
-    if (typeof value === 'number') {
-      if (Object.is(value, -0)) return { $number: '-0' };
-      return Number.isFinite(value) ? value : { $number: String(value) };
-    }
-    if (typeof value !== 'object') return { $instance: { class: typeof value, value: null } };
+    const primitive = primitiveToJson(value);
+    if (primitive !== undefined) return primitive;
+    if (typeof value !== 'object' || value === null)
+      return { $instance: { class: typeof value, value: null } };
     const ancestor = this.#ancestors.lastIndexOf(value);
     if (ancestor >= 0) return { $cycle: this.#ancestors.length - ancestor };
     if (this.#ancestors.length >= DEPTH_MAX) return { $truncated: 1 };
@@ -102,7 +108,7 @@ class JsonWriter {
     const entries = Object.entries(value);
     const json: [string, Json][] = [];
     for (const [key, item] of entries) {
-      const name = key.startsWith('$') ? `$${key}` : key;
+      const name = escapedKey(key);
       const remaining = entries.length - json.length;
       // Half of the reserve is left to the objects that contain this one.
       const shareBytes = Math.floor(this.#reserveBytes / 2 / remaining);

@@ -1,6 +1,7 @@
+/* Needed by the data of `bbbca7f`, and of later commits up to format 6. */
 import type { AnyStateNode } from 'xstate';
-import { statesOf } from '../../../../actors/xstate/machines.ts';
-import type { SavedChild } from '../../data/saved-machine.ts';
+import { statesOf } from '../../../actors/xstate/machines.ts';
+import type { SavedChild } from '../data/saved-machine.ts';
 import {
   type Declaration,
   type DeclaredDelay,
@@ -8,10 +9,10 @@ import {
   declarationOf,
   decodeDeclaration,
   durationOf,
-} from '../definitions/declarations.ts';
-import { AFTER, delayEventOf } from './delays.ts';
-import type { PastState } from './past-states.ts';
-import type { Comparison, Plan } from './plan.ts';
+} from '../executor/definitions/declarations.ts';
+import { AFTER, delayEventOf } from '../executor/reconcile/delays.ts';
+import type { PastState } from '../executor/reconcile/past-states.ts';
+import type { Comparison, Plan } from '../executor/reconcile/plan.ts';
 
 /** Equals no signature. */
 const UNKNOWN = '?';

@@ -1,12 +1,12 @@
 import { Buffer } from 'node:buffer';
 import { addExtension, Unpackr } from 'msgpackr/pack';
-import { SynodError } from '../../../../actors/support/errors.ts';
-import { isObject } from '../../../../actors/support/realms.ts';
-import { type RemoteActor, referenceTo } from '../../api/remote-actor.ts';
+import { SynodError } from '../../../actors/support/errors.ts';
+import { isObject } from '../../../actors/support/realms.ts';
+import { type RemoteActor, referenceTo } from '../api/remote-actor.ts';
 
 /*
- * Reads the legacy data format, which has no format byte. It is no longer written, but existing journals
- * still contain it.
+ * Needed by the data of `bbbca7f`. Reads the legacy data format, which has no format byte. It is no longer written, but
+ * existing journals still contain it.
  */
 
 const SYNOD_ERROR_TYPE = 0x53;
