@@ -6,14 +6,14 @@ import { SHARD } from '../../../../machines/actor-system/messages/client-message
 import { sizeMark } from '../../../../machines/shared/limits.ts';
 import { Gateway, type GatewayUser } from '../../../client/gateway.ts';
 import { NodeDownError } from '../../../errors.ts';
-import { PostgresError } from './errors.ts';
 import {
   type FromShardFrame,
   MEMBER,
   type MemberState,
   type Problem,
   type ToShardFrame,
-} from './link-messages.ts';
+} from '../fleet/link-messages.ts';
+import { PostgresError } from './errors.ts';
 
 export interface MemberLinkOptions {
   readonly id: string;

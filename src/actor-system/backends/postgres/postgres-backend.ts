@@ -6,7 +6,7 @@ import type { WriteInTransaction } from '../../client/types.ts';
 import { Actors } from '../../references/actors.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
 import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
-import { MEMBER, type MemberSummary } from './link-messages.ts';
+import { MEMBER, type MemberSummary } from '../fleet/link-messages.ts';
 import { MemberLink, type MemberLinkOptions } from './member-link.ts';
 
 /** A process that has a lease. */

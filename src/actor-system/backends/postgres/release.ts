@@ -3,8 +3,8 @@ import { statesOf } from '../../../../actors/xstate/machines.ts';
 import { fingerprintOf } from '../../../../machines/actor-system/executor/definitions/declarations.ts';
 import { signatureOf } from '../../../../machines/actor-system/executor/definitions/signatures.ts';
 import type { MachinesModule } from '../../client/machines-module.ts';
-import type { Release } from './database.ts';
-import { releaseIdOf } from './member/plan.ts';
+import type { Release } from '../fleet/database.ts';
+import { releaseIdOf } from '../fleet/leases/plan.ts';
 
 /** Identifies code by the definitions of its machines and the text of their functions, but not of what those import. */
 export function releaseOf({

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import pg from 'pg';
 import { createActorSystem, type SqlTransaction } from 'synod';
 import { placeAmong } from '../../../../machines/actor-system/messages/placement.ts';
-import type { Exchanged } from '../../../../src/actor-system/backends/postgres/database.ts';
+import type { Exchanged } from '../../../../src/actor-system/backends/fleet/database.ts';
 import { schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { SqlDatabase } from '../../../../src/actor-system/backends/postgres/sql/sql-database.ts';
 import { moduleBeside } from '../../../files.ts';

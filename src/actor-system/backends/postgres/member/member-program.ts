@@ -6,8 +6,8 @@ import { setup } from '../../../../../actors/xstate/library.ts';
 import type { ActorSystemProgramOptions } from '../../../../../machines/actor-system/backends/local.ts';
 import { executorOf } from '../../../../../machines/actor-system/backends/shard-program.ts';
 import { actorSettings } from '../../../../../machines/actor-system/shard/settings.ts';
-import type { Database, Release } from '../database.ts';
-import { MEMBER, type ToShardFrame } from '../link-messages.ts';
+import type { Database, Release } from '../../fleet/database.ts';
+import { MEMBER, type ToShardFrame } from '../../fleet/link-messages.ts';
 import { Member, type MemberOptions } from './member.ts';
 
 /** Even without a grace period for its actors, a closing member needs time to free its shards. */

@@ -11,15 +11,15 @@ import { SYSTEM } from '../../../../../machines/actor-system/messages/client-mes
 import { TrialLocks, trialMemory } from '../../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import { sizeMark } from '../../../../../machines/shared/limits.ts';
-import type { Database, Fence, Release, View } from '../database.ts';
+import type { Database, Fence, Release, View } from '../../fleet/database.ts';
+import { Exchange, type Item } from '../../fleet/exchange/exchange.ts';
+import { DatabaseClock } from '../../fleet/leases/database-clock.ts';
+import { Fitness } from '../../fleet/leases/fitness.ts';
+import { Lease, type LeaseHolder } from '../../fleet/leases/lease.ts';
+import { isUpgraded, receiversOf } from '../../fleet/leases/plan.ts';
+import type { FromShardFrame, MemberState, ToShardFrame } from '../../fleet/link-messages.ts';
+import { ShardRun } from '../../fleet/shard-run.ts';
 import { ClockSkewError, LeaseLostError, RewoundError, ShardFailedError } from '../errors.ts';
-import type { FromShardFrame, MemberState, ToShardFrame } from '../link-messages.ts';
-import { DatabaseClock } from './database-clock.ts';
-import { Exchange, type Item } from './exchange.ts';
-import { Fitness } from './fitness.ts';
-import { Lease, type LeaseHolder } from './lease.ts';
-import { isUpgraded, receiversOf } from './plan.ts';
-import { ShardRun } from './shard-run.ts';
 import { SharedCommits } from './shared-commits.ts';
 
 /** Each shard has its own executor object, so all of them may report a problem of the machines within this time. */

@@ -1,9 +1,9 @@
 import type { Clock } from '../../../../../actors/core/world.ts';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
-import type { Database, Fence, Loaded } from '../database.ts';
+import type { Database, Fence, Loaded } from '../../fleet/database.ts';
+import { type Batch, ShardJournal } from '../../fleet/journal/shard-journal.ts';
+import { Lane } from '../../fleet/lane.ts';
 import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
-import { Lane } from './lane.ts';
-import { type Batch, ShardJournal } from './shard-journal.ts';
 
 /**
  * A commit takes no further transactions once it has reached a size. That size shrinks when the server cancels a commit,

@@ -14,7 +14,7 @@ import {
   type ShardLoad,
   sequenceAfter,
   type View,
-} from '../database.ts';
+} from '../../fleet/database.ts';
 import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import { Connection } from './connection.ts';

@@ -11,7 +11,7 @@ import { type ThreadPage, writeBackup } from '../../../../cluster/backup/backup-
 import { checkTarget } from '../../../../cluster/backup/backup-target.ts';
 import { type Progress, throwIfAborted } from '../../../../cluster/backup/progress.ts';
 import type { ActorBackup } from '../../../system/back-up.ts';
-import { storedOperationOf } from '../member/inbox.ts';
+import { storedOperationOf } from '../../fleet/exchange/inbox.ts';
 import type { PostgresSettings } from '../options.ts';
 import { Snapshot } from './snapshot.ts';
 import type { TransactionLimits } from './transaction.ts';

@@ -1,7 +1,7 @@
 import { boundsBelow, keyOf } from '../../../../../actors/encoding/key-bytes.ts';
 import type { JournalKey } from '../../../../../actors/storage/journal.ts';
 import { PAGE, type StoredRecord } from '../../../../../machines/actor-system/data/backup-pages.ts';
-import type { InboxRow } from '../database.ts';
+import type { InboxRow } from '../../fleet/database.ts';
 import type { PostgresSettings } from '../options.ts';
 import { findSchema, noSchemaError } from '../sql/open-schema.ts';
 import { Transaction, type TransactionLimits } from './transaction.ts';

@@ -1,4 +1,4 @@
-import type { Renewal, View } from '../../../../actor-system/backends/postgres/database.ts';
+import type { Renewal, View } from '../../../../actor-system/backends/fleet/database.ts';
 import type { Tables } from '../../protocols/actors/postgres/tables.ts';
 import { callError, type DeadLetter } from '../../protocols/actors/recorder/history.ts';
 import { Violation } from '../../violation.ts';

@@ -9,7 +9,7 @@ import type {
   ShardCommit,
   ShardLoad,
   View,
-} from '../../../../../actor-system/backends/postgres/database.ts';
+} from '../../../../../actor-system/backends/fleet/database.ts';
 import { PostgresError } from '../../../../../actor-system/backends/postgres/errors.ts';
 import { explain } from '../../../../../actor-system/backends/postgres/sql/explain.ts';
 import type { Finish, Listener, SimulatedServer } from './simulated-server.ts';

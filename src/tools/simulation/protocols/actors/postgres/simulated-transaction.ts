@@ -5,7 +5,7 @@ import {
   OPERATION,
 } from '../../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
-import type { InboxRow } from '../../../../../actor-system/backends/postgres/database.ts';
+import type { InboxRow } from '../../../../../actor-system/backends/fleet/database.ts';
 import type { SqlTransaction, WriteInTransaction } from '../../../../../actor-system/client/types.ts';
 import type { SimulatedServer } from './simulated-server.ts';
 

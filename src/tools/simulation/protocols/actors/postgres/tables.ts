@@ -11,7 +11,7 @@ import {
   type ShardRow,
   sequenceAfter,
   type View,
-} from '../../../../../actor-system/backends/postgres/database.ts';
+} from '../../../../../actor-system/backends/fleet/database.ts';
 
 interface Lease {
   readonly release: string | null;

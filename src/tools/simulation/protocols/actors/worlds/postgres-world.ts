@@ -2,10 +2,10 @@ import type { Program, ProgramContext } from '../../../../../../actors/core/prog
 import { pause, type Random } from '../../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
 import { SYSTEM_NAME } from '../../../../../../machines/actor-system/messages/client-messages.ts';
-import type { ShardRow, View } from '../../../../../actor-system/backends/postgres/database.ts';
-import { MEMBER } from '../../../../../actor-system/backends/postgres/link-messages.ts';
+import type { ShardRow, View } from '../../../../../actor-system/backends/fleet/database.ts';
+import { releaseIdOf } from '../../../../../actor-system/backends/fleet/leases/plan.ts';
+import { MEMBER } from '../../../../../actor-system/backends/fleet/link-messages.ts';
 import { memberProgram } from '../../../../../actor-system/backends/postgres/member/member-program.ts';
-import { releaseIdOf } from '../../../../../actor-system/backends/postgres/member/plan.ts';
 import { MemberLink } from '../../../../../actor-system/backends/postgres/member-link.ts';
 import { PostgresBackend } from '../../../../../actor-system/backends/postgres/postgres-backend.ts';
 import { Actors } from '../../../../../actor-system/references/actors.ts';

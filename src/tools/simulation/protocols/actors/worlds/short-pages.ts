@@ -4,7 +4,7 @@ import type { SimulatedHost } from '../../../../../../actors/hosts/simulated/ind
 import type { Inquire } from '../../../../../../machines/actor-system/messages/inquiries.ts';
 import { INQUIRY } from '../../../../../../machines/actor-system/messages/inquiries.ts';
 import type { ToProgram } from '../../../../../../machines/replication/primary/messages.ts';
-import type { ToShardFrame } from '../../../../../actor-system/backends/postgres/link-messages.ts';
+import type { ToShardFrame } from '../../../../../actor-system/backends/fleet/link-messages.ts';
 
 const PAGE_ACTORS_MAX = 2;
 

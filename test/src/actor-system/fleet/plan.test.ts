@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
-import type { MemberRow, View } from '../../../../src/actor-system/backends/postgres/database.ts';
-import { planOf, receiversOf } from '../../../../src/actor-system/backends/postgres/member/plan.ts';
+import type { MemberRow, View } from '../../../../src/actor-system/backends/fleet/database.ts';
+import { planOf, receiversOf } from '../../../../src/actor-system/backends/fleet/leases/plan.ts';
 
 const member = (id: string, rank: number | null, isLeaving = false): MemberRow => ({
   id,

@@ -145,7 +145,7 @@ export interface Exchanged {
 }
 
 /**
- * What a member needs from PostgreSQL. Each request is one transaction, and holds no lock once its member has sent it.
+ * What a member needs from its database. Each request is one transaction, and holds no lock once its member has sent it.
  * A member has at most one renewal, one exchange, and one commit, load or probe in flight.
  */
 export interface Database {

@@ -8,7 +8,7 @@ import type {
 } from '../../../../../actors/storage/journal.ts';
 import { Queue } from '../../../../../machines/shared/queue.ts';
 import { type Fence, type Loaded, type ShardCommit, type ShardLoad, sequenceAfter } from '../database.ts';
-import { inboxIdOf } from './inbox.ts';
+import { inboxIdOf } from '../exchange/inbox.ts';
 import { RecordCache, rangesOf } from './record-cache.ts';
 
 /** A cache that has grown beyond this size is dropped. The shard itself keeps the actors that are in use. */

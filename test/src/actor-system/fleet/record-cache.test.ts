@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
 import type { JournalKey, JournalRequest } from '../../../../actors/storage/journal.ts';
 import { MemoryJournal } from '../../../../actors/storage/memory-journal.ts';
-import { RecordCache, rangesOf } from '../../../../src/actor-system/backends/postgres/member/record-cache.ts';
+import { RecordCache, rangesOf } from '../../../../src/actor-system/backends/fleet/journal/record-cache.ts';
 
 const parts = fc.constantFrom<string | number>(0, 1, 256, '', 'a', 'a\0', 'ab', 'é');
 const below = (prefix: JournalKey, minLength: number): fc.Arbitrary<JournalKey> =>

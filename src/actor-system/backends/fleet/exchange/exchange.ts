@@ -8,8 +8,8 @@ import {
   variantsOf,
 } from '../../../../../machines/actor-system/messages/format.ts';
 import type { Database, Exchanged, InboxPage } from '../database.ts';
+import { DueFlag, Lane } from '../lane.ts';
 import type { InboxRead } from './inbox.ts';
-import { DueFlag, Lane } from './lane.ts';
 
 /** The interval at which inboxes are read. A transaction of the application sends no notification. */
 const INBOX_MS = 400;

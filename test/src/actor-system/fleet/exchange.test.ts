@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { Clock } from '../../../../actors/core/world.ts';
-import type { Database } from '../../../../src/actor-system/backends/postgres/database.ts';
+import type { Database } from '../../../../src/actor-system/backends/fleet/database.ts';
+import { Exchange } from '../../../../src/actor-system/backends/fleet/exchange/exchange.ts';
 import { PostgresError } from '../../../../src/actor-system/backends/postgres/errors.ts';
-import { Exchange } from '../../../../src/actor-system/backends/postgres/member/exchange.ts';
 
 describe('the exchange of parcels between members', () => {
   it('reports an error that only the requests with parcels get, until one of them succeeds', () => {

@@ -9,8 +9,8 @@ import {
   type Operation,
 } from '../../../../machines/actor-system/messages/operations.ts';
 import { isRejected } from '../../../../machines/actor-system/shard/delivery/stored-operations.ts';
-import type { InboxRow } from '../../../../src/actor-system/backends/postgres/database.ts';
-import { operationOf } from '../../../../src/actor-system/backends/postgres/member/inbox-rows.ts';
+import type { InboxRow } from '../../../../src/actor-system/backends/fleet/database.ts';
+import { operationOf } from '../../../../src/actor-system/backends/fleet/exchange/inbox-rows.ts';
 
 import { isLong } from '../../../long.ts';
 

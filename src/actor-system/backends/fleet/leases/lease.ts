@@ -1,8 +1,8 @@
 import type { Cancel, Clock, Random } from '../../../../../actors/core/world.ts';
 import type { Claim, Database, Fence, Release, Renewal, View } from '../database.ts';
+import { DueFlag, Lane } from '../lane.ts';
 import type { DatabaseClock } from './database-clock.ts';
 import type { Fitness } from './fitness.ts';
-import { DueFlag, Lane } from './lane.ts';
 import { Newcomers } from './newcomers.ts';
 import { planOf, receiversOf } from './plan.ts';
 

@@ -1,6 +1,6 @@
-import type { Cancel, Clock } from '../../../../../actors/core/world.ts';
-import { isSynodError, type SynodError } from '../../../../../actors/support/errors.ts';
-import type { Respond } from '../database.ts';
+import type { Cancel, Clock } from '../../../../actors/core/world.ts';
+import { isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
+import type { Respond } from './database.ts';
 
 const RETRY_MS = { first: 20, max: 500 };
 

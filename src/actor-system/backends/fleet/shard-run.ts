@@ -1,13 +1,13 @@
-import type { Program, ProgramContext } from '../../../../../actors/core/program.ts';
-import { HostedNode, type HostedNodeOptions } from '../../../../../actors/hosts/hosted/hosted-node.ts';
-import type { WorkerChannel } from '../../../../../actors/hosts/hosted/worker-channels.ts';
-import { shardProgram } from '../../../../../machines/actor-system/backends/shard-program.ts';
-import { fitsJournal } from '../../../../../machines/actor-system/data/records.ts';
-import type { ShardBackend } from '../../../../../machines/actor-system/shard/backend.ts';
-import type { TrialLocks } from '../../../../../machines/actor-system/shard/probation/trial-locks.ts';
-import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
-import { ShardInbox } from './inbox.ts';
-import type { ShardJournal } from './shard-journal.ts';
+import type { Program, ProgramContext } from '../../../../actors/core/program.ts';
+import { HostedNode, type HostedNodeOptions } from '../../../../actors/hosts/hosted/hosted-node.ts';
+import type { WorkerChannel } from '../../../../actors/hosts/hosted/worker-channels.ts';
+import { shardProgram } from '../../../../machines/actor-system/backends/shard-program.ts';
+import { fitsJournal } from '../../../../machines/actor-system/data/records.ts';
+import type { ShardBackend } from '../../../../machines/actor-system/shard/backend.ts';
+import type { TrialLocks } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
+import type { ShardSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import { ShardInbox } from './exchange/inbox.ts';
+import type { ShardJournal } from './journal/shard-journal.ts';
 
 export interface ShardRunOptions
   extends Pick<HostedNodeOptions, 'nodes' | 'on' | 'run' | 'services' | 'send' | 'warn' | 'failed' | 'wake'> {
