@@ -1,6 +1,6 @@
 import type { AnyActorLogic, AnyEventObject, EventFromLogic, EventObject } from 'xstate';
 import { RECEIVE } from '../../../actors/xstate/actors.ts';
-import type { ActorKey, ChildPath } from '../messages/operations.ts';
+import type { ActorKey, ChildPath } from '../messages/addresses.ts';
 
 /** Delivers events to the actors of a system, or to their children. */
 export interface Outgoing {

@@ -1,7 +1,7 @@
 import type { ActorLogic, AnyActorLogic, AnyActorRef, EventObject, OutputFrom, Snapshot } from 'xstate';
 import { checkOption, optionsOf, type Rule, required } from '../../../actors/support/options.ts';
 import { afterParentActions, isActor, RECEIVE } from '../../../actors/xstate/actors.ts';
-import type { ActorKey } from '../messages/operations.ts';
+import type { ActorKey } from '../messages/addresses.ts';
 import {
   ActorEndedError,
   ActorFailedError,

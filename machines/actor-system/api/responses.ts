@@ -1,16 +1,9 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { BadOptionError, isSynodError } from '../../../actors/support/errors.ts';
 import { checkOption, type Rule } from '../../../actors/support/options.ts';
-import type { EventOperation } from '../messages/operations.ts';
-import {
-  type EndOperation,
-  isEvent,
-  isInvocationPath,
-  keyOf,
-  type NoResponse,
-  type Operation,
-  type Watcher,
-} from '../messages/operations.ts';
+import { isInvocationPath, keyOf, type Watcher } from '../messages/addresses.ts';
+import { isEvent, type Operation } from '../messages/operations.ts';
+import type { EndOperation, EventOperation, NoResponse } from '../operations/event/definition.ts';
 
 // Responses are the events that settle `fromRequest` and `fromOutput` invocations. The strings in this file are
 // stored on disk.

@@ -7,11 +7,11 @@ import { replicatedProgram } from '../../replication/primary/replicated-program.
 import { readableSnapshotOf } from '../data/actor-record.ts';
 import { fitsJournal } from '../data/records.ts';
 import type { MachinesSource } from '../executor/worker.ts';
+import type { ActorKey } from '../messages/addresses.ts';
 import type { Reply } from '../messages/client-messages.ts';
 import { REPLY } from '../messages/client-messages.ts';
 import { FRAME_VERSION, packTasks } from '../messages/executor-frames.ts';
 import type { Encoded } from '../messages/format.ts';
-import type { ActorKey } from '../messages/operations.ts';
 import { RECORDS_FORMAT, type ShardBackend } from '../shard/backend.ts';
 import { TrialLocks, trialMemory } from '../shard/probation/trial-locks.ts';
 import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';

@@ -1,6 +1,6 @@
 import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { TABLES } from '../data/records.ts';
-import type { ActorKey } from '../messages/operations.ts';
+import type { ActorKey } from '../messages/addresses.ts';
 import type { Summary } from '../messages/summary.ts';
 import {
   type Group,

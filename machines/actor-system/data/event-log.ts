@@ -1,8 +1,8 @@
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import type { Queue } from '../../shared/queue.ts';
+import type { ActorKey } from '../messages/addresses.ts';
 import type { PackedEmit } from '../messages/emitted-events.ts';
 import { PLAIN, tupleOf } from '../messages/format.ts';
-import type { ActorKey } from '../messages/operations.ts';
 import { put, readValue, TABLES } from './records.ts';
 
 /** No event has this offset, so its key holds the {@link LogHead}. */

@@ -1,7 +1,8 @@
 import type { JournalKey, JournalWrite } from '../../../actors/storage/journal.ts';
 import { REPLY, type Reply } from '../messages/client-messages.ts';
 import { type Format, PLAIN, tupleOf } from '../messages/format.ts';
-import type { EventOperation, KeyedOperation, Milestone } from '../messages/operations.ts';
+import type { EventOperation } from '../operations/event/definition.ts';
+import type { KeyedOperation, Milestone } from '../operations/keyed/definition.ts';
 import { digestOf, hashOf } from './event-digest.ts';
 import { put, TABLES } from './records.ts';
 

@@ -3,8 +3,8 @@ import { KEY_BYTES_MAX, keyBytes } from '../../../actors/encoding/key-bytes.ts';
 import { RECORD_KEY_BYTES_MAX } from '../../../actors/storage/cache/record-memory.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { recordKeyOf } from '../../replication/primary/record-keys.ts';
+import type { ActorKey } from '../messages/addresses.ts';
 import type { Encoded, Format } from '../messages/format.ts';
-import type { ActorKey } from '../messages/operations.ts';
 
 /**
  * The tables in a shard's journal. Each comment gives the remaining parts of the key, then the value. Tables

@@ -1,5 +1,5 @@
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
-import type { ActorKey } from '../messages/operations.ts';
+import type { ActorKey } from '../messages/addresses.ts';
 import { FORMAT_BYTE, STORED_APART } from './codec/tags.ts';
 import { TokenReader } from './codec/token-reader.ts';
 import { TokenWriter } from './codec/token-writer.ts';

@@ -1,5 +1,6 @@
+import type { Caller } from '../messages/addresses.ts';
 import { mapOf, PLAIN, tupleOf } from '../messages/format.ts';
-import type { Caller, MachineOperation, Operation } from '../messages/operations.ts';
+import type { MachineOperation, Operation } from '../messages/operations.ts';
 import { OPERATION, operationFormat } from '../messages/operations.ts';
 import { type Put, putBriefly, readValue, TABLES } from './records.ts';
 

@@ -5,8 +5,11 @@ import { type Outgoing, withOutgoing } from '../api/remote-actor.ts';
 import { responseOf } from '../api/responses.ts';
 import { describeThrown, stackOf } from '../api/thrown.ts';
 import { endEventOf } from '../api/watch.ts';
-import type { ActorKey, EndOperation, EventOperation, InputOperation } from '../messages/operations.ts';
-import { isEnd, isInvocationPath } from '../messages/operations.ts';
+import type { ActorKey } from '../messages/addresses.ts';
+import { isInvocationPath } from '../messages/addresses.ts';
+import { isEnd } from '../messages/operations.ts';
+import type { EndOperation, EventOperation } from '../operations/event/definition.ts';
+import type { InputOperation } from '../operations/input/definition.ts';
 import { type CodecSource, DataCodec, type DataLoss, formatPath, PackError } from './codec/data-codec.ts';
 import type { PatchWriter } from './patches/patch-writer.ts';
 

@@ -5,7 +5,7 @@ import { DataCodec } from '../data/codec/data-codec.ts';
 import { isEmpty, type SavedMachine } from '../data/saved-machine.ts';
 import { SnapshotLog } from '../data/snapshot-log.ts';
 import { fromStored, savedMachineOf } from '../data/stored-snapshot.ts';
-import type { Watcher } from '../messages/operations.ts';
+import type { Watcher } from '../messages/addresses.ts';
 
 /** Higher than any child number that an actor can have assigned before it failed. */
 const UNUSED_CHILD_NUMBER = 1_000_000_000;

@@ -6,8 +6,9 @@ import { FORMAT_4_INCARNATION } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';
 import { put, remove, TABLES } from '../data/records.ts';
 import { entryWrite } from '../data/stored-entry.ts';
+import type { ActorKey, ChildPath } from '../messages/addresses.ts';
 import { isOutcome } from '../messages/child-events.ts';
-import type { ActorKey, ChildPath, Operation } from '../messages/operations.ts';
+import type { Operation } from '../messages/operations.ts';
 import { OPERATION } from '../messages/operations.ts';
 
 /**

@@ -1,7 +1,8 @@
 /* Needed by the clients of `bbbca7f`, which list only the keys of actors, and send no inquiries. */
+
+import { keyOf, namesOf, uniqueName } from '../messages/addresses.ts';
 import type { List, Listed } from '../messages/client-messages.ts';
 import type { ActorPage, Inquiry } from '../messages/inquiries.ts';
-import { keyOf, namesOf, uniqueName } from '../messages/operations.ts';
 
 const PAGE_ACTORS = 1000;
 

@@ -1,11 +1,12 @@
 import { addressOf } from '../../../actors/core/address.ts';
 import { CLIENTS } from '../../../actors/core/host.ts';
+import { type ActorKey, REVISION, type Revision } from './addresses.ts';
 import type { BackupRequest, BackupResponse } from './backup-messages.ts';
 import type { Notice } from './dead-letters.ts';
 import type { EventsRead, ReadEvents, ReadsLost } from './emitted-events.ts';
 import { type Encoded, type Format, formatOf, listOf, PLAIN, tupleOf, variantsOf } from './format.ts';
 import type { Inquire, Inquired } from './inquiries.ts';
-import { type ActorKey, type Operation, REVISION, type Revision } from './operations.ts';
+import type { Operation } from './operations.ts';
 import type { QuotaNotes } from './quota-messages.ts';
 
 // Messages between clients and shards, and between shards. Any of them may be lost, duplicated or reordered.

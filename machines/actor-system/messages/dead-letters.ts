@@ -1,11 +1,8 @@
+import type { EndOperation, EventOperation } from '../operations/event/definition.ts';
+import type { InputOperation } from '../operations/input/definition.ts';
+import type { ActorKey } from './addresses.ts';
 import { type Format, PLAIN, variantsOf } from './format.ts';
-import {
-  type ActorKey,
-  type EndOperation,
-  type EventOperation,
-  type InputOperation,
-  operationFormat,
-} from './operations.ts';
+import { operationFormat } from './operations.ts';
 
 /**
  * The reason why an event was not processed.

@@ -1,5 +1,5 @@
+import type { ActorKey } from './addresses.ts';
 import { type Encoded, type Format, listOf, mapOf, PLAIN, tupleOf } from './format.ts';
-import type { ActorKey } from './operations.ts';
 
 // What executors, shards and clients exchange about the events that actors emit.
 

@@ -1,4 +1,5 @@
 import { pack, unpack } from '../../../actors/encoding/codec.ts';
+import type { InputOperation } from '../operations/input/definition.ts';
 import { PACKED_EMIT } from './emitted-events.ts';
 import {
   type Claim,
@@ -16,7 +17,7 @@ import {
 } from './executor-messages.ts';
 import { type Encoded, listOf, mapOf, PLAIN, tupleOf, variantsOf } from './format.ts';
 import { TOTALS } from './measurements.ts';
-import { type InputOperation, OPERATION, operationFormat } from './operations.ts';
+import { OPERATION, operationFormat } from './operations.ts';
 import { TRACE_CONTEXT } from './trace-context.ts';
 import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
 

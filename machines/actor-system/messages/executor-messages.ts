@@ -1,8 +1,10 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
+import type { InputOperation } from '../operations/input/definition.ts';
+import type { ActorKey } from './addresses.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
 import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
-import type { ActorKey, InputOperation, MachineOperation, Operation } from './operations.ts';
+import type { MachineOperation, Operation } from './operations.ts';
 import type { Limits } from './quota-messages.ts';
 import type { StateText } from './summary.ts';
 import type { Term } from './terms.ts';

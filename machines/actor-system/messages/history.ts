@@ -1,5 +1,6 @@
+import { type ChildPath, isInvocationPath } from './addresses.ts';
 import { type Format, listOf, mapOf, PLAIN, tupleOf } from './format.ts';
-import { type ChildPath, isInvocationPath, type MachineOperation, operationFormat } from './operations.ts';
+import { type MachineOperation, operationFormat } from './operations.ts';
 import type { StateText } from './summary.ts';
 
 /** The size limit for a payload in the history or in the description of an actor. */

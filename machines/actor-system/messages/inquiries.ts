@@ -1,8 +1,8 @@
+import { type ActorKey, REVISION, type Revision } from './addresses.ts';
 import { type DeadLetterNotice, NOTICE } from './dead-letters.ts';
 import { type Encoded, type Format, listOf, mapOf, PLAIN, tupleOf, variantsOf } from './format.ts';
 import { STEP, STEPS, type Step } from './history.ts';
 import type { Measurement } from './measurements.ts';
-import { type ActorKey, REVISION, type Revision } from './operations.ts';
 import { GROUP_COUNT, type GroupCount, SUMMARY, type Summary, type SummaryFilter } from './summary.ts';
 
 // An inquiry is a request to a shard that changes nothing, loads no actor and waits in no mailbox.

@@ -1,6 +1,6 @@
 import type { InspectedActor, InspectionEvent } from '../../../actors/core/inspection/inspection.ts';
 import { BroadcastReceiver, broadcast } from '../../../actors/platform/broadcast.ts';
-import type { ActorKey } from './operations.ts';
+import type { ActorKey } from './addresses.ts';
 
 // Executors and shards send inspection events straight to the thread that created the system. The events need no
 // journal, and shared memory shows a sender how far that thread lags, even while an observer blocks it.

@@ -14,15 +14,6 @@ import { type Caller, type ChildPath, callerAt, isKeyPath } from './addresses.ts
 import { type Format, formatOf, variantsOf } from './format.ts';
 import type { TraceContext } from './trace-context.ts';
 
-export * from '../operations/event/definition.ts';
-export * from '../operations/input/definition.ts';
-export * from '../operations/keyed/definition.ts';
-export * from '../operations/retry/definition.ts';
-export * from '../operations/start/definition.ts';
-export * from '../operations/subscribe/definition.ts';
-export * from '../operations/watch/definition.ts';
-export * from './addresses.ts';
-
 /** All operations, by their kind. The types of the operations, their format and the table of handlers follow from it. */
 export const DEFINITIONS = {
   start: START,

@@ -1,4 +1,4 @@
-import type { ActorKey } from './operations.ts';
+import type { ActorKey } from './addresses.ts';
 
 /**
  * Selects the shard or partition for an actor. Existing data folders depend on this mapping, so it must never

@@ -1,5 +1,6 @@
 import type { Journal, JournalKey } from '../../../actors/storage/journal.ts';
-import type { ActorKey, Operation } from '../messages/operations.ts';
+import type { ActorKey } from '../messages/addresses.ts';
+import type { Operation } from '../messages/operations.ts';
 import type { TrialLocks } from './probation/trial-locks.ts';
 
 /** The latest data format that has added records which a shard of the previous release cannot read. */

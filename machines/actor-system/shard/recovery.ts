@@ -1,7 +1,8 @@
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { TABLES } from '../data/records.ts';
 import { convertFormat4 } from '../legacy/format-4.ts';
-import { keyOf, type Operation } from '../messages/operations.ts';
+import { keyOf } from '../messages/addresses.ts';
+import type { Operation } from '../messages/operations.ts';
 import { HANDLERS } from '../operations/handlers.ts';
 import type { ShardBackend } from './backend.ts';
 import type { Acceptor } from './delivery/intake.ts';

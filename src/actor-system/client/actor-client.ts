@@ -13,21 +13,21 @@ import type { SavedMachine } from '../../../machines/actor-system/data/saved-mac
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { EVENT, type PackOptions, UserData } from '../../../machines/actor-system/data/user-data.ts';
 import { activeTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
+import { type ActorKey, type ChildPath, keyOf } from '../../../machines/actor-system/messages/addresses.ts';
 import { type Reply, SYSTEM_NAME } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { DeadLetterReason, Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { EventCursor } from '../../../machines/actor-system/messages/emitted-events.ts';
 import {
-  type ActorKey,
-  type ChildPath,
-  type EventOperation,
   isForMachine,
-  type KeyedOperation,
-  keyOf,
-  type Milestone,
   type Operation,
   withTrace,
 } from '../../../machines/actor-system/messages/operations.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
+import type { EventOperation } from '../../../machines/actor-system/operations/event/definition.ts';
+import type {
+  KeyedOperation,
+  Milestone,
+} from '../../../machines/actor-system/operations/keyed/definition.ts';
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { RECOVERY_MS } from '../../client/outages.ts';
 import { GivenUpError, TimeoutError } from '../../errors.ts';

@@ -1,6 +1,7 @@
 import type { Message } from '../../../actors/core/address.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
 import { ClosedError } from '../../../actors/support/errors.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { FromShard } from '../../../machines/actor-system/messages/client-messages.ts';
 import {
   EVENT_PAGE,
@@ -10,7 +11,6 @@ import {
   type EventRead,
   type ReadEvents,
 } from '../../../machines/actor-system/messages/emitted-events.ts';
-import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import type { Gateway, GatewayUser } from '../../client/gateway.ts';
 import { OverloadedError } from '../../errors.ts';
 import type { ShardConnection } from './shard-connection.ts';

@@ -1,7 +1,8 @@
 import { BadOptionError, isSynodError, SynodError } from '../../../actors/support/errors.ts';
 import { UnhandledRequestError } from '../../../machines/actor-system/api/actor-errors.ts';
+import { type ActorKey, keyOf } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Rejection } from '../../../machines/actor-system/messages/client-messages.ts';
-import { type ActorKey, keyOf, type Operation } from '../../../machines/actor-system/messages/operations.ts';
+import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import {
   ActorEndedError,
   ActorFailedError,

@@ -1,9 +1,9 @@
 import type { Message } from '../../../actors/core/address.ts';
 import type { Cancel } from '../../../actors/core/world.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { FromShard, NoticePage, Poll } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import { NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';
-import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import { Backoff } from '../../client/call.ts';
 import type { GatewayUser } from '../../client/gateway.ts';
 import { type ShardLink, ShardSession } from './shard-session.ts';

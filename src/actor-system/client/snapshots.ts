@@ -5,8 +5,8 @@ import type { SavedMachine } from '../../../machines/actor-system/data/saved-mac
 import { Addresses } from '../../../machines/actor-system/executor/instance/addresses.ts';
 import { completeActors, restorable } from '../../../machines/actor-system/executor/instance/restore.ts';
 import { rejectGuardsInCan } from '../../../machines/actor-system/executor/module/provided-guards.ts';
-import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
-import { idOf } from '../../../machines/actor-system/messages/operations.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
+import { idOf } from '../../../machines/actor-system/messages/addresses.ts';
 import { fromTemplate, keepTemplate } from './snapshot-templates.ts';
 import { completeStandIn, type Machines, withStandIns } from './stand-ins.ts';
 

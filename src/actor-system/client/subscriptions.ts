@@ -3,9 +3,10 @@ import {
   isPatch,
   PATCHED_BYTES_MIN,
 } from '../../../machines/actor-system/data/patches/patch.ts';
+import type { ActorKey, Revision } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Change, Poll, Updates } from '../../../machines/actor-system/messages/client-messages.ts';
 import { UPDATE } from '../../../machines/actor-system/messages/client-messages.ts';
-import type { ActorKey, Operation, Revision } from '../../../machines/actor-system/messages/operations.ts';
+import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 
 /**
  * The client acknowledges updates as soon as either limit is reached, and otherwise with its periodic poll.

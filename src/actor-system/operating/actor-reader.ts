@@ -1,6 +1,8 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Clock } from '../../../actors/core/world.ts';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
+import type { Revision } from '../../../machines/actor-system/messages/addresses.ts';
+import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type {
   ActorPage,
@@ -9,8 +11,6 @@ import type {
   ListCursor,
   ListedActor,
 } from '../../../machines/actor-system/messages/inquiries.ts';
-import type { Revision } from '../../../machines/actor-system/messages/operations.ts';
-import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
 import {
   type GroupCount,

@@ -8,12 +8,12 @@ import {
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
 import { decodeDeclaration } from '../../../machines/actor-system/executor/definitions/declarations.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
+import { namesOf } from '../../../machines/actor-system/messages/addresses.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import { ticketOf } from '../../../machines/actor-system/messages/executor-messages.ts';
 import type { Step } from '../../../machines/actor-system/messages/history.ts';
 import type { ListedActor, PackedDescription } from '../../../machines/actor-system/messages/inquiries.ts';
-import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
-import { namesOf } from '../../../machines/actor-system/messages/operations.ts';
 import { stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
 import type {
   ActorDescription,

@@ -8,8 +8,9 @@ import {
   optionsOf,
   required,
 } from '../../../actors/support/options.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
-import type { ActorKey, Operation } from '../../../machines/actor-system/messages/operations.ts';
+import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
 import type { ActorReader } from './actor-reader.ts';

@@ -1,8 +1,8 @@
 import type { Cancel } from '../../../actors/core/world.ts';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { abortSignal, callback, checkOptions, optionsOf, whole } from '../../../actors/support/options.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { EventCursor } from '../../../machines/actor-system/messages/emitted-events.ts';
-import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
 import { GivenUpError } from '../../errors.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { ActorEndedError, ActorFailedError, EventsGoneError, NoSuchActorError } from '../client/errors.ts';

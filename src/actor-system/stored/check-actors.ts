@@ -7,7 +7,7 @@ import type { StoredSnapshot } from '../../../machines/actor-system/data/stored-
 import { DryRun } from '../../../machines/actor-system/executor/activation/dry-run.ts';
 import { AttributeFunctions } from '../../../machines/actor-system/executor/module/attributes.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import type { ActorKey } from '../../../machines/actor-system/messages/operations.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import { type ActorGroup, ActorGroups } from './actor-groups.ts';
 import type { StoredShard } from './stored-actors.ts';
 

@@ -4,6 +4,7 @@ import { type ActorRecord, actorKeyIn } from '../../../machines/actor-system/dat
 import { fitsJournal, readTable, readValue, TABLES } from '../../../machines/actor-system/data/records.ts';
 import { summaryOfStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { mailboxDepthInFormat4 } from '../../../machines/actor-system/legacy/format-4.ts';
+import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import { NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type {
@@ -16,7 +17,6 @@ import type {
   SearchState,
 } from '../../../machines/actor-system/messages/inquiries.ts';
 import { resultOfInquiry } from '../../../machines/actor-system/messages/inquiries.ts';
-import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/operations.ts';
 import {
   GROUP_COUNT,
   type GroupCount,

@@ -1,5 +1,5 @@
 import { isSynodError } from '../../../actors/support/errors.ts';
-import { uniqueName } from '../../../machines/actor-system/messages/operations.ts';
+import { uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import type { ActorStatus } from '../../../machines/actor-system/messages/summary.ts';
 import { describeActor } from '../../actor-system/client/outcomes.ts';
 import { forEachActor } from '../../actor-system/operating/for-each-actor.ts';

@@ -11,17 +11,12 @@ import {
 import type { Outgoing } from '../../api/remote-actor.ts';
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
+import { type ActorKey, machineOf, uniqueName } from '../../messages/addresses.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
 import type { Load, Origin, Report, State } from '../../messages/executor-messages.ts';
-import {
-  type ActorKey,
-  type InputOperation,
-  type MachineOperation,
-  machineOf,
-  uniqueName,
-  withTrace,
-} from '../../messages/operations.ts';
+import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
+import type { InputOperation } from '../../operations/input/definition.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { PureEvents } from '../definitions/pure-events.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';

@@ -10,17 +10,13 @@ import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import { fitsJournal } from '../../data/records.ts';
 import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
+import type { ActorKey, ChildPath, Watcher } from '../../messages/addresses.ts';
+import { isInvocationPath, keyOf } from '../../messages/addresses.ts';
 import { isOutcome, isSnapshotOfChild } from '../../messages/child-events.ts';
 import type { SentReport } from '../../messages/executor-messages.ts';
-import type { ActorKey, ChildPath, Operation, Watcher } from '../../messages/operations.ts';
-import {
-  type InputOperation,
-  isInput,
-  isInvocationPath,
-  keyOf,
-  type MachineOperation,
-  partiesOf,
-} from '../../messages/operations.ts';
+import type { Operation } from '../../messages/operations.ts';
+import { isInput, type MachineOperation } from '../../messages/operations.ts';
+import { type InputOperation, partiesOf } from '../../operations/input/definition.ts';
 import type { Delivery, Input } from '../instance/family.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };

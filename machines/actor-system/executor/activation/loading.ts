@@ -10,16 +10,11 @@ import type { SavedInstance } from '../../data/saved-machine.ts';
 import { addressNameOf, type SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import type { UserData } from '../../data/user-data.ts';
+import { type ActorKey, idOf, invocationNumberOf, machineOf } from '../../messages/addresses.ts';
 import { isOutcome } from '../../messages/child-events.ts';
 import type { Load, Retry } from '../../messages/executor-messages.ts';
-import {
-  type ActorKey,
-  type InputOperation,
-  idOf,
-  invocationNumberOf,
-  isInput,
-  machineOf,
-} from '../../messages/operations.ts';
+import { isInput } from '../../messages/operations.ts';
+import type { InputOperation } from '../../operations/input/definition.ts';
 import { activeStatesOf } from '../definitions/state-tree.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { Snapshots } from './snapshots.ts';

@@ -4,8 +4,8 @@ import { PatchWriter } from '../../data/patches/patch-writer.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import { fromStored, type StoredSnapshot, snapshotPath, toStored } from '../../data/stored-snapshot.ts';
 import { DATA_BYTES_MAX, type UserData } from '../../data/user-data.ts';
-import type { ActorKey } from '../../messages/operations.ts';
-import { machineOf } from '../../messages/operations.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
+import { machineOf } from '../../messages/addresses.ts';
 import { detached } from '../instance/save-actor.ts';
 import { type Reconciled, type ReconcileOptions, reconcile } from '../reconcile/reconcile.ts';
 

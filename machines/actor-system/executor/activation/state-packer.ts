@@ -2,8 +2,8 @@ import type { AnyMachineSnapshot, EventObject } from 'xstate';
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
 import { EVENT, type PackOptions, type UserData } from '../../data/user-data.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
 import type { State, StateNotification } from '../../messages/executor-messages.ts';
-import type { ActorKey } from '../../messages/operations.ts';
 import { stateTextOf } from '../../messages/summary.ts';
 import type { Instance } from '../instance/instance.ts';
 

@@ -1,6 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import type { SavedMachine } from '../../data/saved-machine.ts';
-import { type ActorKey, machineOf } from '../../messages/operations.ts';
+import { type ActorKey, machineOf } from '../../messages/addresses.ts';
 import type { Term } from '../../messages/terms.ts';
 import type { AttributeFunctions } from '../module/attributes.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';

@@ -4,8 +4,8 @@ import { addressOfActor, withActors } from '../../api/references.ts';
 import { type Outgoing, RemoteActor, referenceTo } from '../../api/remote-actor.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
 import type { ChildAlias } from '../../data/saved-machine.ts';
-import type { ActorKey } from '../../messages/operations.ts';
-import { idOf, isInvocationPath, machineOf } from '../../messages/operations.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
+import { idOf, isInvocationPath, machineOf } from '../../messages/addresses.ts';
 import { childrenOf, descendantsOf, hasEnded, listedIn, markChanged } from './children.ts';
 
 /** Maps an actor and its descendants to addresses that are stable across restarts. */

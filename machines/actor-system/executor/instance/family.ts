@@ -9,6 +9,7 @@ import { isLastResult } from '../../api/retry/attempt.ts';
 import { hasReferences } from '../../data/codec/data-codec.ts';
 import { fixed } from '../../data/patches/shadow.ts';
 import { isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
+import type { ActorKey, ChildPath } from '../../messages/addresses.ts';
 import {
   endingOf,
   isOutcome,
@@ -19,7 +20,6 @@ import {
 } from '../../messages/child-events.ts';
 import type { Reservation } from '../../messages/executor-messages.ts';
 import { outcomeCause } from '../../messages/executor-messages.ts';
-import type { ActorKey, ChildPath } from '../../messages/operations.ts';
 import { isIdle, isMachineSnapshot, isPromise, isTask, runsOnStart } from '../definitions/logic-kinds.ts';
 import { Addresses } from './addresses.ts';
 import { ChildNumbers } from './child-numbers.ts';

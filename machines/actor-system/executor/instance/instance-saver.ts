@@ -1,7 +1,7 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from 'xstate';
 import { parentOf } from '../../../../actors/xstate/actors.ts';
 import type { ChildAlias, SavedInstance, SavedMachine, SavedTimer } from '../../data/saved-machine.ts';
-import type { ActorKey } from '../../messages/operations.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
 import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import { childrenOf, markChanged } from './children.ts';

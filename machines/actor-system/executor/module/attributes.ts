@@ -4,7 +4,7 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import { isObjectLiteral } from '../../../../actors/support/realms.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { describeThrown } from '../../api/thrown.ts';
-import { type ActorKey, machineOf } from '../../messages/operations.ts';
+import { type ActorKey, machineOf } from '../../messages/addresses.ts';
 import {
   type AttributeValue,
   hashOf,

@@ -1,6 +1,6 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import type { ChildAlias, SavedInstance, SavedMachine, SavedTimer } from '../../data/saved-machine.ts';
-import type { ChildPath } from '../../messages/operations.ts';
+import type { ChildPath } from '../../messages/addresses.ts';
 import type { PastState } from './past-states.ts';
 
 /** An invocation that starts when the actor is loaded. */

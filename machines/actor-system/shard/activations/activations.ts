@@ -1,17 +1,16 @@
 import { FORMAT_4_INCARNATION } from '../../data/actor-record.ts';
+import { type Caller, callerPath } from '../../messages/addresses.ts';
 import type { Task } from '../../messages/executor-messages.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
-import type { EventOperation } from '../../messages/operations.ts';
 import {
-  type Caller,
-  callerPath,
   isForMachine,
   isInput,
   type MachineOperation,
   type Operation,
-  partiesOf,
   roleOf,
 } from '../../messages/operations.ts';
+import type { EventOperation } from '../../operations/event/definition.ts';
+import { partiesOf } from '../../operations/input/definition.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Limiter } from '../limiter/limiter.ts';

@@ -1,6 +1,6 @@
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
+import { idOf, machineOf } from '../../messages/addresses.ts';
 import type { Refusal } from '../../messages/executor-messages.ts';
-import { idOf, machineOf } from '../../messages/operations.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 
 /**

@@ -1,22 +1,18 @@
 import type { Queue } from '../../../shared/queue.ts';
 import { isPending, type KeyRecord } from '../../data/key-record.ts';
-import type { Reply, Result } from '../../messages/client-messages.ts';
 import {
   type ActorKey,
   type Caller,
-  detached,
-  type EndOperation,
-  type EventOperation,
-  isReopening,
   type KeyAddress,
-  type KeyedOperation,
   keyOf,
   keyPath,
-  type Operation,
   uniqueName,
   type Watcher,
-  withTrace,
-} from '../../messages/operations.ts';
+} from '../../messages/addresses.ts';
+import type { Reply, Result } from '../../messages/client-messages.ts';
+import { detached, type Operation, withTrace } from '../../messages/operations.ts';
+import { type EndOperation, type EventOperation, isReopening } from '../../operations/event/definition.ts';
+import type { KeyedOperation } from '../../operations/keyed/definition.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Notices } from '../responses/notices.ts';
 import { type Replies, replyOf } from '../responses/replies.ts';

@@ -1,14 +1,8 @@
+import type { Caller } from '../../messages/addresses.ts';
+import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
-import type { Caller } from '../../messages/operations.ts';
-import {
-  type ActorKey,
-  type InputOperation,
-  isEvent,
-  type Kind,
-  keyOf,
-  type Operation,
-  uniqueName,
-} from '../../messages/operations.ts';
+import { isEvent, type Kind, type Operation } from '../../messages/operations.ts';
+import type { InputOperation } from '../../operations/input/definition.ts';
 import type { Activations } from '../activations/activations.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Durability } from '../durability.ts';

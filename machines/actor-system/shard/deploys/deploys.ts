@@ -1,7 +1,7 @@
 import { MachineMissingError } from '../../api/errors.ts';
 import { TABLES } from '../../data/records.ts';
+import { type ActorKey, idOf } from '../../messages/addresses.ts';
 import type { MachineSummary } from '../../messages/executor-messages.ts';
-import { type ActorKey, idOf } from '../../messages/operations.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { Durability } from '../durability.ts';
 import type { ExecutorLink } from '../executors/executors.ts';

@@ -1,8 +1,8 @@
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
 import { TABLES } from '../../data/records.ts';
+import { type ActorKey, machineOf, uniqueName } from '../../messages/addresses.ts';
 import { type IndexedReport, type MachineSummary, NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { SearchState } from '../../messages/inquiries.ts';
-import { type ActorKey, machineOf, uniqueName } from '../../messages/operations.ts';
 import { type Term, unindexedTermOf } from '../../messages/terms.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Executors } from '../executors/executors.ts';

@@ -1,9 +1,10 @@
 import type { NodeWorker, WorkerEnd } from '../../../../actors/core/worker.ts';
 import { ownerFloorOf } from '../../../../actors/core/worker.ts';
 import { partsBySize } from '../../../shared/limits.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
 import { packTasks, unpackReports } from '../../messages/executor-frames.ts';
 import type { Report, Task, TaskFrame } from '../../messages/executor-messages.ts';
-import { type ActorKey, bytesOf } from '../../messages/operations.ts';
+import { bytesOf } from '../../messages/operations.ts';
 import { placeActor } from '../../messages/placement.ts';
 
 /** The shard's end of the link to one executor. */

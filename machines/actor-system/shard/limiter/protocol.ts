@@ -1,5 +1,5 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
-import type { ActorKey } from '../../messages/operations.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
 import { placeActor } from '../../messages/placement.ts';
 import type { Limits } from '../../messages/quota-messages.ts';
 import type { ShardClock } from '../clock.ts';

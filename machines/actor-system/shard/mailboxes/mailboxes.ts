@@ -1,16 +1,10 @@
 import type { Queue } from '../../../shared/queue.ts';
 import { rejectionOf } from '../../api/responses.ts';
 import type { StoredEntry } from '../../data/stored-entry.ts';
+import { keyOf } from '../../messages/addresses.ts';
 import type { Reply } from '../../messages/client-messages.ts';
-import {
-  detached,
-  type EventOperation,
-  isReadOnly,
-  keyOf,
-  keyPathOf,
-  type NoResponse,
-  type Operation,
-} from '../../messages/operations.ts';
+import { detached, isReadOnly, keyPathOf, type Operation } from '../../messages/operations.ts';
+import type { EventOperation, NoResponse } from '../../operations/event/definition.ts';
 import type { Durability } from '../durability.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';

@@ -5,21 +5,14 @@ import {
   type ActorKey,
   type ChildPath,
   callerPath,
-  detached,
-  type EndOperation,
-  isEnd,
-  isEvent,
   isInvocationPath,
   isKeyPath,
-  keyPathOf,
-  type NoResponse,
   namesOf,
-  type Operation,
-  reopeningOf,
   type Watcher,
-  withTrace,
-} from '../../messages/operations.ts';
+} from '../../messages/addresses.ts';
+import { detached, isEnd, isEvent, keyPathOf, type Operation, withTrace } from '../../messages/operations.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
+import { type EndOperation, type NoResponse, reopeningOf } from '../../operations/event/definition.ts';
 import type { Replies } from '../responses/replies.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';

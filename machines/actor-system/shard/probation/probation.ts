@@ -1,8 +1,9 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { SuspectedActorError } from '../../api/errors.ts';
 import { ALWAYS_DUE } from '../../data/actor-record.ts';
+import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
-import { type ActorKey, isInput, uniqueName } from '../../messages/operations.ts';
+import { isInput } from '../../messages/operations.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Limiter } from '../limiter/limiter.ts';
 import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';

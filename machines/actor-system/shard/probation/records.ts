@@ -1,9 +1,9 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { actorKeyIn } from '../../data/actor-record.ts';
 import { put, putOrRemove, readValue, TABLES } from '../../data/records.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
 import { type Format, PLAIN, tupleOf } from '../../messages/format.ts';
-import type { ActorKey } from '../../messages/operations.ts';
 
 /** The shortest time for which running code is watched. */
 export const WATCH_MS = 1000;

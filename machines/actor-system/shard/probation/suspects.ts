@@ -1,6 +1,6 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { Writes } from '../../data/records.ts';
-import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import {
   isConvicted,

@@ -2,6 +2,7 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
+import type { ActorKey, Revision } from '../../messages/addresses.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type {
   ActorPage,
@@ -12,7 +13,6 @@ import type {
   ListCursor,
   PackedDescription,
 } from '../../messages/inquiries.ts';
-import type { ActorKey, Revision } from '../../messages/operations.ts';
 import type { GroupCount, Summary, SummaryFilter } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Limiter } from '../limiter/limiter.ts';

@@ -1,13 +1,13 @@
 import { readOutline } from '../../data/actor-record.ts';
 import { type EventLog, eventKey } from '../../data/event-log.ts';
 import { readValue } from '../../data/records.ts';
+import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import {
   type EventPage,
   type EventRead,
   PACKED_EMIT,
   type PackedEmit,
 } from '../../messages/emitted-events.ts';
-import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 import type { ActorStatus } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Directory } from '../state/directory.ts';

@@ -1,5 +1,6 @@
 import type { Address, Received } from '../../../../actors/core/address.ts';
 import { MESSAGE_BYTES_MAX, sizeMark } from '../../../shared/limits.ts';
+import { uniqueName } from '../../messages/addresses.ts';
 import {
   bytesOfEmit,
   EVENT_PAGE,
@@ -9,7 +10,6 @@ import {
   type ReadEvents,
   type ReadsLost,
 } from '../../messages/emitted-events.ts';
-import { uniqueName } from '../../messages/operations.ts';
 import type { Inbox } from '../backend.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Reads } from '../storage/reads.ts';

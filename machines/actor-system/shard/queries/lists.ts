@@ -1,6 +1,6 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
+import { type ActorKey, keyOf, machineOf } from '../../messages/addresses.ts';
 import type { ActorPage, ListCursor, SearchState } from '../../messages/inquiries.ts';
-import { type ActorKey, keyOf, machineOf } from '../../messages/operations.ts';
 import { isSearch, type SummaryFilter } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Deploys } from '../deploys/deploys.ts';

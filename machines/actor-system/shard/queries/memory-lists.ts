@@ -1,5 +1,5 @@
+import { type ActorKey, idOf, keyOf } from '../../messages/addresses.ts';
 import type { ActorPage, ListCursor } from '../../messages/inquiries.ts';
-import { type ActorKey, idOf, keyOf } from '../../messages/operations.ts';
 import { hasTerms, type SummaryFilter } from '../../messages/summary.ts';
 import { unindexedTermOf } from '../../messages/terms.ts';
 import type { Directory } from '../state/directory.ts';

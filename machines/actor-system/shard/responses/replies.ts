@@ -5,22 +5,16 @@ import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { responseOf } from '../../api/responses.ts';
 import { remove, type Writes } from '../../data/records.ts';
 import type { SnapshotLog } from '../../data/snapshot-log.ts';
+import type { Caller } from '../../messages/addresses.ts';
+import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
 import {
   bytesOfReply,
   NUMBERED_REPLY,
   type Replies as RepliesMessage,
   type Reply,
 } from '../../messages/client-messages.ts';
-import type { Caller } from '../../messages/operations.ts';
-import {
-  type ActorKey,
-  type EndOperation,
-  type EventOperation,
-  isEnd,
-  keyOf,
-  type NoResponse,
-  uniqueName,
-} from '../../messages/operations.ts';
+import { isEnd } from '../../messages/operations.ts';
+import type { EndOperation, EventOperation, NoResponse } from '../../operations/event/definition.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import { ReplyChannel } from './reply-channel.ts';

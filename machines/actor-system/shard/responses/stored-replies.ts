@@ -3,10 +3,10 @@ import { type ActorRecord, readableSnapshotOf } from '../../data/actor-record.ts
 import { PATCHED_BYTES_MIN } from '../../data/patches/patch.ts';
 import { putBriefly, readValue, TABLES } from '../../data/records.ts';
 import { readRecords, type SnapshotLog, versionIn } from '../../data/snapshot-log.ts';
+import type { Caller } from '../../messages/addresses.ts';
+import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import { REPLY, type Reply, type SnapshotReply } from '../../messages/client-messages.ts';
 import { PLAIN, tupleOf } from '../../messages/format.ts';
-import type { Caller } from '../../messages/operations.ts';
-import { type ActorKey, uniqueName } from '../../messages/operations.ts';
 
 /** The version of a large snapshot that a reply holds. */
 export interface Source {

@@ -4,10 +4,11 @@ import { SESSIONS_MAX } from '../../../replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../shared/limits.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { SnapshotLog } from '../../data/snapshot-log.ts';
+import type { Revision } from '../../messages/addresses.ts';
+import { keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Change, Poll, StreamLost, Update, Updates } from '../../messages/client-messages.ts';
 import { UPDATE } from '../../messages/client-messages.ts';
-import type { Revision } from '../../messages/operations.ts';
-import { keyOf, type SubscribeOperation, uniqueName } from '../../messages/operations.ts';
+import type { SubscribeOperation } from '../../operations/subscribe/definition.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { StepNotifications } from './step-notifications.ts';
 

@@ -1,6 +1,6 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { readTable, remove, TABLES, type Writes } from '../../data/records.ts';
-import { type ActorKey, idOf, machineOf, uniqueName } from '../../messages/operations.ts';
+import { type ActorKey, idOf, machineOf, uniqueName } from '../../messages/addresses.ts';
 import {
   type ActorStatus,
   GROUP_COUNT,

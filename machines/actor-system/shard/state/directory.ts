@@ -1,7 +1,8 @@
 import { type ActorRecord, newRecord } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
+import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { EmitBatch } from '../../messages/emitted-events.ts';
-import { type ActorKey, type MachineOperation, uniqueName } from '../../messages/operations.ts';
+import type { MachineOperation } from '../../messages/operations.ts';
 import {
   type ActorStatus,
   NO_STATE,

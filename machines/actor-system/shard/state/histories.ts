@@ -1,9 +1,10 @@
 import type { JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { put, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import type { ActorKey, Revision } from '../../messages/addresses.ts';
 import { bytesOfStep, chunksOf, detailsOf, type History, STEPS, type Step } from '../../messages/history.ts';
 import type { HistoryPage } from '../../messages/inquiries.ts';
-import type { ActorKey, MachineOperation, Revision } from '../../messages/operations.ts';
+import type { MachineOperation } from '../../messages/operations.ts';
 import { NO_STATE } from '../../messages/summary.ts';
 import type { Durability } from '../durability.ts';
 import type { HistorySettings, ResolvedSettings } from '../settings.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/storage/journal.ts';
 import { put, putOrRemove, readValue, remove, TABLES } from '../../data/records.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
 import { type Format, mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
-import type { ActorKey } from '../../messages/operations.ts';
 import type { ActorStatus, StateText, Summary } from '../../messages/summary.ts';
 import { GROUP_COUNT, SUMMARY } from '../../messages/summary.ts';
 import { hashOf, type Term } from '../../messages/terms.ts';

@@ -1,7 +1,7 @@
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { TABLES, type Writes } from '../../data/records.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
-import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import { type Summary, withTerms } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';

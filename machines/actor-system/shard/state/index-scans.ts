@@ -1,8 +1,8 @@
 import type { JournalKey, JournalView } from '../../../../actors/storage/journal.ts';
 import { actorKeyIn } from '../../data/actor-record.ts';
 import { readValue, TABLES } from '../../data/records.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
 import type { ActorPage, IdCursor, ListCursor, ListedActor, TimeCursor } from '../../messages/inquiries.ts';
-import type { ActorKey } from '../../messages/operations.ts';
 import {
   groupMatcher,
   matchesActor,

@@ -1,7 +1,7 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { TABLES } from '../../data/records.ts';
+import { type ActorKey, keyOf } from '../../messages/addresses.ts';
 import type { ActorPage, IdCursor, ListCursor, ListedActor, TimeCursor } from '../../messages/inquiries.ts';
-import { type ActorKey, keyOf } from '../../messages/operations.ts';
 import {
   groupMatcher,
   hasTerms,

@@ -3,8 +3,9 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { remove, TABLES, type Writes } from '../../data/records.ts';
 import { entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry.ts';
-import type { Caller } from '../../messages/operations.ts';
-import { type ActorKey, keyOf, type Operation, uniqueName } from '../../messages/operations.ts';
+import type { Caller } from '../../messages/addresses.ts';
+import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
+import type { Operation } from '../../messages/operations.ts';
 import type { Subscription } from '../responses/streams.ts';
 import type { ShardJournal } from '../storage/reads.ts';
 

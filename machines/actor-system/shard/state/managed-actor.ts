@@ -6,14 +6,12 @@ import { put, putOrRemove, remove, TABLES } from '../../data/records.ts';
 import type { CollectOptions } from '../../data/snapshot-log.ts';
 import {
   type ActorKey,
-  isEvent,
   isInvocationPath,
-  OPERATION,
-  type Operation,
   uniqueName,
   WATCHER,
   type Watcher,
-} from '../../messages/operations.ts';
+} from '../../messages/addresses.ts';
+import { isEvent, OPERATION, type Operation } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
 import type { LifecycleState } from './actor-lifecycle.ts';
 import type { Entry } from './mailbox-entries.ts';

@@ -8,8 +8,8 @@ import {
 } from '../../data/actor-record.ts';
 import { readValue, TABLES } from '../../data/records.ts';
 import { fromFormat4 } from '../../legacy/format-4-actors.ts';
-import type { ActorKey } from '../../messages/operations.ts';
-import { idOf, machineOf } from '../../messages/operations.ts';
+import type { ActorKey } from '../../messages/addresses.ts';
+import { idOf, machineOf } from '../../messages/addresses.ts';
 import type { Summary } from '../../messages/summary.ts';
 import { SUMMARY } from '../../messages/summary.ts';
 import type { ShardJournal } from './reads.ts';

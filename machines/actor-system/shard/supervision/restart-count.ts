@@ -3,9 +3,10 @@ import type { ActorRecord } from '../../data/actor-record.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
 import { runningChildrenOf, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
 import { storedSnapshotOf } from '../../data/stored-snapshot.ts';
+import { invocationNumberOf } from '../../messages/addresses.ts';
 import { isSnapshotOfChild } from '../../messages/child-events.ts';
 import { EVENT_CAUSE, outcomeCause, timerCause } from '../../messages/executor-messages.ts';
-import { invocationNumberOf, isEvent, type MachineOperation } from '../../messages/operations.ts';
+import { isEvent, type MachineOperation } from '../../messages/operations.ts';
 
 /*
  * Decides whether the failures of an actor are consecutive. A restart repeats the initialization, the delays and the

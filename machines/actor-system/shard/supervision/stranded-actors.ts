@@ -4,7 +4,7 @@ import { ManyUnreadableError } from '../../api/errors.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { put, remove, TABLES, type Writes } from '../../data/records.ts';
-import { type ActorKey, machineOf } from '../../messages/operations.ts';
+import { type ActorKey, machineOf } from '../../messages/addresses.ts';
 import type { ShardClock } from '../clock.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';

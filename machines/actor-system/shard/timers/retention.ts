@@ -1,4 +1,4 @@
-import { type ActorKey, keyOf, namesOf } from '../../messages/operations.ts';
+import { type ActorKey, keyOf, namesOf } from '../../messages/addresses.ts';
 import type { ActorStatus } from '../../messages/summary.ts';
 import type { Intake } from '../delivery/intake.ts';
 import type { Runner } from '../lifecycle/runner.ts';

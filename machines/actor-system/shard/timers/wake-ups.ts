@@ -1,7 +1,7 @@
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { Queue } from '../../../shared/queue.ts';
 import type { DuePosition } from '../../data/actor-record.ts';
-import { type ActorKey, uniqueName } from '../../messages/operations.ts';
+import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { Loads } from '../activations/loads.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors, Partition } from '../executors/executors.ts';

@@ -11,7 +11,8 @@ import {
   whole,
 } from '../../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
-import type { ActorKey, Operation } from '../../../../machines/actor-system/messages/operations.ts';
+import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
+import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import { type GroupCount, stateValueOf } from '../../../../machines/actor-system/messages/summary.ts';
 import type { ActorClient } from '../../../actor-system/client/actor-client.ts';
 import { IDEMPOTENCY_KEY_RULE, limitsOf } from '../../../actor-system/client/call-limits.ts';

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import type { Clock } from '../../../../actors/core/world.ts';
 import { SnapshotLog } from '../../../../machines/actor-system/data/snapshot-log.ts';
+import { uniqueName } from '../../../../machines/actor-system/messages/addresses.ts';
 import type { Updates } from '../../../../machines/actor-system/messages/client-messages.ts';
 import { UPDATE } from '../../../../machines/actor-system/messages/client-messages.ts';
-import { uniqueName } from '../../../../machines/actor-system/messages/operations.ts';
 import { Streams } from '../../../../machines/actor-system/shard/responses/streams.ts';
 import { Transaction } from '../../../../machines/actor-system/shard/storage/transaction.ts';
 

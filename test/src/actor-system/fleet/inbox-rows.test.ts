@@ -3,11 +3,8 @@ import fc from 'fast-check';
 import { pack } from '../../../../actors/encoding/codec.ts';
 import { DataCodec } from '../../../../machines/actor-system/data/codec/data-codec.ts';
 import { keyedOperation } from '../../../../machines/actor-system/data/key-record.ts';
-import {
-  type EventOperation,
-  OPERATION,
-  type Operation,
-} from '../../../../machines/actor-system/messages/operations.ts';
+import { OPERATION, type Operation } from '../../../../machines/actor-system/messages/operations.ts';
+import type { EventOperation } from '../../../../machines/actor-system/operations/event/definition.ts';
 import { isRejected } from '../../../../machines/actor-system/shard/delivery/stored-operations.ts';
 import type { InboxRow } from '../../../../src/actor-system/backends/fleet/database.ts';
 import { operationOf } from '../../../../src/actor-system/backends/fleet/exchange/inbox-rows.ts';

@@ -11,8 +11,8 @@ import { DataCodec } from '../../../../../machines/actor-system/data/codec/data-
 import { keyedOperation } from '../../../../../machines/actor-system/data/key-record.ts';
 import { fitsJournal, readValue } from '../../../../../machines/actor-system/data/records.ts';
 import { DATA_BYTES_MAX } from '../../../../../machines/actor-system/data/user-data.ts';
+import { keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import {
-  keyOf,
   OPERATION,
   type Operation,
   withTrace,

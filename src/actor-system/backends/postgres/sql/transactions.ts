@@ -1,6 +1,7 @@
 import { pack } from '../../../../../actors/encoding/codec.ts';
 import { freshId } from '../../../../../actors/platform/real-time.ts';
-import { keyOf, OPERATION } from '../../../../../machines/actor-system/messages/operations.ts';
+import { keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
+import { OPERATION } from '../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../machines/actor-system/messages/placement.ts';
 import { poolError } from '../../../client/call-limits.ts';
 import type { SqlTransaction, WriteInTransaction } from '../../../client/types.ts';

@@ -1,9 +1,9 @@
 import type { ActorRecord } from '../../../../../machines/actor-system/data/actor-record.ts';
 import { HEAD } from '../../../../../machines/actor-system/data/event-log.ts';
 import { readTable, TABLES } from '../../../../../machines/actor-system/data/records.ts';
+import { idOf, machineOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import { INIT } from '../../../../../machines/actor-system/messages/child-events.ts';
 import { chunksOf, SKIPPED } from '../../../../../machines/actor-system/messages/history.ts';
-import { idOf, machineOf } from '../../../../../machines/actor-system/messages/operations.ts';
 import { GROUP_COUNT } from '../../../../../machines/actor-system/messages/summary.ts';
 import { haveSameTerms, termOf } from '../../../../../machines/actor-system/messages/terms.ts';
 import { readReplies } from '../../../../../machines/actor-system/shard/responses/stored-replies.ts';

@@ -1,8 +1,8 @@
 import { importModule } from '../../../../../actors/support/import-module.ts';
 import type { Executor } from '../../../../../machines/actor-system/executor/executor.ts';
 import type { InstanceGate } from '../../../../../machines/actor-system/executor/instance/instance-gate.ts';
+import { invocationPath, namesOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import { UPDATE } from '../../../../../machines/actor-system/messages/client-messages.ts';
-import { invocationPath, namesOf } from '../../../../../machines/actor-system/messages/operations.ts';
 import type { Sessions } from '../../../../../machines/actor-system/shard/delivery/sessions.ts';
 import { Subscriptions } from '../../../../../src/actor-system/client/subscriptions.ts';
 import { ActorReference } from '../../../../../src/actor-system/references/actor-reference.ts';

@@ -1,7 +1,7 @@
 import { TABLES } from '../../../../../machines/actor-system/data/records.ts';
 import type { Activation } from '../../../../../machines/actor-system/executor/activation/activation.ts';
+import { namesOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import type { Load } from '../../../../../machines/actor-system/messages/executor-messages.ts';
-import { namesOf } from '../../../../../machines/actor-system/messages/operations.ts';
 import type { Runner } from '../../../../../machines/actor-system/shard/lifecycle/runner.ts';
 import type { Lists } from '../../../../../machines/actor-system/shard/queries/lists.ts';
 import type { ActorIndex } from '../../../../../machines/actor-system/shard/state/actor-index.ts';

@@ -4,8 +4,8 @@ import type { SimulatedHostOptions } from '../../../../../../actors/hosts/simula
 import type { Journal, JournalWrite } from '../../../../../../actors/storage/journal.ts';
 import { ACTORS } from '../../../../../../machines/actor-system/backends/replicated.ts';
 import { readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
+import type { ActorKey } from '../../../../../../machines/actor-system/messages/addresses.ts';
 import { unpackTasks } from '../../../../../../machines/actor-system/messages/executor-frames.ts';
-import type { ActorKey } from '../../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
 import type { Owner } from '../../../../../../machines/actor-system/shard/executors/balancer.ts';
 import { OWNERS } from '../../../../../../machines/actor-system/shard/executors/balancer.ts';

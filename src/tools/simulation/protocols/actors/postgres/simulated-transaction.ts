@@ -1,9 +1,6 @@
 import { pack } from '../../../../../../actors/encoding/codec.ts';
-import {
-  type ActorKey,
-  keyOf,
-  OPERATION,
-} from '../../../../../../machines/actor-system/messages/operations.ts';
+import { type ActorKey, keyOf } from '../../../../../../machines/actor-system/messages/addresses.ts';
+import { OPERATION } from '../../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
 import type { InboxRow } from '../../../../../actor-system/backends/fleet/database.ts';
 import type { SqlTransaction, WriteInTransaction } from '../../../../../actor-system/client/types.ts';

@@ -9,8 +9,8 @@ import { readValue, TABLES } from '../../../../../../machines/actor-system/data/
 import type { SavedMachine } from '../../../../../../machines/actor-system/data/saved-machine.ts';
 import { readEntry } from '../../../../../../machines/actor-system/data/stored-entry.ts';
 import { fromStored } from '../../../../../../machines/actor-system/data/stored-snapshot.ts';
+import { type ActorKey, keyOf } from '../../../../../../machines/actor-system/messages/addresses.ts';
 import { chunksOf, STEPS, type Step } from '../../../../../../machines/actor-system/messages/history.ts';
-import { type ActorKey, keyOf } from '../../../../../../machines/actor-system/messages/operations.ts';
 import {
   type ActorStatus,
   type StateText,
