@@ -99,7 +99,7 @@ export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View =
   readonly onError?: (error: unknown, request: Request) => void;
   /** The size limit of a request body. Defaults to 1 MiB. */
   readonly bodyBytesMax?: number;
-  /** How many streams may be open at once, counting each subscription of a multiplexed one. Defaults to 10,000. */
+  /** How many streams may be open at the same time, counting each subscription of a multiplexed one. Defaults to 10,000. */
   readonly streamsMax?: number;
   /** How long a stream lasts before its client must reconnect and be authorized again. Defaults to 300,000. */
   readonly streamMs?: number;
