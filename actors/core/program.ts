@@ -45,6 +45,8 @@ export interface ProgramContext {
    * by every host.
    */
   readonly inject?: (role: string, message: Message) => void;
+  /** The same for all nodes of one operating system process, and for no others. Undefined in a simulation. */
+  readonly processId?: string | undefined;
   /** Starts timers that follow {@link timeMs}. Provided by every host. */
   readonly alarm?: Alarm;
   /** Starts a worker. Call it only while the program loads. Provided by every host. */

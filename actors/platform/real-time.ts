@@ -8,6 +8,9 @@ import { monotonicNs, nextTick, startImmediate, startTimer, wallClockMs } from '
  * receive both by injection. A test's fake timers affect nothing in this file.
  */
 
+/** A pid alone recurs in every container. The threads of a process share the time of its start. */
+export const PROCESS_ID: string = `${process.pid} ${performance.timeOrigin}`;
+
 /** Longer delays overflow `setTimeout`, which then fires immediately. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 

@@ -19,7 +19,7 @@ export interface HostedNodeOptions {
   readonly run: number;
   readonly program: (context: ProgramContext) => Program;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm'>> &
-    Pick<ProgramContext, 'tracer'>;
+    Pick<ProgramContext, 'tracer' | 'processId'>;
   readonly workers: readonly NodeWorker[];
   readonly workerPool?: WorkerPool | undefined;
   /** Must be fenced: once a later run has begun, no transaction of this run becomes durable. */
@@ -106,6 +106,7 @@ export class HostedNode implements World {
       workerPool,
       inject: (role, message) => this.#node.inject(role, message),
       tracer: () => this.#tracer,
+      processId: this.#options.services.processId,
     });
     this.#node.load(this.#program);
     this.#node.begin();

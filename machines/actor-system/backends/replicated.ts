@@ -72,7 +72,9 @@ export function replicatedActors({
     program(context, isUpgraded) {
       // The crashes of a test system are not deaths, and its calls must take no time.
       const probation =
-        resultsWaitMs === 0 ? undefined : { locks: new TrialLocks(trialMemory(1), 0), mayFollowDeath: true };
+        resultsWaitMs === 0
+          ? undefined
+          : { locks: new TrialLocks(trialMemory(1), 0), mayFollowDeath: true, processId: context.processId };
       return shardProgram(context, settings, { ...BACKEND, isUpgraded, probation });
     },
     query([, actor]: ActorQuery, journal): Encoded<Reply> {

@@ -62,6 +62,8 @@ export interface ShardBackend {
         readonly locks: TrialLocks;
         /** False if the process of the previous run is known to have survived it. */
         readonly mayFollowDeath: boolean;
+        /** Set if only the journal can show that the previous run was in this process. */
+        readonly processId?: string | undefined;
       }
     | undefined;
   readonly inbox?: Inbox;

@@ -82,7 +82,10 @@ export const shardMachine: Statechart<ShardContext, Arguments['event'], ShardInp
       reads.load();
       if (context.isReading) return [];
       const writes = backend.isDurable ? upgradeJournal(reads.journal, nodes) : [];
-      if (backend.probation) writes.push(...beginRun(reads.journal, backend.probation.mayFollowDeath));
+      if (backend.probation)
+        writes.push(
+          ...beginRun(reads.journal, backend.probation.mayFollowDeath, backend.probation.processId),
+        );
       return [{ effect: 'persist', writes }, awaitDurable(0)];
     },
 

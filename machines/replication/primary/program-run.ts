@@ -35,7 +35,7 @@ export interface ProgramRunOptions extends UpgradeCheckOptions {
   /** Returns a number that changes whenever the application's state does. */
   readonly version: () => number;
   readonly services: Required<Pick<ProgramContext, 'clock' | 'random' | 'timeMs' | 'alarm' | 'inject'>> &
-    Pick<ProgramContext, 'tracer'>;
+    Pick<ProgramContext, 'tracer' | 'processId'>;
   /** Called with the hosted node when the program starts, and with undefined when it stops. */
   readonly runs?: (hosted: HostedNode | undefined) => void;
 }

@@ -55,13 +55,13 @@ export async function programsOf(
   leaderRole: string,
   state: ReplicatedState,
   electionTimeoutMs: number,
-  { node, clock, random, timeMs, alarm, inject, tracer, startWorker }: ProgramContext,
+  { node, clock, random, timeMs, alarm, inject, tracer, processId, startWorker }: ProgramContext,
 ): Promise<Pick<Program, 'roles' | 'start' | 'hosted' | 'drain'>> {
   const withPrograms = applications.filter(({ program }) => program !== undefined);
   if (withPrograms.length === 0) return { roles: {}, start: [] };
   if (timeMs === undefined || alarm === undefined || inject === undefined || startWorker === undefined)
     throw new TypeError('this host does not provide the services needed to run programs');
-  const services = { clock, random, timeMs, alarm, inject, ...(tracer && { tracer }) };
+  const services = { clock, random, timeMs, alarm, inject, processId, ...(tracer && { tracer }) };
   const running = new Map<string, HostedNode>();
   let onAllStopped: (() => void) | undefined;
   const leaseMs = Math.max(LEASE.msMin, LEASE.electionTimeouts * electionTimeoutMs);

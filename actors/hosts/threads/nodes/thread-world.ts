@@ -10,7 +10,7 @@ import type { Admission } from '../../../network/identity/local-member.ts';
 import type { NodeNetwork } from '../../../network/node-network.ts';
 import { flushOutput } from '../../../platform/flush-output.ts';
 import { importBeside } from '../../../platform/import-beside.ts';
-import { nextTurn, realClock, timeMs } from '../../../platform/real-time.ts';
+import { nextTurn, PROCESS_ID, realClock, timeMs } from '../../../platform/real-time.ts';
 import { packError, unpackError } from '../../../platform/thread-errors.ts';
 import type { Journal } from '../../../storage/journal.ts';
 import { LmdbJournal } from '../../../storage/lmdb/lmdb-journal.ts';
@@ -125,7 +125,14 @@ export class ThreadWorld implements World {
     const context = { node: name, nodes, memory, journal, store, random, clock, timeMs, inject, tracer };
     const alarm = clock.alarm.bind(clock);
     const startWorker = this.#workers.start.bind(this.#workers);
-    const loaded = await loadProgram(program, { ...context, founders, journalBytesMax, alarm, startWorker });
+    const loaded = await loadProgram(program, {
+      ...context,
+      founders,
+      journalBytesMax,
+      alarm,
+      startWorker,
+      processId: PROCESS_ID,
+    });
     this.#program = loaded;
     this.#node.load(loaded);
     // Node.js reports an unhandled rejection after the microtasks. One that the module left must still fail the start.

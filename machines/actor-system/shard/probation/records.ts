@@ -21,6 +21,8 @@ export interface Runs {
   readonly lifetimeMs: number;
   /** How long promises are watched. */
   readonly watchMs: number;
+  /** The process of the latest run. If the next run has the same, only a thread or the leadership has ended. */
+  readonly processId?: string | undefined;
 }
 
 export const STEADY: Runs = { isOpen: true, uncleanEnds: 0, lifetimeMs: WATCH_MS, watchMs: WATCH_MS };
@@ -58,6 +60,7 @@ const RUNS: Format<Runs> = tupleOf<Runs>({
   uncleanEnds: PLAIN,
   lifetimeMs: PLAIN,
   watchMs: PLAIN,
+  processId: PLAIN,
 });
 const SUSPECT: Format<Suspect> = tupleOf<Suspect>({
   marked: PLAIN,
@@ -101,13 +104,19 @@ export function afterEnd(suspect: Suspect, hasDied: boolean): Suspect | undefine
  * before any code runs, because that code may end this run too.
  * @param mayFollowDeath False if the process of the previous run is known to have survived it.
  */
-export function beginRun(journal: JournalView, mayFollowDeath: boolean): JournalWrite[] {
+export function beginRun(journal: JournalView, mayFollowDeath: boolean, processId?: string): JournalWrite[] {
   const previous = readRuns(journal);
-  const hasDied = mayFollowDeath && previous?.isOpen === true;
-  const runs = previous ?? STEADY;
+  const { processId: previousId, ...runs } = previous ?? STEADY;
+  const hasSurvived = !mayFollowDeath || (processId !== undefined && processId === previousId);
+  const hasDied = !hasSurvived && previous?.isOpen === true;
   const markers = readSuspects(journal).filter(([, { marked }]) => marked !== undefined);
   return [
-    runsWrite({ ...runs, isOpen: true, uncleanEnds: runs.uncleanEnds + Number(hasDied) }),
+    runsWrite({
+      ...runs,
+      isOpen: true,
+      uncleanEnds: runs.uncleanEnds + Number(hasDied),
+      ...(processId && { processId }),
+    }),
     ...markers.map(([key, suspect]) => suspectWrite(key, afterEnd(suspect, hasDied))),
   ];
 }
