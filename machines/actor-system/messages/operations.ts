@@ -10,7 +10,7 @@ import { STOP } from '../operations/stop/definition.ts';
 import { SUBSCRIBE, UNSUBSCRIBE } from '../operations/subscribe/definition.ts';
 import { UNKNOWN } from '../operations/unknown/definition.ts';
 import { WATCH } from '../operations/watch/definition.ts';
-import { type Caller, type ChildPath, callerAt, isKeyPath } from './addresses.ts';
+import { type ChildPath, isKeyPath } from './addresses.ts';
 import { type Format, formatOf, variantsOf } from './format.ts';
 import type { TraceContext } from './trace-context.ts';
 
@@ -95,11 +95,6 @@ export function isInput(operation: Operation): operation is InputOperation {
 /** Returns whether an operation leaves its actor unchanged. */
 export function isReadOnly({ kind }: Operation): boolean {
   return !DEFINITIONS[kind].writes;
-}
-
-/** Returns the caller that an operation responds to, if it is addressed to a `callerPath`. */
-export function callerOf(operation: Operation): Caller | undefined {
-  return isEvent(operation) ? callerAt(operation.path) : undefined;
 }
 
 /** Returns the `keyPath` that receives the outcome of an operation, if its call has an idempotency key. */

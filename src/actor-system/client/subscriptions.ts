@@ -3,7 +3,11 @@ import {
   isPatch,
   PATCHED_BYTES_MIN,
 } from '../../../machines/actor-system/data/patches/patch.ts';
-import type { ActorKey, Revision } from '../../../machines/actor-system/messages/addresses.ts';
+import {
+  type ActorKey,
+  type Revision,
+  uniqueName,
+} from '../../../machines/actor-system/messages/addresses.ts';
 import type { Change, Poll, Updates } from '../../../machines/actor-system/messages/client-messages.ts';
 import { UPDATE } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
@@ -106,8 +110,8 @@ export class Subscriptions {
       const subscription = this.#subscriptions.get(id);
       if (subscription === undefined) return;
       this.#subscriptions.delete(id);
-      const holders = this.#holders.get(key.join('/'));
-      if (holders?.delete(subscription) && holders.size === 0) this.#holders.delete(key.join('/'));
+      const holders = this.#holders.get(uniqueName(key));
+      if (holders?.delete(subscription) && holders.size === 0) this.#holders.delete(uniqueName(key));
       this.#host.submit({ kind: 'unsubscribe', machine, id: actorId, subscription: id });
     };
   }
@@ -212,8 +216,8 @@ export class Subscriptions {
    * subscription would keep and decode a copy until the next step.
    */
   #share(reader: Subscription, snapshot: Uint8Array): Uint8Array {
-    const holders = this.#holders.get(reader.key.join('/')) ?? new Set();
-    this.#holders.set(reader.key.join('/'), holders.add(reader));
+    const holders = this.#holders.get(uniqueName(reader.key)) ?? new Set();
+    this.#holders.set(uniqueName(reader.key), holders.add(reader));
     const [earliest] = holders;
     const held = earliest!.snapshot;
     return held !== undefined && Buffer.compare(held, snapshot) === 0 ? held : snapshot;

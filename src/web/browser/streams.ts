@@ -54,6 +54,6 @@ export async function readStream(
     else if (isShared) throw unexpected('is not a multiplexed stream', status);
     else listener.received(first, { event: 'end', data: '' });
   };
-  const texts = first.endpoint.exchange(isShared ? MULTIPLEX_PATH : path, init, signal, onResponse);
-  for await (const text of texts) parser.feed(text);
+  const chunks = first.endpoint.exchange(isShared ? MULTIPLEX_PATH : path, init, signal, onResponse);
+  for await (const chunk of chunks) parser.feed(chunk);
 }

@@ -1,3 +1,4 @@
+import { keyOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import type { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { HEARTBEAT_MS } from '../protocol.ts';
 import type { Message } from './event-streams.ts';
@@ -69,7 +70,7 @@ export class Subscriptions {
   }
 
   #add(actor: ActorReference, stop: () => void): { probe: NodeJS.Timeout; remove(): void } {
-    const name = `${actor.machine}/${actor.id}`;
+    const name = uniqueName(keyOf(actor));
     const stopAll = (): void => {
       for (const stop of followed.stops) stop();
     };
