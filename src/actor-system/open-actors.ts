@@ -92,5 +92,7 @@ export function openActors<Machine extends AnyStateMachine, Values = AttributeVa
     count: (filter, wait) => actors.reader.count(withMachine(filter), wait),
     deadLetters: (filter, wait) => actors.reader.deadLetters(filter, wait),
     retry: (filter, retry) => actors.retry(withMachine(filter), retry),
+    pause: (filter, pause) => actors.pause(withMachine(filter), pause),
+    resume: (filter, resume) => actors.resume(withMachine(filter), resume),
   };
 }

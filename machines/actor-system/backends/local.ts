@@ -32,7 +32,7 @@ export const program: LoadProgram = async (context, options) => {
     isDurable,
     hasSuccessor: false,
     mayHaveUnindexedRuns: false,
-    isUpgraded: () => true,
+    supports: () => true,
     fitsKey: (key) => fitsJournal(key, false),
     probation: locks && { locks, mayFollowDeath: !locks.hasRunBefore },
     snapshot: isDurable ? () => context.journal.snapshot() : undefined,

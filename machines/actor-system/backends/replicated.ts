@@ -11,8 +11,9 @@ import type { ActorKey } from '../messages/addresses.ts';
 import type { Reply } from '../messages/client-messages.ts';
 import { REPLY } from '../messages/client-messages.ts';
 import { FRAME_VERSION, packTasks } from '../messages/executor-frames.ts';
+import { FEATURE_LEVEL, FEATURES, type Feature } from '../messages/features.ts';
 import type { Encoded } from '../messages/format.ts';
-import { RECORDS_FORMAT, type ShardBackend } from '../shard/backend.ts';
+import type { ShardBackend } from '../shard/backend.ts';
 import { TrialLocks, trialMemory } from '../shard/probation/trial-locks.ts';
 import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
 import { ActorRecords } from '../shard/storage/actor-records.ts';
@@ -37,7 +38,7 @@ export interface ReplicatedActorsOptions extends Pick<Application, 'name' | 'mod
   readonly settings: ReplicatedSettings;
 }
 
-const BACKEND: Omit<ShardBackend, 'isUpgraded'> = {
+const BACKEND: Omit<ShardBackend, 'supports'> = {
   isDurable: true,
   hasSuccessor: true,
   mayHaveUnindexedRuns: true,
@@ -68,14 +69,15 @@ export function replicatedActors({
         ? undefined
         : { version: FRAME_VERSION, stopFrame: (epoch) => packTasks({ kind: 'stop', epoch }) },
     graceMs: settings.closeGraceMs,
-    journalVersion: RECORDS_FORMAT,
+    journalVersion: FEATURE_LEVEL,
     program(context, isUpgraded) {
       // The crashes of a test system are not deaths, and its calls must take no time.
       const probation =
         resultsWaitMs === 0
           ? undefined
           : { locks: new TrialLocks(trialMemory(1), 0), mayFollowDeath: true, processId: context.processId };
-      return shardProgram(context, settings, { ...BACKEND, isUpgraded, probation });
+      const supports = (feature: Feature) => isUpgraded(FEATURES[feature]);
+      return shardProgram(context, settings, { ...BACKEND, supports, probation });
     },
     query([, actor]: ActorQuery, journal): Encoded<Reply> {
       const record = BACKEND.fitsKey(actor) ? new ActorRecords(journal).actor(actor)?.record : undefined;

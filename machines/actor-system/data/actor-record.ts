@@ -1,5 +1,6 @@
 import { packPooled } from '../../../actors/encoding/codec.ts';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
+import { PAUSED_RESTART_MS } from '../legacy/paused-actors.ts';
 import type { ActorKey, Revision, Watcher } from '../messages/addresses.ts';
 import { WATCHER } from '../messages/addresses.ts';
 import type { Reservation } from '../messages/executor-messages.ts';
@@ -36,6 +37,8 @@ export interface ActorRecord {
    */
   restarts: number;
   restartMs: number;
+  /** A paused actor has no due time. */
+  isPaused?: boolean;
   /** What has caused these restarts. See `noteFailure`. */
   restartCauses?: readonly string[] | undefined;
   /** The highest child number used by a step that threw. */
@@ -101,10 +104,12 @@ type PackedRecord = [
   restartCauses?: readonly string[] | undefined,
   failedStart?: Uint8Array | undefined,
   hasEmitted?: boolean,
+  restartMsIfPaused?: number,
 ];
 
 const ERROR = 4;
 const HAS_EMITTED = 14;
+const RESTART_MS_IF_PAUSED = 15;
 
 export function actorWrite([machine, id]: ActorKey, record: ActorRecord): JournalWrite {
   const { incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, watchers } = record;
@@ -116,7 +121,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
     dueMs,
     error,
     restarts,
-    restartMs,
+    record.isPaused ? PAUSED_RESTART_MS : restartMs,
     lastChild,
     watchers.length,
     reservations && RESERVATIONS.encode(reservations),
@@ -126,6 +131,7 @@ export function actorWrite([machine, id]: ActorKey, record: ActorRecord): Journa
     error && record.failedStart,
   ];
   if (record.emitted !== undefined) fields[HAS_EMITTED] = true;
+  if (record.isPaused) fields[RESTART_MS_IF_PAUSED] = restartMs;
   // Wrapping the fields in a second array reserves one byte for the format marker, which avoids a copy.
   const value = packPooled([fields]);
   value[0] = FORMAT_5;
@@ -145,7 +151,7 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     Array.from({ length }, (_, index) => readValue(journal.get([table, ...key, index]), format)!);
   const [incarnation, snapshot, steps, dueMs, error, restarts, restartMs, lastChild, count, ...later] =
     readValue<PackedRecord>(bytes.subarray(1))!;
-  const [reservations, history, held, restartCauses, failedStart, hasEmitted] = later;
+  const [reservations, history, held, restartCauses, failedStart, hasEmitted, restartMsIfPaused] = later;
   const watchers = list(TABLES.watcher, count, WATCHER);
   const record: ActorRecord = {
     incarnation,
@@ -158,6 +164,8 @@ export function readActor(journal: JournalView, key: ActorKey, bytes: Uint8Array
     lastChild,
     watchers,
   };
+  if (restartMs === PAUSED_RESTART_MS)
+    Object.assign(record, { isPaused: true, restartMs: restartMsIfPaused ?? 0 });
   if (reservations) record.reservations = RESERVATIONS.decode(reservations);
   if (restartCauses) record.restartCauses = restartCauses;
   if (history) record.history = { end: history[0], chunks: history[1], tail: [...STEPS.decode(history[2])] };

@@ -93,7 +93,7 @@ export function savedMachineOf(snapshot: Uint8Array | undefined): SavedMachine |
  * @param nowMs The entry time of a snapshot that has none.
  */
 export function summaryOfStored(
-  { snapshot, error }: Pick<ActorRecord, 'snapshot' | 'error'>,
+  { snapshot, error, isPaused }: Pick<ActorRecord, 'snapshot' | 'error' | 'isPaused'>,
   nowMs: number,
 ): Summary {
   const saved = savedMachineOf(snapshot?.bytes);
@@ -102,7 +102,7 @@ export function summaryOfStored(
   if (error !== undefined) return { status: 'error', state, enteredAt: Math.floor(nowMs) };
   const enteredAt = saved?.entered?.length ? Math.max(...saved.entered) : nowMs;
   return {
-    status: saved?.status === 'done' ? 'done' : 'active',
+    status: saved?.status === 'done' ? 'done' : isPaused ? 'paused' : 'active',
     state,
     enteredAt: Math.max(0, Math.floor(enteredAt)),
   };

@@ -322,6 +322,12 @@ export class Executor implements WorkerProgram, ActivationHost {
       activation.recorder!.noteReceipt();
       return true;
     }
+    if (task.kind === 'pause' || task.kind === 'resume') {
+      // The promises that an earlier step has held back must start before the pause is confirmed.
+      if (activation.held !== 'none' && !this.#isDurableUpTo(sequence)) return false;
+      activation.setPaused(task.kind === 'pause');
+      return true;
+    }
     if (task.kind === 'permit') {
       this.#context.runAs(number, NO_ENTRY, () => activation.grant(task.ticket));
       return true;

@@ -36,8 +36,6 @@ export interface Recording {
   readonly batchMs: number;
   /** Unique across all activations of all shards. */
   readonly run: string;
-  /** The children whose result is already in the mailbox. See {@link attemptName}. */
-  readonly settled: readonly string[];
 }
 
 /** Names a child by its number, and by its attempt if it runs under `withRetry`. */

@@ -27,7 +27,7 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 3;
+export const FRAME_VERSION = 4;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
@@ -50,6 +50,8 @@ const TASKS = listOf(
     index: { ...FOR_ACTOR, key: PLAIN, snapshot: PLAIN },
     stop: FOR_ACTOR,
     unload: FOR_ACTOR,
+    pause: FOR_ACTOR,
+    resume: FOR_ACTOR,
     receipt: FOR_ACTOR,
     permit: { ...FOR_ACTOR, ticket: PLAIN },
     release: { ...FOR_NO_ACTOR, count: PLAIN, partitions: PLAIN },
@@ -62,6 +64,7 @@ const TASKS = listOf(
   }),
 );
 
+const CLAIMS = listOf(tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN, quota: mapOf() }));
 const STATE = tupleOf<State>({
   snapshot: PLAIN,
   dueMs: PLAIN,
@@ -69,13 +72,14 @@ const STATE = tupleOf<State>({
   notifications: listOf(tupleOf<StateNotification>({ kind: PLAIN, data: PLAIN })),
   type: PLAIN,
   value: PLAIN,
-  claims: listOf(tupleOf<Claim>({ ticket: PLAIN, pool: PLAIN, limit: PLAIN, quota: mapOf() })),
+  claims: CLAIMS,
   hasLosses: PLAIN,
   terms: PLAIN,
   hasPromises: PLAIN,
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
+const PAUSE = { ...OF_ACTOR, claims: CLAIMS, mayUnload: PLAIN } as const;
 const FAILURE = {
   ...OF_ACTOR,
   error: PLAIN,
@@ -102,6 +106,8 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       pinned: OF_ACTOR,
       emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT), wantsReceipt: PLAIN },
       started: { ...OF_ACTOR, ticket: PLAIN },
+      paused: PAUSE,
+      resumed: PAUSE,
       threw: FAILURE,
       failed: FAILURE,
       indexed: { ...OF_ACTOR, terms: PLAIN },

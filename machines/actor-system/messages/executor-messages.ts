@@ -51,6 +51,8 @@ export interface Load {
   readonly reservations?: readonly Reservation[] | undefined;
   /** The number of the sending child for each event in the mailbox that has one. */
   readonly senders?: readonly number[] | undefined;
+  /** The children whose result is in the mailbox, and which therefore do not run again. See `attemptName`. */
+  readonly settled?: readonly string[] | undefined;
   /** The number of the failed activation, if this load is a supervised restart. */
   readonly previous: number | undefined;
   readonly isObserved: boolean;
@@ -127,6 +129,8 @@ export type Task =
   /** Computes the attributes of a stored actor, under a number that no activation has. The response is `indexed`. */
   | (ActorTask & { readonly kind: 'index'; readonly key: ActorKey; readonly snapshot: Uint8Array })
   | (ActorTask & { readonly kind: 'stop' | 'unload' })
+  /** Makes the actor ignore permits, or use them again. The executor responds with a {@link PauseReport}. */
+  | (ActorTask & { readonly kind: 'pause' | 'resume' })
   /** Confirms that an {@link EmitBatch} is durable. */
   | (ActorTask & { readonly kind: 'receipt' })
   /** Grants the permit for the {@link Claim} with this ticket. */
@@ -225,6 +229,15 @@ export interface StateReport extends ForActivation {
   readonly state: State;
 }
 
+/** A paused actor repeats this report whenever a promise has finished. */
+export interface PauseReport extends ForActivation {
+  readonly kind: 'paused' | 'resumed';
+  /** While the actor is paused, only those of the attempts that are running. */
+  readonly claims: readonly Claim[] | undefined;
+  /** Whether no promise is running, and the snapshot has all that the actor needs. */
+  readonly mayUnload: boolean;
+}
+
 export interface FailureReport extends ForActivation {
   /** `threw`: the error occurred during a delivery. `failed`: it occurred at any other time. */
   readonly kind: 'threw' | 'failed';
@@ -263,6 +276,7 @@ export type Report =
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   /** The attempt of a {@link Claim} with a rate has started. */
   | (ForActivation & { readonly kind: 'started'; readonly ticket: string })
+  | PauseReport
   | FailureReport
   | IndexedReport
   | (ForActivation & { readonly kind: 'unreadable'; readonly error: Uint8Array })

@@ -1,9 +1,16 @@
+import { tupleWithStatusOf } from '../legacy/paused-actors.ts';
 import { type ActorKey, REVISION, type Revision } from './addresses.ts';
 import { type DeadLetterNotice, NOTICE } from './dead-letters.ts';
-import { type Encoded, type Format, listOf, mapOf, PLAIN, tupleOf, variantsOf } from './format.ts';
+import { type Encoded, type Format, listOf, mapOf, PLAIN, variantsOf } from './format.ts';
 import { STEP, STEPS, type Step } from './history.ts';
 import type { Measurement } from './measurements.ts';
-import { GROUP_COUNT, type GroupCount, SUMMARY, type Summary, type SummaryFilter } from './summary.ts';
+import {
+  GROUP_LAYOUT,
+  type GroupCount,
+  SUMMARY_LAYOUT,
+  type Summary,
+  type SummaryFilter,
+} from './summary.ts';
 
 // An inquiry is a request to a shard that changes nothing, loads no actor and waits in no mailbox.
 
@@ -141,7 +148,7 @@ const LIST_CURSOR = variantsOf<ListCursor>({
   id: { machine: PLAIN, id: PLAIN },
   time: { enteredAt: PLAIN, indexedId: PLAIN },
 });
-const LISTED_ACTOR = tupleOf<ListedActor>({
+const LISTED_ACTOR = tupleWithStatusOf<ListedActor>({
   machine: PLAIN,
   id: PLAIN,
   status: PLAIN,
@@ -160,8 +167,11 @@ export const INQUIRY: Format<Inquiry | Measure> = variantsOf<Inquiry | Measure>(
 
 const RESULTS: { readonly [Kind in InquiryKind]: Format<NonNullable<InquiryResult<Kind>>> } = {
   list: mapOf<ActorPage>({ actors: listOf(LISTED_ACTOR), next: LIST_CURSOR }),
-  groups: listOf(GROUP_COUNT),
-  describe: mapOf<PackedDescription>({ summary: SUMMARY, failedStep: STEP }),
+  groups: listOf(tupleWithStatusOf<GroupCount>(GROUP_LAYOUT)),
+  describe: mapOf<PackedDescription>({
+    summary: tupleWithStatusOf<Summary>(SUMMARY_LAYOUT),
+    failedStep: STEP,
+  }),
   history: mapOf<HistoryPage>({ steps: STEPS, next: REVISION }),
   deadLetters: mapOf<DeadLetterPage>({ deadLetters: listOf(NOTICE as Format<DeadLetterNotice>) }),
 };

@@ -3,6 +3,7 @@ import type { Addressed, Definition, Role } from '../operations/definition.ts';
 import { END, type EndOperation, EVENT, type EventOperation } from '../operations/event/definition.ts';
 import { FROM_CHILD, type InputOperation, TIMER } from '../operations/input/definition.ts';
 import { KEYED } from '../operations/keyed/definition.ts';
+import { PAUSE } from '../operations/pause/definition.ts';
 import { READ } from '../operations/read/definition.ts';
 import { RETRY } from '../operations/retry/definition.ts';
 import { START, type StartOperation } from '../operations/start/definition.ts';
@@ -32,6 +33,8 @@ export const DEFINITIONS = {
   watch: WATCH,
   unwatch: WATCH,
   retry: RETRY,
+  pause: PAUSE,
+  resume: PAUSE,
   stop: STOP,
   unknown: UNKNOWN,
 } as const;
@@ -72,6 +75,11 @@ export function operationFormat<Some extends Operation>(): Format<Some> {
 
 export function roleOf({ kind }: Operation): Role {
   return DEFINITIONS[kind].role;
+}
+
+export function isBarrier(operation: Operation): boolean {
+  const role = roleOf(operation);
+  return role === 'barrier' || role === 'control';
 }
 
 export function isForMachine(operation: Operation): operation is MachineOperation {

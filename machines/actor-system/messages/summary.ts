@@ -7,6 +7,13 @@ export const ACTOR_STATUSES = ['active', 'done', 'error'] as const;
 /** `done`: the machine has reached a final state. `error`: the actor has failed permanently. */
 export type ActorStatus = (typeof ACTOR_STATUSES)[number];
 
+/** The index keeps the active actors that are paused apart from the others. */
+export type IndexStatus = ActorStatus | 'paused';
+
+export function actorStatusOf(status: IndexStatus): ActorStatus {
+  return status === 'paused' ? 'active' : status;
+}
+
 /** A state value as JSON with sorted keys, so that equal values have equal texts. */
 export type StateText = string;
 
@@ -15,20 +22,16 @@ export const NO_STATE: StateText = '';
 
 /** What the index knows about an actor. */
 export interface Summary {
-  readonly status: ActorStatus;
+  readonly status: IndexStatus;
   readonly state: StateText;
-  /** The time at which the other two last changed. */
+  /** The time at which the other two last changed, other than by pausing or resuming. */
   readonly enteredAt: number;
   /** The actor's attributes, sorted. Absent if it has none. */
   readonly terms?: readonly Term[];
 }
 
-export const SUMMARY: Format<Summary> = tupleOf({
-  status: PLAIN,
-  state: PLAIN,
-  enteredAt: PLAIN,
-  terms: PLAIN,
-});
+export const SUMMARY_LAYOUT = { status: PLAIN, state: PLAIN, enteredAt: PLAIN, terms: PLAIN } as const;
+export const SUMMARY: Format<Summary> = tupleOf(SUMMARY_LAYOUT);
 
 /** Returns a summary that has the given terms instead of its own. */
 export function withTerms(
@@ -41,23 +44,20 @@ export function withTerms(
 /** The number of actors of a machine that have the same status and state. */
 export interface GroupCount {
   readonly machine: string;
-  readonly status: ActorStatus;
+  readonly status: IndexStatus;
   readonly state: StateText;
   readonly count: number;
 }
 
-export const GROUP_COUNT: Format<GroupCount> = tupleOf({
-  machine: PLAIN,
-  status: PLAIN,
-  state: PLAIN,
-  count: PLAIN,
-});
+export const GROUP_LAYOUT = { machine: PLAIN, status: PLAIN, state: PLAIN, count: PLAIN } as const;
+export const GROUP_COUNT: Format<GroupCount> = tupleOf(GROUP_LAYOUT);
 
 /** A validated filter, as plain data. */
 export interface SummaryFilter {
   readonly machine?: string | undefined;
   readonly matches?: StateText | undefined;
   readonly status?: ActorStatus | undefined;
+  readonly isPaused?: boolean | undefined;
   readonly enteredBefore?: number | undefined;
   readonly idPrefix?: string | undefined;
   /** Not empty, and only together with `machine`. */
@@ -68,6 +68,10 @@ export interface SummaryFilter {
 /** Returns whether a filter has conditions whose result depends on the deployed code. See `SearchState`. */
 export function isSearch({ terms, isStranded }: SummaryFilter): boolean {
   return terms !== undefined || isStranded === true;
+}
+
+export function hasStatus(status: IndexStatus, { status: wanted, isPaused }: SummaryFilter): boolean {
+  return (wanted === undefined || wanted === actorStatusOf(status)) && isPaused !== (status !== 'paused');
 }
 
 export function hasTerms(summary: Summary, { terms }: SummaryFilter): boolean {
@@ -88,11 +92,11 @@ export function stateValueOf(state: StateText): StateValue | undefined {
 /** Returns a predicate for the parts of a filter that all actors of a group have in common. */
 export function groupMatcher(
   filter: SummaryFilter,
-): (machine: string, status: ActorStatus, state: StateText) => boolean {
+): (machine: string, status: IndexStatus, state: StateText) => boolean {
   const wanted = filter.matches === undefined ? undefined : stateValueOf(filter.matches);
   return (machine, status, state) =>
     (filter.machine ?? machine) === machine &&
-    (filter.status ?? status) === status &&
+    hasStatus(status, filter) &&
     (wanted === undefined || (state !== NO_STATE && hasStates(stateValueOf(state)!, wanted, activeChild)));
 }
 

@@ -14,10 +14,11 @@ export interface Addressed {
  *
  * - `machine`: an executor delivers it to the machine.
  * - `barrier`: the shard processes it once all earlier entries are done, and later entries wait for it.
+ * - `control`: a barrier that overtakes the entries of an actor that is paused, stranded or waiting for a restart.
  * - `observer`: the shard processes it in its turn, and replies with the snapshot. Later entries do not wait for it.
  * - `none`: it is never queued.
  */
-export type Role = 'machine' | 'barrier' | 'observer' | 'none';
+export type Role = 'machine' | 'barrier' | 'control' | 'observer' | 'none';
 
 declare const OPERATION: unique symbol;
 

@@ -4,4 +4,4 @@ import type { Processor } from '../shard/lifecycle/runner.ts';
 
 /** How a shard handles an operation. It needs `process` if the shard itself takes it from the mailbox. */
 export type Handler<Some extends Kind> = Acceptor<Operation<Some>> &
-  ((typeof DEFINITIONS)[Some]['role'] extends 'barrier' | 'observer' ? Processor<Operation<Some>> : unknown);
+  ((typeof DEFINITIONS)[Some]['role'] extends 'machine' | 'none' ? unknown : Processor<Operation<Some>>);

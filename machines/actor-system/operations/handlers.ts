@@ -3,6 +3,7 @@ import { event } from './event/handler.ts';
 import type { Handler } from './handler.ts';
 import { input } from './input/handler.ts';
 import { keyed } from './keyed/handler.ts';
+import { pause, resume } from './pause/handler.ts';
 import { read } from './read/handler.ts';
 import { retry } from './retry/handler.ts';
 import { start } from './start/handler.ts';
@@ -29,6 +30,8 @@ export const HANDLERS: { readonly [Some in Kind]: Handler<Some> } = {
   watch,
   unwatch,
   retry,
+  pause,
+  resume,
   stop,
   unknown,
 };

@@ -87,7 +87,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   const { journal } = reads;
   const { node, nodes, backend, settings, workers, workerPool: pool, run, random, timeMs, tracer } = options;
   const { partitions = workers.length, supervision, mailboxMax, history, inspection } = settings;
-  const { isDurable, mayHaveUnindexedRuns, fitsKey, snapshot } = backend;
+  const { isDurable, mayHaveUnindexedRuns, fitsKey, snapshot, supports } = backend;
   const nonce = [timeMs(), random.integer(0, 2 ** 31 - 1)]
     .map((part) => Math.floor(part).toString(36))
     .join('');
@@ -137,7 +137,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     transaction,
     reads,
     replies,
-    isUpgraded: backend.isUpgraded,
+    supports,
   });
 
   // executors/
@@ -229,7 +229,6 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     suspects?.set(key, undefined);
   };
   const background = new Background({ directory, records, reads, transaction, clock });
-  const { isUpgraded } = backend;
   const reindex = new Reindex({
     background,
     directory,
@@ -238,7 +237,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     machines,
     records,
     reads,
-    isUpgraded,
+    supports,
   });
   const supervisor = new Supervisor({
     supervision,
@@ -262,6 +261,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     streams,
     monitor,
     transaction,
+    durability,
     timeMs,
   });
   const crashes = new ExecutorCrashes({
@@ -325,7 +325,6 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     reads,
     clock,
     durability,
-    isUpgraded: backend.isUpgraded,
     keysMs: settings.retention.keysMs,
   });
   const intake = new Intake({
@@ -339,7 +338,8 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     executors,
     replies,
     streams,
-    timeMs,
+    clock,
+    supports,
     mailboxMax,
     durability,
     fitsKey,
@@ -347,7 +347,6 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   });
   const senders = new Senders({
     intake,
-    keys,
     entries,
     replies,
     streams,

@@ -1,10 +1,8 @@
 import type { Journal, JournalKey } from '../../../actors/storage/journal.ts';
 import type { ActorKey } from '../messages/addresses.ts';
+import type { Feature } from '../messages/features.ts';
 import type { Operation } from '../messages/operations.ts';
 import type { TrialLocks } from './probation/trial-locks.ts';
-
-/** The latest data format that has added records which a shard of the previous release cannot read. */
-export const RECORDS_FORMAT = 8;
 
 /** An operation that waits in the database. Deleting `key` from the shard's journal removes it. */
 export interface StoredOperation {
@@ -41,10 +39,10 @@ export interface ShardBackend {
    */
   readonly mayHaveUnindexedRuns: boolean;
   /**
-   * Returns whether every host that may run this shard reads {@link RECORDS_FORMAT}. Until then, the shard writes only
-   * records that earlier releases can read. Called at each commit.
+   * Returns whether every process that may own this shard has announced a feature, or undefined if that depends on one
+   * that has not responded yet. Called at each commit.
    */
-  readonly isUpgraded: () => boolean;
+  readonly supports: (feature: Feature) => boolean | undefined;
   /** Returns whether the journal can store the records of an actor with this key. */
   readonly fitsKey: (key: ActorKey) => boolean;
   /** Takes a snapshot of the journal for a backup. Undefined if the backend makes its backups without the shard. */

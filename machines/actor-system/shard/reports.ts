@@ -3,10 +3,11 @@ import { ALWAYS_DUE, revisionOf } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';
 import { summaryOfStored } from '../data/stored-snapshot.ts';
 import { machineOf } from '../messages/addresses.ts';
-import type { Report, StateReport } from '../messages/executor-messages.ts';
+import type { PauseReport, Report, StateReport } from '../messages/executor-messages.ts';
 import { detached, type MachineOperation } from '../messages/operations.ts';
 import type { Activations } from './activations/activations.ts';
 import type { Reindex } from './deploys/reindex.ts';
+import type { Durability } from './durability.ts';
 import type { Monitor } from './lifecycle/monitor.ts';
 import type { Runner } from './lifecycle/runner.ts';
 import type { Limiter } from './limiter/limiter.ts';
@@ -32,6 +33,7 @@ export interface ReportsOptions {
   readonly streams: Streams;
   readonly monitor: Monitor;
   readonly transaction: Transaction;
+  readonly durability: Durability;
   readonly timeMs: () => number;
 }
 
@@ -74,6 +76,8 @@ export class Reports {
     const { directory, runner, supervisor, watchers } = this.#options;
     if (report.kind === 'loaded' || report.kind === 'stepped' || report.kind === 'fired') {
       this.#applyState(actor, report);
+    } else if (report.kind === 'paused' || report.kind === 'resumed') {
+      this.#applyPause(actor, report);
     } else if (report.kind === 'pinned') {
       actor.record!.dueMs = ALWAYS_DUE;
       directory.noteChanged(actor);
@@ -94,6 +98,18 @@ export class Reports {
     } else if (report.kind === 'unreadable') {
       supervisor.strand(actor, new Uint8Array(report.error));
     }
+  }
+
+  #applyPause(actor: ManagedActor, { kind, claims, mayUnload }: PauseReport): void {
+    const { runner, limiter, durability } = this.#options;
+    // A later task has made the report obsolete.
+    if ((kind === 'paused') !== (actor.executorPause !== undefined)) return;
+    limiter.update(actor, claims, ALWAYS_DUE);
+    if (kind === 'resumed') return;
+    actor.executorPause = 'confirmed';
+    runner.advance(actor);
+    if (mayUnload && durability.evicts && actor.isPaused && actor.state === 'running')
+      runner.change(actor, 'pause');
   }
 
   #applyState(actor: ManagedActor, { kind, state }: StateReport): void {

@@ -132,7 +132,7 @@ export class Shard {
       deploys.advance();
       repair.advance(this.#isInMemory);
     }
-    activations.resume(this.#advance);
+    activations.advanceThrottled(this.#advance);
     this.#parts.probation?.advance(isServing);
     this.#route();
     this.#parts.intake.endTurn();

@@ -60,7 +60,8 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
     isOver: ({ context }: OnlyContext) => context.run?.isOver === true,
     isUnanswered: ({ context }: OnlyContext) => context.run?.isAnswered === false,
     isAnswered: ({ context }: OnlyContext) => context.run?.isAnswered === true,
-    isUpgraded: ({ context }: OnlyContext) => context.run?.isUpgraded === true,
+    checksVersions: ({ context }: OnlyContext) =>
+      context.run?.hasBegun === true && context.options.journalVersion > 0,
     hasLeases: ({ context }: OnlyContext) => context.run?.hasLeases === true,
   },
   actions: {
@@ -163,15 +164,13 @@ export const primary: Statechart<PrimaryContext, Arguments['event'], ProgramRunO
         members: {
           initial: 'unasked',
           states: {
-            unasked: { always: { guard: 'hasBegun', target: 'upgrading' } },
+            unasked: { always: { guard: 'checksVersions', target: 'asking' } },
             /** A member may run a release that cannot read this version of the program's journal. */
-            upgrading: {
+            asking: {
               entry: 'askVersions',
-              always: { guard: 'isUpgraded', target: 'upgraded' },
-              after: { retryMs: { target: 'upgrading', reenter: true } },
+              after: { retryMs: { target: 'asking', reenter: true } },
               on: { versionReport: { actions: 'handle' } },
             },
-            upgraded: {},
           },
         },
         workers: {

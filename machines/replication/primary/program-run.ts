@@ -112,10 +112,6 @@ export class ProgramRun {
     return this.#leased?.isEmpty === false;
   }
 
-  get isUpgraded(): boolean {
-    return this.#upgrade?.isUpgraded === true;
-  }
-
   /** Starts the program and announces the run to `clients`. Other clients learn of it when they ask. */
   start(clients: ReadonlySet<Address>): Effect[] {
     const { node, program, services, workers, state, runs } = this.#options;
@@ -126,7 +122,7 @@ export class ProgramRun {
       nodes: [HOSTED],
       on: node,
       run,
-      program: (context) => program(context, () => this.isUpgraded),
+      program: (context) => program(context, (version) => this.#upgrade!.isUpgraded(version)),
       services,
       workers,
       workerPool: this.#leased?.poolOf(run),
@@ -185,7 +181,7 @@ export class ProgramRun {
   }
 
   askVersions(): Effect[] {
-    return this.isUpgraded ? [] : this.#upgrade!.ask();
+    return this.#upgrade!.ask();
   }
 
   noteVersion(report: Received<VersionReport>): Effect[] {

@@ -19,29 +19,28 @@ export interface UpgradeCheckOptions {
 }
 
 /**
- * Finds out for one run whether all members read the leader's version of the journal. A node cannot return to an earlier
- * release, so the result is stored, and later runs do not need a response from a member that is down.
+ * Tracks for one run which version of the journal all members read. That version is stored, so later runs need no
+ * response from a member that is down. A member can return to an earlier release, so the leader keeps asking.
  */
 export class UpgradeCheck {
   readonly #options: UpgradeCheckOptions;
-  readonly #upgraded = new Set<string>();
-  #isUpgraded: boolean;
+  readonly #reported = new Map<string, number>();
+  #stored: number;
 
   /** The node must have applied the writes of all previous runs. */
   constructor(options: UpgradeCheckOptions) {
-    const [stored = 0] = (options.state().get(VERSION) as Uint8Array | undefined) ?? [];
     this.#options = options;
-    this.#isUpgraded = stored >= options.journalVersion;
+    this.#stored = (options.state().get(VERSION) as Uint8Array | undefined)?.[0] ?? 0;
   }
 
-  get isUpgraded(): boolean {
-    return this.#isUpgraded;
+  /** Returns whether all members read a version, or undefined if that depends on one that has not responded. */
+  isUpgraded(version: number = this.#options.journalVersion): boolean | undefined {
+    if (this.#stored >= version) return true;
+    const isEarlier = (member: string): boolean => (this.#reported.get(member) ?? version) < version;
+    return this.#options.members().some(isEarlier) ? false : undefined;
   }
 
-  /**
-   * Asks all members, including this node. Those that have responded are asked too, because the check is only repeated
-   * by a response, and may pass now that another member has been removed.
-   */
+  /** Asks all members, including this node. */
   ask(): Effect[] {
     const { members, role } = this.#options;
     return members().map((member) =>
@@ -49,12 +48,16 @@ export class UpgradeCheck {
     );
   }
 
-  /** Returns the operation that stores the version, if this report completes the check. */
+  /** Returns the operation that stores the common version, if that has changed. */
   receive({ version, from }: Received<VersionReport>, run: number): JournalOperation | undefined {
     const { journalVersion, members } = this.#options;
-    if (version >= journalVersion) this.#upgraded.add(nodeOf(from));
-    if (this.#isUpgraded || !members().every((member) => this.#upgraded.has(member))) return undefined;
-    this.#isUpgraded = true;
-    return ['write', run, true, [[VERSION, Uint8Array.of(journalVersion)]]];
+    this.#reported.set(nodeOf(from), version);
+    const common = Math.min(
+      journalVersion,
+      ...members().map((member) => this.#reported.get(member) ?? this.#stored),
+    );
+    if (common === this.#stored) return undefined;
+    this.#stored = common;
+    return ['write', run, true, [[VERSION, Uint8Array.of(common)]]];
   }
 }

@@ -16,6 +16,8 @@ const NAMES: Partial<Record<Operation['kind'], string>> = {
   start: 'the start of',
   stop: 'the stop of',
   retry: 'the retry of',
+  pause: 'the pause of',
+  resume: 'the resumption of',
   read: 'a read of',
   subscribe: 'a subscription to',
 };

@@ -35,7 +35,7 @@ const WINDOW = { countMax: 8192, bytesMax: 16 * 1024 * 1024 };
 const UNACKNOWLEDGED_BYTES_MAX = 1024 * 1024;
 
 const NO_REPLY =
-  'the event is processed once, but the actor has not replied. Check that the machine calls `reply`, or increase timeoutMs';
+  'the event is processed once, but the actor has not replied. Check that the machine calls `reply` and that the actor is not paused, or increase timeoutMs';
 const REPEAT = 'it may still take effect. It is safe to repeat it with the same idempotency key';
 
 /** Callbacks for the outcome of an operation. Any call after the first must be ignored. */

@@ -14,6 +14,7 @@ import type {
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
 import {
   type GroupCount,
+  hasStatus,
   isSearch,
   type SummaryFilter,
 } from '../../../machines/actor-system/messages/summary.ts';
@@ -174,7 +175,9 @@ export class ActorReader {
         check?.add(result);
         const { actors, next } = result;
         const mayRepeat = (from ?? next)?.kind === 'time';
-        const page = actors.filter((actor) => !mayRepeat || addNew(seen, uniqueName(keyOf(actor))));
+        const page = withStatus(actors, filter).filter(
+          (actor) => !mayRepeat || addNew(seen, uniqueName(keyOf(actor))),
+        );
         yield page.slice(0, remaining);
         remaining = Math.max(0, remaining - page.length);
         from = next;
@@ -184,11 +187,8 @@ export class ActorReader {
   }
 
   async #storedGroups(filter: SummaryFilter, limits: CallLimits): Promise<GroupCount[]> {
-    return (
-      await Promise.all(
-        this.#options.shards.map((shard) => shard.inquire(limits, { kind: 'groups', filter })),
-      )
-    ).flat();
+    const asked = this.#options.shards.map((shard) => shard.inquire(limits, { kind: 'groups', filter }));
+    return withStatus((await Promise.all(asked)).flat(), filter);
   }
 
   /**
@@ -232,6 +232,14 @@ async function* deadLettersOf(
     from = page.next;
   } while (from !== undefined);
   return undefined;
+}
+
+/** A shard of `23aa630a` or an earlier release ignores `isPaused`. */
+function withStatus<Item extends GroupCount | ListedActor>(
+  items: readonly Item[],
+  filter: SummaryFilter,
+): Item[] {
+  return items.filter(({ status }) => hasStatus(status, filter));
 }
 
 /** Adds an item to a set, and returns whether it is new. */

@@ -1,5 +1,9 @@
 import type { StateValue } from 'xstate';
-import { type GroupCount, stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
+import {
+  actorStatusOf,
+  type GroupCount,
+  stateValueOf,
+} from '../../../machines/actor-system/messages/summary.ts';
 import type { ActorCounts } from './types.ts';
 
 /** Adds up the counts of groups. */
@@ -7,7 +11,7 @@ export function countsOf(groups: Iterable<GroupCount>): ActorCounts {
   const byState = new Map<string, number>();
   const byStatus = { active: 0, done: 0, error: 0 };
   for (const { status, state, count } of groups) {
-    byStatus[status] += count;
+    byStatus[actorStatusOf(status)] += count;
     for (const path of leafPathsOf(stateValueOf(state) ?? {}))
       byState.set(path, (byState.get(path) ?? 0) + count);
   }

@@ -14,7 +14,7 @@ import type { DeadLetterNotice } from '../../../machines/actor-system/messages/d
 import { ticketOf } from '../../../machines/actor-system/messages/executor-messages.ts';
 import type { Step } from '../../../machines/actor-system/messages/history.ts';
 import type { ListedActor, PackedDescription } from '../../../machines/actor-system/messages/inquiries.ts';
-import { stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
+import { actorStatusOf, stateValueOf } from '../../../machines/actor-system/messages/summary.ts';
 import type {
   ActorDescription,
   ActorSummary,
@@ -29,7 +29,14 @@ import type {
 // its encoded form, so that these functions also work in a process that does not have the machines.
 
 export function summaryOf({ machine, id, status, state, enteredAt }: ListedActor): ActorSummary {
-  return { machine, id, value: stateValueOf(state), status, enteredAt };
+  return {
+    machine,
+    id,
+    value: stateValueOf(state),
+    status: actorStatusOf(status),
+    isPaused: status === 'paused',
+    enteredAt,
+  };
 }
 
 export function historyEntryOf(data: UserData, step: Step): HistoryEntry {

@@ -1,6 +1,14 @@
 import { types } from 'node:util';
 import type { AnyStateNode, StateValue } from 'xstate';
-import { checkOption, countMax, oneOf, optionsOf, type Rule, text } from '../../../actors/support/options.ts';
+import {
+  checkOption,
+  countMax,
+  flag,
+  oneOf,
+  optionsOf,
+  type Rule,
+  text,
+} from '../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
 import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/messages/dead-letters.ts';
 import {
@@ -31,6 +39,7 @@ const FILTER = optionsOf<ActorFilter>({
     accepts: (value) => isStateValue(value, 0),
   },
   status: oneOf(ACTOR_STATUSES),
+  isPaused: flag,
   enteredBefore: {
     expected: 'a Date, or a number of milliseconds since the Unix epoch',
     accepts: (value) => (typeof value === 'number' || types.isDate(value)) && !Number.isNaN(Number(value)),
@@ -61,7 +70,16 @@ export const DEAD_LETTER_FILTER: Rule = optionsOf<DeadLetterFilter>({
  */
 export function summaryFilterOf(filter: ActorFilter | undefined): SummaryFilter {
   checkFilter(FILTER, filter);
-  const { machine, matches, status, enteredBefore, idPrefix, attributes = {}, isStranded } = filter ?? {};
+  const {
+    machine,
+    matches,
+    status,
+    isPaused,
+    enteredBefore,
+    idPrefix,
+    attributes = {},
+    isStranded,
+  } = filter ?? {};
   const terms = termsOf(machine, attributes);
   return {
     machine,
@@ -70,6 +88,7 @@ export function summaryFilterOf(filter: ActorFilter | undefined): SummaryFilter 
     enteredBefore: enteredBefore === undefined ? undefined : Number(enteredBefore),
     idPrefix: idPrefix || undefined,
     ...(terms.length > 0 && { terms }),
+    ...(isPaused !== undefined && { isPaused }),
     ...(isStranded && { isStranded }),
   };
 }

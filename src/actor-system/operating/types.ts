@@ -51,6 +51,8 @@ export interface ActorFilter<
   /** A state or a parent state, as for `snapshot.matches`. */
   readonly matches?: StateValue;
   readonly status?: ActorStatus;
+  /** Selects the actors that are paused, or those that are not. A paused actor has the status `active`. */
+  readonly isPaused?: boolean;
   /** Selects the actors that have had their state and status since before this time. */
   readonly enteredBefore?: Date | number;
   readonly idPrefix?: string;
@@ -69,6 +71,7 @@ export interface ActorSummary<Name extends string = string> {
   /** The state value. For a failed actor, the last good one. Undefined if the machine has not initialized. */
   readonly value: StateValue | undefined;
   readonly status: ActorStatus;
+  readonly isPaused: boolean;
   /** The time at which `value` or `status` last changed. */
   readonly enteredAt: number;
 }
@@ -139,7 +142,7 @@ export interface ActorDescription extends ActorSummary {
   readonly isStranded: boolean;
   /** The time of the next supervised restart, if the actor is waiting for one. */
   readonly restartAt: number | undefined;
-  /** Earliest first. The timers and invocations of a failed actor are suspended until it is retried. */
+  /** Earliest first. The timers and invocations of a failed or paused actor are suspended. */
   readonly timers: readonly TimerDescription[];
   readonly invocations: readonly InvocationDescription[];
   /** The number of events and calls that the actor has not finished processing. */
@@ -183,6 +186,22 @@ export interface RetryAllOptions extends RetryActorOptions {
   readonly onProgress?: (counts: RetryCounts, actor: ActorSummary, error: Error | undefined) => void;
 }
 
+/** Options for `system.pause` and `system.resume`. `timeoutMs` applies to each actor. */
+export interface PauseAllOptions<Counts> extends WaitOptions {
+  /** Called after each actor that was changed. */
+  readonly onProgress?: (counts: Counts, actor: ActorSummary) => void;
+}
+
+/** The result of `system.pause`. */
+export interface PauseCounts {
+  readonly paused: number;
+}
+
+/** The result of `system.resume`. */
+export interface ResumeCounts {
+  readonly resumed: number;
+}
+
 /**
  * The methods that find and repair actors. They reflect the calls that were made earlier, unless the actors need
  * more than a second to process those. `timeoutMs` applies to each request to a thread.
@@ -205,7 +224,7 @@ export interface ActorOperations<Name extends string = string, Filter = ActorFil
 
   /**
    * Counts the actors that match a filter. The counts are stored, so the time that this takes does not depend on
-   * the number of actors, unless the filter has conditions other than `machine`, `matches` and `status`.
+   * the number of actors, unless the filter has conditions other than `machine`, `matches`, `status` and `isPaused`.
    * Throws like {@link list}.
    *
    * @example
@@ -224,4 +243,23 @@ export interface ActorOperations<Name extends string = string, Filter = ActorFil
    * const { retried, failed } = await system.retry({ machine: 'order' });
    */
   retry(filter: Filter, options?: RetryAllOptions): Promise<RetryCounts>;
+
+  /**
+   * Calls `pause` on each active actor that matches a filter and is not paused yet. Actors that start later are not
+   * paused. If the call is interrupted, it is safe to repeat it.
+   *
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot pause actors.
+   *
+   * @example
+   * const { paused } = await system.pause({ machine: 'order', matches: 'charging' });
+   */
+  pause(filter: Filter, options?: PauseAllOptions<PauseCounts>): Promise<PauseCounts>;
+
+  /**
+   * Calls `resume` on each paused actor that matches a filter. If the call is interrupted, it is safe to repeat it.
+   *
+   * @example
+   * const { resumed } = await system.resume({ machine: 'order' });
+   */
+  resume(filter: Filter, options?: PauseAllOptions<ResumeCounts>): Promise<ResumeCounts>;
 }

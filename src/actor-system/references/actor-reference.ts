@@ -46,6 +46,7 @@ import type {
   WaitOptions,
 } from '../client/types.ts';
 import type { ActorReader } from '../operating/actor-reader.ts';
+import { pauseOrResume } from '../operating/pause.ts';
 import { retryActor } from '../operating/retry.ts';
 import type { ActorDescription, HistoryEntry, RetryActorOptions } from '../operating/types.ts';
 import { streamEvents } from './event-stream.ts';
@@ -382,7 +383,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * `complete`, and pending `waitFor` and `output` calls reject with `ActorEndedError`. The id can then be
    * started again.
    *
-   * An actor that is waiting for a supervised restart is stopped without that restart, and its queued events
+   * An actor that is paused, or waiting for a supervised restart, is deleted immediately, and its queued events
    * become dead letters.
    *
    * @throws NoSuchActorError if the actor does not exist, for example because it was already deleted.
@@ -432,6 +433,32 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    */
   retry(options?: RetryActorOptions): Promise<void> {
     return retryActor(this.#client, this.#key, options);
+  }
+
+  /**
+   * Pauses the actor after it has processed the events sent earlier. Until {@link resume}, it accepts events but
+   * processes none, fires no delay and starts no attempt, also across restarts. Running promises finish, and their
+   * results are stored. Reads return the last snapshot, and `ask` and `request` wait. Pausing a paused actor has no effect.
+   *
+   * @throws NoSuchActorError if the actor does not exist.
+   * @throws ActorEndedError if the actor has reached a final state.
+   * @throws ActorFailedError if the actor has failed permanently.
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot pause actors.
+   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be paused.
+   */
+  pause(options?: WaitOptions): Promise<void> {
+    return pauseOrResume(this.#client, { kind: 'pause', machine: this.machine, id: this.id }, options);
+  }
+
+  /**
+   * Lets a paused actor process its events, results and overdue delays, in the order in which they became due. Has no
+   * effect if the actor is not paused.
+   *
+   * @throws NoSuchActorError if the actor does not exist.
+   * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be resumed.
+   */
+  resume(options?: WaitOptions): Promise<void> {
+    return pauseOrResume(this.#client, { kind: 'resume', machine: this.machine, id: this.id }, options);
   }
 
   get #name(): string {

@@ -23,8 +23,16 @@ import { CALL_MS, TRANSACTION_RULE } from '../client/call-limits.ts';
 import type { MachineName, MachineOf, StartOptions } from '../client/types.ts';
 import { ActorReader } from '../operating/actor-reader.ts';
 import { LiveShard } from '../operating/live-shard.ts';
+import { pauseOrResumeAll } from '../operating/pause.ts';
 import { retryActors } from '../operating/retry.ts';
-import type { ActorFilter, RetryAllOptions, RetryCounts } from '../operating/types.ts';
+import type {
+  ActorFilter,
+  PauseAllOptions,
+  PauseCounts,
+  ResumeCounts,
+  RetryAllOptions,
+  RetryCounts,
+} from '../operating/types.ts';
 import { ActorReference, type ReadStale } from './actor-reference.ts';
 
 const START_OPTIONS = required(
@@ -113,6 +121,14 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
   /** Retries the failed actors that match a filter. */
   retry(filter: ActorFilter, options?: RetryAllOptions): Promise<RetryCounts> {
     return retryActors(this.client, this.reader, filter, options);
+  }
+
+  pause(filter: ActorFilter, options?: PauseAllOptions<PauseCounts>): Promise<PauseCounts> {
+    return pauseOrResumeAll(this.client, this.reader, 'pause', filter, options);
+  }
+
+  resume(filter: ActorFilter, options?: PauseAllOptions<ResumeCounts>): Promise<ResumeCounts> {
+    return pauseOrResumeAll(this.client, this.reader, 'resume', filter, options);
   }
 
   /** Resolves with the counters of each shard, which are undefined if it does not respond in time. */

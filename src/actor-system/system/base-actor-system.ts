@@ -16,6 +16,9 @@ import type {
   DeadLetter,
   DeadLetterFilter,
   FilterOf,
+  PauseAllOptions,
+  PauseCounts,
+  ResumeCounts,
   RetryAllOptions,
   RetryCounts,
 } from '../operating/types.ts';
@@ -146,6 +149,14 @@ export abstract class BaseActorSystem<Module, Status>
 
   retry(filter: FilterOf<Module>, options?: RetryAllOptions): Promise<RetryCounts> {
     return this.#actors.retry(filter as ActorFilter, options);
+  }
+
+  pause(filter: FilterOf<Module>, options?: PauseAllOptions<PauseCounts>): Promise<PauseCounts> {
+    return this.#actors.pause(filter as ActorFilter, options);
+  }
+
+  resume(filter: FilterOf<Module>, options?: PauseAllOptions<ResumeCounts>): Promise<ResumeCounts> {
+    return this.#actors.resume(filter as ActorFilter, options);
   }
 
   async backUp(file: string, options?: BackUpOptions): Promise<ActorBackup> {

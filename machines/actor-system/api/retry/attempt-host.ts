@@ -36,6 +36,8 @@ export interface AttemptHost {
   acquire(actor: AnyActorRef, request: PermitRequest): Cancel;
   /** Restarts the back-off of a restored actor by calling `schedule`, or ends it by sending `due`. */
   resumeBackOff(actor: AnyActorRef, schedule: () => void, due: EventObject): void;
+  /** Returns whether the result of the actor's current attempt is stored, but has not been delivered. */
+  hasResult?(actor: AnyActorRef): boolean;
   traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
 }
 

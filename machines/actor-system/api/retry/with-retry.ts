@@ -106,7 +106,7 @@ export function withRetry<Output, Input, Emitted extends EventObject = EventObje
 
   const afterAttempt = (snapshot: Snapshot, event: AttemptEnded, scope: AnyActorScope): Snapshot => {
     const { retry } = snapshot;
-    // After a crash, an attempt may report twice: from the mailbox, and from its rerun.
+    // An earlier release may have stored two results for an attempt: one before a crash, and one from its rerun.
     if (event.attempt !== retry.attempt || event.key !== idempotencyKey(scope.self)) return snapshot;
     endAttempt(scope);
     const { result } = event;
@@ -135,7 +135,7 @@ export function withRetry<Output, Input, Emitted extends EventObject = EventObje
 
     start(snapshot: Snapshot, scope: AnyActorScope): void {
       const { attempt, isBackingOff } = snapshot.retry;
-      if (snapshot.status !== 'active' || snapshot.hasResult) return;
+      if (snapshot.status !== 'active' || snapshot.hasResult || hostOf(scope).hasResult?.(scope.self)) return;
       if (!isBackingOff) beginAttempt(snapshot, scope);
       else
         hostOf(scope).resumeBackOff(scope.self, () => beginBackOff(attempt - 1, scope), {

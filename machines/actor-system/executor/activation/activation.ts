@@ -78,6 +78,7 @@ export class Activation implements InstanceOptions {
   #isOver = false;
   #hasFinished = false;
   #wasEvicted = false;
+  #isPaused = false;
 
   constructor(number: number, { key, incarnation, recording, reportsPromises }: Load, host: ActivationHost) {
     this.number = number;
@@ -118,9 +119,10 @@ export class Activation implements InstanceOptions {
     return this.#instance?.hasActiveChildren === true;
   }
 
-  /** Whether a promise is pending anywhere in the actor, or its outcome has not been processed yet. */
+  /** Whether a promise is pending anywhere in the actor, or its outcome is about to be processed. */
   get hasRunningPromises(): boolean {
     if (this.#instance === undefined) return false;
+    if (this.#isPaused) return this.#instance.hasUnfinishedPromises;
     const hasOutcome = this.#arrived?.some((input) => 'event' in input && isOutcome(input.event));
     return hasOutcome === true || this.#instance.hasRunningPromises;
   }
@@ -221,7 +223,12 @@ export class Activation implements InstanceOptions {
 
   /** Starts the attempt that was waiting for this permit. */
   grant(ticket: string): void {
-    this.#instance?.grant(ticket);
+    if (!this.#isPaused) this.#instance?.grant(ticket);
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    this.#reportPause();
   }
 
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */
@@ -337,6 +344,7 @@ export class Activation implements InstanceOptions {
     this.#arrived ??= [];
     if (!this.#isOver) this.#arrived.push(input);
     this.#host.report({ kind: 'arrived', activation: this.number, incarnation: this.incarnation, operation });
+    if (this.#isPaused && operation.kind === 'outcome') this.#reportPause();
   }
 
   failed(error: unknown): void {
@@ -401,14 +409,14 @@ export class Activation implements InstanceOptions {
   #resume(
     stored: StoredSnapshot,
     { saved, changes, lostDelays, isLegacy }: Reconciled,
-    { reservations, senders, isObserved, retry, trace }: Load,
+    { reservations, senders, settled, isObserved, retry, trace }: Load,
   ): void {
     const isChanged = changes.length > 0;
     try {
       this.#packer.reset(isObserved);
       this.#monitor.beginLoad(saved, trace);
       this.#instance = this.#monitor.tracer.inStep(
-        () => new Instance(this, { saved, reservations, senders }),
+        () => new Instance(this, { saved, reservations, senders, settled }),
       );
       this.#host.successors.noteLoaded(this.#name, this.#instance);
       for (const type of lostDelays) this.#warnOnce(type, () => new DelayLostError(this.key.join('/'), type));
@@ -421,6 +429,16 @@ export class Activation implements InstanceOptions {
     const isAdapted = isChanged || isLegacy;
     const hasChanged = isAdapted || retry !== undefined || this.#instance.hasChanged;
     this.#reportState('loaded', hasChanged, isAdapted ? stored : undefined);
+  }
+
+  #reportPause(): void {
+    const instance = this.#instance;
+    if (instance === undefined) return;
+    const [kind, claims] = this.#isPaused
+      ? (['paused', instance.runningClaims] as const)
+      : (['resumed', instance.claims] as const);
+    const mayUnload = !instance.hasUnfinishedPromises && !this.#snapshots.hasLosses && !instance.unsaved;
+    this.#host.report({ kind, activation: this.number, claims, mayUnload });
   }
 
   #reportUnreadable(stored: StoredSnapshot, cause: unknown): void {

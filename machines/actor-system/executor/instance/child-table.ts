@@ -14,6 +14,8 @@ interface Child {
    * has processed that event.
    */
   outcome?: 'queued' | 'delivered';
+  /** Whether the mailbox has the result of a child that is still active, or of its current attempt. */
+  hasResult?: boolean;
 }
 
 /** Tracks the data about an instance's descendants that XState does not keep. */
@@ -61,6 +63,14 @@ export class ChildTable {
 
   hasQueuedEvents(child: AnyActorRef): boolean {
     return this.#queued.size > 0 && this.#queued.has(this.knownNumberOf(child)!);
+  }
+
+  noteResult(child: AnyActorRef, hasResult: boolean): void {
+    this.#entryOf(child).hasResult = hasResult;
+  }
+
+  hasResult(child: AnyActorRef): boolean {
+    return this.#children.get(child)?.hasResult === true;
   }
 
   noteOutcome(child: AnyActorRef, outcome: 'queued' | 'delivered'): void {

@@ -31,7 +31,6 @@ export interface EmitRecorderOptions {
 
 interface Members {
   readonly isInStep: boolean;
-  knownNumberOf(child: AnyActorRef): number | undefined;
 }
 
 /** Keeps only the last `eventsMax` events, because code that emits in a loop gives the executor no time to report. */
@@ -91,8 +90,7 @@ export class EmitRecorder {
       if (this.#isStopped || (hasEnded(actor) && (!members.isInStep || isPromise(actor)))) return;
       if (typeof event?.type !== 'string')
         throw new TypeError('an emitted event must be an object with a `type`');
-      const run = this.#runOf(actor, ordinal, members);
-      if (run === undefined) return;
+      const run = this.#runOf(actor, ordinal);
       const { eventsMax } = this.#recording;
       const buffer = members.isInStep ? this.#inStep : this.#betweenSteps;
       buffer.add({ data: this.#options.pack(event), source: sourceOf(actor), run }, eventsMax);
@@ -121,17 +119,10 @@ export class EmitRecorder {
     this.#isStopped = true;
   }
 
-  /**
-   * Returns undefined for a promise that runs again although its result is stored. That result will end it, and a
-   * reader would otherwise discard the run that has produced the result.
-   */
-  #runOf(actor: AnyActorRef, ordinal: number, members: Members): string | undefined {
+  #runOf(actor: AnyActorRef, ordinal: number): string {
     // Such an actor continues from its snapshot, and keeps its `sessionId`.
     if (parentOf(actor) === undefined || !runsOnStart(actor)) return actor.sessionId;
-    const { run, settled } = this.#recording;
-    const attempt: number | undefined = actor.getSnapshot().retry?.attempt;
-    if (settled.includes(attemptName(members.knownNumberOf(actor), attempt))) return undefined;
-    return `${run}.${attemptName(ordinal, attempt)}`;
+    return `${this.#recording.run}.${attemptName(ordinal, actor.getSnapshot().retry?.attempt)}`;
   }
 }
 

@@ -6,6 +6,7 @@ import { gateMachine } from '../../api/gated-machine.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
 import { isLastResult } from '../../api/retry/attempt.ts';
+import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { hasReferences } from '../../data/codec/data-codec.ts';
 import { fixed } from '../../data/patches/shadow.ts';
 import { isRunning, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
@@ -18,7 +19,8 @@ import {
   withActorId,
   withSnapshotId,
 } from '../../messages/child-events.ts';
-import type { Reservation } from '../../messages/executor-messages.ts';
+import { attemptName } from '../../messages/emitted-events.ts';
+import type { Load } from '../../messages/executor-messages.ts';
 import { outcomeCause } from '../../messages/executor-messages.ts';
 import { isIdle, isMachineSnapshot, isPromise, isTask, runsOnStart } from '../definitions/logic-kinds.ts';
 import { Addresses } from './addresses.ts';
@@ -93,11 +95,8 @@ export interface FamilyOptions {
   listenerAdded?(): void;
 }
 
-export interface FamilyStart {
+export interface FamilyStart extends Pick<Load, 'reservations' | 'senders' | 'settled'> {
   readonly saved: SavedInstance;
-  readonly reservations?: readonly Reservation[] | undefined;
-  /** The number of the sending child for each event that is in the mailbox. */
-  readonly senders?: readonly number[] | undefined;
 }
 
 /** A function that user code has passed to `on`, `subscribe` or `inspect`. It cannot be saved. */
@@ -189,6 +188,10 @@ export class Family implements ActorHost {
     return this.#childTable?.knownNumberOf(child);
   }
 
+  hasResult(child: AnyActorRef): boolean {
+    return this.#childTable?.hasResult(child) === true;
+  }
+
   unsettledState(child: AnyActorRef): SavedMachine | undefined {
     return this.#children.unsettledState(child);
   }
@@ -197,7 +200,7 @@ export class Family implements ActorHost {
    * Completes the actors that XState has created or restored, before they start. Returns the restored ones.
    * @throws Error if XState could not restore an actor.
    */
-  complete(saved: SavedInstance | undefined): Restored[] {
+  complete(saved: SavedInstance | undefined, settled?: Load['settled']): Restored[] {
     this.#hooks.acting = undefined;
     this.#isRestoring = false;
     if (saved?.snapshot === undefined) return [];
@@ -206,7 +209,7 @@ export class Family implements ActorHost {
       const { status, error } = actor.getSnapshot();
       if (status === 'error' && entry.snapshot.status !== 'error') throw error;
     }
-    if (restored.length > 1) this.#resumeChildren(restored.slice(1), saved);
+    if (restored.length > 1) this.#resumeChildren(restored.slice(1), saved, new Set(settled));
     return restored;
   }
 
@@ -246,6 +249,7 @@ export class Family implements ActorHost {
     const sender = input.between?.sender ?? this.#childNumbered(receiver, input.child);
     if (sender === undefined ? input.child !== undefined : isStopped(sender)) return undefined;
     let event = hasReferences(input.event) ? this.addresses.withActors(input.event) : input.event;
+    if (event.type === ATTEMPT_ENDED) this.#children.noteResult(receiver, false);
     let ending = receiver !== this.addresses.root && isEndedBy(receiver, event) ? receiver : undefined;
     if (isOutcome(event) && !('actor' in event)) {
       const child = sender ?? this.addresses.childNamed(receiver, String(event.actorId));
@@ -372,6 +376,7 @@ export class Family implements ActorHost {
   inputOf(receiver: AnyActorRef, event: EventObject, sender: AnyActorRef | undefined): Input {
     const path = this.addresses.pathOf(receiver);
     const between = { sender, receiver };
+    if (event.type === ATTEMPT_ENDED) this.#children.noteResult(receiver, true);
     if (!isChildOf(sender, receiver))
       return {
         path,
@@ -401,7 +406,7 @@ export class Family implements ActorHost {
     return this.#childTable;
   }
 
-  #resumeChildren(children: readonly Restored[], saved: SavedInstance): void {
+  #resumeChildren(children: readonly Restored[], saved: SavedInstance, settled: ReadonlySet<string>): void {
     for (const [path, number] of saved.children ?? []) {
       const child = this.addresses.find(path);
       if (child !== undefined) this.#children.restoreNumber(child, number);
@@ -411,7 +416,15 @@ export class Family implements ActorHost {
       this.#identify(child);
       this.#resuming.set(child, child.getSnapshot());
     }
-    const running = children.filter(({ entry }) => isRunning(entry)).map(({ actor }) => actor);
+    const running: AnyActorRef[] = [];
+    for (const { actor: child } of children.filter(({ entry }) => isRunning(entry))) {
+      const attempt: number | undefined = child.getSnapshot().retry?.attempt;
+      const hasResult = runsOnStart(child) && settled.has(attemptName(this.numberOf(child), attempt));
+      this.#children.noteResult(child, hasResult);
+      // `withRetry` receives its own result, so it has to start.
+      if (hasResult && attempt === undefined) child.start = () => child;
+      else running.push(child);
+    }
     startInOrder(running.sort((one, other) => this.numberOf(one) - this.numberOf(other)));
     for (const { actor: child, entry } of children) {
       const { snapshot } = entry;

@@ -25,6 +25,7 @@ export interface InstanceAttemptsOptions {
 const QUOTA_NAME_LENGTH_MAX = 128;
 
 interface Request {
+  readonly child: AnyActorRef;
   readonly claim: Claim;
   /** Undefined once the permit has been granted. */
   start: (() => void) | undefined;
@@ -47,6 +48,18 @@ export class InstanceAttempts implements AttemptHost {
   /** The attempts that hold a permit or are waiting for one, or undefined if there are none. */
   get claims(): Claim[] | undefined {
     return this.#requests.size === 0 ? undefined : Array.from(this.#requests.values(), ({ claim }) => claim);
+  }
+
+  /** The claims of the attempts that have started, and have no result yet. */
+  get runningClaims(): Claim[] | undefined {
+    const running = [...this.#requests.values()].filter(
+      ({ child, start }) => !start && !this.hasResult(child),
+    );
+    return running.length === 0 ? undefined : running.map(({ claim }) => claim);
+  }
+
+  hasResult(child: AnyActorRef): boolean {
+    return this.#family.hasResult(child);
   }
 
   /** Starts the attempt with this ticket, unless it was cancelled while the permit was in flight. */
@@ -79,7 +92,7 @@ export class InstanceAttempts implements AttemptHost {
       key === undefined && rate === undefined && limitName === undefined
         ? { ticket, pool, limit: concurrencyMax }
         : { ticket, pool: quotaNameOf(pool, key), limit: concurrencyMax, quota: { rate } };
-    this.#requests.set(ticket, { claim, start });
+    this.#requests.set(ticket, { child, claim, start });
     return () => void this.#requests.delete(ticket);
   }
 

@@ -83,7 +83,8 @@ export class Instance {
         clearTimeout: (cancel: Cancel) => cancel(),
       },
     });
-    for (const restored of family.complete(saved)) this.#saver.restore(restored);
+    for (const restored of family.complete(saved, 'saved' in source ? source.settled : undefined))
+      this.#saver.restore(restored);
     const timers = saved?.timers ?? [];
     // Timers resume first, so the deferred actions of a catch-up can cancel them.
     if (timers.length > 0) resumeTimersWith(this.#root, () => this.#ownTimers.resume(timers));
@@ -134,6 +135,11 @@ export class Instance {
 
   get hasRunningPromises(): boolean {
     return someRunning(this.#root, isPendingPromise);
+  }
+
+  /** Like {@link hasRunningPromises}, without those whose result is in the mailbox. */
+  get hasUnfinishedPromises(): boolean {
+    return someRunning(this.#root, (child) => isPendingPromise(child) && !this.#family.hasResult(child));
   }
 
   /** Whether any machine has processed an event since the instance was created. */
@@ -262,6 +268,10 @@ export class Instance {
 
   get claims(): Claim[] | undefined {
     return this.#gate.claims;
+  }
+
+  get runningClaims(): Claim[] | undefined {
+    return this.#gate.attempts.runningClaims;
   }
 
   /** Starts the attempt that was waiting for this permit. */

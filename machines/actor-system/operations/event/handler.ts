@@ -30,7 +30,7 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
     // An actor that is not loaded yet may turn out to be unreadable or done, so the reply has to wait.
     const isUnknown = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
     const needsReply =
-      kind === 'ask' || isUnknown || (parts.durability.waitsForStep && state !== 'backingOff');
+      kind === 'ask' || isUnknown || (parts.durability.waitsForStep && !(stops === 0 && actor!.isBlocked));
     const waiting = needsReply && (kind === 'send' || kind === 'ask') ? caller : undefined;
     return parts.intake.enqueue(actor!, operation, waiting, undefined, caller !== undefined);
   },
@@ -58,7 +58,7 @@ export function rejectEvent(
   const head = mailbox.at(0);
   const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;
   const queued = actor.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
-  const parked = waiting === undefined ? (actor.parked?.length ?? 0) : 0;
+  const parked = waiting === undefined || state === 'paused' ? (actor.parked?.length ?? 0) : 0;
   if (caller !== undefined && queued + parked >= mailboxMax)
     return waiting === undefined ? intake.reject(actor, operation, 'full') : 'full';
   return undefined;

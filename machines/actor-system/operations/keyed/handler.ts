@@ -3,7 +3,13 @@ import { rejectEvent } from '../event/handler.ts';
 import type { Handler } from '../handler.ts';
 
 export const keyed: Handler<'keyed'> = {
-  needs: { actor: true, inbox: 'ifMissing', key: ({ hash }) => hash },
+  needs: {
+    actor: true,
+    inbox: 'ifMissing',
+    key: ({ hash }) => hash,
+    // An earlier release that took the shard over would lose the outcome. It would leave the keys intact.
+    feature: ({ awaits }) => (awaits === 'acceptance' ? undefined : 'format8'),
+  },
   // A rejected event must leave its key free, and that decision needs the record of the actor.
   isPostponable: false,
 
@@ -18,7 +24,7 @@ export const keyed: Handler<'keyed'> = {
       : rejectEvent(eventOf(operation), actor, caller, parts);
     if (rejection !== undefined) return rejection;
     const { event, result } = keys.take(operation, caller);
-    const waitsForStep = durability.waitsForStep && event.kind === 'send' && actor!.state !== 'backingOff';
+    const waitsForStep = durability.waitsForStep && event.kind === 'send' && !actor!.isBlocked;
     return intake.enqueue(actor!, event, waitsForStep ? caller : undefined) ?? result;
   },
 };

@@ -6,7 +6,8 @@ export const read: Handler<'read'> = {
 
   accept(operation, actor, { caller }, { intake, runner }) {
     if (actor === undefined) return 'noActor';
-    const isBehindOthers = actor.mailbox.length > 0 && (actor.state !== 'unreadable' || actor.stops > 0);
+    const skipsMailbox = actor.staysPaused || (actor.state === 'unreadable' && actor.stops === 0);
+    const isBehindOthers = actor.mailbox.length > 0 && !skipsMailbox;
     const reply = isBehindOthers || actor.isUnparking ? undefined : runner.read(actor);
     return reply === undefined
       ? intake.enqueue(actor, operation, caller)

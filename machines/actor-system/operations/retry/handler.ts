@@ -8,11 +8,12 @@ export const retry: Handler<'retry'> = {
   needs: { actor: true, inbox: 'ifMissing' },
   isPostponable: false,
 
-  accept(operation, actor, { caller }, { intake, timeMs }) {
+  accept(operation, actor, { caller }, { intake, clock }) {
     if (actor?.exists !== true) return 'noActor';
+    if (actor.staysPaused) return 'notFailed';
     const state = actor.stops === 0 ? actor.state : undefined;
     if (state === 'unreadable') return intake.reply(caller!, { kind: 'failed', error: actor.result });
-    if (state === 'backingOff' && actor.record!.restartMs - timeMs() > RESTART_WAIT_MS_MAX)
+    if (state === 'backingOff' && actor.record!.restartMs - clock.timeMs() > RESTART_WAIT_MS_MAX)
       return 'restarting';
     return intake.enqueue(actor, operation, caller);
   },

@@ -12,8 +12,8 @@ export const subscribe: Handler<'subscribe'> = {
     const subscription = stream && streams.subscribe(stream, operation);
     if (subscription === undefined) return null;
     if (actor === undefined) streams.activate(subscription, { kind: 'absent' });
-    else if (actor.state === 'unreadable' && actor.stops === 0)
-      streams.activate(subscription, { kind: 'failed', error: actor.result! });
+    else if ((actor.state === 'unreadable' && actor.stops === 0) || (actor.staysPaused && actor.hasSnapshot))
+      streams.activate(subscription, firstChangeOf(actor));
     else mailboxes.append(actor, operation).subscription = subscription;
     return null;
   },

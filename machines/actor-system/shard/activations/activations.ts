@@ -2,15 +2,8 @@ import { FORMAT_4_INCARNATION } from '../../data/actor-record.ts';
 import { type Caller, callerPath } from '../../messages/addresses.ts';
 import type { Task } from '../../messages/executor-messages.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';
-import {
-  isForMachine,
-  isInput,
-  type MachineOperation,
-  type Operation,
-  roleOf,
-} from '../../messages/operations.ts';
+import { isBarrier, isForMachine, type MachineOperation, type Operation } from '../../messages/operations.ts';
 import type { EventOperation } from '../../operations/event/definition.ts';
-import { partiesOf } from '../../operations/input/definition.ts';
 import type { ShardClock } from '../clock.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Limiter } from '../limiter/limiter.ts';
@@ -22,9 +15,10 @@ import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import { LoadHazards } from './load-hazards.ts';
 import { Loads } from './loads.ts';
+import { sendersIn, settledIn } from './queued-inputs.ts';
 import type { RecordingFor } from './recordings.ts';
 
-const RESUME_INTERVAL_MS = 100;
+const THROTTLE_CHECK_MS = 100;
 
 export interface ActivationsOptions {
   readonly executors: Executors;
@@ -43,8 +37,8 @@ export class Activations {
   readonly hazards: LoadHazards = new LoadHazards();
   readonly #byActivation = new Map<number, ManagedActor>();
   /** Actors whose next `ask` or read is waiting for its caller to receive earlier replies. */
-  readonly #paused = new Set<ManagedActor>();
-  #isResumeScheduled = false;
+  readonly #throttled = new Set<ManagedActor>();
+  #isCheckScheduled = false;
 
   constructor(options: ActivationsOptions) {
     this.#options = options;
@@ -71,6 +65,7 @@ export class Activations {
     actor.activation = activation;
     actor.loadMs = this.#options.clock.timeMs();
     actor.dispatched = 0;
+    actor.executorPause = undefined;
     this.loads.add(actor);
     const isObserved = streams.isObserved(name);
     const refusal = this.hazards.refusalFor(actor);
@@ -80,6 +75,7 @@ export class Activations {
       snapshot: snapshot?.bytes,
       lastChild,
       senders: sendersIn(actor),
+      settled: settledIn(actor),
       ...retryPartsOf(actor),
       previous,
       isObserved,
@@ -105,6 +101,22 @@ export class Activations {
     this.#options.executors.assign(key, { kind: 'receipt', activation, sequence: NO_ENTRY });
   }
 
+  /** Asks the executor to start no further attempt. It responds with a `paused` report. */
+  pause(actor: ManagedActor, { sequence }: Entry): void {
+    if (actor.executorPause !== undefined) return;
+    actor.executorPause = 'requested';
+    this.#options.executors.assign(actor.key, { kind: 'pause', activation: actor.activation!, sequence });
+  }
+
+  resume(actor: ManagedActor): void {
+    actor.executorPause = undefined;
+    this.#options.executors.assign(actor.key, {
+      kind: 'resume',
+      activation: actor.activation!,
+      sequence: NO_ENTRY,
+    });
+  }
+
   stop({ key, activation, mailbox }: ManagedActor): void {
     this.#options.executors.assign(key, {
       kind: 'stop',
@@ -121,11 +133,11 @@ export class Activations {
     const { executors, streams, probation } = this.#options;
     const { mailbox, key, name } = actor;
     const activation = actor.activation!;
-    if (actor.parked !== undefined || probation?.holds(actor)) return;
+    if (actor.parked !== undefined || actor.isPaused || probation?.holds(actor)) return;
     for (; actor.dispatched < mailbox.length; actor.dispatched++) {
       const entry = mailbox.at(actor.dispatched)!;
       const { sequence, operation, producer, poison, incarnation, afterTimersMs, childFloor } = entry;
-      if (roleOf(operation) === 'barrier' || poison !== undefined) return;
+      if (isBarrier(operation) || poison !== undefined) return;
       if (isRepeatedRequest(operation)) return;
       if (this.mustWait(actor, entry)) return;
       if (!isForMachine(operation)) continue;
@@ -149,35 +161,28 @@ export class Activations {
   }
 
   /**
-   * Pauses the actor and returns true if the reply to the entry may be as large as the snapshot, and its
+   * Throttles the actor and returns true if the reply to the entry may be as large as the snapshot, and its
    * caller has too many earlier replies outstanding.
    */
   mustWait(actor: ManagedActor, { operation: { kind }, caller, retry }: Entry): boolean {
     if ((kind !== 'ask' && kind !== 'read') || caller === undefined || retry !== undefined) return false;
     if (this.#options.replies.reserve(caller, actor.record!.snapshot?.byteLength ?? 0)) return false;
-    this.#paused.add(actor);
+    this.#throttled.add(actor);
     return true;
   }
 
-  /** Resumes paused actors whose callers have caught up or gone silent. Called on every turn. */
-  resume(advance: (actor: ManagedActor) => void): void {
-    if (this.#paused.size === 0) return;
-    const paused = [...this.#paused];
-    this.#paused.clear();
-    for (const actor of paused) if (actor.state === 'loading' || actor.state === 'running') advance(actor);
-    if (this.#isResumeScheduled) return;
-    this.#isResumeScheduled = true;
-    this.#options.clock.after(RESUME_INTERVAL_MS, () => {
-      this.#isResumeScheduled = false;
+  /** Advances the throttled actors whose callers have caught up or gone silent. Called on every turn. */
+  advanceThrottled(advance: (actor: ManagedActor) => void): void {
+    if (this.#throttled.size === 0) return;
+    const throttled = [...this.#throttled];
+    this.#throttled.clear();
+    for (const actor of throttled) if (actor.state === 'loading' || actor.state === 'running') advance(actor);
+    if (this.#isCheckScheduled) return;
+    this.#isCheckScheduled = true;
+    this.#options.clock.after(THROTTLE_CHECK_MS, () => {
+      this.#isCheckScheduled = false;
     });
   }
-}
-
-function sendersIn({ mailbox }: ManagedActor): number[] | undefined {
-  const senders = mailbox
-    .slice(0)
-    .flatMap(({ operation }) => (isInput(operation) && partiesOf(operation).sender) || []);
-  return senders.length === 0 ? undefined : senders;
 }
 
 export function isRepeatedRequest(

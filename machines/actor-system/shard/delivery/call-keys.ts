@@ -13,15 +13,11 @@ import type { Reply, Result } from '../../messages/client-messages.ts';
 import { detached, type Operation, withTrace } from '../../messages/operations.ts';
 import { type EndOperation, type EventOperation, isReopening } from '../../operations/event/definition.ts';
 import type { KeyedOperation } from '../../operations/keyed/definition.ts';
-import type { ShardBackend } from '../backend.ts';
 import type { Notices } from '../responses/notices.ts';
 import { type Replies, replyOf } from '../responses/replies.ts';
 import type { Directory } from '../state/directory.ts';
 import { type KeyStore, type KeyTime, keyTimesIn } from '../storage/key-records.ts';
 import { Sweeper, type SweeperOptions } from '../storage/sweeper.ts';
-
-/** A shard that has just started learns within this time whether all members are upgraded. */
-const UPGRADE_CHECK_MS = 5000;
 
 export interface CallKeysOptions extends SweeperOptions {
   readonly keyRecords: KeyStore;
@@ -29,7 +25,6 @@ export interface CallKeysOptions extends SweeperOptions {
   readonly replies: Replies;
   readonly notices: Notices;
   readonly outgoing: Queue<Operation>;
-  readonly isUpgraded: ShardBackend['isUpgraded'];
   readonly keysMs: number;
 }
 
@@ -45,12 +40,10 @@ export interface CallKeysOptions extends SweeperOptions {
 export class CallKeys {
   readonly #options: CallKeysOptions;
   readonly #sweeper: Sweeper<KeyTime> | undefined;
-  readonly #startMs: number;
 
   constructor(options: CallKeysOptions) {
-    const { keyRecords, reads, clock, keysMs } = options;
+    const { keyRecords, reads, keysMs } = options;
     this.#options = options;
-    this.#startMs = clock.now();
     if (keysMs === Number.POSITIVE_INFINITY) return;
     this.#sweeper = new Sweeper<KeyTime>(options, {
       keptMs: keysMs,
@@ -67,23 +60,13 @@ export class CallKeys {
     if (hash !== undefined) this.#options.keyRecords.probe(hash);
   }
 
-  /** Returns whether it is too early to accept or reject an operation. Its sender repeats it. */
-  isTooEarly(operation: Operation): boolean {
-    return (
-      operation.kind === 'keyed' &&
-      this.#needsUpgrade(operation) &&
-      this.#options.clock.now() < this.#startMs + UPGRADE_CHECK_MS
-    );
-  }
-
   /** Returns the result of a call, or undefined if its key is free and its event should be queued. */
   check(operation: KeyedOperation, caller: Caller | undefined): Result | undefined {
     const { hash, digest, awaits, isRepeated } = operation;
     const record = this.#find(hash);
     if (record === undefined) {
       if (isRepeated) return 'keyExpired';
-      if (this.#options.keyRecords.isFull) return 'keysFull';
-      return this.#needsUpgrade(operation) ? 'notUpgraded' : undefined;
+      return this.#options.keyRecords.isFull ? 'keysFull' : undefined;
     }
     if (record.digest !== digest) {
       if (caller === undefined) this.#options.notices.deadLetter(eventOf(operation), 'conflict');
@@ -128,11 +111,6 @@ export class CallKeys {
       keyRecords.set(address.hash, { ...record, reply: undefined }, record.sinceMs);
     // The key has expired while its actor was failed.
     else outgoing.push({ kind: 'unwatch', machine, id, watcher: { machine, id, path: keyPath(address) } });
-  }
-
-  /** An earlier release that took the shard over would lose the outcome. It would leave the keys intact. */
-  #needsUpgrade({ awaits }: KeyedOperation): boolean {
-    return awaits !== 'acceptance' && !this.#options.isUpgraded();
   }
 
   #resultOf(hash: string, { awaits, reply }: KeyRecord, caller: Caller | undefined): Result {

@@ -1,10 +1,12 @@
 import type { Caller } from '../../messages/addresses.ts';
 import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
 import type { Reply, Result } from '../../messages/client-messages.ts';
+import type { Feature } from '../../messages/features.ts';
 import { isEvent, type Kind, type Operation } from '../../messages/operations.ts';
 import type { InputOperation } from '../../operations/input/definition.ts';
 import type { Activations } from '../activations/activations.ts';
 import type { ShardBackend } from '../backend.ts';
+import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
@@ -22,6 +24,9 @@ const LOADING_BYTES_MAX = 32 * 1024 * 1024;
 /** A crowded shard loads this many actors per turn for the operations of other actors, and postpones the rest. */
 const CROWDED_LOADS_MAX = 16;
 
+/** A shard that has just started learns within this time what the running members support. */
+const FEATURE_CHECK_MS = 5000;
+
 /** Who has sent an operation. Operations from actors have neither. */
 export interface Call {
   readonly caller: Caller | undefined;
@@ -38,6 +43,8 @@ export interface Acceptor<Op> {
     key?(operation: Op): string | undefined;
     /** When the operations that were committed to the inbox earlier must come first. They may start the actor. */
     readonly inbox: 'always' | 'ifMissing' | 'never';
+    /** Returns the feature that every process which may own the shard must have. Otherwise, the call is rejected. */
+    feature?(operation: Op): Feature | undefined;
   };
   /** Whether a crowded shard may queue the operation without calling `accept`, if another actor has sent it. */
   readonly isPostponable: boolean;
@@ -60,7 +67,8 @@ export interface IntakeOptions {
   readonly executors: Executors;
   readonly replies: Replies;
   readonly streams: Streams;
-  readonly timeMs: () => number;
+  readonly clock: ShardClock;
+  readonly supports: ShardBackend['supports'];
   readonly mailboxMax: number;
   readonly durability: Durability;
   readonly fitsKey: ShardBackend['fitsKey'];
@@ -71,11 +79,13 @@ export interface IntakeOptions {
 /** Passes each arriving operation to its handler, and provides the steps that handlers share. */
 export class Intake {
   readonly #options: IntakeParts;
+  readonly #startMs: number;
   #incarnations = 0;
   #crowdedLoads = 0;
 
   constructor(options: IntakeOptions) {
     this.#options = { ...options, intake: this };
+    this.#startMs = options.clock.now();
   }
 
   get isLoadingTooMuch(): boolean {
@@ -102,6 +112,12 @@ export class Intake {
     });
   }
 
+  /** Returns whether it is too early to accept or reject an operation. Its sender repeats it. */
+  isTooEarly(operation: Operation): boolean {
+    const isUnknown = this.#isSupported(operation) === undefined;
+    return isUnknown && this.#options.clock.now() < this.#startMs + FEATURE_CHECK_MS;
+  }
+
   /** Accepts an operation from a client or from another actor. Operations from actors have no `caller`. */
   accept(operation: Operation, caller?: Caller, openStream?: Call['openStream']): Result {
     const parts = this.#options;
@@ -110,6 +126,7 @@ export class Intake {
     const call = { caller, openStream };
     const intercepted = handler.intercept?.(operation, call, parts);
     if (intercepted !== undefined) return intercepted;
+    if (!this.#isSupported(operation)) return 'notUpgraded';
     const key = keyOf(operation);
     const needsActor = handler.needs.actor && fitsKey(key);
     if (needsActor && handler.isPostponable && caller === undefined && this.#postpone(key, operation))
@@ -141,12 +158,17 @@ export class Intake {
     this.#crowdedLoads = 0;
   }
 
+  #isSupported(operation: Operation): boolean | undefined {
+    const feature = this.#options.handlers[operation.kind].needs.feature?.(operation);
+    return feature === undefined || this.#options.supports(feature);
+  }
+
   /**
    * Keeps a burst of starts or events from loading all their actors at once. Their senders cannot be slowed down, because
    * one step may have sent them all. Returns false if the operation must be accepted as usual.
    */
   #postpone(key: ActorKey, operation: Operation): boolean {
-    const { directory, mailboxes, activations, timeMs } = this.#options;
+    const { directory, mailboxes, activations, clock } = this.#options;
     const { loads } = activations;
     if (!(loads.isFull || directory.isFull) || directory.inMemory(key) !== undefined) return false;
     const { kind } = operation;
@@ -154,7 +176,7 @@ export class Intake {
     if (!this.isLoadingTooMuch && this.#crowdedLoads++ < CROWDED_LOADS_MAX) return false;
     const exists = directory.has(key);
     if (kind !== 'start' && exists)
-      mailboxes.postpone(operation, { afterTimersMs: isEvent(operation) ? timeMs() : undefined });
+      mailboxes.postpone(operation, { afterTimersMs: isEvent(operation) ? clock.timeMs() : undefined });
     if (kind === 'start' && !exists) mailboxes.postpone(operation, { incarnation: this.nextIncarnation() });
     return kind === 'start' || exists;
   }
@@ -189,9 +211,9 @@ export class Intake {
    * step starts is never due before that time, so the order is the same if the steps are repeated after a crash.
    */
   #afterTimersMs({ state, record, loadMs }: ManagedActor): number | undefined {
-    const { durability, timeMs } = this.#options;
+    const { durability, clock } = this.#options;
     if (!durability.evicts || record?.snapshot === undefined) return undefined;
-    if (state === 'evicted' || state === 'unreadable') return timeMs();
+    if (state === 'evicted' || state === 'unreadable' || record.isPaused) return clock.timeMs();
     const mayBeOverdue = state === 'loading' || (state === 'running' && (record.dueMs ?? loadMs) < loadMs);
     return mayBeOverdue ? loadMs : undefined;
   }

@@ -20,13 +20,11 @@ import type { Streams } from '../responses/streams.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
-import type { CallKeys } from './call-keys.ts';
 import type { Intake } from './intake.ts';
 import { peerSessionOf, Sessions } from './sessions.ts';
 
 export interface SendersOptions {
   readonly intake: Intake;
-  readonly keys: CallKeys;
   readonly entries: MailboxEntries;
   readonly replies: Replies;
   readonly streams: Streams;
@@ -87,10 +85,10 @@ export class Senders {
   }
 
   submit(message: Received<Submit>): void {
-    const { transaction, intake, keys, entries, replies, streams } = this.#options;
+    const { transaction, intake, entries, replies, streams } = this.#options;
     const { session, first, acknowledged, stream, received, awaiting, from } = message;
     const operations = message.operations.map(OPERATION.decode);
-    if (operations.some((operation) => keys.isTooEarly(operation))) return;
+    if (operations.some((operation) => intake.isTooEarly(operation))) return;
     const openStream = () => streams.open(session, stream, from);
     let tentative = 0;
     const applied = this.#clients.apply(session, { first, acknowledged, operations }, (operation, number) => {

@@ -136,21 +136,21 @@ export class Deploys {
     }
   }
 
-  /** Loads actors a few at a time, and calls `loaded` for each as soon as its load has ended. Failed actors are only checked. */
+  /** Loads actors a few at a time, and calls `loaded` for each as soon as its load has ended. Failed and paused actors are only checked. */
   *#load(
     machine: string,
     ids: readonly string[],
     loaded?: (key: ActorKey, isStranded: boolean) => void,
   ): Work {
     const { directory, runner, loads, reindex, stranded } = this.#options;
-    const failed: string[] = [];
+    const halted: string[] = [];
     const loading = new Set<ManagedActor>();
     const settle = (actor: ManagedActor): void => {
       // An actor is also in this state if its executor crashed while loading it.
       if (actor.state === 'evicted') runner.advance(actor);
       if (actor.state === 'loading' || actor.isUnparking) return;
       loading.delete(actor);
-      if (actor.state === 'failed') failed.push(idOf(actor.key));
+      if (actor.state === 'failed' || actor.state === 'paused') halted.push(idOf(actor.key));
       else loaded?.(actor.key, actor.state === 'unreadable');
     };
     for (const [position, id] of ids.entries()) {
@@ -174,7 +174,7 @@ export class Deploys {
       yield;
       loading.forEach(settle);
     }
-    yield* reindex.checkFailed(machine, failed, (key, fits) => {
+    yield* reindex.checkHalted(machine, halted, (key, fits) => {
       if (!fits) stranded.mark(key);
       loaded?.(key, !fits);
     });

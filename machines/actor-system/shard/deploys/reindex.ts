@@ -41,7 +41,7 @@ export interface ReindexOptions {
   readonly machines: MachineRecords;
   readonly records: ActorRecords;
   readonly reads: Reads;
-  readonly isUpgraded: ShardBackend['isUpgraded'];
+  readonly supports: ShardBackend['supports'];
 }
 
 /**
@@ -85,10 +85,10 @@ export class Reindex {
   }
 
   /**
-   * Finds out whether the snapshots of failed actors fit the code. Only a retry loads such an actor, but an executor
-   * returns no terms for a snapshot that it cannot read.
+   * Finds out whether the snapshots of failed or paused actors fit the code. Such an actor must not be loaded, but an
+   * executor returns no terms for a snapshot that it cannot read.
    */
-  *checkFailed(
+  *checkHalted(
     machine: string,
     ids: readonly string[],
     checked: (key: ActorKey, fits: boolean) => void,
@@ -109,7 +109,7 @@ export class Reindex {
       for (const [offset, { key, incarnation, terms }] of jobs.entries()) {
         while (!background.canFind(machine, ids, first + offset)) yield;
         const record = directory.recordOf(key);
-        if (record?.incarnation === incarnation && record.error !== undefined)
+        if (record?.incarnation === incarnation && (record.error !== undefined || record.isPaused))
           checked(key, terms !== undefined);
       }
     }
@@ -147,8 +147,8 @@ export class Reindex {
 
   /** A shard of an earlier release would leave the records of terms behind. The pass that follows covers all actors. */
   #waitsForUpgrade(machine: string): boolean {
-    const { machines, isUpgraded } = this.#options;
-    this.#isUpgraded ||= isUpgraded();
+    const { machines, supports } = this.#options;
+    this.#isUpgraded ||= supports('format8') === true;
     if (this.#isUpgraded) return false;
     const pass = machines.attributesOf(machine)?.pass;
     return pass !== undefined && pass.afterId === undefined;

@@ -3,6 +3,7 @@ import type { Reply } from '../../messages/client-messages.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import {
   detached,
+  isBarrier,
   isEvent,
   isForMachine,
   type Kind,
@@ -29,8 +30,8 @@ type DiscardReason = Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected' | '
 /** The second half of an operation's handler: what happens when the operation reaches the head of its mailbox. */
 export interface Processor<Op> {
   /**
-   * An observer has left the mailbox, and is finished afterwards. A barrier is still at its head, and is passed again
-   * until it calls `Runner.complete`. Neither is passed while the actor is loading or stopping.
+   * An observer has left the mailbox, and is finished afterwards. A barrier is still in it, and is passed again
+   * at each `Runner.advance` until it calls `Runner.complete`. Neither is passed while the actor is loading or stopping.
    */
   process(operation: Op, actor: ManagedActor, parts: RunnerParts, entry: Entry): void;
 }
@@ -71,14 +72,17 @@ export class Runner {
   }
 
   /**
-   * Sets the lifecycle state of an evicted actor if its record shows that it is absent, failed or waiting for
-   * a restart.
+   * Sets the lifecycle state of an evicted actor if its record shows that it is absent, failed, paused or waiting
+   * for a restart.
    */
   classify(actor: ManagedActor): void {
     const { state, record } = actor;
+    // A promise has made the actor fail after it was paused.
+    if (state === 'backingOff' && actor.isPaused) this.change(actor, 'pause');
     if (state !== 'evicted') return;
     if (record === undefined) this.change(actor, 'missing');
     else if (record.error !== undefined) this.change(actor, 'foundFailed');
+    else if (record.isPaused) this.change(actor, 'pause');
     else if (record.restartMs > this.#options.clock.timeMs()) this.change(actor, 'backOff');
   }
 
@@ -90,14 +94,16 @@ export class Runner {
     this.classify(actor);
     if (actor.parked === undefined || this.#options.mailboxes.unpark(actor, () => this.advance(actor)))
       this.#process(actor);
-    const isAtExecutor = actor.state === 'loading' || actor.state === 'running' || actor.state === 'stopping';
+    const { state, isPaused } = actor;
+    const isAtExecutor = state === 'loading' || (state === 'running' && !isPaused) || state === 'stopping';
     if (isAtExecutor && actor.mailbox.length > 0) this.busy.add(actor);
     else this.busy.delete(actor);
   }
 
-  /** Removes the first entry from the mailbox and replies to its caller. */
-  complete(actor: ManagedActor, reply: Reply): Entry {
-    const entry = actor.shift();
+  /** Removes an entry from the mailbox and replies to its caller. Only a control entry need not be the first. */
+  complete(actor: ManagedActor, reply: Reply, entry: Entry = actor.mailbox.at(0)!): Entry {
+    if (entry === actor.mailbox.at(0)) actor.shift();
+    else actor.rearrange((entries) => entries.filter((other) => other !== entry));
     this.#options.mailboxes.finish(entry, reply);
     // A poisoned entry was never delivered, so the instance is still running.
     if (entry.poison !== undefined) this.#options.activations.deactivate(actor);
@@ -133,17 +139,17 @@ export class Runner {
   rejectWaiting(actor: ManagedActor): void {
     const head = actor.mailbox.at(0);
     if (head?.operation.kind === 'start') this.#options.mailboxes.acknowledge(head);
-    const entries = Array.from({ length: actor.mailbox.length }, () => actor.shift());
-    const { exists } = actor;
-    let isBeforeStop = true;
-    for (const entry of entries) {
-      const { operation, caller, subscription } = entry;
-      isBeforeStop &&= !isStop(entry);
-      if (!isBeforeStop || (caller === undefined && subscription === undefined)) actor.push(entry);
-      else if (roleOf(operation) === 'observer') this.#observe(actor, entry);
+    for (const entry of actor.extract(isStop, (entry) => isAwaited(entry) && !isControl(entry)))
+      if (roleOf(entry.operation) === 'observer') this.#observe(actor, entry);
       else this.#options.mailboxes.finish(entry, { kind: 'failed', error: actor.result });
-    }
-    actor.exists = exists;
+  }
+
+  /** Responds to the callers that need not wait until a paused actor is resumed. */
+  releaseCallers(actor: ManagedActor): void {
+    this.#options.mailboxes.acknowledgeSends(actor);
+    const isReader = (entry: Entry): boolean =>
+      actor.hasSnapshot && isAwaited(entry) && roleOf(entry.operation) === 'observer' && !entry.retry;
+    for (const entry of actor.extract(isStopOrControl, isReader)) this.#observe(actor, entry);
   }
 
   /** Returns the reply to a read, or undefined if the actor must be loaded first. */
@@ -151,35 +157,36 @@ export class Runner {
     const { state, result } = actor;
     if (state === 'absent') return { kind: 'noActor' };
     if (state === 'unreadable') return { kind: 'failed', error: result };
-    const isKnown = state === 'running' || state === 'done' || state === 'failed';
+    const isKnown =
+      state === 'running' ||
+      state === 'done' ||
+      state === 'failed' ||
+      (state === 'paused' && actor.hasSnapshot);
     return isKnown ? snapshotReplyOf(actor) : undefined;
   }
 
   #process(actor: ManagedActor): void {
     const { directory, mailboxes, activations, durability } = this.#options;
-    if (actor.state === 'evicted') this.change(actor, isStop(actor.mailbox.at(0)) ? 'stop' : 'load');
-    while (actor.mailbox.length > 0 && this.#handleHead(actor, actor.mailbox.at(0)!));
+    const head = actor.mailbox.at(0);
+    const staysEvicted = head?.operation.kind === 'pause' && actor.summary?.status === 'active';
+    if (actor.state === 'evicted' && !staysEvicted) this.change(actor, isStop(head) ? 'stop' : 'load');
+    while (actor.mailbox.length > 0 && this.#handle(actor, nextEntryOf(actor)));
     if (actor.state === 'loading' || actor.state === 'running') activations.dispatch(actor);
-    else if (actor.state === 'unreadable') mailboxes.park(actor);
     else if (actor.state === 'absent' && !durability.evicts) directory.forget(actor);
+    else mailboxes.park(actor);
   }
 
-  /**
-   * Handles the first entry of the mailbox if possible. Returns whether the mailbox or the lifecycle state
-   * changed.
-   */
-  #handleHead(actor: ManagedActor, head: Entry): boolean {
-    const { state } = actor;
+  /** Handles the next entry of the mailbox if possible. Returns whether the mailbox or the actor's state changed. */
+  #handle(actor: ManagedActor, head: Entry): boolean {
+    const { state, isPaused, mailbox } = actor;
     const { operation } = head;
     if (state === 'loading' || state === 'stopping') return false;
-    if (roleOf(operation) === 'barrier') {
+    if (isBarrier(operation)) {
+      const { length } = mailbox;
       this.#callHandler(actor, head);
-      // The mailbox would be processed forever.
-      if (actor.state === state && actor.mailbox.at(0) === head)
-        throw new Error(
-          `the handler of '${operation.kind}' must complete its entry, or change the actor's state`,
-        );
-    } else if (state === 'backingOff' || state === 'unreadable') {
+      return actor.state !== state || actor.isPaused !== isPaused || mailbox.length < length;
+    }
+    if (actor.isBlocked) {
       // A queued `stop` does not wait for an actor that may never process its mailbox.
       if (actor.stops === 0) return false;
       if (isForMachine(operation)) this.discard(actor, 'stopped');
@@ -227,8 +234,16 @@ export class Runner {
         activations.activate(actor);
         return;
       case 'deactivate':
-        // An actor that is never evicted keeps the values that its snapshot lacks, also for a retry.
-        if (durability.evicts || actor.state !== 'failed') activations.deactivate(actor);
+        // An actor that is never evicted keeps the values that its snapshot lacks, also for a retry or a restart.
+        if (durability.evicts || (actor.state !== 'failed' && actor.state !== 'paused'))
+          activations.deactivate(actor);
+        return;
+      case 'settlePause':
+        actor.result = undefined;
+        // A failure since the pause has set a due time, and an earlier release may have changed the index.
+        if (actor.record!.dueMs !== undefined || actor.summary?.status !== 'paused')
+          directory.setPaused(actor, true);
+        this.releaseCallers(actor);
         return;
       case 'acknowledgeLoaded':
         if (!durability.waitsForStep) mailboxes.acknowledgeSends(actor);
@@ -261,6 +276,25 @@ export class Runner {
         action satisfies never;
     }
   }
+}
+
+/** Returns the first entry of a mailbox, or a control entry that overtakes it. Nothing overtakes a `stop`. */
+function nextEntryOf(actor: ManagedActor): Entry {
+  const next =
+    actor.controls > 0 && actor.isBlocked ? actor.mailbox.slice(0).find(isStopOrControl) : undefined;
+  return next !== undefined && isControl(next) ? next : actor.mailbox.at(0)!;
+}
+
+function isAwaited({ caller, subscription }: Entry): boolean {
+  return caller !== undefined || subscription !== undefined;
+}
+
+function isControl({ operation }: Entry): boolean {
+  return roleOf(operation) === 'control';
+}
+
+function isStopOrControl(entry: Entry): boolean {
+  return isStop(entry) || isControl(entry);
 }
 
 function isStop(entry: Entry | undefined): boolean {

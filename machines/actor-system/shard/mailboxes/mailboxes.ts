@@ -3,7 +3,7 @@ import { rejectionOf } from '../../api/responses.ts';
 import type { StoredEntry } from '../../data/stored-entry.ts';
 import { keyOf } from '../../messages/addresses.ts';
 import type { Reply } from '../../messages/client-messages.ts';
-import { detached, isReadOnly, keyPathOf, type Operation } from '../../messages/operations.ts';
+import { detached, isReadOnly, type Kind, keyPathOf, type Operation } from '../../messages/operations.ts';
 import type { EventOperation, NoResponse } from '../../operations/event/definition.ts';
 import type { Durability } from '../durability.ts';
 import type { Replies } from '../responses/replies.ts';
@@ -11,6 +11,8 @@ import type { Entry, MailboxEntries } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
+
+const AWAIT_STORAGE: ReadonlySet<Kind> = new Set(['send', 'start', 'resume']);
 
 export interface MailboxesOptions {
   readonly entries: MailboxEntries;
@@ -50,7 +52,8 @@ export class Mailboxes {
    * recurs after a crash has lost it.
    */
   offer(actor: ManagedActor, operation: Operation, details?: Partial<StoredEntry>): Entry {
-    const isTentative = this.#options.durability.stores && actor.state === 'running' && actor.stops === 0;
+    const isTentative =
+      this.#options.durability.stores && actor.state === 'running' && actor.stops === 0 && !actor.isPaused;
     return isTentative
       ? this.#create(actor, detached(operation), details)
       : this.store(actor, operation, details);
@@ -94,8 +97,7 @@ export class Mailboxes {
   acknowledgeSends({ mailbox }: ManagedActor): void {
     if (mailbox.length === 0) return;
     for (const entry of mailbox)
-      if ((entry.operation.kind === 'send' || entry.operation.kind === 'start') && entry.retry === undefined)
-        this.acknowledge(entry);
+      if (AWAIT_STORAGE.has(entry.operation.kind) && entry.retry === undefined) this.acknowledge(entry);
   }
 
   acknowledge(entry: Entry): void {
@@ -108,17 +110,18 @@ export class Mailboxes {
   }
 
   /**
-   * Moves the entries of an unreadable actor out of memory once they are on disk. Other actors can send to such an
-   * actor for as long as it stays unreadable, so only the sequence numbers are kept.
+   * Moves the entries of an unreadable or paused actor out of memory once they are on disk. Other actors can send to
+   * such an actor for as long as it stays so, and therefore only the sequence numbers are kept.
    */
   park(actor: ManagedActor): void {
     const { durability, entries, transaction } = this.#options;
-    if (!durability.stores || actor.mailbox.length === 0 || this.#parking.has(actor)) return;
+    if (!durability.stores || !isParkable(actor) || actor.mailbox.length === 0 || this.#parking.has(actor))
+      return;
     const { last } = entries;
     this.#parking.add(actor);
     transaction.afterDurable(() => {
       this.#parking.delete(actor);
-      if (actor.state !== 'unreadable' || actor.isUnparking) return;
+      if (!isParkable(actor) || actor.isUnparking) return;
       while (actor.mailbox.length > 0 && actor.mailbox.at(0)!.sequence <= last) {
         actor.parked ??= [];
         actor.parked.push(actor.shift().sequence);
@@ -134,11 +137,10 @@ export class Mailboxes {
   unpark(actor: ManagedActor, resume: () => void): boolean {
     const { entries, reads } = this.#options;
     if (actor.isUnparking) return false;
-    const { state, stops, parked, exists, record } = actor;
+    const { state, stops, controls, parked } = actor;
     // An actor without a snapshot needs its `start` entry to finish loading.
-    const isUndecided = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
-    const mayBeUnreadable = isUndecided || state === 'unreadable';
-    if (parked === undefined || (mayBeUnreadable && stops === 0)) return true;
+    const isUndecided = (state === 'evicted' || state === 'loading') && actor.hasSnapshot;
+    if (parked === undefined || ((isUndecided || isParkable(actor)) && stops + controls === 0)) return true;
     const probe = (): void => entries.probe(parked);
     if (!reads.isReady(probe)) {
       actor.isUnparking = true;
@@ -148,11 +150,8 @@ export class Mailboxes {
       });
       return false;
     }
-    const later = Array.from({ length: actor.mailbox.length }, () => actor.shift());
-    for (const entry of entries.read(parked)) actor.push(entry);
-    for (const entry of later) actor.push(entry);
+    actor.rearrange((later) => [...entries.read(parked), ...later]);
     actor.parked = undefined;
-    actor.exists = exists;
     return true;
   }
 
@@ -166,6 +165,11 @@ export class Mailboxes {
     if (caller !== undefined) this.#options.replies.expect(caller);
     return entry;
   }
+}
+
+/** Subscriptions are not stored, and wait in the mailbox of a paused actor that has no snapshot. */
+function isParkable({ state, hasSnapshot }: ManagedActor): boolean {
+  return state === 'unreadable' || (state === 'paused' && hasSnapshot);
 }
 
 /** Returns the operation that reports whether an event was processed, in the form of an empty response or a rejection. */

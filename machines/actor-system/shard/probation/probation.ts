@@ -188,6 +188,7 @@ export class Probation {
       isPending: () =>
         actor.activation === activation &&
         (actor.state === 'loading' || actor.state === 'running') &&
+        !actor.isPaused &&
         isPendingIn(actor, last.sequence),
       giveUp: () => poison(actor, entry),
     });

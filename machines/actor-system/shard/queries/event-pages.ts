@@ -8,7 +8,7 @@ import {
   PACKED_EMIT,
   type PackedEmit,
 } from '../../messages/emitted-events.ts';
-import type { ActorStatus } from '../../messages/summary.ts';
+import { type ActorStatus, actorStatusOf } from '../../messages/summary.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
@@ -79,12 +79,18 @@ export class EventPages {
     const actor = directory.inMemory(key);
     if (actor !== undefined) {
       const { record, summary } = actor;
-      return record && { emitted: record.emitted, error: record.error, status: summary?.status };
+      return (
+        record && {
+          emitted: record.emitted,
+          error: record.error,
+          status: summary && actorStatusOf(summary.status),
+        }
+      );
     }
     if (!fitsKey(key)) return undefined;
-    const status = records.summary(key)?.status;
+    const summary = records.summary(key);
     const outline = readOutline(journal.settled ?? journal, key);
-    return outline && { ...outline, status };
+    return outline && { ...outline, status: summary && actorStatusOf(summary.status) };
   }
 
   #eventAt(key: ActorKey, { tail, last }: EventLog, offset: number): PackedEmit {

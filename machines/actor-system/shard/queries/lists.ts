@@ -48,7 +48,8 @@ export class Lists {
     const { directory, records } = this.#options;
     if (this.#isMissing(machineOf(key))) return true;
     const state = directory.inMemory(key)?.state ?? 'evicted';
-    if (state === 'evicted' || state === 'failed') return records.strandedIn(key) !== undefined;
+    if (state === 'evicted' || state === 'failed' || state === 'paused')
+      return records.strandedIn(key) !== undefined;
     return state === 'unreadable';
   };
 

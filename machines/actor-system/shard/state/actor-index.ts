@@ -2,9 +2,9 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { readTable, remove, TABLES, type Writes } from '../../data/records.ts';
 import { type ActorKey, idOf, machineOf, uniqueName } from '../../messages/addresses.ts';
 import {
-  type ActorStatus,
   GROUP_COUNT,
   groupMatcher,
+  type IndexStatus,
   type StateText,
   type Summary,
   type SummaryFilter,
@@ -62,7 +62,7 @@ export class ActorIndex {
     return [...this.#groups.values()].filter(({ machine, status, state }) => matches(machine, status, state));
   }
 
-  update(actor: ManagedActor, status: ActorStatus, state: StateText, enteredAt?: number): void {
+  update(actor: ManagedActor, status: IndexStatus, state: StateText, enteredAt?: number): void {
     const before = actor.summary;
     if (before?.status === status && before.state === state) return;
     // An actor never moves backwards in time, so a listing in time order cannot pass it unnoticed.
@@ -94,7 +94,7 @@ export class ActorIndex {
       change.group = group;
     }
     this.#transaction.require();
-    if (after !== undefined && after.status !== 'active') this.onEnded?.(key, after);
+    if (after?.status === 'done' || after?.status === 'error') this.onEnded?.(key, after);
   }
 
   /** Like {@link replace}, for two summaries that differ only in their terms. */
@@ -159,6 +159,6 @@ export class ActorIndex {
   }
 }
 
-function groupName(machine: string, status: ActorStatus, state: StateText): string {
+function groupName(machine: string, status: IndexStatus, state: StateText): string {
   return `${status} ${machine.length} ${machine}${state}`;
 }

@@ -14,6 +14,8 @@ export type LifecycleEvent =
   | 'fail'
   | 'foundFailed'
   | 'retry'
+  /** The actor is paused, and has no running promise. */
+  | 'pause'
   | 'stop'
   | 'stopped'
   | 'executorEnded'
@@ -24,6 +26,7 @@ export type LifecycleAction =
   | 'deactivate'
   | 'acknowledgeLoaded'
   | 'acknowledgeSends'
+  | 'settlePause'
   | 'scheduleRestart'
   | 'cancelRestart'
   | 'stopInstance'
@@ -59,6 +62,7 @@ export const actorLifecycle: Statechart<
         load: 'loading',
         backOff: 'backingOff',
         foundFailed: 'failed',
+        pause: 'paused',
         fail: FAIL,
         stop: REMOVE,
       },
@@ -84,13 +88,19 @@ export const actorLifecycle: Statechart<
         stop: 'stopping',
         executorEnded: 'evicted',
         evict: 'evicted',
+        pause: 'paused',
       },
     },
     /** The actor is waiting for a supervised restart. Its mailbox is kept. */
     backingOff: {
       entry: ['acknowledgeSends', 'scheduleRestart'],
       exit: 'cancelRestart',
-      on: { load: 'loading', stop: REMOVE },
+      on: { load: 'loading', pause: 'paused', stop: REMOVE },
+    },
+    /** The actor is not loaded until it is resumed. Its mailbox is kept. */
+    paused: {
+      entry: ['deactivate', 'settlePause'],
+      on: { load: 'loading', backOff: 'backingOff', stop: REMOVE },
     },
     /** The executor is aborting the actor's promises and running its cleanups. */
     stopping: { entry: 'stopInstance', on: { stopped: REMOVE, executorEnded: REMOVE } },
@@ -100,7 +110,7 @@ export const actorLifecycle: Statechart<
      * The snapshot is incompatible with the machine. Stored events are kept until a compatible version is
      * deployed.
      */
-    unreadable: { entry: 'deactivate', on: { stop: REMOVE } },
+    unreadable: { entry: 'deactivate', on: { pause: 'paused', stop: REMOVE } },
     absent: { entry: 'deactivate', on: { load: 'loading' } },
   },
 });
@@ -112,6 +122,7 @@ export type LifecycleState =
   | 'evicted'
   | 'failed'
   | 'loading'
+  | 'paused'
   | 'running'
   | 'stopping'
   | 'unreadable';

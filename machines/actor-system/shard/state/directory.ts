@@ -1,4 +1,4 @@
-import { type ActorRecord, newRecord } from '../../data/actor-record.ts';
+import { type ActorRecord, ALWAYS_DUE, newRecord } from '../../data/actor-record.ts';
 import type { Writes } from '../../data/records.ts';
 import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
 import type { EmitBatch } from '../../messages/emitted-events.ts';
@@ -34,7 +34,7 @@ export interface DirectoryOptions {
   readonly transaction: Transaction;
   readonly reads: Reads;
   readonly replies: Pick<Replies, 'countReferrers' | 'detach'>;
-  readonly isUpgraded: ShardBackend['isUpgraded'];
+  readonly supports: ShardBackend['supports'];
 }
 
 /**
@@ -158,7 +158,17 @@ export class Directory {
     enteredAt?: number,
   ): void {
     this.#options.index.update(actor, status, state, enteredAt);
-    if (status !== 'active') this.#options.logs.onChange(actor.name);
+    if (status === 'active') return;
+    actor.record!.isPaused = false;
+    this.#options.logs.onChange(actor.name);
+  }
+
+  /** A resumed actor is due until its executor has reported the actual time. */
+  setPaused(actor: ManagedActor, isPaused: boolean): void {
+    const { state = NO_STATE, enteredAt } = actor.summary ?? {};
+    Object.assign(actor.record!, { isPaused, dueMs: isPaused ? undefined : ALWAYS_DUE });
+    this.#options.index.update(actor, isPaused ? 'paused' : 'active', state, enteredAt);
+    this.noteChanged(actor);
   }
 
   /** Returns the record of an actor without bringing it into memory. Needs the reads of {@link probe}. */
@@ -227,8 +237,8 @@ export class Directory {
 
   collect(writes: Writes): void {
     if (writes === undefined || this.#changed.size === 0) return;
-    const { replies, isUpgraded } = this.#options;
-    const mayStoreApart = isUpgraded();
+    const { replies, supports } = this.#options;
+    const mayStoreApart = supports('format8') === true;
     for (const actor of this.#changed)
       if (actor.collect(writes, { mayStoreApart, referrers: replies.countReferrers(actor.name) }))
         replies.detach(actor.name, actor.record?.snapshot);

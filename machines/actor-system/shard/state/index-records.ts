@@ -3,7 +3,7 @@ import type { JournalKey, JournalView, JournalWrite } from '../../../../actors/s
 import { put, putOrRemove, readValue, remove, TABLES } from '../../data/records.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { type Format, mapOf, PLAIN, tupleOf } from '../../messages/format.ts';
-import type { ActorStatus, StateText, Summary } from '../../messages/summary.ts';
+import type { IndexStatus, StateText, Summary } from '../../messages/summary.ts';
 import { GROUP_COUNT, SUMMARY } from '../../messages/summary.ts';
 import { hashOf, type Term } from '../../messages/terms.ts';
 
@@ -16,13 +16,13 @@ export interface Group {
   /** Identifies the group in journal keys. */
   readonly id: string;
   readonly machine: string;
-  readonly status: ActorStatus;
+  readonly status: IndexStatus;
   readonly state: StateText;
   count: number;
 }
 
 /** Returns an empty group. Its id is the same on every shard. */
-export function newGroup(machine: string, status: ActorStatus, state: StateText): Group {
+export function newGroup(machine: string, status: IndexStatus, state: StateText): Group {
   return { id: hashOf([machine, status, state]), machine, status, state, count: 0 };
 }
 

@@ -74,8 +74,8 @@ export function pageOf(scan: Iterable<Scanned>, filter: SummaryFilter, countMax:
 }
 
 function cheapestOrder(groups: readonly Group[], filter: SummaryFilter): ListCursor['kind'] {
-  const { matches, status, enteredBefore, idPrefix } = filter;
-  if ((matches ?? status ?? enteredBefore) === undefined) return 'id';
+  const { matches, status, isPaused, enteredBefore, idPrefix } = filter;
+  if ((matches ?? status ?? isPaused ?? enteredBefore) === undefined) return 'id';
   const isFew = groups.reduce((sum, { count }) => sum + count, 0) <= SCANNED_MAX;
   return idPrefix === undefined || isFew ? 'time' : 'id';
 }

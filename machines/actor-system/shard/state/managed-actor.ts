@@ -11,7 +11,7 @@ import {
   WATCHER,
   type Watcher,
 } from '../../messages/addresses.ts';
-import { isEvent, OPERATION, type Operation } from '../../messages/operations.ts';
+import { isEvent, OPERATION, type Operation, roleOf } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
 import type { LifecycleState } from './actor-lifecycle.ts';
 import type { Entry } from './mailbox-entries.ts';
@@ -39,9 +39,12 @@ export class ManagedActor {
    * to be sent.
    */
   dispatched = 0;
-  /** The numbers of events and of `stop` operations in the mailbox. */
+  /** The numbers of events, of `stop` operations and of control operations in the mailbox. */
   events = 0;
   stops = 0;
+  controls = 0;
+  /** Whether the current activation was told to start no attempts, and whether it has responded. */
+  executorPause: 'requested' | 'confirmed' | undefined;
   /** The sequence number of the last entry that changed the record. */
   processed = 0;
   activation: number | undefined;
@@ -85,6 +88,24 @@ export class ManagedActor {
     this.#stored = { snapshot, dueMs, watchers: this.#currentWatchers, failedOperation, heldResponses };
   }
 
+  get isPaused(): boolean {
+    return this.record?.isPaused === true;
+  }
+
+  /** Whether the actor is paused, and no entry of its mailbox will change that. */
+  get staysPaused(): boolean {
+    return this.isPaused && this.stops + this.controls === 0;
+  }
+
+  /** Whether the actor's events wait for something other than an executor, possibly forever. */
+  get isBlocked(): boolean {
+    return this.state === 'backingOff' || this.state === 'unreadable' || this.isPaused;
+  }
+
+  get hasSnapshot(): boolean {
+    return this.record?.snapshot !== undefined;
+  }
+
   push(entry: Entry): void {
     const { kind } = entry.operation;
     this.mailbox.push(entry);
@@ -98,6 +119,23 @@ export class ManagedActor {
     if (this.dispatched > 0) this.dispatched -= 1;
     this.#count(entry, -1);
     return entry;
+  }
+
+  /** Replaces the entries of the mailbox. None of them may be at an executor. */
+  rearrange(change: (entries: Entry[]) => readonly Entry[]): void {
+    const { exists } = this;
+    for (const entry of change(Array.from({ length: this.mailbox.length }, () => this.shift())))
+      this.push(entry);
+    this.exists = exists;
+  }
+
+  /** Removes and returns the wanted entries among those before the first one for which `isEnd` is true. */
+  extract(isEnd: (entry: Entry) => boolean, isWanted: (entry: Entry) => boolean): Entry[] {
+    const entries = this.mailbox.slice(0);
+    const end = entries.findIndex(isEnd);
+    const wanted = new Set(entries.slice(0, end < 0 ? undefined : end).filter(isWanted));
+    if (wanted.size > 0) this.rearrange((all) => all.filter((entry) => !wanted.has(entry)));
+    return [...wanted];
   }
 
   /** Replaces the operation of the first entry, which keeps its position and its caller. */
@@ -177,5 +215,6 @@ export class ManagedActor {
   #count({ operation }: Entry, change: number): void {
     if (operation.kind === 'stop') this.stops += change;
     else if (isEvent(operation)) this.events += change;
+    else if (roleOf(operation) === 'control') this.controls += change;
   }
 }

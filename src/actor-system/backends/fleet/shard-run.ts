@@ -17,7 +17,7 @@ export interface ShardRunOptions
   /** Requests a read of the shard's inbox. */
   readonly readInbox: () => void;
   readonly probation: NonNullable<ShardBackend['probation']>;
-  readonly isUpgraded: () => boolean;
+  readonly supports: ShardBackend['supports'];
   readonly leavesToSuccessor: (machine: string) => boolean;
 }
 
@@ -37,7 +37,7 @@ export class ShardRun {
     settings,
     readInbox,
     probation,
-    isUpgraded,
+    supports,
     leavesToSuccessor,
     ...options
   }: ShardRunOptions) {
@@ -53,7 +53,7 @@ export class ShardRun {
         isDurable: true,
         hasSuccessor: true,
         mayHaveUnindexedRuns: false,
-        isUpgraded,
+        supports,
         fitsKey: (key) => fitsJournal(key, false),
         startMs: run,
         noun: 'shard',

@@ -13,7 +13,11 @@ import {
 import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
 import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
 import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
-import { type GroupCount, stateValueOf } from '../../../../machines/actor-system/messages/summary.ts';
+import {
+  actorStatusOf,
+  type GroupCount,
+  stateValueOf,
+} from '../../../../machines/actor-system/messages/summary.ts';
 import type { ActorClient } from '../../../actor-system/client/actor-client.ts';
 import { IDEMPOTENCY_KEY_RULE, limitsOf } from '../../../actor-system/client/call-limits.ts';
 import { ActorFailedError } from '../../../actor-system/client/errors.ts';
@@ -83,7 +87,8 @@ export class LocalOperator implements Operator {
       ...countsOf(groups),
       groups: groups.map(({ machine, status, state, count }) => ({
         machine,
-        status,
+        status: actorStatusOf(status),
+        isPaused: status === 'paused',
         value: stateValueOf(state),
         count,
       })),

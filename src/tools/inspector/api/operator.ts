@@ -26,6 +26,7 @@ export interface ValueLimit {
 export interface ActorGroup {
   readonly machine: string;
   readonly status: ActorStatus;
+  readonly isPaused: boolean;
   readonly value: StateValue | undefined;
   readonly count: number;
 }

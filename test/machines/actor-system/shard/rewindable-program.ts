@@ -12,7 +12,7 @@ export const program: LoadProgram = async (context, options) => {
     isDurable,
     hasSuccessor: false,
     mayHaveUnindexedRuns: false,
-    isUpgraded: () => true,
+    supports: () => true,
     fitsKey: () => true,
     startMs: Math.floor(context.timeMs!()),
   });

@@ -1,15 +1,18 @@
 import { compareKeys } from '../../../../../actors/storage/cache/key-order.ts';
-import { RECORDS_FORMAT } from '../../../../../machines/actor-system/shard/backend.ts';
+import { FEATURE_LEVEL } from '../../../../../machines/actor-system/messages/features.ts';
 import type { MemberRow, View } from '../database.ts';
 
 /** Returns the id of a release from a name for its code, without dots. Up to data format 7, the id was only that name. */
 export function releaseIdOf(code: string): string {
-  return `${code}.${RECORDS_FORMAT}`;
+  return `${code}.${FEATURE_LEVEL}`;
 }
 
-/** Returns whether all members that run actors read the records of this release. */
-export function isUpgraded({ members }: View): boolean {
-  return members.every(({ release }) => release === null || Number(release.split('.')[1]) >= RECORDS_FORMAT);
+/** Returns the highest feature level that all members which run actors have. */
+export function commonLevelOf({ members }: View): number {
+  const levels = members.flatMap(({ release }) =>
+    release === null ? [] : Number(release.split('.')[1] ?? 0),
+  );
+  return Math.min(FEATURE_LEVEL, ...levels);
 }
 
 /** Returns the members that shards may move to: those that stay, and that run the latest release among such members. */

@@ -8,6 +8,7 @@ import { SharedTime } from '../../../../../actors/hosts/hosted/shared-time.ts';
 import { WorkerChannels } from '../../../../../actors/hosts/hosted/worker-channels.ts';
 import type { SynodError } from '../../../../../actors/support/errors.ts';
 import { SYSTEM } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
 import { TrialLocks, trialMemory } from '../../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import { sizeMark } from '../../../../../machines/shared/limits.ts';
@@ -16,7 +17,7 @@ import { Exchange, type Item } from '../../fleet/exchange/exchange.ts';
 import { DatabaseClock } from '../../fleet/leases/database-clock.ts';
 import { Fitness } from '../../fleet/leases/fitness.ts';
 import { Lease, type LeaseHolder } from '../../fleet/leases/lease.ts';
-import { isUpgraded, receiversOf } from '../../fleet/leases/plan.ts';
+import { commonLevelOf, receiversOf } from '../../fleet/leases/plan.ts';
 import type { FromShardFrame, MemberState, ToShardFrame } from '../../fleet/link-messages.ts';
 import { ShardRun } from '../../fleet/shard-run.ts';
 import { ClockSkewError, LeaseLostError, RewoundError, ShardFailedError } from '../errors.ts';
@@ -62,7 +63,7 @@ export class Member implements LeaseHolder {
   /** The shard that has last emitted each recent warning. */
   readonly #warned = new Map<string, number>();
   #view: View = { members: [], shards: [] };
-  #isUpgraded = false;
+  #commonLevel = 0;
   #problem: SynodError | undefined;
   /** Whether a commit has written since the last renewal. */
   #hasWritten = false;
@@ -177,7 +178,7 @@ export class Member implements LeaseHolder {
       },
       wake: this.#wake,
       readInbox: () => this.#exchange.readInbox(shard),
-      isUpgraded: () => this.#isUpgraded,
+      supports: (feature) => this.#commonLevel >= FEATURES[feature],
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
     });
     runs.set(shard, started);
@@ -224,7 +225,7 @@ export class Member implements LeaseHolder {
     if (actors !== undefined) fitness.update(error, this.#runs.size > 0, this.#commits.hasProbeFailed);
     if (fitness.isFit !== isFit) this.#lease.refresh();
     this.#view = view;
-    this.#isUpgraded = isUpgraded(view);
+    this.#commonLevel = commonLevelOf(view);
     for (const { id: other } of hasChanged || this.#lease.hasEnded ? view.members : [])
       if (other !== id) this.#exchange.send(other, { kind: 'changed' });
     if (!this.#checkProblem() && this.#problem !== undefined) this.#announceProblem();

@@ -12,7 +12,7 @@ import { fromStored } from '../../../../../../machines/actor-system/data/stored-
 import { type ActorKey, keyOf } from '../../../../../../machines/actor-system/messages/addresses.ts';
 import { chunksOf, STEPS, type Step } from '../../../../../../machines/actor-system/messages/history.ts';
 import {
-  type ActorStatus,
+  type IndexStatus,
   type StateText,
   type Summary,
   stateTextOf,
@@ -27,7 +27,7 @@ export interface StoredActor {
   readonly key: ActorKey;
   readonly name: string;
   readonly record: ActorRecord;
-  readonly status: ActorStatus;
+  readonly status: IndexStatus;
   readonly state: StateText;
   readonly context: unknown;
   readonly summary: Summary | undefined;
@@ -76,7 +76,14 @@ export function storedShardIn(stored: SortedRecords, eventsMax: number, isReplic
       key,
       name: key.join('/'),
       record,
-      status: error !== undefined ? 'error' : saved?.status === 'done' ? 'done' : 'active',
+      status:
+        error !== undefined
+          ? 'error'
+          : saved?.status === 'done'
+            ? 'done'
+            : record.isPaused
+              ? 'paused'
+              : 'active',
       state: stateTextOf(saved?.value),
       context: saved?.context,
       summary: records.summary(key),

@@ -1,0 +1,32 @@
+import type { AttemptEnded } from '../../api/retry/attempt.ts';
+import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
+import { eventOfOperation } from '../../data/event-type.ts';
+import { isOutcome } from '../../messages/child-events.ts';
+import { attemptName } from '../../messages/emitted-events.ts';
+import type { Load } from '../../messages/executor-messages.ts';
+import { isInput } from '../../messages/operations.ts';
+import { partiesOf } from '../../operations/input/definition.ts';
+import type { Entry } from '../state/mailbox-entries.ts';
+import type { ManagedActor } from '../state/managed-actor.ts';
+
+// What a load must know about the inputs that earlier activations have left in the mailbox.
+
+export function sendersIn({ mailbox }: ManagedActor): Load['senders'] {
+  const senders = mailbox
+    .slice(0)
+    .flatMap(({ operation }) => (isInput(operation) && partiesOf(operation).sender) || []);
+  return senders.length === 0 ? undefined : senders;
+}
+
+export function settledIn({ mailbox }: ManagedActor): Load['settled'] {
+  const settled = mailbox.slice(0).flatMap(settledBy);
+  return settled.length === 0 ? undefined : settled;
+}
+
+function settledBy({ operation }: Entry): string[] {
+  if (operation.kind !== 'outcome' || operation.data === undefined) return [];
+  const event = eventOfOperation(operation);
+  const { sender, receiver } = operation.parties;
+  if (event?.type === ATTEMPT_ENDED) return [attemptName(receiver, (event as AttemptEnded).attempt)];
+  return event !== undefined && isOutcome(event) ? [attemptName(sender, undefined)] : [];
+}

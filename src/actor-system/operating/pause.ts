@@ -1,0 +1,72 @@
+import {
+  callback,
+  checkOption,
+  checkOptions,
+  object,
+  oneOf,
+  optionsOf,
+  required,
+} from '../../../actors/support/options.ts';
+import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
+import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
+import type { ActorClient } from '../client/actor-client.ts';
+import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
+import type { WaitOptions } from '../client/types.ts';
+import type { ActorReader } from './actor-reader.ts';
+import { forEachActor } from './for-each-actor.ts';
+import type { ActorFilter, PauseAllOptions } from './types.ts';
+
+type Kind = 'pause' | 'resume';
+type Counts<Some extends Kind> = Readonly<Record<`${Some}d`, number>>;
+
+const ALL_OPTIONS = optionsOf<PauseAllOptions<unknown>>({ ...WAIT_RULES, onProgress: callback });
+const FILTER = required({ ...object, expected: 'a filter, or {} for all actors' });
+
+export async function pauseOrResume(
+  client: ActorClient,
+  operation: Operation<Kind>,
+  options?: WaitOptions,
+): Promise<void> {
+  client.accepted(operation, await submit(client, operation, options));
+}
+
+export async function pauseOrResumeAll<Some extends Kind>(
+  client: ActorClient,
+  reader: ActorReader,
+  kind: Some,
+  filter: ActorFilter,
+  options?: PauseAllOptions<Counts<Some>>,
+): Promise<Counts<Some>> {
+  const isPaused = kind === 'resume';
+  checkOption(FILTER, filter, 'filter');
+  checkOption(oneOf(['active']), filter.status, 'status');
+  checkOption(
+    { expected: `${isPaused}, or no value`, accepts: (value) => value === isPaused },
+    filter.isPaused,
+    'isPaused',
+  );
+  checkOptions(ALL_OPTIONS, options);
+  const { onProgress, ...wait } = options ?? {};
+  let count = 0;
+  const counts = () => ({ [`${kind}d`]: count }) as Counts<Some>;
+  await forEachActor(reader.list({ ...filter, status: 'active', isPaused }, wait), async (actor) => {
+    const operation: Operation<Kind> = { kind, machine: actor.machine, id: actor.id };
+    const reply = await submit(client, operation, wait);
+    // The actor has ended since it was listed.
+    if (reply?.kind === 'noActor' || reply?.kind === 'ended' || reply?.kind === 'failed') return;
+    client.accepted(operation, reply);
+    count += 1;
+    onProgress?.(counts(), { ...actor, isPaused: !isPaused });
+  });
+  return counts();
+}
+
+async function submit(
+  client: ActorClient,
+  operation: Operation<Kind>,
+  options?: WaitOptions,
+): Promise<Reply> {
+  const reply = await client.submit(operation, limitsOf(options));
+  // An earlier release has taken the shard over, and has treated the waiting entry as a read.
+  return reply?.kind === 'snapshot' ? { kind: 'notUpgraded' } : reply;
+}
