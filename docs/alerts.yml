@@ -122,4 +122,4 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Events arrive faster than actors process them. Check the processing time and the flush time.
+          summary: Events arrive faster than actors process them. Check the processing time, the flush time and paused actors.

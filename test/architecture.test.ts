@@ -83,9 +83,10 @@ const LAYERS = [
 ];
 
 function layerOf(file: string): number {
-  // The definition of an operation lies beside its handler, but is a message. One legacy file belongs to the executor.
+  // The definition of an operation lies beside its handler, but is a message. Two legacy files belong to other layers.
   const path = file
     .replace(/\/operations\/([\w-]+\/)?definition\.ts$/, '/messages/')
+    .replace('/legacy/paused-actors.ts', '/messages/')
     .replace('/legacy/inferred-declarations.ts', '/executor/reconcile/');
   const layer = LAYERS.findIndex((prefix) => path.startsWith(prefix));
   if (layer < 0) throw new Error(`${file} is in no layer. Add its folder to LAYERS.`);

@@ -9,7 +9,7 @@ import {
 } from '../../../machines/actor-system/messages/executor-frames.ts';
 import type { Format } from '../../../machines/actor-system/messages/format.ts';
 import { STEP } from '../../../machines/actor-system/messages/history.ts';
-import { INQUIRY } from '../../../machines/actor-system/messages/inquiries.ts';
+import { INQUIRY, resultFormat } from '../../../machines/actor-system/messages/inquiries.ts';
 import { OPERATION } from '../../../machines/actor-system/messages/operations.ts';
 
 const _ = undefined;
@@ -31,6 +31,12 @@ function itEncodes<Value>(what: string, format: Format<Value>, value: Value, rel
 
 describe('the formats of messages and records', () => {
   itEncodes('a start', OPERATION, { kind: 'start', ...to, data }, ['start', 'm', 'i', data]);
+  itEncodes(
+    'the count of paused actors, with a flag,',
+    resultFormat('groups'),
+    [{ machine: 'm', status: 'paused', state: '"a"', count: 2 }],
+    [['m', 'active', '"a"', 2, true]],
+  );
   itEncodes('a traced start', OPERATION, { kind: 'start', ...to, data, trace }, [
     'start',
     'm',

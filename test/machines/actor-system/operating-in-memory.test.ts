@@ -60,6 +60,21 @@ describe('operating an in-memory actor system', () => {
     expect(names).to.deep.equal(['closure']);
   });
 
+  it('pauses an actor, acknowledges its events, and keeps the values that its snapshot cannot hold', async () => {
+    await using world = await ShardWorld.start({ isDurable: false });
+    const actor = await world.until(world.system.start('closure', { id: 'a' }));
+    const names: string[] = [];
+    effects.listener = (name) => names.push(name);
+    await world.until(Promise.all([actor.pause(), actor.send({ type: 'act' })]));
+    await world.until(actor.send({ type: 'act' }, { idempotencyKey: 'key' }));
+    expect([await world.until(idsOf(world.system.list({ isPaused: true }))), names]).to.deep.equal([
+      ['a'],
+      [],
+    ]);
+    await world.until(Promise.all([actor.resume(), actor.getSnapshot()]));
+    expect(names).to.deep.equal(['closure', 'closure']);
+  });
+
   it('removes expired actors, but not one that was retried', async () => {
     await using world = await ShardWorld.start({
       isDurable: false,

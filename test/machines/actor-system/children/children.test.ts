@@ -101,7 +101,7 @@ describe('children across evictions and restarts', () => {
       expect((await t.actor.ask({ type: 'stop', child })).children).to.deep.equal({});
   });
 
-  it('gives a promise its stored result after a crash, although it runs again', async () => {
+  it('gives a promise its stored result after a crash, and does not run it again', async () => {
     const resolvers: ((value: string) => void)[] = [];
     const job = fromPromise(() => new Promise<string>((resolve) => resolvers.push(resolve)));
     const machine = setup({ actors: { job } }).createMachine({
@@ -117,7 +117,7 @@ describe('children across evictions and restarts', () => {
     });
     await using t = await run(machine);
     await t.crashAfterStoring(() => resolvers[0]!('first'));
-    resolvers[1]!('second');
+    expect(resolvers).to.have.length(1);
     await t.system.crash();
     await t.actor.send({ type: 'look' });
     expect((await t.context()).notes).to.deep.equal(['first', 'first']);

@@ -39,3 +39,26 @@ describeEachSystem('a failed actor whose snapshot does not fit the code', (open)
     expect(await system.stranded()).to.deep.equal(['b']);
   });
 });
+
+describeEachSystem('a paused actor whose snapshot does not fit the code', (open) => {
+  it('can be read, is reported as stranded, and continues after a fix, whether it was paused before or after the deploy', async () => {
+    await using system = await open({ machines: { account: accountOf() }, idleMs: 1000, onWarning() {} });
+    const [early, late] = await Promise.all(['a', 'b'].map((id) => system.start('account', { id })));
+    for (const actor of [early!, late!]) await actor.ask({ type: 'pay' });
+    await early!.pause();
+    await system.deploy({ machines: { account: accountOf('2', 'settled') } });
+    await late!.pause();
+    for (const actor of [early!, late!]) {
+      await actor.send({ type: 'finish' });
+      expect((await actor.getSnapshot()).value).to.equal('paid');
+    }
+    expect(await idsOf(system.list({ isStranded: true, isPaused: true }))).to.deep.equal(['a', 'b']);
+    await late!.resume();
+    expect(await errorOf(late!.getSnapshot())).to.include({ code: 'SYNOD_ACTOR_UNREADABLE' });
+    await system.deploy({ machines: { account: accountOf('3') } });
+    expect(await idsOf(system.list({ isStranded: true }))).to.deep.equal([]);
+    expect(await idsOf(system.list({ status: 'done' }))).to.deep.equal(['b']);
+    await early!.resume();
+    expect((await early!.getSnapshot()).value).to.equal('closed');
+  });
+});

@@ -3,6 +3,7 @@ import { SimulatedHost } from '../../../../actors/hosts/simulated/simulated-host
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import { ACTORS, replicatedSystem } from '../../../../machines/actor-system/backends/replicated.ts';
 import { TABLES } from '../../../../machines/actor-system/data/records.ts';
+import { FEATURES } from '../../../../machines/actor-system/messages/features.ts';
 import type { ProgramRunOptions } from '../../../../machines/replication/primary/program-run.ts';
 import { programRoleOf } from '../../../../machines/replication/primary/replicated-program.ts';
 import { openReplicated } from '../../../../src/actor-system/backends/replicated/replicated-backend.ts';
@@ -23,17 +24,22 @@ const NODES = ['0', '1', '2'];
 const LARGE_COUNT = 50;
 const MODULE = moduleBeside('./large-actor-machines', import.meta.url).href;
 
-/** Opens a system in virtual time. The nodes in `earlier` act like a release with data format 7 when they start. */
-async function open(protocol: ProtocolName, earlier: Set<string>) {
+/**
+ * Opens a system in virtual time. When they start, the nodes in `earlier` act like a release with data format 7, and those
+ * in `withoutPause` announce the features of the release after it.
+ */
+async function open(protocol: ProtocolName, earlier: Set<string>, withoutPause = new Set<string>()) {
   let leader: { readonly isUpgraded: () => boolean; readonly journal: JournalView };
   const instrument: Instrument = (opened) => {
     const isEarlier = earlier.has(opened.node);
     const options: ProgramRunOptions = Reflect.get(opened.inputs, ROLE);
     const program: ProgramRunOptions['program'] = (context, actual) => {
-      leader = { isUpgraded: isEarlier ? () => false : actual, journal: context.journal };
-      return options.program(context, leader.isUpgraded);
+      const isUpgraded = isEarlier ? () => false : actual;
+      leader = { isUpgraded: () => isUpgraded(FEATURES.format8) === true, journal: context.journal };
+      return options.program(context, isUpgraded);
     };
-    Reflect.set(opened.inputs, ROLE, { ...options, program });
+    const journalVersion = withoutPause.has(opened.node) ? FEATURES.format8 : options.journalVersion;
+    Reflect.set(opened.inputs, ROLE, { ...options, program, journalVersion });
     if (isEarlier)
       for (const action of ['askVersions', 'reportVersion']) replaceAction(opened, ROLE, action, () => []);
   };
@@ -80,6 +86,16 @@ async function open(protocol: ProtocolName, earlier: Set<string>) {
     },
     /** Returns the code with which a request with an idempotency key is rejected. The machine handles no such event. */
     keyedRequest: () => run(codeOf(actor.request({ type: 'unknown' } as never, { idempotencyKey: 'key' }))),
+    /** Pauses and resumes the actor after a second, and returns the code of the rejection, if any. */
+    async pause(): Promise<string | undefined> {
+      await host.run(host.clock.now() + 1000);
+      return run(
+        actor
+          .pause()
+          .then(() => actor.resume())
+          .catch(({ code }) => code),
+      );
+    },
     async upgrade(node: number): Promise<void> {
       await run(cluster.crash(node));
       earlier.delete(String(node));
@@ -120,6 +136,23 @@ for (const protocol of PROTOCOL_NAMES)
       await world.upgrade(2);
       expect(await world.isUpgraded()).to.equal(true);
       expect(await world.keyedRequest()).to.equal('SYNOD_UNHANDLED_REQUEST');
+    });
+
+    it('rejects a pause while a member lacks that feature, also after a rollback and while that member is down', async () => {
+      const withoutPause = new Set(['2']);
+      await using world = await open(protocol, new Set(), withoutPause);
+      expect([await world.isUpgraded(), await world.pause()]).to.deep.equal([true, 'SYNOD_UNSUPPORTED']);
+      withoutPause.clear();
+      await world.upgrade(2);
+      expect(await world.pause()).to.equal(undefined);
+      const { leader } = await world.run(world.cluster.status());
+      await world.run(world.cluster.crash(leader!));
+      expect(await world.pause()).to.equal(undefined);
+      withoutPause.add(String(leader));
+      await world.run(world.cluster.restart(leader!));
+      expect(await world.pause()).to.equal('SYNOD_UNSUPPORTED');
+      await world.run(world.cluster.crash(leader!));
+      expect([await world.isUpgraded(), await world.pause()]).to.deep.equal([true, 'SYNOD_UNSUPPORTED']);
     });
 
     if (protocol === 'raft')
