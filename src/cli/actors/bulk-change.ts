@@ -1,11 +1,10 @@
 import { isSynodError } from '../../../actors/support/errors.ts';
 import { uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
-import type { ActorStatus } from '../../../machines/actor-system/messages/summary.ts';
 import { describeActor } from '../../actor-system/client/outcomes.ts';
 import { forEachActor } from '../../actor-system/operating/for-each-actor.ts';
 import type { ActorFilter } from '../../actor-system/operating/types.ts';
 import { EXIT_FAILED, EXIT_OK, UsageError } from '../../support/exit-status.ts';
-import type { ActorName, Operator } from '../../tools/inspector/api/operator.ts';
+import type { ActorName, Operator, SendResult } from '../../tools/inspector/api/operator.ts';
 import { type ApiError, apiErrorOf } from '../../tools/inspector/api/routes.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
 import { withCommands } from './remedies.ts';
@@ -13,7 +12,7 @@ import type { Run } from './subcommand.ts';
 import { aligned } from './table.ts';
 import { confirm, note, print, printJson } from './terminal.ts';
 import { noteNoMatch, unknownMachine } from './unknown-names.ts';
-import { actorsText, nameText, stateText } from './wording.ts';
+import { actorsText, nameText, stateText, statusText } from './wording.ts';
 
 const GROUPS_SHOWN = 10;
 const FAILURES_SHOWN = 20;
@@ -27,14 +26,15 @@ const FATAL_CODES: readonly string[] = [
   'SYNOD_NOT_REACHED',
   'SYNOD_READ_ONLY',
   'SYNOD_UNAUTHORIZED',
+  'SYNOD_UNSUPPORTED',
 ];
 
 export interface Change {
-  readonly outcome: 'sent' | 'retried' | 'skipped' | 'stopped';
-  /** The only status for which the change is possible. */
-  readonly status?: ActorStatus;
+  readonly outcome: 'sent' | 'retried' | 'skipped' | 'paused' | 'resumed' | 'stopped';
+  /** Narrows a filter to the actors for which the change is possible. */
+  readonly only?: ActorFilter;
   readonly question: (actors: string) => string;
-  readonly apply: (operator: Operator, actor: ActorName) => Promise<void>;
+  readonly apply: (operator: Operator, actor: ActorName) => Promise<SendResult> | Promise<void>;
 }
 
 /** `skipped` alone would suggest that the actor was left as it is. */
@@ -73,9 +73,10 @@ export async function changeMatching(
 async function select({ operator, terminal, signal }: Run, filter: ActorFilter): Promise<Set<string>> {
   const selected = new Set<string>();
   const groups = new Map<string, number>();
-  for await (const { machine, id, status, value } of operator.list(filter, signal)) {
+  for await (const actor of operator.list(filter, signal)) {
+    const { machine, id, value } = actor;
     selected.add(uniqueName([machine, id]));
-    const group = JSON.stringify([nameText(machine), status, stateText(value)]);
+    const group = JSON.stringify([nameText(machine), statusText(actor), stateText(value)]);
     groups.set(group, (groups.get(group) ?? 0) + 1);
   }
   if (selected.size === 0) return selected;
@@ -98,7 +99,7 @@ async function applyToSelected(
   const { operator, terminal, signal, isJson } = run;
   const total = selected.size;
   const failures: Failure[] = [];
-  let [changed, failed] = [0, 0];
+  let [changed, failed, waiting] = [0, 0, 0];
   let isComplete = false;
   try {
     using progress = new LoggedProgress();
@@ -106,8 +107,10 @@ async function applyToSelected(
     await forEachActor(stillMatching(run, filter, selected), async (actor) => {
       if (signal.aborted) return;
       let error: ApiError | undefined;
+      let isPaused: true | undefined;
       try {
-        await apply(operator, actor);
+        isPaused = (await apply(operator, actor))?.isPaused;
+        if (isPaused) waiting += 1;
         changed += 1;
       } catch (thrown) {
         if (!isSynodError(thrown) || FATAL_CODES.includes(thrown.code)) throw thrown;
@@ -115,7 +118,8 @@ async function applyToSelected(
         if (++failed <= FAILURES_SHOWN) failures.push({ ...actor, error });
       }
       progress.update((changed + failed) / total, `${changed + failed} of ${total} actors, ${failed} failed`);
-      if (isJson) await printJson(terminal, { ...actor, outcome: error ? 'failed' : outcome, error });
+      if (isJson)
+        await printJson(terminal, { ...actor, outcome: error ? 'failed' : outcome, isPaused, error });
     });
     isComplete = !signal.aborted;
   } finally {
@@ -124,6 +128,7 @@ async function applyToSelected(
     const summary = `${changed} ${outcomeText(outcome)}, ${failed} failed${remainder}`;
     const isPrinted = !isJson && (await print(terminal, [...failureLines(failures, failed), summary]));
     if (!isPrinted) note(terminal, summary);
+    if (waiting > 0) note(terminal, `Paused: ${actorsText(waiting)}. The event waits until each is resumed.`);
   }
   return failed === 0 ? EXIT_OK : EXIT_FAILED;
 }

@@ -54,11 +54,36 @@ export function addChangeCommands(group: CommandGroup): void {
       throw new BadOptionError('status', status, "'error', because only failed actors can be retried");
     return workOf(options, operands, {
       outcome: skip ? 'skipped' : 'retried',
-      status,
+      only: { status },
       question: (actors) => `Retry ${actors}${skip ? ' and drop the events that failed' : ''}?`,
       apply: (operator, actor) => operator.retry({ ...actor, skip }),
     });
   });
+
+  for (const [name, verb, isPaused, description] of [
+    [
+      'pause',
+      'Pause',
+      false,
+      'Pause one actor or all that match a filter. They store events, but process none.',
+    ],
+    ['resume', 'Resume', true, 'Resume one paused actor, or all paused actors that match a filter.'],
+  ] as const) {
+    const command = new Command(name).description(description).arguments('[machine] [id]');
+    addSubcommand<ChangeArguments>(group, withSelection(command), (options, operands) => {
+      const { status = 'active', paused = isPaused } = options;
+      if (status !== 'active')
+        throw new BadOptionError('status', status, `'active', because only active actors can be ${name}d`);
+      if (paused !== isPaused)
+        throw new UsageError(`${name} cannot be used with --${paused ? '' : 'no-'}paused`);
+      return workOf(options, operands, {
+        outcome: `${name}d`,
+        only: { status, isPaused },
+        question: (actors) => `${verb} ${actors}?`,
+        apply: (operator, actor) => operator[name](actor),
+      });
+    });
+  }
 
   const remove = new Command('delete')
     .alias('stop')
@@ -85,15 +110,17 @@ function workOf(options: ChangeArguments & CommonArguments, names: readonly stri
   if (names.length !== (isFiltered ? 0 : 2))
     throw new UsageError('give either a machine and an id, or a filter such as --machine NAME or --all');
   if (!isFiltered) return changeOne({ machine: names[0]!, id: names[1]! }, change);
-  const selection = { ...filter, ...(change.status && { status: change.status }) };
+  const selection = { ...filter, ...change.only };
   return (run) => changeMatching(run, selection, change, options.yes === true);
 }
 
 function changeOne(actor: ActorName, { outcome, apply }: Change): Work {
   return async (run) => {
     const { operator, terminal, signal, isJson } = run;
+    let isPaused: true | undefined;
     try {
-      await checkingMachine(run, actor.machine, apply(operator, actor));
+      const applying = async () => (await apply(operator, actor))?.isPaused;
+      isPaused = await checkingMachine(run, actor.machine, applying());
     } catch (error) {
       if (isJson)
         await printJson(terminal, { ...actor, outcome: 'failed', error: withCommands(apiErrorOf(error)) });
@@ -101,13 +128,14 @@ function changeOne(actor: ActorName, { outcome, apply }: Change): Work {
     }
     // The state reveals an event that was ignored. The event was sent even if the state cannot be read.
     const now =
-      outcome === 'sent'
+      outcome === 'sent' && !isPaused
         ? await operator.show({ ...actor, valueBytesMax: 100 }, signal).catch(() => undefined)
         : undefined;
     const state = now === undefined ? '' : `, now in state ${stateText(now.value)}`;
+    const waits = isPaused ? '. The actor is paused, so the event waits until it is resumed' : '';
     await (isJson
-      ? printJson(terminal, { ...actor, outcome, value: now?.value })
-      : print(terminal, [`${actorText(actor)}: ${outcomeText(outcome)}${state}`]));
+      ? printJson(terminal, { ...actor, outcome, isPaused, value: now?.value })
+      : print(terminal, [`${actorText(actor)}: ${outcomeText(outcome)}${state}${waits}`]));
     return EXIT_OK;
   };
 }

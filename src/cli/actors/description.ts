@@ -1,11 +1,12 @@
 import type { Json } from '../../tools/inspector/api/json-values.ts';
 import type { JsonDescription } from '../../tools/inspector/api/operator.ts';
 import { aligned } from './table.ts';
-import { actorText, errorLines, eventText, nameText, stateText, timeText } from './wording.ts';
+import { actorText, errorLines, eventText, nameText, stateText, statusText, timeText } from './wording.ts';
 
 /** Formats the result of `synod actors show`. */
 export function descriptionLines(actor: JsonDescription, lastError?: Json): string[] {
-  const { status, failedEvent, restartAt, error } = actor;
+  const { failedEvent, restartAt, error } = actor;
+  const status = statusText(actor);
   const facts = [
     ['Actor', actorText(actor)],
     ['Status', actor.isStranded ? `${status}, stranded: its snapshot does not fit the code` : status],
@@ -29,7 +30,11 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
       lastError === undefined ? '' : `last error: ${lastError.message}`,
     ],
   );
-  const suspended = status === 'error' ? ' (suspended)' : '';
+  const suspended = actor.isPaused
+    ? ' (waiting until the actor is resumed)'
+    : status === 'error'
+      ? ' (suspended)'
+      : '';
   return [
     ...aligned(facts),
     ...section('Error', error === undefined ? [] : errorLines(error)),

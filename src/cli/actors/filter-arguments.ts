@@ -24,6 +24,7 @@ export interface FilterArguments {
   readonly machine?: string;
   readonly matches?: string;
   readonly status?: ActorStatus;
+  readonly paused?: boolean;
   readonly enteredBefore?: string;
   readonly idPrefix?: string;
   readonly attribute?: readonly string[];
@@ -37,6 +38,8 @@ export function withFilterOptions(command: Command): Command {
     .option('--machine <name>', 'only actors of this machine')
     .option('--matches <state>', 'only actors in this state: paying, paying.card, or a state value as JSON')
     .addOption(new Option('--status <status>', 'only actors with this status').choices(ACTOR_STATUSES))
+    .option('--paused', 'only actors that are paused')
+    .option('--no-paused', 'only actors that are not paused')
     .option(
       '--entered-before <time>',
       'only actors in their state for longer than 2h, or since before a date',
@@ -53,7 +56,7 @@ export function withFilterOptions(command: Command): Command {
 
 /** Returns a filter that has only the conditions that were given. */
 export function filterOf(given: FilterArguments): ActorFilter {
-  const { machine, matches, status, enteredBefore, idPrefix, attribute, stranded, limit } = given;
+  const { machine, matches, status, paused, enteredBefore, idPrefix, attribute, stranded, limit } = given;
   // A shell variable that is not set would otherwise select all actors.
   if (idPrefix === '') throw new BadOptionError('idPrefix', idPrefix, 'a non-empty string');
   if (limit !== undefined && !/^\d{1,15}$/.test(limit))
@@ -66,6 +69,7 @@ export function filterOf(given: FilterArguments): ActorFilter {
     ...(machine !== undefined && { machine }),
     ...(matches !== undefined && { matches: stateValueIn(matches) as StateValue }),
     ...(status !== undefined && { status }),
+    ...(paused !== undefined && { isPaused: paused }),
     ...(enteredBefore !== undefined && { enteredBefore: timeIn(enteredBefore, Date.now()) }),
     ...(idPrefix !== undefined && { idPrefix }),
     ...(attributes && { attributes }),

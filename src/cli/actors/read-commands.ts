@@ -19,6 +19,7 @@ import {
   nameText,
   payloadText,
   stateText,
+  statusText,
 } from './wording.ts';
 
 /** Adds the commands that change nothing. */
@@ -61,7 +62,7 @@ function list(filter: ActorFilter): Work {
     const printed = await printItems(run, heading, run.operator.list(filter, run.signal), (actor) => [
       nameText(actor.machine),
       nameText(actor.id),
-      actor.status,
+      statusText(actor),
       stateText(actor.value),
       clockText(actor.enteredAt),
       ageText(actor.enteredAt),
@@ -82,12 +83,16 @@ function count(filter: ActorFilter): Work {
       const width = Math.max('COUNT'.length, String(total).length);
       await printTable(terminal, ['MACHINE', 'STATUS', 'STATE', 'COUNT'.padStart(width)], groups, (group) => [
         nameText(group.machine),
-        group.status,
+        statusText(group),
         stateText(group.value),
         String(group.count).padStart(width),
       ]);
       const { active, done, error } = byStatus;
-      await print(terminal, [`${actorsText(total)}: ${active} active, ${done} done, ${error} error`]);
+      const paused = groups.reduce((sum, group) => sum + (group.isPaused ? group.count : 0), 0);
+      const ofThem = paused === 0 ? '' : ` (${paused} paused)`;
+      await print(terminal, [
+        `${actorsText(total)}: ${active} active${ofThem}, ${done} done, ${error} error`,
+      ]);
     }
     if (total === 0) await noteNoMatch(run, filter);
     return EXIT_OK;

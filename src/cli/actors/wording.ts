@@ -1,6 +1,6 @@
 import type { StateValue } from 'xstate';
 import { leafPathsOf } from '../../actor-system/operating/counts.ts';
-import type { TimerDescription } from '../../actor-system/operating/types.ts';
+import type { ActorSummary, TimerDescription } from '../../actor-system/operating/types.ts';
 import type { Json, JsonObject } from '../../tools/inspector/api/json-values.ts';
 import type { ActorName, JsonEvent } from '../../tools/inspector/api/operator.ts';
 import { timerText } from '../../tools/inspector/drawing/timer-text.ts';
@@ -24,6 +24,10 @@ export function actorText({ machine, id }: ActorName): string {
 
 export function stateText(value: StateValue | undefined): string {
   return leafPathsOf(value ?? {}).join(', ') || '-';
+}
+
+export function statusText({ status, isPaused }: Pick<ActorSummary, 'status' | 'isPaused'>): string {
+  return isPaused ? 'paused' : status;
 }
 
 export function actorsText(count: number): string {

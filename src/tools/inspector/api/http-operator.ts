@@ -11,6 +11,7 @@ import type {
   JsonHistoryEntry,
   Operator,
   SendRequest,
+  SendResult,
   ValueLimit,
 } from './operator.ts';
 import { queryOf } from './query.ts';
@@ -50,12 +51,20 @@ export class HttpOperator implements Operator, Disposable {
     return this.#lines(`dead-letters?${queryOf(filter)}`, signal);
   }
 
-  async send(request: SendRequest): Promise<void> {
-    await this.#json('send', request);
+  send(request: SendRequest): Promise<SendResult> {
+    return this.#json('send', request);
   }
 
   async retry(request: ActorName & { readonly skip?: boolean }): Promise<void> {
     await this.#json('retry', request);
+  }
+
+  async pause(request: ActorName): Promise<void> {
+    await this.#json('pause', request);
+  }
+
+  async resume(request: ActorName): Promise<void> {
+    await this.#json('resume', request);
   }
 
   async stop(request: ActorName): Promise<void> {

@@ -12,6 +12,7 @@ import {
 } from '../../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
 import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
+import type { Reply } from '../../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import {
   actorStatusOf,
@@ -21,7 +22,7 @@ import {
 import type { ActorClient } from '../../../actor-system/client/actor-client.ts';
 import { IDEMPOTENCY_KEY_RULE, limitsOf } from '../../../actor-system/client/call-limits.ts';
 import { ActorFailedError } from '../../../actor-system/client/errors.ts';
-import { describeActor } from '../../../actor-system/client/outcomes.ts';
+import { describeActor, rejectionError } from '../../../actor-system/client/outcomes.ts';
 import type { WaitOptions } from '../../../actor-system/client/types.ts';
 import type { ActorReader } from '../../../actor-system/operating/actor-reader.ts';
 import { countsOf } from '../../../actor-system/operating/counts.ts';
@@ -43,6 +44,7 @@ import type {
   JsonHistoryEntry,
   Operator,
   SendRequest,
+  SendResult,
   ValueLimit,
 } from './operator.ts';
 
@@ -51,7 +53,7 @@ const VALUE_BYTES = whole(100, 128 * 1024 * 1024);
 const READ = required(optionsOf({ ...NAME, valueBytesMax: VALUE_BYTES }));
 const SEND = required(optionsOf({ ...NAME, event: anything, idempotencyKey: IDEMPOTENCY_KEY_RULE }));
 const RETRY = required(optionsOf({ ...NAME, skip: flag }));
-const STOP = required(optionsOf(NAME));
+const ACTOR = required(optionsOf(NAME));
 const ACTOR_CODES: readonly string[] = ['SYNOD_ACTOR_FAILED', 'SYNOD_ACTOR_UNREADABLE'];
 const checkEvent = eventCheck('xstate.');
 
@@ -141,16 +143,19 @@ export class LocalOperator implements Operator {
     if (isEmpty && filter.machine !== undefined) await this.#checkMachine(filter.machine);
   }
 
-  async send(request: SendRequest): Promise<void> {
+  async send(request: SendRequest): Promise<SendResult> {
     const client = this.#client;
     const key = keyOf(SEND, request);
     const { machine, id, event, idempotencyKey } = request;
     const value = eventFromJson(event);
     const data = client.pack(key, 'event', value);
-    const asked = { kind: 'ask', machine, id, data, path: [] } as const;
+    const isPaused = await this.#isPaused(key);
+    const sent = { kind: isPaused ? 'send' : 'ask', machine, id, data, path: [] } as const;
+    const awaits = isPaused ? 'acceptance' : 'processing';
     const operation =
-      idempotencyKey === undefined ? asked : client.withKey(asked, value, idempotencyKey, 'processing');
+      idempotencyKey === undefined ? sent : client.withKey(sent, value, idempotencyKey, awaits);
     await call(client, operation).catch(this.#explain(key));
+    return isPaused ? { isPaused } : {};
   }
 
   async retry(request: ActorName & { readonly skip?: boolean }): Promise<void> {
@@ -164,11 +169,38 @@ export class LocalOperator implements Operator {
     }).catch(this.#explain(key));
   }
 
+  pause(request: ActorName): Promise<void> {
+    return this.#pauseOrResume('pause', request);
+  }
+
+  resume(request: ActorName): Promise<void> {
+    return this.#pauseOrResume('resume', request);
+  }
+
   async stop(request: ActorName): Promise<void> {
     const client = this.#client;
-    const key = keyOf(STOP, request);
+    const key = keyOf(ACTOR, request);
     await this.#actors.reader.describe(key).catch(this.#explain(key));
     await call(client, { kind: 'stop', machine: request.machine, id: request.id });
+  }
+
+  async #pauseOrResume(kind: 'pause' | 'resume', request: ActorName): Promise<void> {
+    const client = this.#client;
+    const key = keyOf(ACTOR, request);
+    const operation = { kind, machine: request.machine, id: request.id };
+    const reply = await call(client, operation).catch(this.#explain(key));
+    // An earlier release has taken the shard over, and has treated the waiting entry as a read.
+    if (reply?.kind === 'snapshot') throw rejectionError(operation, 'notUpgraded', undefined);
+  }
+
+  /** A missing actor is not an error here, because an idempotency key outlives its actor. */
+  async #isPaused(key: ActorKey): Promise<boolean> {
+    try {
+      return (await this.#actors.reader.describe(key)).isPaused;
+    } catch (error) {
+      if (isSynodError(error) && error.code === 'SYNOD_NO_SUCH_ACTOR') return false;
+      throw error;
+    }
   }
 
   /** Returns a handler that rethrows an error, but reports an unknown machine in place of a missing actor. */
@@ -203,10 +235,10 @@ export function readOnlyFolder(): ReadOnlyError {
 }
 
 /** Reports any error that a machine throws as a failure of the actor, so that it is not mistaken for a bad request. */
-async function call(client: ActorClient, operation: Operation): Promise<void> {
+async function call(client: ActorClient, operation: Operation): Promise<Reply> {
   const reply = await client.submit(operation, limitsOf(undefined));
   const error = client.errorOf(operation, reply);
-  if (error === undefined) return;
+  if (error === undefined) return reply;
   const isThrown = reply?.kind === 'failed' && isSynodError(error) && !ACTOR_CODES.includes(error.code);
   throw isThrown ? new ActorFailedError(describeActor([operation.machine, operation.id]), error) : error;
 }

@@ -58,6 +58,11 @@ export interface SendRequest extends ActorName {
   readonly idempotencyKey?: string | undefined;
 }
 
+export interface SendResult {
+  /** Set if the actor is paused, and so has only stored the event. */
+  readonly isPaused?: true;
+}
+
 /**
  * Operates actors by machine name and id, without their code. User data is in its JSON form, so results are the
  * same for a running system, the HTTP API and a data folder.
@@ -68,9 +73,14 @@ export interface Operator {
   show(request: ActorName & ValueLimit, signal?: AbortSignal): Promise<JsonDescription>;
   history(request: ActorName & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonHistoryEntry>;
   deadLetters(filter: DeadLetterFilter & ValueLimit, signal?: AbortSignal): AsyncIterable<JsonDeadLetter>;
-  /** Resolves once the actor has processed the event, and rejects if the event makes the actor fail. */
-  send(request: SendRequest): Promise<void>;
+  /**
+   * Resolves once the actor has processed the event, or has stored it if the actor is paused. Rejects if the event
+   * makes the actor fail.
+   */
+  send(request: SendRequest): Promise<SendResult>;
   retry(request: ActorName & { readonly skip?: boolean }): Promise<void>;
+  pause(request: ActorName): Promise<void>;
+  resume(request: ActorName): Promise<void>;
   /** Rejects if the actor does not exist, so that a mistyped id does not look like a success. */
   stop(request: ActorName): Promise<void>;
 }

@@ -16,6 +16,7 @@ import { argumentsOf } from './query.ts';
 const FAILURES_MAX = 100;
 const NO_ARGUMENTS = optionsOf({});
 const RETRY_ALL = required(optionsOf({ filter: anything, skip: flag }));
+const PAUSE_ALL = required(optionsOf({ filter: anything }));
 
 export interface ApiError {
   readonly code: string;
@@ -42,6 +43,10 @@ export class ApiRoutes {
       ['send', ['POST', operator.send.bind(operator)]],
       ['retry', ['POST', operator.retry.bind(operator)]],
       ['retry-all', ['POST', (request, signal) => retryAll(actors, request, signal)]],
+      ['pause', ['POST', operator.pause.bind(operator)]],
+      ['pause-all', ['POST', (request, signal) => pauseOrResumeAll(actors, 'pause', request, signal)]],
+      ['resume', ['POST', operator.resume.bind(operator)]],
+      ['resume-all', ['POST', (request, signal) => pauseOrResumeAll(actors, 'resume', request, signal)]],
       ['stop', ['POST', operator.stop.bind(operator)]],
     ]);
   }
@@ -125,6 +130,18 @@ async function sendLines(
 async function machines(actors: Actors, request: object): Promise<MachineCharts> {
   checkOptions(NO_ARGUMENTS, request);
   return machineChartsOf(actors.machines);
+}
+
+async function pauseOrResumeAll(
+  actors: Actors,
+  kind: 'pause' | 'resume',
+  request: { readonly filter: ActorFilter },
+  signal: AbortSignal,
+): Promise<object> {
+  checkOptions(PAUSE_ALL, request);
+  // Each call in flight listens to the signal.
+  setMaxListeners(0, signal);
+  return actors[kind](request.filter, { signal });
 }
 
 async function retryAll(

@@ -1,11 +1,21 @@
 /* The URL fragment holds what the page shows, so that links and the browser's history work. */
 import { signal } from '@preact/signals';
 
-const NAMES = ['view', 'machine', 'id', 'state', 'status', 'prefix', 'attributes', 'stranded'] as const;
+const NAMES = [
+  'view',
+  'machine',
+  'id',
+  'state',
+  'status',
+  'prefix',
+  'attributes',
+  'paused',
+  'stranded',
+] as const;
 
 /**
  * `view` is `timeline`, `dead-letters`, or absent for the actors. `id` selects one actor. `state`, which is a
- * path of keys as JSON, `status`, `prefix`, `attributes` and `stranded` filter the list.
+ * path of keys as JSON, `status`, `prefix`, `attributes`, `paused` and `stranded` filter the list.
  */
 export type Route = { readonly [Name in (typeof NAMES)[number]]?: string | undefined };
 

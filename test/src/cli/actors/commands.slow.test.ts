@@ -3,6 +3,8 @@ import { expect } from 'chai';
 import { createActorSystem, joinCluster, openActors, restoreBackup } from 'synod';
 import { type InspectorServer, openInspector } from 'synod/inspector';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { SynodError } from '../../../../actors/support/errors.ts';
+import { HttpOperator } from '../../../../src/tools/inspector/api/http-operator.ts';
 import { ROOT } from '../../../files.ts';
 import { unpackFolder } from '../../../packed-folder.ts';
 import { PATIENT, until } from '../../actor-system/harness.ts';
@@ -156,6 +158,65 @@ describe('synod actors --url', () => {
     ]);
   });
 
+  it('pauses an actor, stores the events sent to it, and resumes it', async () => {
+    const [actor] = await start('h-1', 'h-2');
+    expect((await run('pause note h-1')).stdout).to.equal('note h-1: paused\n');
+    expect((await run('list --id-prefix h- --paused')).stdout).to.match(/AGE\nnote +h-1 +paused .*\n$/);
+    expect(JSON.parse((await run('list --id-prefix h- --no-paused --json')).stdout)).to.include({
+      id: 'h-2',
+      isPaused: false,
+    });
+    expect((await run('count --id-prefix h-')).stdout.split('\n').slice(1)).to.deep.equal([
+      'note     active  open.draft      1',
+      'note     paused  open.draft      1',
+      '2 actors: 2 active (1 paused), 0 done, 0 error',
+      '',
+    ]);
+    expect((await run('show note h-1')).stdout)
+      .to.match(/Status +paused\n/)
+      .and.include('Timers (waiting until the actor is resumed)')
+      .and.not.include('Restart');
+    expect((await run('send note h-1 file')).stdout).to.equal(
+      'note h-1: sent. The actor is paused, so the event waits until it is resumed\n',
+    );
+    const { stdout, stderr } = await run('send --id-prefix h- --yes --json {"type":"set","value":1}');
+    expect(jsonLines(stdout).map(({ id, isPaused }) => `${id} ${isPaused}`)).to.have.members([
+      'h-1 true',
+      'h-2 undefined',
+    ]);
+    expect(stderr).to.include('Paused: 1 actor. The event waits');
+    expect((await run('resume note h-1')).stdout).to.equal('note h-1: resumed\n');
+    expect((await actor!.waitFor(({ context }) => context.value === 1)).value).to.equal('filed');
+  });
+
+  it('pauses only active actors that are not paused, and resumes only paused actors', async () => {
+    const [paused, deleted] = await start('m-1', 'm-2', 'm-3');
+    await Promise.all([paused!.pause(), fail('m-4')]);
+    const answer = () => deleted!.delete().then(() => 'y\n');
+    const { status, stdout, stderr } = await run('pause --id-prefix m-', { answer });
+    expect([status, stdout]).to.deep.equal([0, '1 paused, 0 failed, 1 no longer matched\n']);
+    expect(stderr).to.include('Pause 2 actors? [y/N] ');
+    await start('m-5');
+    const resumed = jsonLines((await run('resume --id-prefix m- --yes --json')).stdout);
+    expect(resumed.map(({ id, outcome }) => `${id} ${outcome}`)).to.have.members([
+      'm-1 resumed',
+      'm-3 resumed',
+    ]);
+  });
+
+  it('stops a bulk change, and prints one error, if a member does not support it', async () => {
+    await start('n-1', 'n-2');
+    const { pause } = HttpOperator.prototype;
+    HttpOperator.prototype.pause = () => Promise.reject(new SynodError('SYNOD_UNSUPPORTED', 'too old'));
+    try {
+      const { status, stdout, stderr } = await run('pause --id-prefix n- --yes');
+      expect([status, stdout]).to.deep.equal([1, '0 paused, 0 failed, 2 not completed\n']);
+      expect(stderr.match(/SYNOD_UNSUPPORTED/g)).to.have.length(1);
+    } finally {
+      HttpOperator.prototype.pause = pause;
+    }
+  });
+
   it('finishes the changes in flight on Ctrl-C, and reports exactly those', async () => {
     await start(...Array.from({ length: 200 }, (_, number) => `i-${number}`));
     let outputs = 0;
@@ -205,6 +266,11 @@ describe('synod actors --url', () => {
       ['list --attribute value=1', 2, '--attribute needs --machine'],
       ['stop --yes --machine note --attribute value=', 2, '--attribute: expected name=value'],
       ['list --machine order --attribute value=1', 2, 'no attributes function'],
+      ['pause --status error', 2, '--status: expected'],
+      ['pause --paused', 2, 'pause cannot be used with --paused'],
+      ['resume --no-paused', 2, 'resume cannot be used with --no-paused'],
+      ['pause note a --data folder', 2, 'read-only'],
+      ['resume note missing', 1, 'SYNOD_NO_SUCH_ACTOR'],
       ['retry --status done', 2, '--status: expected'],
       ['send note a {"secret"', 2, 'not valid JSON'],
       ['send note a {"type":"a","id":9007199254740993}', 2, 'would round the integer'],
@@ -225,6 +291,7 @@ describe('synod actors --data', () => {
     using workplace = new Workplace();
     const dataDir = join(workplace.path, 'data');
     const lines = ['list --status error', 'history note b', 'dead-letters', 'count', 'show note a', 'list'];
+    lines.push('list --paused', 'count --no-paused', 'show note c');
     lines.push('list --machine note --attribute kind=note --status error');
     const outputs = (...source: string[]) =>
       lines.reduce<Promise<string[]>>(
@@ -242,6 +309,7 @@ describe('synod actors --data', () => {
       const [a, b] = await Promise.all(words('a b c d').map((id) => system.start('note', { id })));
       await a!.ask({ type: 'set', value: new Map([[1n, b]]) });
       await b!.ask({ type: 'throw', message: 'bug' }).catch(() => {});
+      await system.get('note', 'c').pause();
       live = await outputs('--url', inspector.url);
       await system.backUp(file);
     }
@@ -302,6 +370,9 @@ describe('synod actors --connect', () => {
       expect((await run('retry notes n --skip')).stdout).to.equal(
         'notes n: resumed (failed event skipped)\n',
       );
+      expect((await run('pause --all --yes')).stdout).to.equal('1 paused, 0 failed\n');
+      expect((await run('send notes n set')).stdout).to.include('waits until it is resumed');
+      expect((await run('resume notes n')).stdout).to.equal('notes n: resumed\n');
       const misspelled = await run('stop --machine nte --yes');
       expect(misspelled.status).to.equal(2);
       expect(misspelled.stderr).to.include('The machines that have actors are: notes\n');

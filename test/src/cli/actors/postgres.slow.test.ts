@@ -92,6 +92,9 @@ describe('the command line on PostgreSQL', () => {
     expect(await run('show', 'order', 'o')).to.include('unknown coupon x');
     expect(await run('retry', 'order', 'o', '--skip')).to.include('order');
     expect(await run('send', 'note', 'a', 'file')).to.include('now in state filed');
+    expect(await run('pause', '--machine', 'note', '--yes')).to.include('3 paused');
+    expect(await run('send', 'note', 'a', 'set')).to.include('waits until it is resumed');
+    expect(await run('resume', '--all', '--yes')).to.include('3 resumed');
     expect(await run('history', 'note', 'a')).to.include('filed');
     await run('delete', '--machine', 'note', '--matches', 'open', '--yes');
     await server().query(`SELECT shop.send('note', 'b', '{"type":"late"}')`);

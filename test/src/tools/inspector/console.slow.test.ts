@@ -315,6 +315,25 @@ describe('the actor console, on a restarted system', () => {
     expect((await system.count({ idPrefix: 'broken-1' })).total).to.equal(0);
   });
 
+  it('pauses an actor, marks and lists it, stores an event for it, and resumes it', async () => {
+    await go({ machine: 'subscription', id: 'late-1' });
+    await confirm(page, 'Pause');
+    await page.locator('.actor-bar .status-paused').waitFor();
+    await shows(region(page, 'Timers'), 'Suspended until the actor is resumed.');
+    await button(page, 'pay').click();
+    await button(page, 'Send').click();
+    await shows(page, 'Stored pay. It waits until the actor is resumed.');
+    await go({ machine: 'subscription' });
+    await shows(page.getByRole('navigation', { name: 'Machine' }), '1 paused');
+    await button(page, 'Only paused').click();
+    await button(page, 'all 1').waitFor();
+    expect(await listed(page, 1)).to.deep.equal(['late-1']);
+    await page.locator('a.row .status-paused').click();
+    await confirm(page, 'Resume');
+    await isActive(page, 'subscription.paying.current');
+    await button(page, 'Pause').waitFor();
+  });
+
   it('shows markup in ids, states, events, errors and contexts as text', async () => {
     await system
       .get('note', `${MARKUP}/#&é`)

@@ -12,7 +12,9 @@ export function ActorDetails({ actor }: { readonly actor: JsonDescription }) {
   const { value, enteredAt, mailboxDepth, restartAt, isStranded, error, failedEvent, context, output } =
     actor;
   const suspended =
-    actor.status === 'error' ? <p class="hint">Suspended until the actor is retried.</p> : null;
+    actor.status === 'error' || actor.isPaused ? (
+      <p class="hint">Suspended until the actor is {actor.isPaused ? 'resumed' : 'retried'}.</p>
+    ) : null;
   return (
     <>
       <section>

@@ -21,7 +21,7 @@ export function ActorList({
   readonly machine: string;
   readonly groups: readonly ActorGroup[];
 }) {
-  const { state, status, prefix, attributes: conditions, stranded } = route.value;
+  const { state, status, prefix, attributes: conditions, paused, stranded } = route.value;
   const attributes = conditions === undefined ? undefined : attributesIn(conditions.match(CONDITION) ?? []);
   // The counts of the groups ignore these conditions.
   const hasCounts = (prefix ?? conditions ?? stranded) === undefined;
@@ -30,12 +30,14 @@ export function ActorList({
     ({ value }) =>
       path.length === 0 || leavesOf(value).some((leaf) => path.every((key, index) => leaf[index] === key)),
   );
+  const counted = paused === undefined ? inState : inState.filter((group) => group.isPaused);
   const countOf = (wanted: string | undefined) =>
-    inState.reduce((sum, group) => sum + ((wanted ?? group.status) === group.status ? group.count : 0), 0);
+    counted.reduce((sum, group) => sum + ((wanted ?? group.status) === group.status ? group.count : 0), 0);
   const filter = {
     machine,
     matches: matchesOf(path),
     status,
+    isPaused: paused && 'true',
     idPrefix: prefix,
     attributes: attributes && JSON.stringify(attributes),
     isStranded: stranded,
@@ -73,6 +75,13 @@ export function ActorList({
           ))}
         </fieldset>
         <div class="chips">
+          <button
+            type="button"
+            aria-pressed={paused !== undefined}
+            onClick={() => changeRoute({ paused: paused === undefined ? 'true' : undefined })}
+          >
+            Only paused
+          </button>
           <button
             type="button"
             title="Show only the actors that the deployed code cannot load"
@@ -119,10 +128,10 @@ function Rows({ filter, hint }: RowsProps) {
     <section class="rows" aria-label="Actors">
       <Failure failure={failure} />
       {actors?.length === 0 ? <p class="hint">No actor matches.{hint && ` ${hint}.`}</p> : null}
-      {actors?.slice(0, count).map(({ id, status, value, enteredAt }) => (
+      {actors?.slice(0, count).map(({ id, status, isPaused, value, enteredAt }) => (
         <a key={id} class={`row row-${status}`} href={linkTo({ id })}>
           <b>{id}</b>
-          <Status status={status} />
+          <Status status={status} isPaused={isPaused} />
           <span>{stateText(value)}</span>
           <Time at={enteredAt} />
         </a>

@@ -49,9 +49,13 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
             ← {machine}
           </a>
           <h2>{id}</h2>
-          {actor && <Status status={actor.status} />}
+          {actor && <Status status={actor.status} isPaused={actor.isPaused} />}
           {canChange ? (
-            <Repairs repairs={['Retry', 'Skip']} actor={actor} valueBytesMax={VALUE_BYTES[level]} />
+            <Repairs
+              repairs={['Retry', 'Skip', 'Pause', 'Resume']}
+              actor={actor}
+              valueBytesMax={VALUE_BYTES[level]}
+            />
           ) : null}
           {canChange ? (
             <Repairs repairs={['Delete']} actor={actor} valueBytesMax={VALUE_BYTES[level]} />

@@ -103,9 +103,9 @@ export async function readOnce<Data>(name: string, query: Arguments): Promise<Da
 }
 
 /** Requests a change, and then refreshes the page's data. */
-export async function post(name: string, body: object): Promise<void> {
+export async function post<Result>(name: string, body: object): Promise<Result> {
   try {
-    await request(`api/${name}`, { method: 'POST', body: JSON.stringify(body) });
+    return JSON.parse(await request(`api/${name}`, { method: 'POST', body: JSON.stringify(body) }));
   } finally {
     refreshes.value += 1;
   }

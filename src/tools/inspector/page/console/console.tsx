@@ -79,9 +79,11 @@ function MachineLink({
 }) {
   const total = groups?.reduce((sum, { count }) => sum + count, 0);
   const failed = groups?.reduce((sum, { status, count }) => sum + (status === 'error' ? count : 0), 0);
+  const paused = groups?.reduce((sum, { isPaused, count }) => sum + (isPaused ? count : 0), 0);
   return (
     <a href={`#${new URLSearchParams({ machine: name })}`} aria-current={name === route.value.machine}>
       <b>{name}</b> <span>{total?.toLocaleString()}</span>{' '}
+      {paused ? <span class="status status-paused">{paused.toLocaleString()} paused</span> : null}{' '}
       {failed ? <span class="status status-error">{failed.toLocaleString()} in error</span> : null}
     </a>
   );

@@ -1,7 +1,7 @@
 /* The controls that change an actor. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
-import type { JsonDescription } from '../../api/operator.ts';
+import type { JsonDescription, SendResult } from '../../api/operator.ts';
 import { timerText } from '../../drawing/timer-text.ts';
 import { changeRoute } from '../route.ts';
 import { post, readOnce } from './api.ts';
@@ -12,6 +12,8 @@ import { ValueTree } from './value-tree.tsx';
 const REPAIRS = {
   Retry: 'The actor resumes from its last good state, and processes the failed event again.',
   Skip: 'The actor resumes from its last good state, and the failed event is dropped.',
+  Pause: 'The actor stores its events, but processes none and fires no timer until it is resumed.',
+  Resume: 'The actor processes its stored events and its overdue timers.',
   Delete: 'The actor, its state and its history are deleted. This cannot be undone.',
 } as const;
 type Repair = keyof typeof REPAIRS;
@@ -50,7 +52,13 @@ export function Repairs({
   valueBytesMax,
 }: RepairsProps & { readonly repairs: readonly Repair[] }) {
   const [asked, setAsked] = useState<Repair | undefined>(undefined);
-  const isOffered = { Retry: actor.status === 'error', Skip: actor.failedEvent !== undefined, Delete: true };
+  const isOffered = {
+    Retry: actor.status === 'error',
+    Skip: actor.failedEvent !== undefined,
+    Pause: actor.status === 'active' && !actor.isPaused,
+    Resume: actor.isPaused,
+    Delete: true,
+  };
   return (
     <div class="repairs">
       {repairs
@@ -99,6 +107,7 @@ function Confirmation({
     if (skipped && hasChanged(await readOnce<JsonDescription>('show', { machine, id, valueBytesMax })))
       throw new Error(FAILURE_CHANGED);
     if (repair === 'Delete') await post('stop', { machine, id });
+    else if (repair === 'Pause' || repair === 'Resume') await post(repair.toLowerCase(), { machine, id });
     else await post('retry', { machine, id, skip: repair === 'Skip' });
     // The user may have closed the dialog and moved on to another actor.
     if (repair === 'Delete' && dialog.current?.open) changeRoute({ id: undefined });
@@ -144,8 +153,12 @@ export function SendForm({
   const send = (event: Event) => {
     event.preventDefault();
     void run(async () => {
-      await post('send', { machine, id, event: { ...payloadOf(payload), type } });
-      return `Sent ${type}.`;
+      const { isPaused } = await post<SendResult>('send', {
+        machine,
+        id,
+        event: { ...payloadOf(payload), type },
+      });
+      return isPaused ? `Stored ${type}. It waits until the actor is resumed.` : `Sent ${type}.`;
     });
   };
   return (

@@ -1,7 +1,7 @@
 /* Small components that the console's views share. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ActorStatus } from '../../../../../machines/actor-system/messages/summary.ts';
+import type { ActorSummary } from '../../../../actor-system/operating/types.ts';
 import type { ApiFailure } from './api.ts';
 
 const DAY_AND_TIME = {
@@ -16,8 +16,9 @@ const DAY_AND_TIME = {
 const SECONDS = new Intl.DateTimeFormat(undefined, DAY_AND_TIME);
 const MILLISECONDS = new Intl.DateTimeFormat(undefined, { ...DAY_AND_TIME, fractionalSecondDigits: 3 });
 
-export function Status({ status }: { readonly status: ActorStatus }) {
-  return <span class={`status status-${status}`}>{status}</span>;
+export function Status({ status, isPaused }: Pick<ActorSummary, 'status' | 'isPaused'>) {
+  const text = isPaused ? 'paused' : status;
+  return <span class={`status status-${text}`}>{text}</span>;
 }
 
 /** Shows a time in the browser's time zone, and in UTC as a tooltip. */

@@ -88,7 +88,7 @@ describe('the HTTP API', () => {
     const sent = await call('send', { machine: 'note', id: 'r', event: { type: 'throw', message: 'bug' } });
     expect([sent.status, sent.body.error.code]).to.deep.equal([409, 'SYNOD_ACTOR_FAILED']);
     expect((await call('count?status=error')).body.groups).to.deep.equal([
-      { machine: 'note', status: 'error', value: { open: 'draft' }, count: 1 },
+      { machine: 'note', status: 'error', isPaused: false, value: { open: 'draft' }, count: 1 },
     ]);
     expect((await call('dead-letters?id=r')).body).to.deep.include({
       event: { type: 'throw', message: 'bug' },
@@ -100,6 +100,30 @@ describe('the HTTP API', () => {
       failed: 0,
       failures: [],
     });
+  });
+
+  it('pauses and resumes one actor or many, and stores a keyed event once for a paused actor', async () => {
+    const [actor] = await Promise.all(['p-1', 'p-2'].map((id) => system.start('note', { id })));
+    const [name, filter] = [{ machine: 'note', id: 'p-1' }, { idPrefix: 'p-' }];
+    const ids = async (isPaused: boolean) =>
+      (await call(`list?idPrefix=p-&isPaused=${isPaused}`)).lines.map(({ id }) => id);
+    expect((await call('pause', name)).body).to.deep.equal({});
+    expect([await ids(true), await ids(false)]).to.deep.equal([['p-1'], ['p-2']]);
+    const send = async () =>
+      (await call('send', { ...name, event: { type: 'file' }, idempotencyKey: 'k' })).body;
+    expect([await send(), await send()]).to.deep.equal([{ isPaused: true }, { isPaused: true }]);
+    expect(await actor!.describe()).to.include({ mailboxDepth: 1 });
+    expect((await call('pause-all', { filter })).body).to.deep.equal({ paused: 1 });
+    expect((await call('resume', name)).body).to.deep.equal({});
+    expect((await call('resume-all', { filter })).body).to.deep.equal({ resumed: 1 });
+    expect([await send(), (await actor!.getSnapshot()).value]).to.deep.equal([{}, 'filed']);
+  });
+
+  it('rejects the pause of a failed actor as a conflict, whatever the actor threw', async () => {
+    const actor = await system.start('note', { id: 'failed' });
+    await actor.ask({ type: 'throw', message: 'bug', code: 'SYNOD_CLOSED' }).catch(() => {});
+    const { status, body } = await call('pause', { machine: 'note', id: 'failed' });
+    expect([status, body.error.code]).to.deep.equal([409, 'SYNOD_ACTOR_FAILED']);
   });
 
   it('responds to a bad request with a status, a code and the name of the argument', async () => {
@@ -127,6 +151,10 @@ describe('the HTTP API', () => {
       ['retry', { ...name, skip: 'yes' }, 400, 'SYNOD_BAD_OPTION skip:'],
       ['retry?skip=true', name, 400, 'SYNOD_BAD_REQUEST'],
       ['retry-all', {}, 400, 'SYNOD_BAD_OPTION filter:'],
+      ['list?isPaused=yes', undefined, 400, 'SYNOD_BAD_OPTION isPaused:'],
+      ['pause', name, 404, 'SYNOD_NO_SUCH_ACTOR'],
+      ['resume', { ...name, skip: true }, 400, 'SYNOD_BAD_OPTION skip:'],
+      ['pause-all', {}, 400, 'SYNOD_BAD_OPTION filter:'],
       ['stop', '{', 400, 'SYNOD_BAD_REQUEST'],
       ['stop', ' '.repeat(1024 * 1024 + 1), 413, 'SYNOD_BAD_REQUEST'],
       ['stop', undefined, 405, 'SYNOD_BAD_REQUEST'],
@@ -160,7 +188,7 @@ describe('the HTTP API', () => {
 
   it("rejects all changes with readOnly, including the page's orders", async () => {
     await using readOnly = await openInspector(system, { readOnly: true });
-    for (const name of ['send', 'retry', 'retry-all', 'stop']) {
+    for (const name of ['send', 'retry', 'retry-all', 'pause', 'pause-all', 'resume', 'resume-all', 'stop']) {
       const { status, body } = await call(`${readOnly.url}api/${name}`, {});
       expect([status, body.error.code]).to.deep.equal([403, 'SYNOD_READ_ONLY']);
     }
