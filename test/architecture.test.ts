@@ -31,7 +31,7 @@ const LAYERS = [
   'machines/eventual/',
   ...within(
     'machines/actor-system/',
-    'legacy/disguise.ts messages/ api/ legacy/unversioned-data.ts data/ legacy/',
+    'legacy/disguise.ts messages/ api/ legacy/unversioned-data.ts legacy/format-4-names.ts data/ legacy/',
   ),
   ...within(
     'machines/actor-system/shard/',
@@ -82,12 +82,18 @@ const LAYERS = [
   'src/cli/',
 ];
 
-function layerOf(file: string): number {
-  // The definition of an operation lies beside its handler, but is a message. Two legacy files belong to other layers.
-  const path = file
+/** Returns the path that determines the layer of a file. Some files lie outside the folder of their layer. */
+function homeOf(file: string): string {
+  return file
     .replace(/\/operations\/([\w-]+\/)?definition\.ts$/, '/messages/')
     .replace('/legacy/paused-actors.ts', '/messages/')
-    .replace('/legacy/inferred-declarations.ts', '/executor/reconcile/');
+    .replace('/legacy/index-repair.ts', '/shard/state/')
+    .replace('/legacy/inferred-declarations.ts', '/executor/reconcile/')
+    .replace('/legacy/format-4-failures.ts', '/executor/activation/');
+}
+
+function layerOf(file: string): number {
+  const path = homeOf(file);
   const layer = LAYERS.findIndex((prefix) => path.startsWith(prefix));
   if (layer < 0) throw new Error(`${file} is in no layer. Add its folder to LAYERS.`);
   return layer;
@@ -143,10 +149,19 @@ describe('architecture', () => {
   });
 
   it('has no import between the shard and the executor, which run on different threads', () => {
-    const crossing = sourcesOf('machines/actor-system/executor').flatMap((file) =>
-      importsOf(file).filter((imported) => imported.startsWith('machines/actor-system/shard/')),
-    );
+    const crossing = sourcesOf('machines/actor-system')
+      .filter((file) => homeOf(file).startsWith('machines/actor-system/executor/'))
+      .flatMap((file) => importsOf(file))
+      .filter((imported) => homeOf(imported).startsWith('machines/actor-system/shard/'));
     expect(crossing).to.deep.equal([]);
+  });
+
+  it('starts each legacy file with the last release that needs it', () => {
+    const header = /^\/\*[\s*]+Needed by [^.]*`[0-9a-f]{7,}`/;
+    const unnamed = sourcesOf('machines/actor-system/legacy').filter(
+      (file) => !header.test(readFileSync(join(root, file), 'utf8')),
+    );
+    expect(unnamed).to.deep.equal([]);
   });
 
   it(`has no source folder with more than ${FILES_PER_FOLDER_MAX} files`, () => {

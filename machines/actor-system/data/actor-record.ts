@@ -15,15 +15,12 @@ import { type EventLog, readLog } from './event-log.ts';
 import { readValue, TABLES } from './records.ts';
 import { SnapshotLog } from './snapshot-log.ts';
 
-/** The incarnation of the actors and mailbox entries that were converted from format 4, which has none. */
-export const FORMAT_4_INCARNATION = '';
-
 /** The due time of an actor that must stay in memory, because it has running children. */
 export const ALWAYS_DUE = 0;
 
 /** The durable state of an actor. */
 export interface ActorRecord {
-  /** Distinguishes this actor from earlier actors with the same id. See also {@link FORMAT_4_INCARNATION}. */
+  /** Distinguishes this actor from earlier actors with the same id. See also `FORMAT_4_INCARNATION`. */
   readonly incarnation: string;
   /** Undefined until the machine has initialized. */
   snapshot: SnapshotLog | undefined;

@@ -1,3 +1,4 @@
+import { FORMAT_4_TABLES } from '../legacy/format-4-names.ts';
 import { TABLES } from './records.ts';
 
 /**
@@ -45,9 +46,6 @@ const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   suspect: 'dropped',
   partitions: 'dropped',
 };
-
-/** The tables that `convertFormat4` reads. */
-const FORMAT_4_TABLES = ['inputs', 'client', 'sent', 'outbox'];
 
 /** The tables that a restore needs. */
 export const KEPT_TABLES: ReadonlyMap<string, Treatment> = new Map([

@@ -1,11 +1,12 @@
 /* Needed by the data of `bbbca7f`, which wrote format 4. */
 import type { RemoteActor } from '../api/remote-actor.ts';
-import { type ActorRecord, FORMAT_4_INCARNATION, newRecord } from '../data/actor-record.ts';
+import { type ActorRecord, newRecord } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';
 import { isEmpty, type SavedMachine } from '../data/saved-machine.ts';
 import { SnapshotLog } from '../data/snapshot-log.ts';
 import { fromStored, savedMachineOf } from '../data/stored-snapshot.ts';
 import type { Watcher } from '../messages/addresses.ts';
+import { FORMAT_4_INCARNATION } from './format-4-names.ts';
 
 /** Higher than any child number that an actor can have assigned before it failed. */
 const UNUSED_CHILD_NUMBER = 1_000_000_000;

@@ -2,14 +2,13 @@
 import type { EventObject } from 'xstate';
 import type { JournalKey, JournalView, JournalWrite } from '../../../actors/storage/journal.ts';
 import { isCommand } from '../api/commands.ts';
-import { FORMAT_4_INCARNATION } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';
 import { put, remove, TABLES } from '../data/records.ts';
 import { entryWrite } from '../data/stored-entry.ts';
 import type { ActorKey, ChildPath } from '../messages/addresses.ts';
 import { isOutcome } from '../messages/child-events.ts';
-import type { Operation } from '../messages/operations.ts';
-import { OPERATION } from '../messages/operations.ts';
+import { OPERATION, type Operation } from '../messages/operations.ts';
+import { FORMAT_4_INCARNATION } from './format-4-names.ts';
 
 /**
  * The key of a deliberately undecodable record. A release that supports only format 4 unpacks the whole

@@ -1,7 +1,6 @@
+/* Needed by `23aa630a` and earlier releases, which cannot pause actors. They may return in a rollback. */
 import { type Format, formatOf, type Layout, PLAIN, tupleOf } from '../messages/format.ts';
-import type { IndexStatus } from '../messages/summary.ts';
-
-// Needed by `23aa630a` and earlier releases, which cannot pause actors. They may return in a rollback.
+import { hasStatus, type IndexStatus, type SummaryFilter } from '../messages/summary.ts';
 
 /**
  * The restart time in the record of a paused actor. An earlier release waits for that restart: it stores events and
@@ -22,4 +21,12 @@ export function tupleWithStatusOf<Value extends { readonly status: IndexStatus }
       return (isPaused ? { ...value, status: 'paused' } : value) as Value;
     },
   );
+}
+
+/** Filters a response by status again, because the shards of earlier releases ignore `isPaused`. */
+export function withStatus<Item extends { readonly status: IndexStatus }>(
+  items: readonly Item[],
+  filter: SummaryFilter,
+): Item[] {
+  return items.filter(({ status }) => hasStatus(status, filter));
 }

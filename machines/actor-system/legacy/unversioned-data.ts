@@ -1,13 +1,12 @@
+/*
+ * Needed by the data of `bbbca7f`. Reads the legacy data format, which has no format byte. It is no longer written, but
+ * existing journals still contain it.
+ */
 import { Buffer } from 'node:buffer';
 import { addExtension, Unpackr } from 'msgpackr/pack';
 import { SynodError } from '../../../actors/support/errors.ts';
 import { isObject } from '../../../actors/support/realms.ts';
 import { type RemoteActor, referenceTo } from '../api/remote-actor.ts';
-
-/*
- * Needed by the data of `bbbca7f`. Reads the legacy data format, which has no format byte. It is no longer written, but
- * existing journals still contain it.
- */
 
 const SYNOD_ERROR_TYPE = 0x53;
 const ACTOR_TYPE = 0x54;

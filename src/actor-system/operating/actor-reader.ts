@@ -1,8 +1,13 @@
 import type { AnyStateMachine } from 'xstate';
 import type { Clock } from '../../../actors/core/world.ts';
 import type { UserData } from '../../../machines/actor-system/data/user-data.ts';
-import type { Revision } from '../../../machines/actor-system/messages/addresses.ts';
-import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
+import { withStatus } from '../../../machines/actor-system/legacy/paused-actors.ts';
+import {
+  type ActorKey,
+  keyOf,
+  type Revision,
+  uniqueName,
+} from '../../../machines/actor-system/messages/addresses.ts';
 import type { DeadLetterNotice } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type {
   ActorPage,
@@ -14,7 +19,6 @@ import type {
 import { placeActor } from '../../../machines/actor-system/messages/placement.ts';
 import {
   type GroupCount,
-  hasStatus,
   isSearch,
   type SummaryFilter,
 } from '../../../machines/actor-system/messages/summary.ts';
@@ -232,14 +236,6 @@ async function* deadLettersOf(
     from = page.next;
   } while (from !== undefined);
   return undefined;
-}
-
-/** A shard of `23aa630a` or an earlier release ignores `isPaused`. */
-function withStatus<Item extends GroupCount | ListedActor>(
-  items: readonly Item[],
-  filter: SummaryFilter,
-): Item[] {
-  return items.filter(({ status }) => hasStatus(status, filter));
 }
 
 /** Adds an item to a set, and returns whether it is new. */

@@ -6,16 +6,15 @@ import { RefusedLoadError, UnreadableActorError } from '../../api/errors.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { WAITING_AT } from '../../api/responses.ts';
 import { isLastResult } from '../../api/retry/attempt.ts';
-import type { SavedInstance } from '../../data/saved-machine.ts';
-import { addressNameOf, type SavedMachine } from '../../data/saved-machine.ts';
+import { addressNameOf, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import type { UserData } from '../../data/user-data.ts';
+import { hasInvocations, withoutError } from '../../legacy/format-4-failures.ts';
 import { type ActorKey, idOf, invocationNumberOf, machineOf } from '../../messages/addresses.ts';
 import { isOutcome } from '../../messages/child-events.ts';
 import type { Load, Retry } from '../../messages/executor-messages.ts';
 import { isInput } from '../../messages/operations.ts';
 import type { InputOperation } from '../../operations/input/definition.ts';
-import { activeStatesOf } from '../definitions/state-tree.ts';
 import type { Reconciled } from '../reconcile/reconcile.ts';
 import type { Snapshots } from './snapshots.ts';
 
@@ -58,21 +57,6 @@ export function prepareLoad(
   } catch (cause) {
     return { error: new UnreadableActorError(key.join('/'), stored, machine?.version, cause) };
   }
-}
-
-/** Format 4 stored the error of a failed actor in its last good snapshot. */
-function withoutError<Saved extends SavedInstance>(saved: Saved): Saved {
-  const snapshot = saved.snapshot as SavedMachine | undefined;
-  if (snapshot?.status !== 'error') return saved;
-  return { ...saved, snapshot: { ...snapshot, status: 'active', error: undefined } };
-}
-
-/**
- * Returns whether an active state invokes anything. Format 4 dropped a child that had failed, along with its
- * idempotency key, so such an invocation could only start again under a new key.
- */
-function hasInvocations({ root }: AnyStateMachine, { snapshot }: SavedInstance): boolean {
-  return activeStatesOf(root, (snapshot as SavedMachine).value).some(({ invoke }) => invoke.length > 0);
 }
 
 /**

@@ -1,4 +1,4 @@
-import { FORMAT_4_INCARNATION } from '../../data/actor-record.ts';
+import { FORMAT_4_INCARNATION } from '../../legacy/format-4-names.ts';
 import { type Caller, callerPath } from '../../messages/addresses.ts';
 import type { Task } from '../../messages/executor-messages.ts';
 import { NO_ENTRY } from '../../messages/executor-messages.ts';

@@ -1,6 +1,7 @@
 import type { Address, Received } from '../../../../actors/core/address.ts';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { sizeMark } from '../../../shared/limits.ts';
+import type { IndexRepair } from '../../legacy/index-repair.ts';
 import { inquiryFor, listedFrom } from '../../legacy/key-lists.ts';
 import type { List } from '../../messages/client-messages.ts';
 import type {
@@ -17,7 +18,6 @@ import type { ShardClock } from '../clock.ts';
 import type { Durability } from '../durability.ts';
 import type { Runner } from '../lifecycle/runner.ts';
 import type { Directory } from '../state/directory.ts';
-import type { IndexRepair } from '../state/index-repair.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { Reads } from '../storage/reads.ts';

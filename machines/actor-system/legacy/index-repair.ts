@@ -1,14 +1,23 @@
-import type { ActorRecord } from '../../data/actor-record.ts';
-import { TABLES, type Writes } from '../../data/records.ts';
-import { summaryOfStored } from '../../data/stored-snapshot.ts';
-import { type ActorKey, uniqueName } from '../../messages/addresses.ts';
-import { type Summary, withTerms } from '../../messages/summary.ts';
-import type { ShardBackend } from '../backend.ts';
-import type { ActorRecords } from '../storage/actor-records.ts';
-import type { Reads } from '../storage/reads.ts';
-import type { Transaction } from '../storage/transaction.ts';
-import type { ActorIndex } from './actor-index.ts';
-import { type IndexProgress, progressWrite, type RepairPosition, readProgress } from './index-records.ts';
+/*
+ * Needed by the data and the nodes of `bbbca7f`, and of later commits up to format 6, which have no index.
+ * `Directory.setTerms` also relies on the summaries that `remember` keeps, so those must outlive this file.
+ */
+import type { ActorRecord } from '../data/actor-record.ts';
+import { TABLES, type Writes } from '../data/records.ts';
+import { summaryOfStored } from '../data/stored-snapshot.ts';
+import { type ActorKey, uniqueName } from '../messages/addresses.ts';
+import { type Summary, withTerms } from '../messages/summary.ts';
+import type { ShardBackend } from '../shard/backend.ts';
+import type { ActorIndex } from '../shard/state/actor-index.ts';
+import {
+  type IndexProgress,
+  progressWrite,
+  type RepairPosition,
+  readProgress,
+} from '../shard/state/index-records.ts';
+import type { ActorRecords } from '../shard/storage/actor-records.ts';
+import type { Reads } from '../shard/storage/reads.ts';
+import type { Transaction } from '../shard/storage/transaction.ts';
 
 /** Limits the work per commit, so that the shard keeps serving calls. */
 const BUILD_BATCH = { countMax: 1000, bytesMax: 8 * 1024 * 1024 };

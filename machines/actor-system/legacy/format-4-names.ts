@@ -1,0 +1,7 @@
+/* Needed by the data of `bbbca7f`, which wrote format 4. */
+
+/** The incarnation of the actors and mailbox entries that were converted from format 4, which has none. */
+export const FORMAT_4_INCARNATION = '';
+
+/** The tables that `convertFormat4` reads. */
+export const FORMAT_4_TABLES: readonly string[] = ['inputs', 'client', 'sent', 'outbox'];
