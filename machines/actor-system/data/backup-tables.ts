@@ -8,7 +8,7 @@ import { TABLES } from './records.ts';
  * - `shard`: the records describe the shard as a whole. They are held in memory, and merged at the end.
  * - `dropped`: the records are derived from others, or concern clients, which do not survive a restore.
  */
-export type Treatment = 'actor' | 'due' | 'summary' | 'key' | 'mailbox' | 'shard' | 'dropped';
+type Treatment = 'actor' | 'due' | 'summary' | 'key' | 'mailbox' | 'shard' | 'dropped';
 
 const BY_NAME: Readonly<Record<keyof typeof TABLES, Treatment>> = {
   actor: 'actor',

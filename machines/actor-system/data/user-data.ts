@@ -28,7 +28,7 @@ const WARNINGS_MAX = 100;
 
 type Path = DataLoss['path'];
 
-export interface UserDataOptions {
+interface UserDataOptions {
   readonly codecs: CodecSource | undefined;
   readonly strictData: boolean;
   /** Delivers the events that are sent through references in unpacked data. */

@@ -27,7 +27,7 @@ const BUILD_BATCH = { countMax: 1000, bytesMax: 8 * 1024 * 1024 };
  */
 const CHECK_BATCH = { countMax: 100, bytesMax: 1024 * 1024 };
 
-export interface IndexRepairOptions {
+interface IndexRepairOptions {
   readonly reads: Reads;
   readonly records: ActorRecords;
   readonly index: ActorIndex;

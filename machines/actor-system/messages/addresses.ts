@@ -112,7 +112,7 @@ export const WATCHER: Format<Watcher> = tupleOf({
   isNotified: PLAIN,
 });
 
-export interface ActorNames {
+interface ActorNames {
   readonly machine: string;
   readonly id: string;
 }

@@ -19,7 +19,7 @@ export const SYSTEM_NAME = 'system';
 export const SYSTEM = addressOf(CLIENTS, SYSTEM_NAME);
 
 export type OpenSession = { readonly type: 'openSession'; readonly nonce: string };
-export type SessionOpened = {
+type SessionOpened = {
   readonly type: 'sessionOpened';
   readonly nonce: string;
   readonly session: number;
@@ -75,7 +75,7 @@ export type Rejection =
  * The reason why a call with an idempotency key was rejected. `notRequested` means that a request has the key of an event
  * that could not be replied to. `keyExpired` is like `forgotten`.
  */
-export type KeyRejection = 'conflict' | 'notRequested' | 'notUpgraded' | 'keysFull' | 'keyExpired';
+type KeyRejection = 'conflict' | 'notRequested' | 'notUpgraded' | 'keysFull' | 'keyExpired';
 
 /**
  * The reason why an actor cannot be resumed. `noSnapshot` and `noInput` concern an actor that failed while it
@@ -97,7 +97,7 @@ export interface SnapshotReply {
 }
 
 /** The packed `Response` that a machine has given to a request. */
-export interface ResponseReply {
+interface ResponseReply {
   readonly kind: 'response';
   readonly data: Uint8Array;
 }
@@ -152,9 +152,9 @@ export type Replies = {
   readonly replies: readonly Encoded<NumberedReply>[];
 };
 /** Reports that the message was not applied, because the operations starting at `expected` are missing. */
-export type SessionGap = { readonly type: 'sessionGap'; readonly session: number; readonly expected: number };
+type SessionGap = { readonly type: 'sessionGap'; readonly session: number; readonly expected: number };
 /** Reports that the shard does not know the session. The batch that started at `first` was not applied. */
-export type SessionExpired = {
+type SessionExpired = {
   readonly type: 'sessionExpired';
   readonly session: number;
   readonly first: number;

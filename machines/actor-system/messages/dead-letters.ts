@@ -42,7 +42,7 @@ export interface DeadLetterNotice extends Stamped {
   readonly atMs?: number;
 }
 
-export interface FailureNotice extends Stamped {
+interface FailureNotice extends Stamped {
   readonly kind: 'failed';
   readonly actor: ActorKey;
   readonly error: Uint8Array;

@@ -238,7 +238,7 @@ export interface PauseReport extends ForActivation {
   readonly mayUnload: boolean;
 }
 
-export interface FailureReport extends ForActivation {
+interface FailureReport extends ForActivation {
   /** `threw`: the error occurred during a delivery. `failed`: it occurred at any other time. */
   readonly kind: 'threw' | 'failed';
   readonly error: Uint8Array;

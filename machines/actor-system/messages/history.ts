@@ -13,7 +13,7 @@ export const NO_EVENT = 'synod.error';
 export const SKIPPED = 'synod.skip';
 
 /** Describes an event beyond its type. */
-export interface EventDetails {
+interface EventDetails {
   /** The descendant that received the event. */
   readonly child?: ChildPath;
   /** The whole event, if its payload is kept. */

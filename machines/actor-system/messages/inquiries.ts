@@ -90,7 +90,7 @@ export type Inquiry =
 export type InquiryKind = Inquiry['kind'];
 
 /** The result of each kind of inquiry. Null means that the actor does not exist. */
-export interface InquiryResults {
+interface InquiryResults {
   readonly list: ActorPage;
   readonly groups: readonly GroupCount[];
   readonly describe: PackedDescription | null;

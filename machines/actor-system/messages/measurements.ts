@@ -12,7 +12,7 @@ export type HistogramName = keyof typeof BOUNDS_MS;
 /** `operator` is a call of `retry`, `restart` a supervised restart, and `attempt` a repetition by `withRetry`. */
 export const RETRY_KINDS = ['operator', 'restart', 'attempt'] as const;
 
-export type RetryKind = (typeof RETRY_KINDS)[number];
+type RetryKind = (typeof RETRY_KINDS)[number];
 
 export type TotalName = 'events' | 'failures' | 'deadLetters' | RetryKind | HistogramName;
 
@@ -30,7 +30,7 @@ export const TOTALS: Format<readonly Total[]> = listOf(
 );
 
 /** The node of an executor, and the number of its partitions. */
-export interface PartitionCount {
+interface PartitionCount {
   readonly node: number;
   readonly count: number;
 }

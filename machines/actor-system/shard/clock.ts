@@ -1,6 +1,6 @@
 import type { Alarm, Cancel, Clock } from '../../../actors/core/world.ts';
 
-export interface ShardClockOptions {
+interface ShardClockOptions {
   readonly clock: Clock;
   readonly alarm: Alarm;
   readonly timeMs: () => number;

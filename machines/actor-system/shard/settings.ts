@@ -31,7 +31,7 @@ export interface HistorySettings {
 }
 
 /** What each actor keeps of the events that it and its children emit. */
-export interface EmittedSettings {
+interface EmittedSettings {
   /** The number of most recent events, up to 100,000. */
   readonly eventsMax: number;
 }

@@ -12,7 +12,7 @@ export { type DataLoss, formatPath, PackError } from './data-loss.ts';
 /** Codecs by name. A `Map` is not copied, so its owner can replace the codecs later. */
 export type CodecSource = Codecs | ReadonlyMap<string, Codec>;
 
-export interface DataCodecOptions {
+interface DataCodecOptions {
   /** Whether to return the encoded data when its codec is unknown. By default, `unpack` throws. */
   readonly isLenient?: boolean;
 }

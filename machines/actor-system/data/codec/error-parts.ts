@@ -16,7 +16,7 @@ const BUILT_IN_ERRORS = {
 const STANDARD_KEYS = ['stack', 'message', 'name', 'cause', 'errors'] as const;
 
 /** Describes how to encode an error. */
-export interface ErrorParts {
+interface ErrorParts {
   /** The name of the class that the error has after unpacking. */
   readonly className: string;
   /** Whether the error is an instance of a subclass, which is lost in packing. */

@@ -18,7 +18,7 @@
 export const FORMAT_BYTE = 0xc1;
 
 /** The lowest tag. MessagePack encodes the integers from -32 to -1 in a single byte. */
-export const TAG_MIN = -32;
+const TAG_MIN = -32;
 
 /** Escapes a number that would otherwise be read as a tag. */
 export const NUMBER = -1;

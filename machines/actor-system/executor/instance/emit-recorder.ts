@@ -22,7 +22,7 @@ const EVENT_BYTES = 256;
 /** One transaction stores all events of a buffer, so its size is limited too. */
 const BUFFER_BYTES_MAX = 32 * 1024 * 1024;
 
-export interface EmitRecorderOptions {
+interface EmitRecorderOptions {
   /** @throws Error if the event cannot be stored. */
   pack(event: EventObject): Uint8Array;
   /** Called when there may be events between steps to report. `isUrgent` means that they should not wait for more. */

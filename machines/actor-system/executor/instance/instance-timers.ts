@@ -18,7 +18,7 @@ interface Timer extends Pick<SavedTimer, 'dueMs' | 'number'> {
   cancelAlarm?: Cancel;
 }
 
-export interface InstanceTimersOptions {
+interface InstanceTimersOptions {
   readonly alarm: Alarm;
   readonly timeMs: () => number;
   /** Called when a timer is due. The timer stays pending until it is fired or cancelled. */

@@ -45,7 +45,7 @@ export type Attributes<Machines extends Readonly<Record<string, AnyStateMachine>
   readonly [Name in keyof Machines]?: AttributesOf<Machines[Name]>;
 };
 
-export type AttributeFunction = (snapshot: AnyMachineSnapshot) => unknown;
+type AttributeFunction = (snapshot: AnyMachineSnapshot) => unknown;
 
 /** The parts of a machines module that concern attributes. */
 interface AttributeCode {
@@ -55,7 +55,7 @@ interface AttributeCode {
 }
 
 /** Warns of an `attributes` export that is ignored, or of attributes that cannot be indexed. */
-export class BadAttributesError extends SynodError {
+class BadAttributesError extends SynodError {
   constructor(problem: string) {
     super('SYNOD_BAD_ATTRIBUTES', `${problem} (docs/operating-actors.md#search-by-attribute)`);
   }

@@ -5,7 +5,7 @@ import { describeType } from './config.ts';
 import type { UserCode } from './machines-module.ts';
 
 /** Warns of a migration that can never run. */
-export class BadMigrationError extends SynodError {
+class BadMigrationError extends SynodError {
   constructor(problem: string) {
     super('SYNOD_BAD_MIGRATION', `${problem} (docs/versioning.md)`);
   }

@@ -10,7 +10,7 @@ export interface Failure {
   readonly needsEvent: boolean;
 }
 
-export type Evaluation = { readonly value: unknown } | Failure;
+type Evaluation = { readonly value: unknown } | Failure;
 
 /** Calls an `input` or delay function without a running actor, and without the event that entered its state. */
 export function evaluate(compute: unknown, context: unknown, self: object = {}): Evaluation {

@@ -15,7 +15,7 @@ import {
 import type { Comparison, PendingInvocation, Plan } from './plan.ts';
 import { describeState } from './state-value.ts';
 
-export interface ReconciledInvocations {
+interface ReconciledInvocations {
   /** The children that continue, under their current ids. */
   readonly children: Record<string, SavedChild>;
   readonly pending: readonly PendingInvocation[];

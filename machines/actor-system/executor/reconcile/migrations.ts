@@ -71,7 +71,7 @@ function copyOf(saved: SavedMachine, past: SavedMachine): SavedMachine {
   return { ...saved, value: JSON.parse(JSON.stringify(saved.value)), children };
 }
 
-export interface ChildVersioning {
+interface ChildVersioning {
   readonly migrate: Migrate | undefined;
   /** The version with which the child is saved from now on. */
   readonly label: VersionLabel;

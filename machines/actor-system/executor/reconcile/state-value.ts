@@ -1,7 +1,7 @@
 import type { AnyStateNode } from 'xstate';
 import { branchesOf, substatesOf } from '../definitions/state-tree.ts';
 
-export interface FittedValue {
+interface FittedValue {
   readonly value: unknown;
   /** The states of new parallel regions, parents first. The actor has yet to enter them. */
   readonly added: readonly AnyStateNode[];

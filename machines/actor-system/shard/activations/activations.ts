@@ -20,7 +20,7 @@ import type { RecordingFor } from './recordings.ts';
 
 const THROTTLE_CHECK_MS = 100;
 
-export interface ActivationsOptions {
+interface ActivationsOptions {
   readonly executors: Executors;
   readonly limiter: Limiter;
   readonly replies: Replies;

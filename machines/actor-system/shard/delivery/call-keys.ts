@@ -19,7 +19,7 @@ import type { Directory } from '../state/directory.ts';
 import { type KeyStore, type KeyTime, keyTimesIn } from '../storage/key-records.ts';
 import { Sweeper, type SweeperOptions } from '../storage/sweeper.ts';
 
-export interface CallKeysOptions extends SweeperOptions {
+interface CallKeysOptions extends SweeperOptions {
   readonly keyRecords: KeyStore;
   readonly directory: Directory;
   readonly replies: Replies;

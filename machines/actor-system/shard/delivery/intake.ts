@@ -56,7 +56,7 @@ export interface Acceptor<Op> {
 
 export type IntakeParts = IntakeOptions & { readonly intake: Intake };
 
-export interface IntakeOptions {
+interface IntakeOptions {
   readonly handlers: Readonly<Record<Kind, Acceptor<Operation>>>;
   readonly keys: CallKeys;
   readonly directory: Directory;

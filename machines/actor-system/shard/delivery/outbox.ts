@@ -26,7 +26,7 @@ interface Destination {
   acknowledgedAtRetry: number;
 }
 
-export interface OutboxOptions {
+interface OutboxOptions {
   /** All shards. This shard forwards an operation to itself if the records of the receiver must be loaded first. */
   readonly nodes: readonly string[];
   /** The `run` of a {@link Forward}. */

@@ -23,7 +23,7 @@ import type { Transaction } from '../storage/transaction.ts';
 import type { Intake } from './intake.ts';
 import { peerSessionOf, Sessions } from './sessions.ts';
 
-export interface SendersOptions {
+interface SendersOptions {
   readonly intake: Intake;
   readonly entries: MailboxEntries;
   readonly replies: Replies;

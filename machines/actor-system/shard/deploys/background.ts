@@ -7,7 +7,7 @@ import type { Transaction } from '../storage/transaction.ts';
 /** Background work that yields to wait for the shard's next turn. */
 export type Work<Result = void> = Generator<void, Result, void>;
 
-export interface BackgroundOptions {
+interface BackgroundOptions {
   readonly directory: Directory;
   readonly records: ActorRecords;
   readonly reads: Reads;

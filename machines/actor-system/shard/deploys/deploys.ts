@@ -21,7 +21,7 @@ const LOADING_BYTES_MAX = 1024 * 1024;
 const RELOADS_PER_PAGE = 256;
 const COUNTS_PER_TURN = 2000;
 
-export interface DeploysOptions {
+interface DeploysOptions {
   readonly directory: Directory;
   readonly loads: Loads;
   readonly runner: Runner;

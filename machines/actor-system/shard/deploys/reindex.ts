@@ -33,7 +33,7 @@ interface Job {
   terms: readonly Term[] | undefined;
 }
 
-export interface ReindexOptions {
+interface ReindexOptions {
   readonly background: Background;
   readonly directory: Directory;
   readonly executors: Executors;

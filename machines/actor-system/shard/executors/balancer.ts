@@ -47,7 +47,7 @@ interface Assignment {
   isReleasing: boolean;
 }
 
-export interface BalancerOptions {
+interface BalancerOptions {
   readonly executors: Executors;
   readonly transaction: Transaction;
   readonly clock: ShardClock;

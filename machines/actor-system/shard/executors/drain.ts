@@ -11,7 +11,7 @@ const SHORT_MS = 1000;
  */
 const MARGIN = { partOfGrace: 0.05, msMax: 500 };
 
-export interface DrainOptions {
+interface DrainOptions {
   readonly executors: Executors;
   readonly clock: ShardClock;
   readonly graceMs: number;

@@ -36,7 +36,7 @@ export interface ExecutorsListener {
 /** Runs a callback in a turn of the shard that can handle `reports`. Callbacks run in order. */
 export type Defer = (run: () => void, reports?: readonly Report[]) => void;
 
-export interface ExecutorsOptions {
+interface ExecutorsOptions {
   readonly run: number;
   /** Set if other shards use the same executors. Activation numbers must differ from theirs and from those of earlier runs. */
   readonly channel: number | undefined;

@@ -15,7 +15,7 @@ import {
 import { Totals } from '../../messages/measurements.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 
-export interface MonitorOptions {
+interface MonitorOptions {
   readonly node: string;
   readonly tracer: ProgramContext['tracer'];
   readonly inspection: InspectionChannel | undefined;

@@ -19,7 +19,7 @@ interface Channel {
   received: number;
 }
 
-export interface ChannelListener {
+interface ChannelListener {
   /** Called for each new run of another shard. All earlier notes from and to that shard are void. */
   connected(node: string): void;
   received(node: string, note: QuotaNote): void;

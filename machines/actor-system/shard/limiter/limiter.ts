@@ -24,7 +24,7 @@ interface Claimant {
   cancelAlarm?: Cancel;
 }
 
-export interface LimiterOptions extends Omit<ProtocolOptions, 'persist'> {
+interface LimiterOptions extends Omit<ProtocolOptions, 'persist'> {
   readonly executors: Executors;
 }
 

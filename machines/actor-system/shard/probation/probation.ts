@@ -68,7 +68,7 @@ interface Trial extends Work {
   hasStarted?: boolean;
 }
 
-export interface ProbationOptions {
+interface ProbationOptions {
   readonly suspects: Suspects;
   readonly locks: TrialLocks;
   readonly entries: MailboxEntries;

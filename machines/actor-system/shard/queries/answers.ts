@@ -24,7 +24,7 @@ import { readHistory } from '../state/histories.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Lists } from './lists.ts';
 
-export interface AnswersOptions {
+interface AnswersOptions {
   readonly directory: Directory;
   readonly index: ActorIndex;
   readonly lists: Lists;
@@ -90,7 +90,7 @@ export class Answers implements Inquiries {
   }
 }
 
-export interface DescriptionParts extends Pick<PackedDescription, 'isStranded' | 'mailboxDepth' | 'waiting'> {
+interface DescriptionParts extends Pick<PackedDescription, 'isStranded' | 'mailboxDepth' | 'waiting'> {
   /** Undefined if the actor has not been indexed yet. */
   readonly summary: Summary | undefined;
   readonly nowMs: number;

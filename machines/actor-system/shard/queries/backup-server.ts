@@ -18,7 +18,7 @@ import type { Transaction } from '../storage/transaction.ts';
 /** An unread snapshot is freed after this long, because it prevents disk pages from being reused. */
 const IDLE_MS_MAX = 60_000;
 
-export interface BackupServerOptions {
+interface BackupServerOptions {
   readonly nodes: readonly string[];
   /** Undefined if the backend makes no backups, or makes them without the shard. */
   readonly snapshot: Journal['snapshot'] | undefined;

@@ -17,7 +17,7 @@ import type { ShardJournal } from '../storage/reads.ts';
 const PAGE = { countMax: 1000, bytesMax: 1024 * 1024 };
 const NO_LOG: EventLog = { origin: 0, first: 1, last: 0, largestBytes: 0, writer: '', since: 0 };
 
-export interface EventPagesOptions extends Pick<ShardBackend, 'fitsKey'> {
+interface EventPagesOptions extends Pick<ShardBackend, 'fitsKey'> {
   readonly directory: Directory;
   readonly records: ActorRecords;
   readonly journal: ShardJournal;

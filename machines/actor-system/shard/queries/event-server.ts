@@ -21,7 +21,7 @@ const SILENT_MS_MAX = 60_000;
 /** Limits the reads that a turn serves, and the records that it requests for them. */
 const READS_PER_TURN_MAX = 256;
 
-export interface EventServerOptions {
+interface EventServerOptions {
   readonly pages: EventPages;
   readonly reads: Reads;
   readonly transaction: Transaction;

@@ -28,7 +28,7 @@ import type { Meter } from './meter.ts';
 /** How long an inquiry waits for earlier operations. An operator needs a response most when actors are stuck. */
 const CATCH_UP_MS = 1000;
 
-export interface InquiryServerOptions {
+interface InquiryServerOptions {
   readonly answers: Answers;
   readonly meter: Meter;
   readonly directory: Directory;

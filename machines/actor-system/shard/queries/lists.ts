@@ -13,7 +13,7 @@ import { searchPage, unindexedIdOf } from '../state/index-search.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { MemoryLists } from './memory-lists.ts';
 
-export interface ListsOptions {
+interface ListsOptions {
   readonly directory: Directory;
   readonly index: ActorIndex;
   readonly records: ActorRecords;

@@ -6,7 +6,7 @@ import type { Notices } from '../responses/notices.ts';
 import type { Directory } from '../state/directory.ts';
 import type { MailboxEntries } from '../state/mailbox-entries.ts';
 
-export interface MeterOptions {
+interface MeterOptions {
   readonly directory: Directory;
   readonly entries: MailboxEntries;
   readonly monitor: Monitor;

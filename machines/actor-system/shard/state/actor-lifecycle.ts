@@ -127,7 +127,7 @@ export type LifecycleState =
   | 'stopping'
   | 'unreadable';
 
-export interface LifecycleStep {
+interface LifecycleStep {
   readonly state: LifecycleState;
   readonly actions: readonly LifecycleAction[];
 }

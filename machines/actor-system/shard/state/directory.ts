@@ -23,7 +23,7 @@ import type { Histories } from './histories.ts';
 import type { MailboxEntries, UnloadedMailbox } from './mailbox-entries.ts';
 import { ManagedActor } from './managed-actor.ts';
 
-export interface DirectoryOptions {
+interface DirectoryOptions {
   /** Undefined for an in-memory shard. */
   readonly records: ActorRecords | undefined;
   readonly entries: MailboxEntries;

@@ -16,7 +16,7 @@ const TAIL_MS = 2000;
 /** A commit deletes this many events more than it appends. Later commits delete the rest. */
 const DELETIONS_MAX = 10_000;
 
-export interface EventLogsOptions {
+interface EventLogsOptions {
   readonly journal: ShardJournal;
   readonly transaction: Transaction;
   readonly clock: ShardClock;

@@ -26,7 +26,7 @@ export function scannedById([machine, id]: ActorKey, summary: Summary): Scanned 
   return { actor: { machine, id, ...summary }, cursor: { kind: 'id', machine, id } };
 }
 
-export interface IndexSource {
+interface IndexSource {
   readonly journal: JournalView;
   /** The groups that match the filter. */
   readonly groups: readonly Group[];

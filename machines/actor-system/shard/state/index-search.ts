@@ -18,7 +18,7 @@ const CANDIDATES_MAX = { first: 100, later: 1000 };
 /** If the other conditions select at most this many actors, they are cheaper to scan than a common attribute. */
 const FEW_ACTORS = 1000;
 
-export interface SearchSource {
+interface SearchSource {
   readonly journal: JournalView;
   /** The groups that match the filter. */
   readonly groups: readonly Group[];

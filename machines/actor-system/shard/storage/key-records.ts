@@ -20,7 +20,7 @@ export interface KeyTime {
   readonly needsRecord: boolean;
 }
 
-export interface KeyRecordsOptions {
+interface KeyRecordsOptions {
   readonly journal: ShardJournal;
   readonly records: ActorRecords;
   readonly transaction: Transaction;

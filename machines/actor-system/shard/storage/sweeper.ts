@@ -21,7 +21,7 @@ export interface SweeperOptions {
 }
 
 /** A kind of item that expires. */
-export interface Swept<Item> {
+interface Swept<Item> {
   readonly keptMs: number;
   /** Yields the items in the journal from a time on, oldest first. */
   stored(fromMs: number): Iterable<Item>;

@@ -11,7 +11,7 @@ import { Queue } from '../../../shared/queue.ts';
  * - `required`: no message may be sent before the commit, which may wait briefly for executor results.
  * - `urgent`: the commit must not wait.
  */
-export type Urgency = 'optional' | 'required' | 'urgent';
+type Urgency = 'optional' | 'required' | 'urgent';
 
 /**
  * Holds the messages and callbacks that are waiting for a shard's next commit. Each component of the shard

@@ -21,7 +21,7 @@ const CRASHES_MAX = 3;
  */
 const CRASHES_EXPIRE_MS = 600_000;
 
-export interface ExecutorCrashesOptions {
+interface ExecutorCrashesOptions {
   readonly directory: Directory;
   readonly executors: Executors;
   readonly activations: Activations;

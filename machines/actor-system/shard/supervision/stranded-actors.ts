@@ -22,7 +22,7 @@ interface Tally {
   isSummaryScheduled: boolean;
 }
 
-export interface StrandedActorsOptions {
+interface StrandedActorsOptions {
   readonly records: ActorRecords;
   readonly transaction: Transaction;
   readonly clock: ShardClock;

@@ -19,7 +19,7 @@ import { noteFailure } from './restart-count.ts';
 import type { StrandedActors } from './stranded-actors.ts';
 
 /** Why an actor has failed. */
-export type FailureCause =
+type FailureCause =
   /** The machine threw while it processed the first mailbox entry. */
   | { readonly kind: 'threw' }
   /** The machine threw at any other time. `timer` is set if an overdue timer was firing. */
@@ -27,7 +27,7 @@ export type FailureCause =
   /** The first mailbox entry, or asynchronous code, keeps ending its thread. A restart would only repeat that. */
   | { readonly kind: 'poisonedEntry' | 'poisonedCode' };
 
-export interface SupervisorOptions {
+interface SupervisorOptions {
   readonly supervision: Supervision;
   readonly directory: Directory;
   readonly runner: Runner;

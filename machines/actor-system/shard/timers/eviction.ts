@@ -14,7 +14,7 @@ import type { WakeUps } from './wake-ups.ts';
 const FREED_FRACTION = 0.1;
 const SWEEP_MS_MIN = 100;
 
-export interface EvictionOptions {
+interface EvictionOptions {
   readonly directory: Directory;
   readonly loads: Loads;
   readonly runner: Runner;

@@ -12,7 +12,7 @@ interface Ended extends Expiring {
   readonly key: ActorKey;
 }
 
-export interface RetentionOptions extends SweeperOptions {
+interface RetentionOptions extends SweeperOptions {
   readonly directory: Directory;
   readonly index: ActorIndex;
   readonly runner: Runner;

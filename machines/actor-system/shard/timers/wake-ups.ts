@@ -25,7 +25,7 @@ const BACKLOG_MIN = 16;
 /** How often such a backlog looks for actors to evict, and after how long without room it doubles its limit. */
 const BACKLOG = { checkMs: 100, stallMs: 10_000 };
 
-export interface WakeUpsOptions {
+interface WakeUpsOptions {
   readonly directory: Directory;
   readonly runner: Runner;
   readonly loads: Loads;
