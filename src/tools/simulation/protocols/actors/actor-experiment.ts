@@ -21,6 +21,7 @@ import { KeyWorkload } from './keys/key-workload.ts';
 import { OperatorWorkload } from './operator/operator-workload.ts';
 import { Mover } from './partitions/mover.ts';
 import { ProbeWorkload } from './partitions/probe-workload.ts';
+import { PauseWorkload } from './pauses/pause-workload.ts';
 import { InboxWorkload } from './postgres/inbox-workload.ts';
 import { postgresStrikes } from './postgres/postgres-faults.ts';
 import { checkWhenSettled, type SettleLimits } from './recorder/check-history.ts';
@@ -93,6 +94,7 @@ const OPTIONAL = {
   growth: GrowthWorkload,
   keys: KeyWorkload,
   schedules: ScheduleWorkload,
+  pauses: PauseWorkload,
   streams: StreamWorkload,
   search: SearchWorkload,
   probes: ProbeWorkload,
@@ -111,6 +113,7 @@ const CHECKED_WITH_HISTORY = [
   'growth',
   'keys',
   'schedules',
+  'pauses',
   'streams',
 ] as const;
 /** These workloads are checked each time the system is idle. */
@@ -156,6 +159,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       settings.growth ||
       settings.streams ||
       settings.keys ||
+      settings.pauses ||
       settings.fleet
         ? 0
         : this.#random.integer(2, settings.partitioned ? PARTITIONED.actorsMax : 5);
@@ -256,6 +260,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
       links: () => this.#optional.chains!,
       wallets: () => this.#optional.restores!,
       fleet: () => this.#optional.fleet!,
+      clerks: () => this.#optional.pauses!,
       probes: leases,
     });
     if (settings.fleet) {
@@ -278,7 +283,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
     if (settings.streams) this.#runInBackground(this.#add('streams').run([...clients.values()]));
-    for (const name of ['growth', 'keys'] as const)
+    for (const name of ['growth', 'keys', 'pauses'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run([...clients.values()]));
     if (settings.deploys) await this.#add('deploys').start();
     if (settings.search) {

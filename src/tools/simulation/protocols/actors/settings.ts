@@ -74,6 +74,8 @@ export interface ActorExperimentSettings extends Limits {
   readonly growth: boolean;
   /** Whether further actors follow a cron schedule. No seed draws this workload, and it replaces the drawn ones. */
   readonly schedules: boolean;
+  /** Whether actors are paused and resumed. No seed draws this workload, and it runs alone. */
+  readonly pauses: boolean;
   /** Whether actors stream events to readers. No seed draws this workload, and it runs alone. */
   readonly streams: boolean;
   /** Whether calls are repeated with idempotency keys. Like `growth`, it runs alone, and works with `restores`. */
@@ -123,6 +125,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   growth: flag,
   keys: flag,
   schedules: flag,
+  pauses: flag,
   streams: flag,
   search: flag,
   fleet: flag,
@@ -163,6 +166,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     growth: false,
     keys: false,
     schedules: false,
+    pauses: false,
     streams: false,
     search: false,
     fleet: false,
@@ -224,6 +228,8 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
   const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
   const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
   if (settings.streams || settings.schedules) return { ...settings, ...NO_WORKLOADS, growth: false };
+  if (settings.pauses)
+    return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, backOffMs: settings.backOffMs, growth: false };
   if (settings.keys)
     return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, growth: false, restores: settings.restores };
   if (settings.search) return { ...settings, ...NO_WORKLOADS, growth: false, deploys: true };

@@ -24,6 +24,7 @@ import { document, GROWTH_MACHINES_URL } from '../growth/growth-machines.ts';
 import { codecs } from '../growth/random-edits.ts';
 import { KEY_MACHINES_URL, till } from '../keys/key-machines.ts';
 import type { LeaseWatch } from '../partitions/lease-watch.ts';
+import { clerk, PAUSE_MACHINES_URL } from '../pauses/pause-machines.ts';
 import { groupBy } from '../recorder/evidence.ts';
 import { callError, History, type Observed } from '../recorder/history.ts';
 import type { ActorClient } from '../recorder/sender.ts';
@@ -48,6 +49,7 @@ export const CLIENT_CODE: { readonly machines: Record<string, AnyStateMachine>; 
     label,
     narrator,
     ticker,
+    clerk,
     till,
     patient,
     pulse,
@@ -60,6 +62,7 @@ function machinesUrlOf({
   growth,
   keys,
   schedules,
+  pauses,
   streams,
   chains,
   restores,
@@ -67,6 +70,7 @@ function machinesUrlOf({
   if (fleet) return FLEET_MACHINES_URL;
   if (streams) return STREAM_MACHINES_URL;
   if (schedules) return SCHEDULE_MACHINES_URL;
+  if (pauses) return PAUSE_MACHINES_URL;
   if (keys) return KEY_MACHINES_URL;
   if (growth) return GROWTH_MACHINES_URL;
   return chains || restores ? RECOVERY_MACHINES_URL : MACHINES_URL;

@@ -1,0 +1,88 @@
+// The machines module of runs with `pauses`.
+import { assign, fromPromise, setup } from '../../../../../../actors/xstate/library.ts';
+import { attemptOf, withRetry } from '../../../../../../machines/actor-system/index.ts';
+import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
+import { environmentsOf } from '../simulated-machines.ts';
+
+export * from '../simulated-machines.ts';
+
+export const PAUSE_MACHINES_URL: string = import.meta.url;
+
+type Job = 'delay' | 'promise' | 'attempt';
+
+/** An event, which also starts a job of `ms` unless the clerk already has one of that kind. */
+export interface Chore {
+  readonly type: Job | 'note' | 'throw';
+  readonly id: number;
+  readonly ms: number;
+}
+
+/** The step for an event, or for the end of its job. The result of a promise is the index of its run. */
+export interface ClerkStep {
+  readonly id: number;
+  readonly atMs: number;
+  readonly isEnd: boolean;
+  readonly run: number | undefined;
+}
+
+export interface ClerkInput {
+  readonly run: string;
+  /** Differs between the actors that have had one id. */
+  readonly life: number;
+}
+
+export interface ClerkContext extends ClerkInput {
+  readonly log: readonly ClerkStep[];
+  readonly jobs: Partial<Record<Job, Chore | undefined>>;
+}
+
+export interface ClerkEnvironment {
+  /** Receives the context after each step, including those that a crash undoes. Throws if the step is to fail. */
+  noteStep(context: ClerkContext): void;
+  work(life: number, chore: Chore, attempt: number, signal: AbortSignal): Promise<number>;
+}
+
+function step(context: ClerkContext, id: number, jobs: ClerkContext['jobs'], end?: object): ClerkContext {
+  const { clock, clerks } = environmentsOf(context.run);
+  const entry = { id, atMs: clock.now(), isEnd: end !== undefined, run: end && Reflect.get(end, 'output') };
+  const next = { ...context, log: [...context.log, entry], jobs: { ...context.jobs, ...jobs } };
+  clerks().noteStep(next);
+  return next;
+}
+
+const work = (job: Job) =>
+  fromPromise<number, ClerkContext>(({ input: { run, life, jobs }, self, signal }) =>
+    environmentsOf(run).clerks().work(life, jobs[job]!, attemptOf(self), signal),
+  );
+
+function regionOf(job: Job) {
+  const end = { target: 'idle', actions: { type: 'end', params: job } } as const;
+  const input = ({ context }: { context: ClerkContext }) => context;
+  const busy = job === 'delay' ? { after: { job: end } } : { invoke: { src: job, input, onDone: end } };
+  return { initial: 'idle', states: { idle: { on: { [job]: { target: 'busy', actions: 'begin' } } }, busy } };
+}
+
+/** Logs its steps, and runs up to one delay, one plain promise and one promise with retries at a time. */
+export const clerk: Statechart<ClerkContext, Chore, ClerkInput> = setup({
+  types: {} as { context: ClerkContext; input: ClerkInput; events: Chore },
+  actors: {
+    promise: work('promise'),
+    attempt: withRetry(work('attempt'), { attemptsMax: 3, backOffMs: 30, concurrencyMax: 1 }),
+  },
+  actions: {
+    note: assign(({ context, event }) => step(context, event.id, {})),
+    begin: assign(({ context, event }) => step(context, event.id, { [event.type]: event })),
+    end: assign(({ context, event }, job: Job) =>
+      step(context, context.jobs[job]!.id, { [job]: undefined }, event),
+    ),
+  },
+  delays: { job: ({ context }) => context.jobs.delay!.ms },
+}).createMachine({
+  id: 'clerk',
+  context: ({ input }) => ({ ...input, log: [], jobs: {} }),
+  type: 'parallel',
+  on: Object.fromEntries(
+    ['note', 'throw', 'delay', 'promise', 'attempt'].map((type) => [type, { actions: 'note' }]),
+  ),
+  states: { delay: regionOf('delay'), promise: regionOf('promise'), attempt: regionOf('attempt') },
+});

@@ -1,0 +1,186 @@
+import { pause } from '../../../../../../actors/core/world.ts';
+import type { ActorOperations } from '../../../../../actor-system/operating/types.ts';
+import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import { assertInvariants } from '../../../invariants/actors/invariant.ts';
+import {
+  countPauses,
+  type Life,
+  PAUSE_INVARIANTS,
+  pausesAreListed,
+  type Run,
+  resumedActorsFinish,
+  TRANSIT_MS,
+} from '../../../invariants/actors/pauses.ts';
+import { pick } from '../../../pick.ts';
+import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
+import type { ActorClient } from '../recorder/sender.ts';
+import { collect } from '../worlds/collect.ts';
+import type { Chore, ClerkContext, ClerkEnvironment, clerk } from './pause-machines.ts';
+
+type PauseClient = Actors<{ readonly clerk: typeof clerk }> & Pick<ActorOperations, 'list'>;
+
+const NEVER = Number.POSITIVE_INFINITY;
+const CLERKS = 4;
+const CALLS_MAX = 70;
+const JOB_MS_MAX = 250;
+/** Longer than an actor waits for its trial after a crash. */
+const PATIENCE_MS = 20_000;
+/** The back-off of supervised restarts is exponential. */
+const THROWS_MAX = 3;
+const TYPES = ['note', 'delay', 'promise', 'attempt', 'attempt'] as const;
+const CALLS = ['send', 'send', 'send', 'send', 'ask', 'pause', 'pause', 'resume', 'read', 'list'] as const;
+
+/** Pauses and resumes actors that have events, delays and promises. One process makes all calls to an actor. */
+export class PauseWorkload extends OptionalWorkload<PauseClient> implements ClerkEnvironment {
+  readonly #lives: Life[] = [];
+
+  get counts(): Readonly<Record<string, number>> {
+    return countPauses(this.#lives);
+  }
+
+  async run(processes: readonly ActorClient[]): Promise<void> {
+    const clientOf = (index: number) => processes[index % processes.length] as unknown as PauseClient;
+    await Promise.all(Array.from({ length: CLERKS }, (_, index) => this.#drive(clientOf(index), index)));
+  }
+
+  /** The first clerk stays paused until the second check, which follows the restart of all nodes. */
+  async check(patienceMs: number): Promise<void> {
+    const living = this.#lives.filter(({ isDeleted }) => !isDeleted);
+    for (const life of living) await this.#checkListing(life);
+    if (patienceMs === 0) for (const life of living) await this.#resume(this.client, life);
+    const resumed = living.filter(({ pause }) => pause === undefined);
+    // A read loads the actor, which would hide a lost wake-up.
+    await this.eventually(PATIENCE_MS, async () => assertInvariants([resumedActorsFinish], resumed));
+    for (const life of resumed)
+      life.log = (await this.client.get('clerk', life.id).getSnapshot(NO_TIMEOUT)).context.log;
+    const { history, settings, failovers } = this.world;
+    const mayHaveStaleOwner = settings.mode === 'postgres' || settings.partitioned || failovers > 0;
+    for (const life of this.#lives) assertInvariants(PAUSE_INVARIANTS, { life, history, mayHaveStaleOwner });
+  }
+
+  noteStep({ life: index, log, jobs }: ClerkContext): void {
+    const life = this.#lives[index]!;
+    const { id, isEnd } = log.at(-1)!;
+    const sent = life.sent[id]!;
+    life.stepsMs.push(this.clock.now());
+    if (sent.type === 'throw' || (isEnd && sent.endThrows && sent.failures++ === 0))
+      throw new Error(`planned failure of ${id}`);
+    if (Object.values(jobs).every((job) => job === undefined))
+      life.idleAfter = Math.max(life.idleAfter, log.findLast(({ isEnd }) => !isEnd)!.id);
+  }
+
+  async work(life: number, { type, id, ms }: Chore, attempt: number, signal: AbortSignal): Promise<number> {
+    const run: Run = { id, attempt, startMs: this.clock.now(), endMs: NEVER, faults: this.#faults };
+    const index = this.#lives[life]!.runs.push(run) - 1;
+    await pause(this.clock, type === 'attempt' ? ms / 3 : ms);
+    if (!signal.aborted) run.endMs = this.clock.now();
+    if (type === 'attempt' && attempt <= ms % 3) throw new Error('unavailable');
+    return index;
+  }
+
+  get #faults(): number {
+    return this.world.crashes + this.world.executorCrashes;
+  }
+
+  async #drive(client: PauseClient, index: number): Promise<void> {
+    const { random, clock, world } = this;
+    const actor = client.get('clerk', `clerk-${index}`);
+    const calls: Promise<unknown>[] = [];
+    const track = <Result>(call: Promise<Result>): Promise<Result> => {
+      calls.push(world.violations.watch(call.then(() => {})));
+      return call;
+    };
+    let life = await this.#start(client, actor.id);
+    for (let left = CALLS_MAX; left > 0 && !this.isStopped; left--) {
+      const kind = random.next() < 0.03 ? 'delete' : pick(random, CALLS);
+      if (kind === 'delete') {
+        life.isDeleted = true;
+        const deleted = track(actor.delete(NO_TIMEOUT));
+        if (random.next() < 0.5) await deleted;
+        life = await this.#start(client, actor.id);
+      } else if (kind === 'ask') {
+        const asked = this.#send(client, life, 'ask').catch(ignoring('SYNOD_ACTOR_ENDED', 'SYNOD_CLOSED'));
+        void world.violations.watch(asked);
+      } else if (kind === 'list') {
+        await Promise.all(calls);
+        if (random.next() < 0.5) await this.#checkListing(life);
+        else await (life.pause ? this.#resume(client, life, true) : this.#pause(client, life, true));
+      } else if (kind === 'send') track(this.#send(client, life, kind));
+      else if (kind === 'read') track(this.#read(client, life));
+      else track(kind === 'pause' ? this.#pause(client, life) : this.#resume(client, life));
+      if (random.next() < 0.5) continue;
+      if (random.next() < 0.5) await Promise.all(calls);
+      await pause(clock, random.integer(0, world.settings.partitioned ? 500 : 150));
+    }
+    await Promise.all([...calls, this.#pause(client, life), this.#send(client, life, 'send', 'delay')]);
+    if (index > 0) await this.#resume(client, life);
+  }
+
+  async #start(client: PauseClient, id: string): Promise<Life> {
+    const mayThrow = this.random.next() < 0.4;
+    const life: Life = {
+      id,
+      mayThrow,
+      sent: [],
+      pauses: [],
+      reads: [],
+      runs: [],
+      stepsMs: [],
+      idleAfter: -1,
+    };
+    const input = { run: this.runName, life: this.#lives.push(life) - 1 };
+    await client.start('clerk', { id, input, ...NO_TIMEOUT });
+    return life;
+  }
+
+  async #send(client: PauseClient, life: Life, kind: 'send' | 'ask', given?: Chore['type']): Promise<void> {
+    const { random, clock } = this;
+    const throws = life.sent.filter(({ type, endThrows }) => type === 'throw' || endThrows).length;
+    const isFaulty = life.mayThrow && throws < THROWS_MAX && random.next() < 0.2;
+    const type =
+      given ?? (isFaulty && kind === 'send' && random.next() < 0.5 ? 'throw' : pick(random, TYPES));
+    const chore = { type, id: life.sent.length, ms: random.integer(0, JOB_MS_MAX) } as const;
+    const sent = { ...chore, endThrows: isFaulty, failures: 0, calledMs: clock.now(), acceptedMs: NEVER };
+    life.sent.push(sent);
+    await client.get('clerk', life.id)[kind](chore, NO_TIMEOUT);
+    sent.acceptedMs = clock.now();
+    // The event is durable, and so are the results that reached the only copy of the shard before it.
+    if (this.world.settings.mode === 'durable' && life.pause && life.pause.fromMs < sent.calledMs)
+      for (const run of life.runs)
+        run.isStored ||= run.faults === this.#faults && run.endMs + TRANSIT_MS < sent.calledMs;
+  }
+
+  async #pause(client: PauseClient, life: Life, isBulk = false): Promise<void> {
+    if (life.pause === undefined) {
+      life.pause = { firstHeld: life.sent.length, fromMs: NEVER, untilMs: NEVER, isBulk };
+      life.pauses.push(life.pause);
+    }
+    const period = life.pause;
+    if (isBulk) await this.client.pause({ machine: 'clerk', idPrefix: life.id }, NO_TIMEOUT);
+    else await client.get('clerk', life.id).pause(NO_TIMEOUT);
+    period.fromMs = Math.min(period.fromMs, this.clock.now());
+  }
+
+  async #resume(client: PauseClient, life: Life, isBulk = false): Promise<void> {
+    if (life.pause !== undefined) life.pause.untilMs = this.clock.now();
+    life.pause = undefined;
+    if (isBulk) await this.client.resume({ machine: 'clerk', idPrefix: life.id }, NO_TIMEOUT);
+    else await client.get('clerk', life.id).resume(NO_TIMEOUT);
+  }
+
+  async #read(client: PauseClient, life: Life): Promise<void> {
+    const { pause } = life;
+    const actor = client.get('clerk', life.id);
+    const snapshot = await actor.getSnapshot(NO_TIMEOUT).catch(ignoring('SYNOD_NO_SUCH_ACTOR'));
+    if (pause !== undefined && !life.isDeleted)
+      life.reads.push({ pause, atMs: this.clock.now(), log: snapshot!.context.log });
+  }
+
+  async #checkListing({ id, pause }: Life): Promise<void> {
+    const { client } = this;
+    const described = await client.get('clerk', id).describe(NO_TIMEOUT);
+    const listed = await collect(client.list({ machine: 'clerk', idPrefix: id, isPaused: true }, NO_TIMEOUT));
+    const found = { describe: described.isPaused, list: listed.length > 0 };
+    assertInvariants([pausesAreListed], { id, isPaused: pause !== undefined, found });
+  }
+}
