@@ -5,6 +5,7 @@ import { hasStatus, type IndexStatus, type SummaryFilter } from '../messages/sum
 /**
  * The restart time in the record of a paused actor. An earlier release waits for that restart: it stores events and
  * deletes the actor on request, but runs none of its code, and writes the time back unchanged.
+ * It is stored data, and so must outlast the rest of this file.
  */
 export const PAUSED_RESTART_MS: number = 2 ** 52;
 

@@ -16,6 +16,7 @@ import {
   isReadOnly,
   OPERATION,
   type Operation,
+  roleOf,
 } from '../../../machines/actor-system/messages/operations.ts';
 import { SESSION_RESULTS_MAX } from '../../../machines/replication/sessions/session-table.ts';
 import { partsBySize, sizeMark } from '../../../machines/shared/limits.ts';
@@ -291,6 +292,9 @@ export class ShardSession implements GatewayUser {
     if (reply?.kind === 'forgotten' && isReadOnly(operation)) this.#enqueue({ ...submission, sends: 0 });
     else if (reply?.kind === 'forgotten' && operation.kind === 'keyed')
       this.#enqueue({ ...submission, operation: { ...operation, isRepeated: true }, sends: 0 });
+    // An earlier release has taken the shard over, and has treated the waiting entry as a read.
+    else if (reply?.kind === 'snapshot' && roleOf(operation) === 'control')
+      submission.resolve({ kind: 'notUpgraded' });
     else submission.resolve(reply);
     submission.hasReply = true;
   }

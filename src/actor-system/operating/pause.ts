@@ -7,7 +7,6 @@ import {
   optionsOf,
   required,
 } from '../../../actors/support/options.ts';
-import type { Reply } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
 import type { ActorClient } from '../client/actor-client.ts';
 import { limitsOf, WAIT_RULES } from '../client/call-limits.ts';
@@ -27,7 +26,7 @@ export async function pauseOrResume(
   operation: Operation<Kind>,
   options?: WaitOptions,
 ): Promise<void> {
-  client.accepted(operation, await submit(client, operation, options));
+  client.accepted(operation, await client.submit(operation, limitsOf(options)));
 }
 
 export async function pauseOrResumeAll<Some extends Kind>(
@@ -51,7 +50,7 @@ export async function pauseOrResumeAll<Some extends Kind>(
   const counts = () => ({ [`${kind}d`]: count }) as Counts<Some>;
   await forEachActor(reader.list({ ...filter, status: 'active', isPaused }, wait), async (actor) => {
     const operation: Operation<Kind> = { kind, machine: actor.machine, id: actor.id };
-    const reply = await submit(client, operation, wait);
+    const reply = await client.submit(operation, limitsOf(wait));
     // The actor has ended since it was listed.
     if (reply?.kind === 'noActor' || reply?.kind === 'ended' || reply?.kind === 'failed') return;
     client.accepted(operation, reply);
@@ -59,14 +58,4 @@ export async function pauseOrResumeAll<Some extends Kind>(
     onProgress?.(counts(), { ...actor, isPaused: !isPaused });
   });
   return counts();
-}
-
-async function submit(
-  client: ActorClient,
-  operation: Operation<Kind>,
-  options?: WaitOptions,
-): Promise<Reply> {
-  const reply = await client.submit(operation, limitsOf(options));
-  // An earlier release has taken the shard over, and has treated the waiting entry as a read.
-  return reply?.kind === 'snapshot' ? { kind: 'notUpgraded' } : reply;
 }

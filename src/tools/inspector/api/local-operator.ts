@@ -12,7 +12,6 @@ import {
 } from '../../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
 import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
-import type { Reply } from '../../../../machines/actor-system/messages/client-messages.ts';
 import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import {
   actorStatusOf,
@@ -22,7 +21,7 @@ import {
 import type { ActorClient } from '../../../actor-system/client/actor-client.ts';
 import { IDEMPOTENCY_KEY_RULE, limitsOf } from '../../../actor-system/client/call-limits.ts';
 import { ActorFailedError } from '../../../actor-system/client/errors.ts';
-import { describeActor, rejectionError } from '../../../actor-system/client/outcomes.ts';
+import { describeActor } from '../../../actor-system/client/outcomes.ts';
 import type { WaitOptions } from '../../../actor-system/client/types.ts';
 import type { ActorReader } from '../../../actor-system/operating/actor-reader.ts';
 import { countsOf } from '../../../actor-system/operating/counts.ts';
@@ -187,10 +186,7 @@ export class LocalOperator implements Operator {
   async #pauseOrResume(kind: 'pause' | 'resume', request: ActorName): Promise<void> {
     const client = this.#client;
     const key = keyOf(ACTOR, request);
-    const operation = { kind, machine: request.machine, id: request.id };
-    const reply = await call(client, operation).catch(this.#explain(key));
-    // An earlier release has taken the shard over, and has treated the waiting entry as a read.
-    if (reply?.kind === 'snapshot') throw rejectionError(operation, 'notUpgraded', undefined);
+    await call(client, { kind, machine: request.machine, id: request.id }).catch(this.#explain(key));
   }
 
   /** A missing actor is not an error here, because an idempotency key outlives its actor. */
@@ -235,10 +231,10 @@ export function readOnlyFolder(): ReadOnlyError {
 }
 
 /** Reports any error that a machine throws as a failure of the actor, so that it is not mistaken for a bad request. */
-async function call(client: ActorClient, operation: Operation): Promise<Reply> {
+async function call(client: ActorClient, operation: Operation): Promise<void> {
   const reply = await client.submit(operation, limitsOf(undefined));
   const error = client.errorOf(operation, reply);
-  if (error === undefined) return reply;
+  if (error === undefined) return;
   const isThrown = reply?.kind === 'failed' && isSynodError(error) && !ACTOR_CODES.includes(error.code);
   throw isThrown ? new ActorFailedError(describeActor([operation.machine, operation.id]), error) : error;
 }

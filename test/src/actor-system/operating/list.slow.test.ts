@@ -65,7 +65,14 @@ describeEachSystem('list and count', (open) => {
     await system.crash();
     const ids = (filter: object) => idsOf(system.list({ machine: 'order', ...filter }));
     expect(await all(system.list({ idPrefix: 'b-1' }))).to.deep.equal([
-      { machine: 'order', id: 'b-1', value: { paying: 'bank' }, status: 'active', enteredAt: startMs + 2000 },
+      {
+        machine: 'order',
+        id: 'b-1',
+        value: { paying: 'bank' },
+        status: 'active',
+        isPaused: false,
+        enteredAt: startMs + 2000,
+      },
     ]);
     expect(await ids({ matches: 'paying' })).to.deep.equal(['a-2', 'b-1', 'c']);
     expect(await ids({ matches: 'paying.card', status: 'active' })).to.deep.equal(['a-2']);

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
-import { assign, fromCallback, fromPromise, setup } from 'xstate';
+import { type AnyActorLogic, assign, fromCallback, fromPromise, setup } from 'xstate';
 import { reply, withRetry } from '../../../../machines/actor-system/index.ts';
+import { createTestSystem } from '../../../../src/tools/testing/index.ts';
 import { all, describeEachSystem, errorOf, idsOf } from './systems.ts';
 
 /** Machines that log what they process, and whose promises run until the test finishes them. */
@@ -294,4 +295,35 @@ describeEachSystem('pause', (open) => {
     for (const filter of [undefined, { status: 'done' }, { isPaused: true }])
       expect(await errorOf(t.system.pause(filter as never))).to.include({ code: 'SYNOD_BAD_OPTION' });
   });
+});
+
+describe('a deploy while an actor is paused', () => {
+  for (const [wasRetried, isRetried] of [
+    [false, false],
+    [true, true],
+    [false, true],
+    [true, false],
+  ] as const)
+    it(`delivers a stored result to a renamed invocation (withRetry: ${wasRetried}, then ${isRetried})`, async () => {
+      const finishers: (() => void)[] = [];
+      const work = fromPromise(() => new Promise((resolve) => finishers.push(() => resolve('first'))));
+      const machinesOf = (id: string, isRetried: boolean) => {
+        const invoking = (src: AnyActorLogic) =>
+          setup({ actors: { src } }).createMachine({
+            initial: 'busy',
+            states: { busy: { invoke: { id, src: 'src', onDone: 'done' } }, done: { type: 'final' } },
+          });
+        return { job: invoking(invoking(isRetried ? withRetry(work) : work)) };
+      };
+      await using system = await createTestSystem({ machines: machinesOf('before', wasRetried) });
+      const actor = await system.start('job', { id: 'a' });
+      await actor.pause();
+      finishers[0]!();
+      await system.advance(100);
+      await system.deploy({ machines: machinesOf('after', isRetried) });
+      await actor.resume();
+      if (wasRetried === isRetried) expect(finishers).to.have.length(1);
+      else if (wasRetried) finishers[1]!();
+      await actor.output();
+    });
 });
