@@ -38,11 +38,6 @@ export interface Recording {
   readonly run: string;
 }
 
-/** Names a child by its number, and by its attempt if it runs under `withRetry`. */
-export function attemptName(child: number | undefined, attempt: number | undefined): string {
-  return attempt === undefined ? `${child}` : `${child}.${attempt}`;
-}
-
 export interface EventCursor {
   /** The last offset that the reader has. 0 precedes the actor's first event, and undefined the first kept one. */
   readonly after: number | undefined;

@@ -51,8 +51,8 @@ export interface Load {
   readonly reservations?: readonly Reservation[] | undefined;
   /** The number of the sending child for each event in the mailbox that has one. */
   readonly senders?: readonly number[] | undefined;
-  /** The children whose result is in the mailbox, and which therefore do not run again. See `attemptName`. */
-  readonly settled?: readonly string[] | undefined;
+  /** The results in the mailbox. Their promises do not run again. */
+  readonly settled?: readonly StoredResult[] | undefined;
   /** The number of the failed activation, if this load is a supervised restart. */
   readonly previous: number | undefined;
   readonly isObserved: boolean;
@@ -65,6 +65,14 @@ export interface Load {
   readonly retry?: Retry;
   /** The trace of the retry. */
   readonly trace?: TraceContext | undefined;
+}
+
+/** The outcome of the child with a number, or the result of one of its attempts. */
+export interface StoredResult {
+  readonly child: number;
+  readonly attempt?: number;
+  /** False if a further attempt follows. */
+  readonly isLast: boolean;
 }
 
 export interface Retry {

@@ -37,6 +37,8 @@ const UNACKNOWLEDGED_BYTES_MAX = 1024 * 1024;
 
 const NO_REPLY =
   'the event is processed once, but the actor has not replied. Check that the machine calls `reply` and that the actor is not paused, or increase timeoutMs';
+const NOT_PROCESSED =
+  'it may have taken effect, or may still take effect, as when a paused actor is resumed. Check the current state before retrying, or increase timeoutMs';
 const REPEAT = 'it may still take effect. It is safe to repeat it with the same idempotency key';
 
 /** Callbacks for the outcome of an operation. Any call after the first must be ignored. */
@@ -407,5 +409,6 @@ export class ShardSession implements GatewayUser {
 /** Returns the advice for a timeout, unless the default applies. */
 function adviceFor(operation: Operation, isAccepted: boolean): string | undefined {
   if (operation.kind === 'keyed') return isAccepted && operation.awaits === 'response' ? NO_REPLY : REPEAT;
-  return isAccepted && operation.kind === 'ask' && operation.wantsResponse ? NO_REPLY : undefined;
+  if (!isAccepted || operation.kind !== 'ask') return undefined;
+  return operation.wantsResponse ? NO_REPLY : NOT_PROCESSED;
 }

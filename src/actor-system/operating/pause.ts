@@ -20,6 +20,10 @@ type Counts<Some extends Kind> = Readonly<Record<`${Some}d`, number>>;
 
 const ALL_OPTIONS = optionsOf<PauseAllOptions<unknown>>({ ...WAIT_RULES, onProgress: callback });
 const FILTER = required({ ...object, expected: 'a filter, or {} for all actors' });
+const CONDITION = required({
+  expected: 'a value, because an undefined condition would select all actors',
+  accepts: (value) => value !== undefined,
+});
 
 export async function pauseOrResume(
   client: ActorClient,
@@ -38,6 +42,7 @@ export async function pauseOrResumeAll<Some extends Kind>(
 ): Promise<Counts<Some>> {
   const isPaused = kind === 'resume';
   checkOption(FILTER, filter, 'filter');
+  for (const [name, value] of Object.entries(filter)) checkOption(CONDITION, value, name);
   checkOption(oneOf(['active']), filter.status, 'status');
   checkOption(
     { expected: `${isPaused}, or no value`, accepts: (value) => value === isPaused },

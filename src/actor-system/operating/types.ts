@@ -188,7 +188,7 @@ export interface RetryAllOptions extends RetryActorOptions {
 
 /** Options for `system.pause` and `system.resume`. `timeoutMs` applies to each actor. */
 export interface PauseAllOptions<Counts> extends WaitOptions {
-  /** Called after each actor that was changed. */
+  /** Called after each actor. Concurrent calls may both count the same actor. */
   readonly onProgress?: (counts: Counts, actor: ActorSummary) => void;
 }
 

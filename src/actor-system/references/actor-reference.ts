@@ -455,6 +455,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * effect if the actor is not paused.
    *
    * @throws NoSuchActorError if the actor does not exist.
+   * @throws ActorFailedError if the actor has failed permanently. Use {@link retry} then.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be resumed.
    */
   resume(options?: WaitOptions): Promise<void> {

@@ -2,6 +2,7 @@ import type { AnyActorScope, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { announceAction } from '../../../../actors/xstate/actors.ts';
+import type { Outcome } from '../../messages/child-events.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import { describeThrown } from '../thrown.ts';
@@ -45,6 +46,13 @@ export interface AttemptEnded extends EventObject {
 /** Returns whether an event reports an attempt that will not be followed by another. */
 export function isLastResult(event: EventObject): boolean {
   return event.type === ATTEMPT_ENDED && (event as AttemptEnded).result.kind !== 'retry';
+}
+
+/** Converts the last result to the event with which a promise without `withRetry` would have ended. */
+export function outcomeOfAttempt(event: EventObject, actorId: string): Outcome {
+  const { result } = event as AttemptEnded;
+  const ending = result.kind === 'done' ? { output: result.output } : { error: Reflect.get(result, 'error') };
+  return { type: `xstate.${result.kind}.actor.${actorId}`, actorId, ...ending };
 }
 
 export interface AttemptOptions {

@@ -3,7 +3,6 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import { observeEmits, parentOf } from '../../../../actors/xstate/actors.ts';
 import { Queue } from '../../../shared/queue.ts';
 import {
-  attemptName,
   bytesOfEmit,
   type EmitBatch,
   type PackedEmit,
@@ -122,7 +121,8 @@ export class EmitRecorder {
   #runOf(actor: AnyActorRef, ordinal: number): string {
     // Such an actor continues from its snapshot, and keeps its `sessionId`.
     if (parentOf(actor) === undefined || !runsOnStart(actor)) return actor.sessionId;
-    return `${this.#recording.run}.${attemptName(ordinal, actor.getSnapshot().retry?.attempt)}`;
+    const attempt: number | undefined = actor.getSnapshot().retry?.attempt;
+    return `${this.#recording.run}.${ordinal}${attempt === undefined ? '' : `.${attempt}`}`;
   }
 }
 

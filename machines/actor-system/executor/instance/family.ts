@@ -5,7 +5,7 @@ import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { gateMachine } from '../../api/gated-machine.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
 import { waitingAddressOf } from '../../api/responses.ts';
-import { isLastResult } from '../../api/retry/attempt.ts';
+import { isLastResult, outcomeOfAttempt } from '../../api/retry/attempt.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { hasReferences } from '../../data/codec/data-codec.ts';
 import { fixed } from '../../data/patches/shadow.ts';
@@ -19,8 +19,7 @@ import {
   withActorId,
   withSnapshotId,
 } from '../../messages/child-events.ts';
-import { attemptName } from '../../messages/emitted-events.ts';
-import type { Load } from '../../messages/executor-messages.ts';
+import type { Load, StoredResult } from '../../messages/executor-messages.ts';
 import { outcomeCause } from '../../messages/executor-messages.ts';
 import { isIdle, isMachineSnapshot, isPromise, isTask, runsOnStart } from '../definitions/logic-kinds.ts';
 import { Addresses } from './addresses.ts';
@@ -200,7 +199,7 @@ export class Family implements ActorHost {
    * Completes the actors that XState has created or restored, before they start. Returns the restored ones.
    * @throws Error if XState could not restore an actor.
    */
-  complete(saved: SavedInstance | undefined, settled?: Load['settled']): Restored[] {
+  complete(saved: SavedInstance | undefined, settled: readonly StoredResult[] = []): Restored[] {
     this.#hooks.acting = undefined;
     this.#isRestoring = false;
     if (saved?.snapshot === undefined) return [];
@@ -209,7 +208,7 @@ export class Family implements ActorHost {
       const { status, error } = actor.getSnapshot();
       if (status === 'error' && entry.snapshot.status !== 'error') throw error;
     }
-    if (restored.length > 1) this.#resumeChildren(restored.slice(1), saved, new Set(settled));
+    if (restored.length > 1) this.#resumeChildren(restored.slice(1), saved, settled);
     return restored;
   }
 
@@ -246,6 +245,10 @@ export class Family implements ActorHost {
     const receiver = input.between?.receiver ?? this.addresses.receiverAt(input.path);
     if (receiver === undefined || hasEnded(receiver)) return undefined;
     if (input.receiver !== undefined && input.receiver !== this.knownNumberOf(receiver)) return undefined;
+    if (isLastResult(input.event) && isPromise(receiver)) {
+      const event = outcomeOfAttempt(input.event, receiver.id);
+      return this.accept({ path: input.path.slice(0, -1), event, child: this.numberOf(receiver) });
+    }
     const sender = input.between?.sender ?? this.#childNumbered(receiver, input.child);
     if (sender === undefined ? input.child !== undefined : isStopped(sender)) return undefined;
     let event = hasReferences(input.event) ? this.addresses.withActors(input.event) : input.event;
@@ -406,7 +409,11 @@ export class Family implements ActorHost {
     return this.#childTable;
   }
 
-  #resumeChildren(children: readonly Restored[], saved: SavedInstance, settled: ReadonlySet<string>): void {
+  #resumeChildren(
+    children: readonly Restored[],
+    saved: SavedInstance,
+    settled: readonly StoredResult[],
+  ): void {
     for (const [path, number] of saved.children ?? []) {
       const child = this.addresses.find(path);
       if (child !== undefined) this.#children.restoreNumber(child, number);
@@ -416,15 +423,11 @@ export class Family implements ActorHost {
       this.#identify(child);
       this.#resuming.set(child, child.getSnapshot());
     }
-    const running: AnyActorRef[] = [];
-    for (const { actor: child } of children.filter(({ entry }) => isRunning(entry))) {
-      const attempt: number | undefined = child.getSnapshot().retry?.attempt;
-      const hasResult = runsOnStart(child) && settled.has(attemptName(this.numberOf(child), attempt));
-      this.#children.noteResult(child, hasResult);
-      // `withRetry` receives its own result, so it has to start.
-      if (hasResult && attempt === undefined) child.start = () => child;
-      else running.push(child);
-    }
+    const results = new Map(settled.map((result) => [result.child, result]));
+    const running = children
+      .filter(({ entry }) => isRunning(entry))
+      .map(({ actor }) => actor)
+      .filter((child) => this.#mustStart(child, results.get(this.numberOf(child))));
     startInOrder(running.sort((one, other) => this.numberOf(one) - this.numberOf(other)));
     for (const { actor: child, entry } of children) {
       const { snapshot } = entry;
@@ -436,6 +439,22 @@ export class Family implements ActorHost {
         endAgain(child, snapshot);
       }
     }
+  }
+
+  /** Keeps a restored child from running its code again if its result is stored, even if a deploy has added or removed `withRetry`. */
+  #mustStart(child: AnyActorRef, result: StoredResult | undefined): boolean {
+    if (result === undefined || !runsOnStart(child)) return true;
+    if (result.attempt === undefined || (result.isLast && isPromise(child))) {
+      this.#children.noteResult(child, true);
+      child.start = () => child;
+      return false;
+    }
+    // `withRetry` receives its own result, so it has to start.
+    this.#children.noteResult(
+      child,
+      !isPromise(child) && child.getSnapshot().retry?.attempt === result.attempt,
+    );
+    return true;
   }
 
   #childNumbered(parent: AnyActorRef, number: number | undefined): AnyActorRef | undefined {

@@ -35,6 +35,9 @@ export const resume: Handler<'resume'> = {
 
   accept(operation, actor, { caller }, { intake }) {
     if (actor?.exists !== true) return 'noActor';
+    // Only `retry` makes a failed actor run again, so its caller must not be told that it does.
+    if (actor.state === 'failed')
+      return intake.reply(caller!, { kind: 'failed', error: actor.record!.error });
     return actor.isPaused || actor.controls > 0 ? intake.enqueue(actor, operation, caller) : null;
   },
 

@@ -1,9 +1,8 @@
-import type { AttemptEnded } from '../../api/retry/attempt.ts';
+import { type AttemptEnded, isLastResult } from '../../api/retry/attempt.ts';
 import { ATTEMPT_ENDED } from '../../api/retry/attempt-host.ts';
 import { eventOfOperation } from '../../data/event-type.ts';
 import { isOutcome } from '../../messages/child-events.ts';
-import { attemptName } from '../../messages/emitted-events.ts';
-import type { Load } from '../../messages/executor-messages.ts';
+import type { Load, StoredResult } from '../../messages/executor-messages.ts';
 import { isInput } from '../../messages/operations.ts';
 import { partiesOf } from '../../operations/input/definition.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
@@ -23,10 +22,13 @@ export function settledIn({ mailbox }: ManagedActor): Load['settled'] {
   return settled.length === 0 ? undefined : settled;
 }
 
-function settledBy({ operation }: Entry): string[] {
+function settledBy({ operation }: Entry): StoredResult[] {
   if (operation.kind !== 'outcome' || operation.data === undefined) return [];
   const event = eventOfOperation(operation);
   const { sender, receiver } = operation.parties;
-  if (event?.type === ATTEMPT_ENDED) return [attemptName(receiver, (event as AttemptEnded).attempt)];
-  return event !== undefined && isOutcome(event) ? [attemptName(sender, undefined)] : [];
+  if (event?.type === ATTEMPT_ENDED)
+    return [{ child: receiver!, attempt: (event as AttemptEnded).attempt, isLast: isLastResult(event) }];
+  return event !== undefined && isOutcome(event) && sender !== undefined
+    ? [{ child: sender, isLast: true }]
+    : [];
 }

@@ -82,7 +82,9 @@ export class Directory {
     const name = uniqueName(key);
     if (this.#actors.has(name)) return;
     records?.probe(key);
-    entries.probe(entries.unloaded.get(name)?.sequences ?? []);
+    const mailbox = entries.unloaded.get(name);
+    if (mailbox !== undefined && !staysOnDisk(mailbox, records?.actor(key)?.record))
+      entries.probe(mailbox.sequences);
   }
 
   /** Returns whether an id has an actor or stored mail, without bringing it into memory. Needs the reads of {@link probe}. */
@@ -111,10 +113,11 @@ export class Directory {
     const actor = new ManagedActor(key, found, this.#options.repair.summaryOf(key, found?.record));
     this.#actors.set(name, actor);
     this.#options.entries.unloaded.delete(name);
-    if (unloaded !== undefined)
-      for (const entry of this.#options.entries.readUnloaded(unloaded)) actor.push(entry);
     actor.parked = this.#parked.get(name);
     this.#parked.delete(name);
+    if (unloaded === undefined) return actor;
+    if (staysOnDisk(unloaded, actor.record)) actor.parked = (actor.parked ?? []).concat(unloaded.sequences);
+    else for (const entry of this.#options.entries.readUnloaded(unloaded)) actor.push(entry);
     return actor;
   }
 
@@ -244,4 +247,9 @@ export class Directory {
         replies.detach(actor.name, actor.record?.snapshot);
     this.#changed.clear();
   }
+}
+
+/** The mailbox of a paused actor may be large. During a probe, the record may not have been fetched yet. */
+function staysOnDisk({ canWait }: UnloadedMailbox, record: ActorRecord | undefined): boolean {
+  return canWait && (record === undefined || record.isPaused === true);
 }

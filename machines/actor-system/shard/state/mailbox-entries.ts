@@ -5,7 +5,7 @@ import { remove, TABLES, type Writes } from '../../data/records.ts';
 import { entryWrite, readEntry, type StoredEntry } from '../../data/stored-entry.ts';
 import type { Caller } from '../../messages/addresses.ts';
 import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
-import type { Operation } from '../../messages/operations.ts';
+import { isBarrier, type Operation } from '../../messages/operations.ts';
 import type { Subscription } from '../responses/streams.ts';
 import type { ShardJournal } from '../storage/reads.ts';
 
@@ -41,6 +41,8 @@ export interface UnloadedMailbox {
   readonly sequences: number[];
   /** Whether the last `start` or `stop` in the mailbox is a `stop`. */
   isStopped: boolean;
+  /** Whether all entries can stay on disk for as long as the actor is paused. */
+  canWait: boolean;
 }
 
 /**
@@ -71,11 +73,11 @@ export class MailboxEntries {
     this.#journal = journal;
     this.#run = run;
     for (const [[, sequence], bytes] of journal.range([TABLES.mailbox])) {
-      const { operation, caller } = readEntry(bytes);
+      const entry = readEntry(bytes);
       this.#last = Number(sequence);
       this.#size += 1;
-      this.#addUnloaded(operation, this.#last);
-      if (caller !== undefined) expect?.(caller);
+      this.#addUnloaded(entry, this.#last);
+      if (entry.caller !== undefined) expect?.(entry.caller);
     }
     this.#confirmed = this.#last;
     this.#collected = this.#last;
@@ -153,7 +155,7 @@ export class MailboxEntries {
   postpone(entry: Entry): void {
     this.#unwritten.delete(entry);
     this.#packed.set(entry.sequence, entryWrite(entry.sequence, entry).value);
-    this.#addUnloaded(entry.operation, entry.sequence);
+    this.#addUnloaded(entry, entry.sequence);
   }
 
   noteDurable(upTo: number): void {
@@ -190,17 +192,19 @@ export class MailboxEntries {
     this.#collected = this.#confirmed;
   }
 
-  #addUnloaded(operation: Operation, sequence: number): void {
+  #addUnloaded({ operation, caller }: StoredEntry, sequence: number): void {
+    const { kind } = operation;
+    const canWait = kind !== 'start' && !isBarrier(operation) && (caller === undefined || kind === 'ask');
     const key = keyOf(operation);
     const name = uniqueName(key);
     const mailbox = this.unloaded.get(name);
     // An array that has grown by `push` reserves room for 16 more elements.
     if (mailbox === undefined)
-      this.unloaded.set(name, { key, sequences: [sequence], isStopped: operation.kind === 'stop' });
+      this.unloaded.set(name, { key, sequences: [sequence], isStopped: kind === 'stop', canWait });
     else {
       mailbox.sequences.push(sequence);
-      if (operation.kind === 'start' || operation.kind === 'stop')
-        mailbox.isStopped = operation.kind === 'stop';
+      mailbox.canWait &&= canWait;
+      if (kind === 'start' || kind === 'stop') mailbox.isStopped = kind === 'stop';
     }
   }
 }

@@ -261,7 +261,8 @@ describeEachSystem('pause', (open) => {
       await actor.send({ type });
       await t.system.advance(1000);
       codes.push((await errorOf(actor.pause())).code);
-      await actor.resume();
+      if (type === 'end') await actor.resume();
+      else expect(await errorOf(actor.resume())).to.include({ code: 'SYNOD_ACTOR_FAILED' });
     }
     expect(codes).to.deep.equal([
       'SYNOD_CANNOT_RETRY',
@@ -292,7 +293,7 @@ describeEachSystem('pause', (open) => {
     expect(await t.system.resume({ idPrefix: 'b' })).to.deep.equal({ resumed: 1 });
     expect(await t.system.pause({})).to.deep.equal({ paused: 2 });
     expect(await t.system.resume({})).to.deep.equal({ resumed: 4 });
-    for (const filter of [undefined, { status: 'done' }, { isPaused: true }])
+    for (const filter of [undefined, { status: 'done' }, { isPaused: true }, { machine: undefined }])
       expect(await errorOf(t.system.pause(filter as never))).to.include({ code: 'SYNOD_BAD_OPTION' });
   });
 });
@@ -322,8 +323,7 @@ describe('a deploy while an actor is paused', () => {
       await system.advance(100);
       await system.deploy({ machines: machinesOf('after', isRetried) });
       await actor.resume();
-      if (wasRetried === isRetried) expect(finishers).to.have.length(1);
-      else if (wasRetried) finishers[1]!();
       await actor.output();
+      expect(finishers).to.have.length(1);
     });
 });
