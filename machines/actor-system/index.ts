@@ -17,6 +17,18 @@ export {
   type RetrySnapshot,
   withRetry,
 } from './api/retry/with-retry.ts';
+export { fromSteps } from './api/steps/from-steps.ts';
+export type {
+  FromStepsOptions,
+  ReceiveOptions,
+  StepContext,
+  StepOptions,
+  Steps,
+  StepsContext,
+  StepsImplementations,
+  StepsLogic,
+  StoredStep,
+} from './api/steps/types.ts';
 export { watch } from './api/watch.ts';
 export { fromMachine } from './backends/from-machine.ts';
 export type { Codec, Codecs } from './data/codec/data-codec.ts';

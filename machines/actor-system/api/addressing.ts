@@ -14,6 +14,7 @@ import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
 import { localMachineName, localReference } from './local-actors.ts';
 import type { RemoteActor } from './remote-actor.ts';
+import { checkNotInBody } from './steps/scope.ts';
 
 type InputOf<Target> = [Target] extends [AnyActorLogic] ? InputFrom<Target> : unknown;
 
@@ -89,6 +90,7 @@ export function startActor<Target = unknown>(
   machine: string,
   options: StartActorOptions<Target>,
 ): RemoteActor<Target> {
+  checkNotInBody('the imported `startActor`');
   checkOptions(START_OPTIONS, options);
   const reference = actorOf(self, machine, options.id);
   const by = gates.get(self.system)?.addressOf(self);

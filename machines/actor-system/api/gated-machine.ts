@@ -5,6 +5,7 @@ import { watchCreations, watchEntries } from '../../../actors/xstate/machines.ts
 import type { Outgoing, RemoteActor } from './remote-actor.ts';
 import type { AttemptHost } from './retry/attempt-host.ts';
 import type { Schedule } from './schedule.ts';
+import type { StepsHost } from './steps/definition.ts';
 
 /** Connects the XState actors of one actor to its system. */
 export interface EventGate {
@@ -26,6 +27,8 @@ export interface EventGate {
   untilOccurrence(nextMs: Schedule['nextMs']): number;
   /** Runs the attempts of `withRetry`. */
   readonly attempts: AttemptHost;
+  /** Runs the functions of `fromSteps`. */
+  readonly functions: StepsHost;
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { AnyActorLogic, AnyEventObject, EventFromLogic, EventObject } from 'xstate';
 import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import type { ActorKey, ChildPath } from '../messages/addresses.ts';
+import { checkNotInBody } from './steps/scope.ts';
 
 /** Delivers events to the actors of a system, or to their children. */
 export interface Outgoing {
@@ -94,6 +95,7 @@ export class RemoteActor<Target = unknown, Event extends EventObject = EventOf<T
    * Sends an event without waiting for it. If the event is not processed, it is reported as a dead letter.
    */
   send(event: Event): void {
+    checkNotInBody('sending to a reference');
     this.#outgoing?.sent([this.machine, this.id], event, this.path);
   }
 

@@ -4,6 +4,7 @@ import { checkOption, type Rule } from '../../../actors/support/options.ts';
 import { isInvocationPath, keyOf, type Watcher } from '../messages/addresses.ts';
 import { isEvent, type Operation } from '../messages/operations.ts';
 import type { EndOperation, EventOperation, NoResponse } from '../operations/event/definition.ts';
+import { checkNotInBody } from './steps/scope.ts';
 
 // Responses are the events that settle `fromRequest` and `fromOutput` invocations. The strings in this file are
 // stored on disk.
@@ -68,6 +69,7 @@ export function replyWithError(request: EventObject, error: unknown): void {
 
 function respond(request: EventObject, response: Response): void {
   checkOption(AN_EVENT, request, 'request');
+  checkNotInBody(`the imported \`${response.kind}\``);
   (request as { readonly [REPLY_TO]?: { send?(response: Response): void } })[REPLY_TO]?.send?.(response);
 }
 

@@ -52,6 +52,8 @@ export interface SavedMachine {
   readonly order?: { readonly entered: readonly number[]; readonly of: number } | undefined;
   /** The names of the guards that `provide` supplied, if any. Callers cannot evaluate them. */
   readonly providedGuards?: readonly string[];
+  /** Set for a durable function, whose context is a `StepsContext`. */
+  readonly isFunction?: true;
   /** When each active state was entered, in the order of `activeStatesOf`. Earlier releases did not store it. */
   readonly entered?: readonly number[];
   /** What each active state declared, in the same order. See `Declaration`. */

@@ -32,6 +32,7 @@ export function toStored(saved: SavedInstance, version: string | undefined): Sto
     !lastTimer &&
     order === undefined &&
     (snapshot as SavedMachine).providedGuards === undefined &&
+    (snapshot as SavedMachine).isFunction === undefined &&
     isEmpty(children) &&
     isEmpty(historyValue);
   if (!isPlain) return Object.assign({}, saved, { version });

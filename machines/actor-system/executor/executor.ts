@@ -8,6 +8,7 @@ import { rejectionOf, requesterOf } from '../api/responses.ts';
 import { UserData } from '../data/user-data.ts';
 import type { ActorKey, ChildPath } from '../messages/addresses.ts';
 import { machineOf } from '../messages/addresses.ts';
+import type { DeadLetterReason } from '../messages/dead-letters.ts';
 import { packReports, unpackTasks } from '../messages/executor-frames.ts';
 import type { DeliverTask } from '../messages/executor-messages.ts';
 import { ADAPTING, NO_ENTRY, type Report, type Task } from '../messages/executor-messages.ts';
@@ -47,14 +48,12 @@ export interface ExecutorSettings {
   readonly inspection?: InspectionChannel | undefined;
 }
 
-/** The saved progress of a task while it waits for the journal. */
-interface Suspended {
-  readonly delivery: Delivery;
-  /**
-   * The events that the step has sent. Set once the step has run and only the start of its children remains.
-   */
-  readonly sent?: SentReports;
-}
+/** The saved progress of a task that has to wait. */
+type Suspended =
+  /** The step has not run, and waits for the journal. */
+  | { readonly kind: 'unpacked'; readonly delivery: Delivery }
+  /** The step has run, and has sent these events. Its children wait for the journal, or its functions for promise jobs. */
+  | { readonly kind: 'held' | 'open'; readonly sent: SentReports; readonly sequence: number };
 
 /**
  * Runs user machines for a shard on a separate thread. The executor stores nothing: the shard sends snapshots
@@ -214,6 +213,11 @@ export class Executor implements WorkerProgram, ActivationHost {
     else if (report.operation.kind !== 'unwatch') this.report(traced(report, this.tracing.active));
   }
 
+  dropped([machine, id]: ActorKey, path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
+    const operation = { kind: 'post', machine, id, data: this.data.tryPack(event)!, path } as const;
+    this.#sentInStep?.add({ kind: 'unsent', operation, reason });
+  }
+
   adapt<Result>(activation: number, run: () => Result): Result {
     // The code of an in-memory system cannot change.
     return this.isDurable ? this.#context.runAs(activation, ADAPTING, run) : run();
@@ -239,11 +243,13 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#isScheduled = true;
     const untilMs = clock.now() + SLICE_MS;
     this.#startHeld();
+    this.#queues.beginSlice();
     for (let left = SLICE_TASKS_MAX; left > 0 && this.#queues.hasReady && clock.now() < untilMs; left--) {
       const queue = this.#queues.next();
       const task = queue.tasks.at(0)!;
       if (!this.#runTask(task, queue)) {
-        this.#queues.wait(queue, (task as DeliverTask).sequence);
+        if (queue.progress?.kind === 'open') this.#queues.yield(queue);
+        else this.#queues.wait(queue, (task as DeliverTask).sequence);
         continue;
       }
       this.#queues.finish(queue);
@@ -252,7 +258,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     this.#checkBusy();
     this.#post();
     this.#isScheduled = false;
-    if (this.#queues.hasReady) this.#schedule();
+    if (this.#queues.hasReady || this.#queues.hasYielded) this.#schedule();
   }
 
   #post(): void {
@@ -270,7 +276,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     return 'activation' in task ? this.#activations.get(task.activation) : undefined;
   }
 
-  /** Runs a task. Returns false if the task has to wait for the journal. */
+  /** Runs a task. Returns false if the task has to wait for the journal, or for promise jobs. */
   #runTask(task: QueuedTask, queue: TaskQueue<Suspended>): boolean {
     if (task.kind === 'describe') {
       // The executor serves a new leader, so the last drain was not for its own host.
@@ -287,6 +293,12 @@ export class Executor implements WorkerProgram, ActivationHost {
       return true;
     }
     const { activation: number, sequence } = task;
+    if (queue.progress?.kind === 'open') {
+      const { sequence: step } = queue.progress;
+      if (!this.#continueStep(this.#activations.get(number), step, queue)) return false;
+      // Otherwise, the step was that of an overdue timer, which precedes the delivery.
+      if (task.kind === 'load' || step === sequence) return true;
+    }
     if (task.kind === 'load') {
       if (this.#phase === 'draining') return true;
       if (!this.#isDurableUpTo(sequence)) return false;
@@ -296,7 +308,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       const activation = new Activation(number, load, this);
       this.#activations.set(number, activation);
       if (load.retry !== undefined) this.totals.increment('operator', machineOf(load.key));
-      return this.#inStep(activation, NO_ENTRY, undefined, () => {
+      return this.#inStep(activation, NO_ENTRY, queue, () => {
         activation.load(load, previous);
         return true;
       });
@@ -312,11 +324,9 @@ export class Executor implements WorkerProgram, ActivationHost {
       activation.setChildFloor(task.childFloor ?? 0);
       const { afterTimersMs } = task;
       const hasTimers = afterTimersMs !== undefined && queue.progress === undefined;
-      if (hasTimers && !this.#fireOverdue(activation, afterTimersMs, task)) return false;
+      if (hasTimers && !this.#fireOverdue(activation, afterTimersMs, task, queue)) return false;
       if (activation.isOver) return true;
-      return this.#inStep(activation, sequence, queue.progress?.sent, () =>
-        this.#deliver(activation, task, queue),
-      );
+      return this.#inStep(activation, sequence, queue, () => this.#deliver(activation, task, queue));
     }
     if (task.kind === 'receipt') {
       activation.recorder!.noteReceipt();
@@ -345,10 +355,12 @@ export class Executor implements WorkerProgram, ActivationHost {
   #inStep(
     activation: Activation,
     sequence: number,
-    earlier: SentReports | undefined,
+    queue: TaskQueue<Suspended>,
     run: () => boolean,
   ): boolean {
-    const sent = earlier ?? new SentReports(activation);
+    const { progress } = queue;
+    const sent =
+      progress === undefined || progress.kind === 'unpacked' ? new SentReports(activation) : progress.sent;
     const firstReport = this.#reports.length;
     this.#sentInStep = sent;
     const isComplete = this.#context.runAs(activation.number, sequence, () => {
@@ -360,6 +372,8 @@ export class Executor implements WorkerProgram, ActivationHost {
       }
     });
     this.#sentInStep = undefined;
+    if (isComplete) queue.progress = activation.isStepOpen ? { kind: 'open', sent, sequence } : undefined;
+    if (activation.isStepOpen) return false;
     // A step that failed is rolled back, together with everything that it has sent.
     if (!isComplete || (activation.isOver && !activation.hasFinished)) return isComplete;
     // The last events of an actor must arrive before the notification that it has finished.
@@ -369,18 +383,35 @@ export class Executor implements WorkerProgram, ActivationHost {
     return true;
   }
 
+  #continueStep(activation: Activation | undefined, sequence: number, queue: TaskQueue<Suspended>): boolean {
+    if (activation?.isStepOpen !== true) {
+      queue.progress = undefined;
+      return true;
+    }
+    return this.#inStep(activation, sequence, queue, () => {
+      activation.continueStep();
+      return true;
+    });
+  }
+
   /**
    * Fires the timers that precede a delivery, each in a step of its own. Returns false if it has to wait for the
    * journal, because only the stored entry fixes this order.
    */
-  #fireOverdue(activation: Activation, beforeMs: number, { sequence, isObserved }: DeliverTask): boolean {
+  #fireOverdue(
+    activation: Activation,
+    beforeMs: number,
+    { sequence, isObserved }: DeliverTask,
+    queue: TaskQueue<Suspended>,
+  ): boolean {
     for (const timer of activation.timersDueBefore(beforeMs)) {
       if (!this.#isDurableUpTo(sequence)) return false;
       if (activation.isOver) break;
-      this.#inStep(activation, NO_ENTRY, undefined, () => {
+      const isComplete = this.#inStep(activation, NO_ENTRY, queue, () => {
         activation.fire(timer, isObserved);
         return true;
       });
+      if (!isComplete) return false;
     }
     return true;
   }
@@ -390,16 +421,17 @@ export class Executor implements WorkerProgram, ActivationHost {
     { sequence, operation, origin, isObserved }: DeliverTask,
     queue: TaskQueue<Suspended>,
   ): boolean {
-    if (queue.progress?.sent !== undefined) {
+    const { progress } = queue;
+    if (progress?.kind === 'held') {
       if (!this.#isDurableUpTo(sequence)) return false;
       activation.startHeld(true);
       activation.finishStep();
       return true;
     }
-    const delivery = queue.progress?.delivery ?? activation.unpack(operation, origin);
+    const delivery = progress?.kind === 'unpacked' ? progress.delivery : activation.unpack(operation, origin);
     const isEarly = sequence > this.#durable;
     if (isEarly && !activation.isPure(delivery)) {
-      queue.progress = { delivery };
+      queue.progress = { kind: 'unpacked', delivery };
       return this.#isDurableUpTo(sequence);
     }
     const mode = isEarly ? 'early' : origin === 'format4' ? 'format4' : 'normal';
@@ -408,7 +440,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (isUnhandled) this.#sentInStep!.add({ kind: 'sent', operation: rejectionOf(operation, 'unhandled')! });
     const { held } = activation;
     if (held === 'others') {
-      queue.progress = { delivery, sent: this.#sentInStep! };
+      queue.progress = { kind: 'held', sent: this.#sentInStep!, sequence };
       activation.suspendStep();
       return this.#isDurableUpTo(sequence);
     }

@@ -20,11 +20,16 @@ export class TaskQueues<Progress> {
   readonly #byActivation = new Map<number, TaskQueue<Progress>>();
   readonly #ready = new Queue<TaskQueue<Progress>>();
   #waiting: { readonly queue: TaskQueue<Progress>; readonly sequence: number }[] = [];
+  #yielded: TaskQueue<Progress>[] = [];
   /** The first task without an activation, and all tasks that have arrived since. */
   readonly #later = new Queue<QueuedTask>();
 
   get hasReady(): boolean {
     return this.#ready.length > 0 || (this.#byActivation.size === 0 && this.#later.length > 0);
+  }
+
+  get hasYielded(): boolean {
+    return this.#yielded.length > 0;
   }
 
   progressOf(activation: number): Progress | undefined {
@@ -60,6 +65,16 @@ export class TaskQueues<Progress> {
   /** Gives a queue no turn until the journal is durable up to a sequence number. */
   wait(queue: TaskQueue<Progress>, sequence: number): void {
     this.#waiting.push({ queue, sequence });
+  }
+
+  /** Gives a queue no turn until {@link beginSlice}, by when the promise jobs have run. */
+  yield(queue: TaskQueue<Progress>): void {
+    this.#yielded.push(queue);
+  }
+
+  beginSlice(): void {
+    for (const queue of this.#yielded) this.#ready.push(queue);
+    this.#yielded = [];
   }
 
   noteDurable(durable: number): void {

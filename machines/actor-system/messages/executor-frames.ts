@@ -79,6 +79,7 @@ const STATE = tupleOf<State>({
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
+const SENT = { operation: OPERATION, reason: PLAIN } as const;
 const PAUSE = { ...OF_ACTOR, claims: CLAIMS, mayUnload: PLAIN } as const;
 const FAILURE = {
   ...OF_ACTOR,
@@ -113,8 +114,8 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       indexed: { ...OF_ACTOR, terms: PLAIN },
       unreadable: { ...OF_ACTOR, error: PLAIN },
       arrived: { ...OF_ACTOR, incarnation: PLAIN, operation: operationFormat() },
-      sent: { operation: OPERATION },
-      unsent: { operation: OPERATION },
+      sent: SENT,
+      unsent: SENT,
       sentMany: { frame: PLAIN },
       waiting: { sequence: PLAIN },
       warning: { code: PLAIN, message: PLAIN },

@@ -1,6 +1,7 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
 import type { InputOperation } from '../operations/input/definition.ts';
 import type { ActorKey } from './addresses.ts';
+import type { DeadLetterReason } from './dead-letters.ts';
 import type { EmitBatch, Recording } from './emitted-events.ts';
 import { type Format, listOf, PLAIN, tupleOf } from './format.ts';
 import type { Total } from './measurements.ts';
@@ -265,9 +266,10 @@ export interface IndexedReport extends ForActivation {
 }
 
 export interface SentReport {
-  /** `unsent`: the event could not be packed, so the operation contains only the event type. */
+  /** `unsent`: the event is a dead letter. Without a `reason`, it could not be packed, and has only its type. */
   readonly kind: 'sent' | 'unsent';
   readonly operation: Operation;
+  readonly reason?: DeadLetterReason;
 }
 
 /**

@@ -323,7 +323,7 @@ export class Shard {
         for (const sent of unpackReports(report.frame).reports) this.#handleReport(sent, link);
         return;
       case 'unsent':
-        notices.deadLetter(report.operation, 'rejected');
+        notices.deadLetter(report.operation, report.reason ?? 'rejected');
         return;
       case 'arrived':
         intake.acceptInput(report.operation, report.activation, report.incarnation);

@@ -1,5 +1,6 @@
 import type { StateValue } from 'xstate';
 import type { RetryProgress } from '../../../machines/actor-system/api/retry/with-retry.ts';
+import type { StepsContext } from '../../../machines/actor-system/api/steps/types.ts';
 import {
   runningChildrenOf,
   type SavedInstance,
@@ -22,6 +23,7 @@ import type {
   HistoryEntry,
   InvocationDescription,
   RecordedEvent,
+  StepDescription,
   TimerDescription,
 } from './types.ts';
 
@@ -84,8 +86,23 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
         ...(source.length > 0 && { child: source }),
       })),
     invocations: isDone || saved === undefined ? [] : [...invocationsOf(stored!, packed.waiting ?? [])],
+    ...(saved?.isFunction && { steps: stepsOf(saved) }),
     mailboxDepth,
   };
+}
+
+function stepsOf({ context, children = {} }: SavedMachine): StepDescription[] {
+  return (context as StepsContext).steps.map(({ child, order, ...step }) => {
+    if (step.kind !== 'step') return step;
+    const { retry } = (child === undefined ? {} : (children[child]?.snapshot ?? {})) as {
+      retry?: RetryProgress;
+    };
+    return {
+      attempts: retry?.attempt ?? 1,
+      ...(retry?.lastError && { lastError: retry.lastError }),
+      ...step,
+    };
+  });
 }
 
 type NamedDelay = Pick<TimerDescription, 'delayMs' | 'schedule'>;
@@ -131,6 +148,7 @@ function* invocationsOf(stored: SavedInstance, waiting: readonly string[]): Iter
       }),
       lastError,
       ...(snapshot.value !== undefined && { value: snapshot.value as StateValue, context: snapshot.context }),
+      ...(snapshot.isFunction && { steps: stepsOf(snapshot) }),
     };
   }
 }

@@ -10,6 +10,7 @@ import {
   text,
 } from '../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
+import { functionOf } from '../../../machines/actor-system/api/steps/definition.ts';
 import { DEAD_LETTER_REASONS } from '../../../machines/actor-system/messages/dead-letters.ts';
 import {
   ACTOR_STATUSES,
@@ -118,8 +119,9 @@ function isStateValue(value: unknown, depth: number): boolean {
   return Object.values(value as object).every((inner) => isStateValue(inner, depth + 1));
 }
 
-/** Returns whether a machine has all the states that a value names. */
+/** Returns whether a machine has all the states that a value names. A durable function may have any step. */
 export function declaresStates(root: AnyStateNode, value: StateValue): boolean {
+  if (functionOf(root.machine)) return typeof value === 'string';
   return hasStates(root, value, ({ states }, name) =>
     Object.hasOwn(states, name) ? states[name] : undefined,
   );

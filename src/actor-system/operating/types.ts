@@ -1,5 +1,6 @@
 import type { EventObject, StateValue } from 'xstate';
 import type { AttemptError } from '../../../machines/actor-system/api/retry/attempt.ts';
+import type { StepName, StoredStep } from '../../../machines/actor-system/api/steps/types.ts';
 import type { DeadLetterReason } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { ActorStatus } from '../../../machines/actor-system/messages/summary.ts';
 import type { AttributeValue } from '../../../machines/actor-system/messages/terms.ts';
@@ -128,6 +129,19 @@ export interface InvocationDescription {
   /** The state value and the context of a child machine. */
   readonly value?: StateValue;
   readonly context?: unknown;
+  /** Set if the child is a durable function. */
+  readonly steps?: readonly StepDescription[];
+}
+
+/** A step of a durable function. */
+export interface StepDescription
+  extends StepName,
+    Pick<
+      StoredStep,
+      'status' | 'startedAt' | 'endedAt' | 'dueAt' | 'output' | 'error' | 'lastError' | 'isDetached'
+    > {
+  /** The number of the current or last attempt, or of the next one during a back-off. Only for the kind `step`. */
+  readonly attempts?: number;
 }
 
 /** The result of `describe`. */
@@ -145,6 +159,8 @@ export interface ActorDescription extends ActorSummary {
   /** Earliest first. The timers and invocations of a failed or paused actor are suspended. */
   readonly timers: readonly TimerDescription[];
   readonly invocations: readonly InvocationDescription[];
+  /** Set if the actor is a durable function. In the order in which they have started. */
+  readonly steps?: readonly StepDescription[];
   /** The number of events and calls that the actor has not finished processing. */
   readonly mailboxDepth: number;
 }

@@ -4,7 +4,7 @@ import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import type { ActorRecord } from '../../../machines/actor-system/data/actor-record.ts';
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import type { StoredSnapshot } from '../../../machines/actor-system/data/stored-snapshot.ts';
-import { DryRun } from '../../../machines/actor-system/executor/activation/dry-run.ts';
+import { type DryLoad, DryRun } from '../../../machines/actor-system/executor/activation/dry-run.ts';
 import { AttributeFunctions } from '../../../machines/actor-system/executor/module/attributes.ts';
 import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
@@ -28,11 +28,13 @@ export interface Change {
   readonly change: string;
 }
 
-/** The result of a dry run. Each actor counts as one of unchanged, changed, stranded and failed. */
+/** The result of a dry run. Each actor counts as one of unchanged, changed, undecided, stranded and failed. */
 export interface ActorsReport {
   readonly actors: number;
   readonly unchanged: number;
   readonly changed: number;
+  /** Durable functions that meet a new step before their stored ones. Only its result shows whether they reach those. */
+  readonly undecided: number;
   readonly stranded: number;
   /** Actors that had already failed permanently. They are loaded only by a retry, whose effects are among the `changes`. */
   readonly failed: number;
@@ -50,7 +52,7 @@ export interface CheckActorsOptions {
   readonly onWarning?: (warning: Error) => void;
 }
 
-type Verdict = { readonly changes: readonly string[] } | Cause;
+type Verdict = DryLoad | Cause;
 
 /** Determines what loading each stored actor with new code would do. It starts nothing and runs no action. */
 export async function checkActors(
@@ -78,7 +80,7 @@ export async function checkParts(
 ): Promise<ActorsReport> {
   const { codeOf, nowMs, onWarning = () => {} } = options;
   const functions = new Map<string, AttributeFunctions>();
-  const counts = { actors: 0, unchanged: 0, changed: 0, stranded: 0, failed: 0 };
+  const counts = { actors: 0, unchanged: 0, changed: 0, undecided: 0, stranded: 0, failed: 0 };
   const causes = new ActorGroups<Cause>();
   const changes = new ActorGroups<Change>();
   const slices = new Slices(options);
@@ -92,7 +94,7 @@ export async function checkParts(
     for (const key of shard.keys()) {
       const [machine, id] = key;
       const record = shard.record(key)!;
-      const verdict = tryLoad(key, record);
+      const verdict = await tryLoad(key, record);
       const hasFailed = record.error !== undefined;
       if (record.snapshot !== undefined && (hasFailed || !('cause' in verdict)))
         dryRun.index(key, record.snapshot.bytes, attributes);
@@ -107,7 +109,8 @@ export async function checkParts(
         counts.stranded += 1;
         causes.add(id, verdict, { ...verdict, state: null, version: null, cause: 'other causes' });
       } else {
-        counts[verdict.changes.length === 0 ? 'unchanged' : 'changed'] += 1;
+        counts[verdict.isUndecided ? 'undecided' : verdict.changes.length === 0 ? 'unchanged' : 'changed'] +=
+          1;
         for (const change of new Set(verdict.changes)) addChange(change);
       }
       counts.actors += 1;
@@ -138,18 +141,18 @@ class Slices {
   }
 }
 
-function loaderOf(dryRun: DryRun, code: UserCode): (key: ActorKey, record: ActorRecord) => Verdict {
-  return (key, { snapshot, incarnation }) => {
+function loaderOf(dryRun: DryRun, code: UserCode): (key: ActorKey, record: ActorRecord) => Promise<Verdict> {
+  return async (key, { snapshot, incarnation }) => {
     const [name] = key;
     const machine = code.machines.get(name);
     let stored: StoredSnapshot | undefined;
     let state: unknown = null;
     try {
       if (machine === undefined) throw new NotExportedError(name);
-      if (snapshot === undefined) return { changes: [] };
+      if (snapshot === undefined) return { changes: [], isUndecided: false };
       stored = dryRun.unpack(key, snapshot.bytes);
       state = (stored.snapshot as SavedMachine).value;
-      return { changes: dryRun.load(key, incarnation, stored) };
+      return await dryRun.load(key, incarnation, stored);
     } catch (error) {
       const [version = null, newVersion = null] = [stored?.version, machine?.version];
       return { machine: name, state, version, newVersion, cause: describeThrown(error) };

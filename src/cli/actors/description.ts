@@ -1,5 +1,6 @@
 import type { Json } from '../../tools/inspector/api/json-values.ts';
-import type { JsonDescription } from '../../tools/inspector/api/operator.ts';
+import type { JsonDescription, JsonStep } from '../../tools/inspector/api/operator.ts';
+import { stepText } from '../../tools/inspector/api/step-text.ts';
 import { aligned } from './table.ts';
 import { actorText, errorLines, eventText, nameText, stateText, statusText, timeText } from './wording.ts';
 
@@ -41,9 +42,30 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
     ...section('Last error', lastError === undefined ? [] : errorLines(lastError)),
     ...section(`Timers${suspended}`, aligned(timers)),
     ...section(`Invocations${suspended}`, aligned(invocations)),
+    ...section('Steps', stepLines(actor.steps)),
+    ...actor.invocations.flatMap(({ path, steps }) =>
+      section(`Steps of ${path.map(nameText).join('/')}`, stepLines(steps)),
+    ),
     ...section('Context', jsonLines(actor.context)),
     ...section('Output', jsonLines(actor.output)),
   ];
+}
+
+function stepLines(steps: readonly JsonStep[] = []): string[] {
+  return aligned(
+    steps.map((step) => {
+      const { name, status, problem } = stepText(step);
+      const { startedAt, endedAt, dueAt } = step;
+      const due = dueAt === undefined ? '' : `due ${timeText(dueAt)}`;
+      return [
+        timeText(startedAt),
+        name,
+        status,
+        endedAt === undefined ? due : `${endedAt - startedAt} ms`,
+        problem,
+      ];
+    }),
+  );
 }
 
 function section(title: string, lines: readonly string[]): string[] {

@@ -7,8 +7,9 @@ const ID_LENGTH_MAX = 60;
 
 /** Formats the result of `synod actors check`. Stored text cannot control the terminal or forge a line. */
 export function actorsReport(report: ActorsReport): string {
-  const { actors, unchanged, changed, stranded, failed, causes, changes } = report;
+  const { actors, unchanged, changed, undecided, stranded, failed, causes, changes } = report;
   const counts = [`${stranded} stranded`, `${changed} changed`, `${unchanged} unchanged`];
+  if (undecided > 0) counts.push(`${undecided} undecided`);
   if (failed > 0) counts.push(`${failed} failed earlier`);
   const lines = [
     ...section(

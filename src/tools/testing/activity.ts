@@ -4,6 +4,7 @@ import { interceptActions, logicOf, parentOf } from '../../../actors/xstate/acto
 import { inspectAsHost } from '../../../actors/xstate/host.ts';
 import { isMachine, watchCreations } from '../../../actors/xstate/machines.ts';
 import { ATTEMPT_STARTED } from '../../../machines/actor-system/api/retry/attempt-host.ts';
+import { ADVANCE, functionOf } from '../../../machines/actor-system/api/steps/definition.ts';
 import { saysIdle } from '../../../machines/actor-system/executor/definitions/logic-kinds.ts';
 import { isStopped } from '../../../machines/actor-system/executor/instance/children.ts';
 import { beginTask } from './machine-scope.ts';
@@ -13,7 +14,16 @@ import type { Task } from './task.ts';
 export interface Deed {
   /** The top-level actor, as `machine/id`. */
   readonly actor: string;
-  readonly kind: 'started' | 'resumed' | 'event' | 'state' | 'action' | 'invocation' | 'failed' | 'lostChild';
+  readonly kind:
+    | 'started'
+    | 'resumed'
+    | 'event'
+    | 'state'
+    | 'action'
+    | 'invocation'
+    | 'failed'
+    | 'lostChild'
+    | 'function';
   /** The name of the event, state, action or invoked logic. */
   readonly name?: string;
   /** The execution of an action or invocation. */
@@ -22,6 +32,8 @@ export interface Deed {
   readonly inputs?: unknown;
   /** Whether an action has returned a promise. Set when the action returns. */
   isAsync?: boolean;
+  /** The durable function that has begun to run. */
+  readonly subject?: AnyActorRef;
   /** Why the actor failed, or lost its child. */
   readonly error?: unknown;
 }
@@ -117,10 +129,12 @@ export class Activity {
       if (type !== 'xstate.init') {
         // The event of a child appears twice: when it is sent, and when it is delivered from the mailbox.
         const isDelivery = subject === root && (event.sourceRef ?? root) === root;
-        if (!isDelivery || type === 'xstate.stop') return;
+        if (!isDelivery || type === 'xstate.stop' || type === ADVANCE.type) return;
         // The transition is not part of an invocation that started earlier in the same step.
         beginTask();
         this.#listener({ actor, kind: 'event', name: type });
+      } else if (functionOf(logicOf(subject))) {
+        this.#listener({ actor, kind: 'function', ...(subject !== root && { name: subject.id }), subject });
       } else if (runsCode(subject) && isRunning(subject)) {
         this.#noteInvocation(actor, subject);
       }
@@ -143,6 +157,8 @@ function isRunning(child: AnyActorRef): boolean {
   return child.getSnapshot().status === 'active' && !isStopped(child) && !saysIdle(child);
 }
 
-function nameOf({ src, id }: AnyActorRef): string {
-  return typeof src === 'string' && !src.startsWith('xstate.') ? src : id;
+function nameOf(child: AnyActorRef): string {
+  const { src, id } = child;
+  const isStep = functionOf(logicOf(parentOf(child)!)) !== undefined;
+  return typeof src === 'string' && !src.startsWith('xstate.') && !isStep ? src : id;
 }

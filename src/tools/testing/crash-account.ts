@@ -13,6 +13,7 @@ const VERBS: Readonly<Record<Deed['kind'], string>> = {
   invocation: 'invoked',
   failed: 'failed permanently',
   lostChild: 'lost the child',
+  function: 'ran from the start of its function',
 };
 const UNITS = [
   ['d', 86_400_000],

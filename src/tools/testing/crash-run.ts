@@ -4,6 +4,7 @@ import { realClock } from '../../../actors/platform/real-time.ts';
 import { emitFailureWarning } from '../../actor-system/client/actor-client.ts';
 import { TimeoutError } from '../../errors.ts';
 import { type Deed, isEffect } from './activity.ts';
+import { replayFunctions } from './replay-functions.ts';
 import type { Task } from './task.ts';
 import { TestWorld } from './test-world.ts';
 import type { AnyTestOptions } from './types.ts';
@@ -70,6 +71,11 @@ export class CrashRun {
       await within(runMsMax, async () => {
         await test(system as never);
         await this.#recovered;
+        if (this.#crashPoint === undefined)
+          await replayFunctions(
+            this.#entries.filter((entry): entry is Entry & Deed => entry.kind === 'function'),
+            world.now(),
+          );
       });
     } catch (error) {
       failure = { error };

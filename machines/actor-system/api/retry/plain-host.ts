@@ -79,9 +79,9 @@ export class PlainHost implements AttemptHost {
 }
 
 /** Returns the time that belongs to an actor's timers. Of XState's clocks, only the simulated one has its own. */
-function timeOf(actor: AnyActorRef): number {
+export function timeOf(actor: AnyActorRef): number {
   return (clockOf(actor) as { now?(): number }).now?.() ?? currentDateMs();
 }
 
 /** XState's default clock fires longer delays immediately. */
-const DELAY_MS_MAX = 2 ** 31 - 1;
+export const DELAY_MS_MAX: number = 2 ** 31 - 1;

@@ -5,6 +5,7 @@ import {
   countMax,
   milliseconds,
   optionsOf,
+  type Rule,
   required,
   text,
   whole,
@@ -70,23 +71,22 @@ const DEFAULTS: RetryPolicy = {
   concurrencyMax: Number.POSITIVE_INFINITY,
 };
 
-const RETRY_OPTIONS = optionsOf<RetryPolicy>(
-  {
-    attemptsMax: countMax(1),
-    backOffMs: milliseconds(0),
-    backOffMsMax: milliseconds(0),
-    timeoutMs: milliseconds(1, Number.POSITIVE_INFINITY),
-    retryIf: callback,
-    concurrencyMax: countMax(1),
-    rate: optionsOf<Rate>({ count: required(whole(1)), perMs: required(milliseconds(1)) }),
-    key: callback,
-    limitName: text,
-  },
-  {
-    defaults: DEFAULTS,
-    orders: [{ less: 'backOffMs', than: 'backOffMsMax', mayBeEqual: true, isOfGiven: true }],
-  },
-);
+export const RETRY_RULES: Readonly<Record<keyof RetryPolicy, Rule>> = {
+  attemptsMax: countMax(1),
+  backOffMs: milliseconds(0),
+  backOffMsMax: milliseconds(0),
+  timeoutMs: milliseconds(1, Number.POSITIVE_INFINITY),
+  retryIf: callback,
+  concurrencyMax: countMax(1),
+  rate: optionsOf<Rate>({ count: required(whole(1)), perMs: required(milliseconds(1)) }),
+  key: callback,
+  limitName: text,
+};
+
+const RETRY_OPTIONS = optionsOf<RetryPolicy>(RETRY_RULES, {
+  defaults: DEFAULTS,
+  orders: [{ less: 'backOffMs', than: 'backOffMsMax', mayBeEqual: true, isOfGiven: true }],
+});
 
 /**
  * Returns the options with defaults applied.

@@ -1,5 +1,6 @@
 import type {
   ActorLogic,
+  AnyActorLogic,
   AnyActorRef,
   AnyActorScope,
   EventObject,
@@ -12,7 +13,7 @@ import { gates, idempotencyKey } from '../gated-machine.ts';
 import { Attempt, type AttemptEnded, type AttemptError, type PromiseCreator } from './attempt.ts';
 import { ATTEMPT_ENDED, type AttemptHost } from './attempt-host.ts';
 import { PlainHost } from './plain-host.ts';
-import { backOffAfter, type RetryOptions, retryPolicy } from './policy.ts';
+import { backOffAfter, type RetryOptions, type RetryPolicy, retryPolicy } from './policy.ts';
 
 /** The progress of a `withRetry` actor. */
 export interface RetryProgress {
@@ -82,27 +83,59 @@ export function withRetry<Output, Input, Emitted extends EventObject = EventObje
   options?: RetryOptions<NoInfer<Input>>,
 ): RetryActorLogic<Output, Input, Emitted> {
   checkOption(PROMISE_LOGIC, logic, 'logic');
-  const policy = retryPolicy(options);
-  const create = logic.config as PromiseCreator;
-  const plainHost = new PlainHost();
-  const attempts = new WeakMap<AnyActorRef, Attempt>();
-  const hostOf = ({ system }: AnyActorScope): AttemptHost => gates.get(system)?.attempts ?? plainHost;
-
-  const beginAttempt = ({ input, retry }: Snapshot, scope: AnyActorScope): void => {
-    const attempt = new Attempt({ create, policy, host: hostOf(scope), scope, input, number: retry.attempt });
-    attempts.set(scope.self, attempt);
-    attempt.begin();
+  const retried = {
+    create: logic.config as PromiseCreator,
+    policy: retryPolicy(options),
+    plainHost: new PlainHost(),
   };
+  return retryingLogic(retried.create, (_, use) => use(retried)) as RetryActorLogic<Output, Input, Emitted>;
+}
+
+/** The code and the limits of one actor's attempts. */
+export interface Retried {
+  readonly create: PromiseCreator;
+  readonly policy: RetryPolicy;
+  readonly plainHost: PlainHost;
+}
+
+/**
+ * Creates the logic of `withRetry`, and of the steps of durable functions.
+ * @param config Identifies inline logic after a deploy, with or without the wrapper.
+ * @param resolve Calls `use` with the code of an actor, as soon as that is known, unless the actor stops first.
+ */
+export function retryingLogic(
+  config: PromiseCreator,
+  resolve: (scope: AnyActorScope, use: (retried: Retried) => void) => void,
+): AnyActorLogic {
+  const attempts = new WeakMap<AnyActorRef, Attempt>();
+  const hostOf = ({ system }: AnyActorScope, { plainHost }: Retried): AttemptHost =>
+    gates.get(system)?.attempts ?? plainHost;
+
+  const beginAttempt = ({ input, retry }: Snapshot, scope: AnyActorScope): void =>
+    resolve(scope, (retried) => {
+      const { create, policy } = retried;
+      const attempt = new Attempt({
+        create,
+        policy,
+        host: hostOf(scope, retried),
+        scope,
+        input,
+        number: retry.attempt,
+      });
+      attempts.set(scope.self, attempt);
+      attempt.begin();
+    });
 
   const endAttempt = ({ self }: AnyActorScope): void => {
     attempts.get(self)?.dispose();
     attempts.delete(self);
   };
 
-  const beginBackOff = (failedAttempt: number, { self }: AnyActorScope): void => {
-    const delayMs = backOffAfter(policy, idempotencyKey(self), failedAttempt);
-    scheduleTimer(self, self, { type: BACK_OFF_ENDED }, delayMs, BACK_OFF_ENDED);
-  };
+  const beginBackOff = (failedAttempt: number, scope: AnyActorScope): void =>
+    resolve(scope, ({ policy }) => {
+      const delayMs = backOffAfter(policy, idempotencyKey(scope.self), failedAttempt);
+      scheduleTimer(scope.self, scope.self, { type: BACK_OFF_ENDED }, delayMs, BACK_OFF_ENDED);
+    });
 
   const afterAttempt = (snapshot: Snapshot, event: AttemptEnded, scope: AnyActorScope): Snapshot => {
     const { retry } = snapshot;
@@ -120,8 +153,7 @@ export function withRetry<Output, Input, Emitted extends EventObject = EventObje
   };
 
   const retrying = {
-    // Inline logic is recognized by its function after a deploy, with or without the wrapper.
-    config: create,
+    config,
     getInitialSnapshot: (_scope: AnyActorScope, input: unknown): Snapshot => ({
       status: 'active',
       output: undefined,
@@ -135,12 +167,15 @@ export function withRetry<Output, Input, Emitted extends EventObject = EventObje
 
     start(snapshot: Snapshot, scope: AnyActorScope): void {
       const { attempt, isBackingOff } = snapshot.retry;
-      if (snapshot.status !== 'active' || snapshot.hasResult || hostOf(scope).hasResult?.(scope.self)) return;
+      const { self, system } = scope;
+      if (snapshot.status !== 'active' || snapshot.hasResult || gates.get(system)?.attempts.hasResult?.(self))
+        return;
+      const schedule = (): void => beginBackOff(attempt - 1, scope);
       if (!isBackingOff) beginAttempt(snapshot, scope);
       else
-        hostOf(scope).resumeBackOff(scope.self, () => beginBackOff(attempt - 1, scope), {
-          type: BACK_OFF_ENDED,
-        });
+        resolve(scope, (retried) =>
+          hostOf(scope, retried).resumeBackOff(self, schedule, { type: BACK_OFF_ENDED }),
+        );
     },
 
     transition(snapshot: Snapshot, event: EventObject, scope: AnyActorScope): Snapshot {
@@ -161,7 +196,7 @@ export function withRetry<Output, Input, Emitted extends EventObject = EventObje
     /** Returns whether the actor is only waiting, and can therefore be evicted. */
     isIdle: (self: AnyActorRef): boolean => attempts.get(self)?.hasStarted !== true,
   };
-  return retrying as unknown as RetryActorLogic<Output, Input, Emitted>;
+  return retrying as unknown as AnyActorLogic;
 }
 
 /**

@@ -10,10 +10,13 @@ import {
 } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
+import { UnrepeatableStepError } from '../../api/steps/errors.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
-import { type ActorKey, machineOf, uniqueName } from '../../messages/addresses.ts';
+import type { PackOptions } from '../../data/user-data.ts';
+import { type ActorKey, type ChildPath, idOf, machineOf, uniqueName } from '../../messages/addresses.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
-import type { Load, Origin, Report, State } from '../../messages/executor-messages.ts';
+import type { DeadLetterReason } from '../../messages/dead-letters.ts';
+import type { Load, Origin, Report, State, StateReport } from '../../messages/executor-messages.ts';
 import { type MachineOperation, withTrace } from '../../messages/operations.ts';
 import type { TraceContext } from '../../messages/trace-context.ts';
 import type { InputOperation } from '../../operations/input/definition.ts';
@@ -32,12 +35,20 @@ import { prepareLoad, releaseAbandonedWatches } from './loading.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
 import { EMITTED, StatePacker } from './state-packer.ts';
 
+const COPIED: PackOptions = { pathOf: (path) => ['result', ...path], isTolerant: true };
+
 /** A machine that the user's module exports. */
 export interface MachineEntry {
   readonly machine: AnyStateMachine;
   readonly pureEvents: PureEvents;
   /** The topics of the warnings already emitted for this machine. */
   readonly warned: Set<string>;
+}
+
+/** The snapshot from which an actor is being loaded. */
+interface Loading {
+  readonly stored: StoredSnapshot;
+  readonly isAdapted: boolean;
 }
 
 /** The services that an executor provides to its activations. */
@@ -50,6 +61,8 @@ export interface ActivationHost extends Outgoing, MonitorHost, SnapshotServices 
   /** Runs code that strands the actor, instead of failing it, if the code hangs or crashes the thread. */
   adapt<Result>(activation: number, run: () => Result): Result;
   report(report: Report): void;
+  /** Reports an event that the current step has dropped. Has no effect between steps. */
+  dropped(key: ActorKey, path: ChildPath, event: EventObject, reason: DeadLetterReason): void;
   warn(warning: SynodError): void;
 }
 
@@ -79,6 +92,10 @@ export class Activation implements InstanceOptions {
   #hasFinished = false;
   #wasEvicted = false;
   #isPaused = false;
+  /** Whether the next step repeats the one that has failed. */
+  #isRetrying = false;
+  /** The rest of a step in which a durable function is running. */
+  #continuation: (() => void) | undefined;
 
   constructor(number: number, { key, incarnation, recording, reportsPromises }: Load, host: ActivationHost) {
     this.number = number;
@@ -134,6 +151,17 @@ export class Activation implements InstanceOptions {
 
   get held(): Instance['held'] {
     return this.#instance?.held ?? 'none';
+  }
+
+  /** Whether the current step needs {@link continueStep} once the promise jobs have run. */
+  get isStepOpen(): boolean {
+    return this.#continuation !== undefined && !this.#isOver;
+  }
+
+  continueStep(): void {
+    const continuation = this.#continuation!;
+    this.#continuation = undefined;
+    continuation();
   }
 
   /** Reports the actor's current state to an observer that has just attached. */
@@ -202,7 +230,7 @@ export class Activation implements InstanceOptions {
   fire(timer: Input, isObserved: boolean): void {
     this.#firing = timer;
     if (this.#deliver(timer, 'normal', isObserved, undefined)) this.#reportState('fired', true);
-    this.#firing = undefined;
+    else this.#firing = undefined;
   }
 
   /** Notes that the step waits for the journal before {@link startHeld} continues it. */
@@ -329,7 +357,20 @@ export class Activation implements InstanceOptions {
     return this.#monitor.tracer.traceAttempt(child, attempt);
   }
 
+  copy(value: object): unknown {
+    const { data } = this.#host;
+    return data.unpack(data.pack(this.key, value, COPIED));
+  }
+
+  deadLetter(path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
+    this.#host.dropped(this.key, path, event, reason);
+  }
+
   arrived(input: Input): void {
+    if (this.isStepOpen) {
+      this.#instance!.queue(input);
+      return;
+    }
     let operation: InputOperation;
     try {
       operation = withTrace(
@@ -428,7 +469,8 @@ export class Activation implements InstanceOptions {
     }
     const isAdapted = isChanged || isLegacy;
     const hasChanged = isAdapted || retry !== undefined || this.#instance.hasChanged;
-    this.#reportState('loaded', hasChanged, isAdapted ? stored : undefined);
+    this.#isRetrying = retry?.isSkipping === false;
+    this.#reportState('loaded', hasChanged, { stored, isAdapted });
   }
 
   #reportPause(): void {
@@ -458,16 +500,30 @@ export class Activation implements InstanceOptions {
   }
 
   /**
-   * @param reconciled The stored snapshot, if loading has adapted it to changed code. An error then leaves the
-   * actor unreadable instead of failing it, so that a bad deploy can be corrected.
+   * @param load If loading has adapted the snapshot to changed code, an error leaves the actor unreadable instead of
+   * failing it, so that a bad deploy can be corrected.
    */
-  #reportState(kind: 'loaded' | 'stepped' | 'fired', hasChanged: boolean, reconciled?: StoredSnapshot): void {
+  #reportState(kind: StateReport['kind'], hasChanged: boolean, load?: Loading): void {
     const instance = this.#instance!;
-    const failure = kind === 'stepped' ? 'threw' : 'failed';
+    if (instance.isStepOpen) {
+      this.#continuation = () => {
+        this.#monitor.tracer.inStep(() => instance.continueStep());
+        this.#reportState(kind, hasChanged || instance.hasChanged, load);
+      };
+      return;
+    }
+    const fail = (error: unknown): void => {
+      const { mismatch, unrepeatable } = instance.functions ?? {};
+      const actor = `${machineOf(this.key)} '${idOf(this.key)}'`;
+      if (load !== undefined && (load.isAdapted || mismatch)) this.#reportUnreadable(load.stored, error);
+      // This keeps the original failure.
+      else if (this.#isRetrying && unrepeatable)
+        this.#refuseLoad(new UnrepeatableStepError(actor, ...unrepeatable, error));
+      else this.fail(kind === 'stepped' ? 'threw' : 'failed', error);
+    };
     const { status, error, value } = instance.snapshot;
-    if (status === 'error') {
-      if (reconciled === undefined) this.fail(failure, error);
-      else this.#reportUnreadable(reconciled, error);
+    if (instance.functions?.mismatch !== undefined || status === 'error') {
+      fail(instance.functions?.mismatch ?? error);
       return;
     }
     let state: State;
@@ -476,14 +532,15 @@ export class Activation implements InstanceOptions {
       const isPinned = this.#checkUnsaved(instance) || !instance.isIdle;
       state = this.#packer.pack(instance, saved, this.#eventType, hasChanged, isPinned);
     } catch (cause) {
-      if (reconciled === undefined) this.fail(failure, cause);
-      else this.#reportUnreadable(reconciled, cause);
+      fail(cause);
       return;
     }
     const terms = this.#changedTerms?.(instance.snapshot);
     if (terms !== undefined) state = { ...state, terms };
     if (this.#reportsPromises) state = { ...state, hasPromises: instance.hasRunningPromises };
     if (kind !== 'loaded') instance.endStep();
+    this.#isRetrying &&= kind === 'loaded';
+    this.#firing = undefined;
     this.#monitor.end(value);
     this.#hasFinished = status !== 'active';
     if (this.#hasFinished) this.stop();

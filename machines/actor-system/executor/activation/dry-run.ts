@@ -1,4 +1,5 @@
 import type { AnyActorRef, InspectionEvent } from 'xstate';
+import { promiseJobs } from '../../../../actors/platform/real-time.ts';
 import { interceptActions, logicOf } from '../../../../actors/xstate/actors.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
@@ -27,6 +28,12 @@ const WITHOUT_EFFECTS = {
   logged: ignore,
 };
 
+export interface DryLoad {
+  readonly changes: readonly string[];
+  /** Whether only the result of a new step can show that a durable function still reaches its stored steps. */
+  readonly isUndecided: boolean;
+}
+
 /** Loads stored actors as an executor would, but without side effects. */
 export class DryRun {
   readonly #services: SnapshotServices;
@@ -50,25 +57,31 @@ export class DryRun {
   }
 
   /**
-   * Computes the step with which an actor resumes, and describes its changes. Only machines take part, and only with
-   * XState's built-in actions. Timers never fire, and nothing is sent.
+   * Computes the step with which an actor resumes, and describes its changes. Machines take part with only XState's
+   * built-in actions, and durable functions without their steps. Timers never fire, and nothing is sent.
    * @throws The error that would strand the actor.
    */
-  load(key: ActorKey, incarnation: string, stored: StoredSnapshot): readonly string[] {
-    const { code, logic, timeMs } = this.#services;
+  async load(key: ActorKey, incarnation: string, stored: StoredSnapshot): Promise<DryLoad> {
+    const { code, logic, data, timeMs } = this.#services;
     const snapshots = new Snapshots(key, this.#services);
-    const { saved, changes } = snapshots.reconcile(stored);
-    if (changes.length === 0) return changes;
+    const { saved, changes, hasFunctions } = snapshots.reconcile(stored);
+    if (changes.length === 0 && !hasFunctions) return { changes, isUndecided: false };
     const machine = code.machines.get(machineOf(key))!;
+    const copy = (value: object): unknown => data.unpack(data.tryPack(value));
     const instance = new Instance(
-      { ...WITHOUT_EFFECTS, key, incarnation, machine, logic, timeMs },
+      { ...WITHOUT_EFFECTS, key, incarnation, machine, logic, timeMs, copy },
       { saved },
     );
+    while (instance.isStepOpen) {
+      await Promise.resolve().then(promiseJobs);
+      instance.continueStep();
+    }
+    const { mismatch, changes: ofFunctions = [], isUndecided = false } = instance.functions ?? {};
     const { status, error } = instance.snapshot;
-    if (status === 'error') throw error;
+    if (mismatch !== undefined || status === 'error') throw mismatch ?? error;
     // A migration or the step may have added a value that cannot be stored.
     snapshots.pack(instance.save());
-    return changes;
+    return { changes: [...changes, ...ofFunctions], isUndecided };
   }
 }
 

@@ -1,6 +1,7 @@
 import type { AnyActorLogic, AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import { statesOf } from '../../../../actors/xstate/machines.ts';
 import { scheduleOf } from '../../api/schedule.ts';
+import { functionOf } from '../../api/steps/definition.ts';
 import { providedLogicOf } from '../module/provided-children.ts';
 import { machineOf } from './logic-kinds.ts';
 import { kindOf, type LogicKind, profileOf, signatureOf } from './signatures.ts';
@@ -116,7 +117,7 @@ export function declarationOf(state: AnyStateNode): Declaration {
 /**
  * Returns a hash of everything that decides how a machine's stored actors are reconciled: the version, states,
  * delays, invocations and eventless transitions of the machine and of the machines that it names or invokes,
- * with their provided implementations.
+ * with their provided implementations. A durable function counts by its text.
  */
 export function fingerprintOf(machine: AnyStateMachine): string {
   const machines = new Set([machine]);
@@ -129,6 +130,7 @@ export function fingerprintOf(machine: AnyStateMachine): string {
       if (child !== undefined) machines.add(providedLogicOf(machine, child));
     }
     parts.push(version);
+    if (functionOf(root.machine)) parts.push(signatureOf(root.machine));
     for (const state of states)
       parts.push(state.id, state.path, state.type, hasOnDone(state), encodedDeclarationOf(state, false));
   }

@@ -1,5 +1,6 @@
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition, EventObject } from 'xstate';
 import { asBuiltInAction, HOOK, statesOf } from '../../../../actors/xstate/machines.ts';
+import { functionOf } from '../../api/steps/definition.ts';
 import { INIT } from '../../messages/child-events.ts';
 
 /** Built-in actions whose effects stay within the actor, or become visible only with its next snapshot. */
@@ -23,6 +24,8 @@ export class PureEvents {
   }
 
   has(type: string): boolean {
+    // A durable function must see nothing that is not on disk.
+    if (functionOf(this.#machine)) return false;
     const cached = this.#cache.get(type);
     if (cached !== undefined) return cached;
     const seen = new Set<unknown>();

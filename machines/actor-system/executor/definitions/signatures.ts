@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type { AnyActorLogic } from 'xstate';
 import { isObjectLiteral } from '../../../../actors/support/realms.ts';
 import { argumentsOfBuiltIn, isMachine } from '../../../../actors/xstate/machines.ts';
+import { functionOf } from '../../api/steps/definition.ts';
 
 /** Bounds the description of a value, which may be circular. */
 const DEPTH_MAX = 7;
@@ -88,6 +89,7 @@ function describe(value: unknown, depth: number, reduce: Reduce): string {
     return builtIn === undefined ? reduce(String(value)) : describeProperties(builtIn, depth, reduce);
   }
   if (typeof value !== 'object' || value === null) return String(value);
+  if (functionOf(value)) return describe(functionOf(value)!.run, depth, reduce);
   if (isMachine(value))
     return describe([value.id, Object.keys(value.states), value.implementations.actors], depth, reduce);
   if ('getInitialSnapshot' in value) return describe((value as AnyActorLogic).config, depth - 1, reduce);

@@ -1,4 +1,5 @@
 import type { AnyStateNode, AnyTransitionDefinition } from 'xstate';
+import { functionOf } from '../../api/steps/definition.ts';
 
 /** Returns the child states that can be active, which excludes history states. */
 export function substatesOf({ states }: AnyStateNode): AnyStateNode[] {
@@ -36,6 +37,7 @@ export function activeStatesOf(
   states: AnyStateNode[] = [],
 ): AnyStateNode[] {
   states.push(state);
+  if (functionOf(state.machine)) return states;
   if (typeof value === 'string') states.push(state.states[value]!);
   else for (const [key, part] of branchesOf(value)) activeStatesOf(state.states[key]!, part, states);
   return states;

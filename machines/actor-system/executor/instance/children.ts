@@ -2,6 +2,7 @@ import type { AnyActorRef, AnyStateMachine, AnyStateNode } from 'xstate';
 import { hasFinalStatus, isActor, logicOf, parentOf, stopActor } from '../../../../actors/xstate/actors.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import { objectsIn } from '../../api/references.ts';
+import { functionOf } from '../../api/steps/definition.ts';
 import { isEmpty } from '../../data/saved-machine.ts';
 import { isMachineSnapshot } from '../definitions/logic-kinds.ts';
 
@@ -155,9 +156,10 @@ export function forgetUnreachable(
   };
   const addSnapshots = (actor: AnyActorRef): void => {
     const snapshot = actor.getSnapshot();
-    // XState's own parts of a snapshot refer only to the listed children, which are already reached.
-    if (isMachine(logicOf(actor))) pending.push(snapshot.context, snapshot.output, snapshot.error);
-    else pending.push(snapshot);
+    // XState's own parts of a snapshot refer only to the listed children, which are already reached. A durable function
+    // has only copies, which refer to actors by their addresses.
+    if (!isMachine(logicOf(actor))) pending.push(snapshot);
+    else if (!functionOf(logicOf(actor))) pending.push(snapshot.context, snapshot.output, snapshot.error);
     for (const child of childrenOf(actor)) if (!unreached.has(child)) addSnapshots(child);
   };
   addSnapshots(root);

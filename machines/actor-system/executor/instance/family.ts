@@ -279,6 +279,12 @@ export class Family implements ActorHost {
     }
   }
 
+  /** Keeps an input until the current step has succeeded. */
+  queue(input: Input): void {
+    this.#queuedInStep ??= [];
+    this.#queuedInStep.push(input);
+  }
+
   /** Reports the inputs that the last step has queued. Call it only if the step is not rolled back. */
   postQueued(): void {
     const inputs = this.#queuedInStep;
@@ -342,7 +348,7 @@ export class Family implements ActorHost {
     if (isDue || hasEnded(receiver) || isTask(receiver) || (sender === receiver && isOwnProgress(event)))
       return true;
     const input = this.inputOf(receiver, event, sender);
-    if (this.isInStep) this.#queuedInStep = [...(this.#queuedInStep ?? []), input];
+    if (this.isInStep) this.queue(input);
     else this.#options.arrived(input);
     return false;
   }

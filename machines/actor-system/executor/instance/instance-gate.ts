@@ -9,19 +9,24 @@ import type { Claim } from '../../messages/executor-messages.ts';
 import { staticPathOf } from './children.ts';
 import type { Family, FamilyOptions } from './family.ts';
 import { InstanceAttempts, type InstanceAttemptsOptions } from './instance-attempts.ts';
+import { InstanceFunctions, type InstanceFunctionsOptions } from './instance-functions.ts';
 import type { InstanceSaver } from './instance-saver.ts';
+
+export interface GateOptions extends FamilyOptions, InstanceAttemptsOptions, InstanceFunctionsOptions {}
 
 /** Serves the calls that the machines of an instance make to their system, such as `actorOf` and `idempotencyKey`. */
 export class InstanceGate implements EventGate {
   /** See {@link SavedInstance.firedMs}. */
   firedMs: number | undefined;
-  readonly #options: FamilyOptions & InstanceAttemptsOptions;
+  /** Undefined until a durable function needs it. */
+  usedFunctions: InstanceFunctions | undefined;
+  readonly #options: GateOptions;
   readonly #family: Family;
   readonly #saver: InstanceSaver;
   /** Created on demand, because most actors use no `withRetry`. */
   #attempts: InstanceAttempts | undefined;
 
-  constructor(options: FamilyOptions & InstanceAttemptsOptions, family: Family, saver: InstanceSaver) {
+  constructor(options: GateOptions, family: Family, saver: InstanceSaver) {
     this.#options = options;
     this.#family = family;
     this.#saver = saver;
@@ -34,6 +39,11 @@ export class InstanceGate implements EventGate {
   get attempts(): InstanceAttempts {
     this.#attempts ??= new InstanceAttempts(this.#options, this.#family);
     return this.#attempts;
+  }
+
+  get functions(): InstanceFunctions {
+    this.usedFunctions ??= new InstanceFunctions(this.#options, this.#family.addresses);
+    return this.usedFunctions;
   }
 
   get claims(): Claim[] | undefined {

@@ -19,14 +19,14 @@ import { isPendingPromise } from '../definitions/logic-kinds.ts';
 import type { CatchUp } from '../reconcile/plan.ts';
 import { catchUp } from './catch-up.ts';
 import { hasEnded, someRunning, stopDescendantsOf } from './children.ts';
-import { Family, type FamilyOptions, type FamilyStart, type Input, type StepMode } from './family.ts';
-import type { InstanceAttemptsOptions } from './instance-attempts.ts';
-import { InstanceGate } from './instance-gate.ts';
+import { Family, type FamilyStart, type Input, type StepMode } from './family.ts';
+import type { InstanceFunctions } from './instance-functions.ts';
+import { type GateOptions, InstanceGate } from './instance-gate.ts';
 import { InstanceSaver, type InstanceSaverOptions, type Unsaved } from './instance-saver.ts';
 import { InstanceTimers } from './instance-timers.ts';
 import { restorable } from './restore.ts';
 
-export interface InstanceOptions extends FamilyOptions, InstanceAttemptsOptions, InstanceSaverOptions {
+export interface InstanceOptions extends GateOptions, InstanceSaverOptions {
   readonly machine: AnyStateMachine;
   /** Receives XState's inspection events, starting with the creation of the root actor. */
   readonly inspect?: ((event: InspectionEvent) => void) | undefined;
@@ -182,6 +182,30 @@ export class Instance {
   /** See {@link Family.held}. */
   get held(): Family['held'] {
     return this.#family.held;
+  }
+
+  /** Undefined unless the instance has run a durable function. */
+  get functions(): InstanceFunctions | undefined {
+    return this.#gate.usedFunctions;
+  }
+
+  /** Whether the current step needs {@link continueStep} once the promise jobs have run. */
+  get isStepOpen(): boolean {
+    const { functions } = this;
+    return (
+      functions !== undefined && functions.pending.length > 0 && !functions.mismatch && !hasEnded(this.#root)
+    );
+  }
+
+  continueStep(): void {
+    this.#step('normal', () => {
+      for (const run of this.functions!.pending.splice(0)) run();
+    });
+  }
+
+  /** See {@link Family.queue}. */
+  queue(input: Input): void {
+    this.#family.queue(input);
   }
 
   /** See {@link Family.postQueued}. */

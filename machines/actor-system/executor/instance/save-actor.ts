@@ -8,6 +8,7 @@ import {
 } from '../../../../actors/xstate/actors.ts';
 import { enteredStatesOf, isMachine, statesOf } from '../../../../actors/xstate/machines.ts';
 import { objectsIn } from '../../api/references.ts';
+import { functionOf } from '../../api/steps/definition.ts';
 import { fixed } from '../../data/patches/shadow.ts';
 import {
   type ChildAlias,
@@ -95,6 +96,7 @@ export function saveActor(
     childInfo.entriesOf(actor, snapshot),
     order && { order },
     guards && { providedGuards: guards },
+    functionOf(machine) && { isFunction: true },
     !isEmpty(wrapper) && { wrapper },
   ) as SavedMachine;
 }

@@ -51,6 +51,7 @@ export class Plan {
   lastChild: number;
   /** Whether an earlier release saved a running machine without its entry times and declarations. */
   isLegacy = false;
+  hasFunctions = false;
 
   constructor(stored: SavedInstance, nowMs: number, deployedMs: number = nowMs) {
     this.nowMs = nowMs;

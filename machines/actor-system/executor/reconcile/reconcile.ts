@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { isMachine, statesOf } from '../../../../actors/xstate/machines.ts';
 import { NotExportedError, UnsafeEditError } from '../../api/errors.ts';
+import { functionOf } from '../../api/steps/definition.ts';
+import { checkContext } from '../../api/steps/step-log.ts';
 import { describeThrown } from '../../api/thrown.ts';
 import {
   addressNameOf,
@@ -54,6 +56,8 @@ export interface Reconciled {
   readonly lostDelays: readonly string[];
   /** Whether the snapshot lacks entry times and declarations, and so is worth storing even without changes. */
   readonly isLegacy: boolean;
+  /** Whether the actor runs a durable function, whose changes are not known yet. */
+  readonly hasFunctions: boolean;
 }
 
 /** One of an actor's machines. */
@@ -92,6 +96,7 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
     changes,
     lostDelays,
     isLegacy,
+    hasFunctions: plan.hasFunctions,
   };
 }
 
@@ -104,6 +109,19 @@ function reconcileMachine(subject: Subject, plan: Plan, options: ReconcileOption
     plan.note(path, `runs its migration from version ${version ?? 'none'}`);
   }
   const isActive = saved.status === 'active' && !subject.isAbandoned;
+  if ((saved.isFunction === true) !== (functionOf(machine) !== undefined))
+    throw new Error(
+      `it was saved by a ${saved.isFunction ? 'function, and is a statechart' : 'statechart, and is a function'} now`,
+    );
+  if (saved.isFunction) {
+    if (migrate !== undefined) checkContext(saved.context);
+    // Only running the function shows whether it fits, which the instance does before it starts any step.
+    plan.hasFunctions ||= isActive;
+    return {
+      ...saved,
+      children: reconcileChildren({ ...subject, saved, isAbandoned: !isActive }, plan, options),
+    };
+  }
   const { value, added } = fitValue(machine.root, saved.value);
   const states = activeStatesOf(machine.root, value);
   const isUnchanged =

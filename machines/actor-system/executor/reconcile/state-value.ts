@@ -1,4 +1,5 @@
 import type { AnyStateNode } from 'xstate';
+import { functionOf } from '../../api/steps/definition.ts';
 import { branchesOf, substatesOf } from '../definitions/state-tree.ts';
 
 interface FittedValue {
@@ -14,7 +15,7 @@ interface FittedValue {
  */
 export function fitValue(root: AnyStateNode, value: unknown): FittedValue {
   const added: AnyStateNode[] = [];
-  return { value: fitState(root, value, added), added };
+  return { value: functionOf(root.machine) ? value : fitState(root, value, added), added };
 }
 
 function fitState(state: AnyStateNode, value: unknown, added: AnyStateNode[]): unknown {

@@ -11,6 +11,7 @@ import {
   whole,
 } from '../../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../../machines/actor-system/api/addressing.ts';
+import type { StepsContext } from '../../../../machines/actor-system/api/steps/types.ts';
 import type { ActorKey } from '../../../../machines/actor-system/messages/addresses.ts';
 import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
 import {
@@ -29,6 +30,7 @@ import type {
   ActorFilter,
   ActorSummary,
   DeadLetterFilter,
+  InvocationDescription,
   RecordedEvent,
 } from '../../../actor-system/operating/types.ts';
 import { eventCheck } from '../../../web/requests.ts';
@@ -41,6 +43,7 @@ import type {
   JsonDescription,
   JsonEvent,
   JsonHistoryEntry,
+  JsonState,
   Operator,
   SendRequest,
   SendResult,
@@ -101,14 +104,22 @@ export class LocalOperator implements Operator {
     const actor = await this.#actors.reader.describe(key, waitOf(signal)).catch(this.#explain(key));
     const { valueBytesMax } = request;
     const json = (value: unknown) => (value === undefined ? undefined : toJson(value, valueBytesMax));
+    const stateOf = ({ context, steps }: Pick<InvocationDescription, 'context' | 'steps'>): JsonState => {
+      if (steps === undefined) return { context: json(context) };
+      const { input, events } = context as StepsContext;
+      return {
+        context: json({ input, events }),
+        steps: steps.map((step) => ({ ...step, output: json(step.output), error: json(step.error) })),
+      };
+    };
     return {
-      ...actor,
-      context: json(actor.context),
+      ...(actor as Omit<typeof actor, 'steps'>),
+      ...stateOf(actor),
       output: json(actor.output),
       error: actor.status === 'error' ? toJson(actor.error, valueBytesMax) : json(actor.error),
       failedEvent: actor.failedEvent && eventJson(actor.failedEvent, valueBytesMax),
       timers: actor.timers.map((timer) => ({ ...timer, event: eventJson(timer.event, valueBytesMax) })),
-      invocations: actor.invocations.map((child) => ({ ...child, context: json(child.context) })),
+      invocations: actor.invocations.map((child) => Object.assign({}, child, stateOf(child))),
     };
   }
 

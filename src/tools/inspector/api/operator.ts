@@ -9,6 +9,7 @@ import type {
   DeadLetterFilter,
   HistoryEntry,
   InvocationDescription,
+  StepDescription,
   TimerDescription,
 } from '../../../actor-system/operating/types.ts';
 import type { Json, JsonObject } from './json-values.ts';
@@ -41,16 +42,18 @@ type With<Base, Changed> = Omit<Base, keyof Changed> & Readonly<Changed>;
 
 export type JsonHistoryEntry = With<HistoryEntry, { event: JsonEvent; error?: Json }>;
 export type JsonDeadLetter = With<DeadLetter, { event: JsonEvent }>;
+export type JsonStep = With<StepDescription, { output?: Json | undefined; error?: Json | undefined }>;
+/** The context of a durable function does not repeat its `steps`. */
+export type JsonState = { context: Json | undefined; steps?: readonly JsonStep[] };
 export type JsonDescription = With<
   ActorDescription,
   {
-    context: Json | undefined;
     output: Json | undefined;
     error: Json | undefined;
     failedEvent: JsonEvent | undefined;
     timers: readonly With<TimerDescription, { event: JsonEvent }>[];
-    invocations: readonly With<InvocationDescription, { context: Json | undefined }>[];
-  }
+    invocations: readonly With<InvocationDescription, JsonState>[];
+  } & JsonState
 >;
 
 export interface SendRequest extends ActorName {

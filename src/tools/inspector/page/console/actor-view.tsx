@@ -11,6 +11,7 @@ import { Repairs, SendForm } from './controls.tsx';
 import { History, type Moment } from './history.tsx';
 import { Failure, Paged, Status } from './parts.tsx';
 import { activeIds, stateText } from './states.ts';
+import { Steps } from './steps.tsx';
 import { LoadMore } from './value-tree.tsx';
 
 /** The size limit of each value, at first and after each request for more. */
@@ -65,7 +66,9 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
         {actor && (
           <div class="actor-body">
             <div class="canvas" data-testid="actor-chart">
-              {chart === undefined ? (
+              {actor.steps ? (
+                <Steps steps={actor.steps} />
+              ) : chart === undefined ? (
                 <p class="hint blank">The machines module does not export {machine}.</p>
               ) : (
                 <StateChart chart={chart} active={active} taken={taken} />
@@ -97,14 +100,18 @@ function Children({ actor, charts }: { readonly actor: JsonDescription; readonly
   return (
     <section class="children" aria-label="Child machines">
       <Paged items={children} step={4}>
-        {({ path, value, chart }) => (
+        {({ path, value, chart, steps }) => (
           <figure key={JSON.stringify(path)}>
             <figcaption>
               <b>Child {path.join(' › ')}</b> {stateText(value)}
             </figcaption>
-            {chart && (
+            {(steps ?? chart) && (
               <div class="canvas">
-                <StateChart chart={chart} active={activeIds(chart, value)} />
+                {steps ? (
+                  <Steps steps={steps} />
+                ) : (
+                  <StateChart chart={chart!} active={activeIds(chart, value)} />
+                )}
               </div>
             )}
           </figure>

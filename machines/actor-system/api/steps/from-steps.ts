@@ -1,0 +1,92 @@
+import type { AnyActorScope, AnyEventObject, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import {
+  callback,
+  checkOption,
+  checkOptions,
+  optionsOf,
+  required,
+  text,
+} from '../../../../actors/support/options.ts';
+import { createMachine } from '../../../../actors/xstate/library.ts';
+import { gates } from '../gated-machine.ts';
+import { DEFINITION, type StepsDefinition } from './definition.ts';
+import { Run, runOf } from './run.ts';
+import { STEP_LOGIC } from './step-children.ts';
+import type { FromStepsOptions, Steps, StepsContext, StepsImplementations, StepsLogic } from './types.ts';
+
+const OPTIONS = optionsOf<FromStepsOptions>({ version: text });
+
+/** A function keeps every event for a later `receive`. */
+const ACCEPTING = [{ target: [], actions: [] }];
+
+/**
+ * Creates actor logic from an async function whose progress is stored. Export it from the machines module, or invoke it
+ * from a state. `snapshot.value` is the name of its oldest unfinished step, and its result is the actor's output.
+ *
+ * After a restart or an eviction, the function runs again from its start, and its completed steps resolve with their stored
+ * results. All side effects, and all that depends on the time or on chance, must therefore be inside a `step`.
+ *
+ * @throws BadOptionError if an argument is invalid.
+ *
+ * @example
+ * export const signUp = fromSteps(async ({ input, step, receive }: Steps<{ email: string }, { type: 'confirm' }>) => {
+ *   const user = await step('create', ({ idempotencyKey }) => users.create(input.email, { idempotencyKey }));
+ *   if (!(await receive('confirmation', { type: 'confirm', timeoutMs: 3 * DAY_MS }))) return 'expired';
+ *   await step('welcome', () => mail.welcome(user), { attemptsMax: 10 });
+ *   return 'active';
+ * });
+ */
+export function fromSteps<
+  Output,
+  Input = unknown,
+  Event extends EventObject = AnyEventObject,
+  Services = unknown,
+>(
+  run: (steps: Steps<Input, Event, Services>) => Output | PromiseLike<Output>,
+  options?: FromStepsOptions,
+): StepsLogic<Input, Event, Output, Services> {
+  checkOption(required(callback), run, 'run');
+  checkOptions(OPTIONS, options);
+  const { version } = options ?? {};
+  const config = { id: 'steps', ...(version !== undefined && { version }) };
+  return machineOf(config, { run: run as never }) as never;
+}
+
+/**
+ * Returns a machine without states, so that all tools for machines accept it. Its snapshots have a value that names no
+ * state, so it replaces the methods that would look that value up.
+ */
+function machineOf(config: object, definition: StepsDefinition): AnyStateMachine {
+  const machine: AnyStateMachine = createMachine(config, { actors: STEP_LOGIC });
+  const { restoreSnapshot, start } = machine;
+  const blank: AnyMachineSnapshot = machine.resolveState({ value: {}, context: {} });
+  return Object.assign(machine, {
+    [DEFINITION]: definition,
+    provide: ({ services = definition.services, steps }: StepsImplementations) =>
+      machineOf(config, { run: definition.run, services, steps: { ...definition.steps, ...steps } }),
+    getInitialSnapshot({ system }: AnyActorScope, given: unknown) {
+      const input = gates.get(system)?.functions.copy(given) ?? given;
+      return {
+        ...blank,
+        value: 'starting',
+        context: { input, steps: [], events: [] } satisfies StepsContext,
+      };
+    },
+    restoreSnapshot(saved: AnyMachineSnapshot, scope: AnyActorScope) {
+      const { value, context } = saved;
+      return Object.assign(restoreSnapshot({ ...saved, value: {}, context: {} } as never, scope), {
+        value,
+        context,
+      });
+    },
+    resolveState: (state: object) => ({ ...blank, ...state }),
+    getTransitionData: () => ACCEPTING,
+    start(snapshot: AnyMachineSnapshot, scope: AnyActorScope): void {
+      const run = new Run(definition, snapshot, scope);
+      start(snapshot);
+      run.start();
+    },
+    transition: (snapshot: AnyMachineSnapshot, event: EventObject, { self }: AnyActorScope) =>
+      runOf(self)?.transition(snapshot, event) ?? snapshot,
+  });
+}

@@ -1,0 +1,97 @@
+import { labelOf } from './definition.ts';
+import { StepsChangedError } from './errors.ts';
+import { type Call, type Environment, Execution } from './execution.ts';
+import { keyOf, type StepLog } from './step-log.ts';
+import type { StoredStep } from './types.ts';
+
+/** A probe ends after this many new steps, because a made-up result may keep a loop going. */
+const PROBED_STEPS_MAX = 100;
+
+/** How an execution that has caught up differs from the stored steps. */
+export interface Difference {
+  /** The stored steps that it has not asked for. */
+  readonly missing: readonly StoredStep[];
+  /** The steps that it is waiting for, and that have never started. */
+  readonly added: readonly Call[];
+  /** Set if it has thrown. */
+  readonly thrown: { readonly error?: unknown } | undefined;
+}
+
+export function differenceOf({ seen, waiting, end }: Execution, log: StepLog): Difference {
+  return {
+    missing: log.steps.filter(
+      (step) => !step.isDetached && step.status !== 'aborted' && !seen.has(keyOf(step)),
+    ),
+    added: [...waiting.values()].filter(({ key }) => log.get(key) === undefined),
+    thrown: end?.status === 'error' ? end : undefined,
+  };
+}
+
+/**
+ * Decides whether a function can continue although it has not asked for some stored steps. Returns a description of the
+ * change, or the error that strands the actor.
+ *
+ * A step that was inserted before them looks exactly like one that was renamed, and running a renamed step would repeat
+ * its effect. To tell them apart, further executions get made-up results for the new steps.
+ */
+export function* judge(
+  { missing, added, thrown }: Difference,
+  environment: Environment,
+  log: StepLog,
+): Generator<void, string | Error> {
+  const [first] = added;
+  if (first === undefined || thrown !== undefined) {
+    const awaited = missing.find(({ status }) => status === 'running');
+    return awaited
+      ? new StepsChangedError(awaited, undefined, thrown)
+      : `no longer uses '${missing[0]!.name}'`;
+  }
+  let lost = missing;
+  let readsResult = false;
+  const anything = anyValue(() => {
+    readsResult = true;
+  });
+  for (const result of [undefined, anything]) {
+    if (lost.length === 0) break;
+    const seen = yield* probe(environment, log, result);
+    lost = lost.filter((step) => !seen.has(keyOf(step)));
+  }
+  // The real result may lead to a wait after all, and missing a wait repeats no effect.
+  const blocking = lost.find(
+    ({ kind, status }) => !(readsResult && status === 'running' && (kind === 'sleep' || kind === 'receive')),
+  );
+  if (blocking !== undefined) return new StepsChangedError(blocking, first.step);
+  return `undecided: runs the new ${first.step.kind} '${labelOf(first.step)}', whose result decides whether it reaches '${missing[0]!.name}'`;
+}
+
+/** Returns the keys that the function asks for if each new step has the same result. */
+function* probe(
+  environment: Environment,
+  log: StepLog,
+  output: unknown,
+): Generator<void, ReadonlySet<string>> {
+  const execution = new Execution(environment, log);
+  yield* execution.catchUp();
+  for (let left = PROBED_STEPS_MAX; left > 0 && execution.end === undefined; left--) {
+    const added = [...execution.waiting.values()].filter(({ key }) => log.get(key) === undefined);
+    if (added.length === 0) break;
+    for (const call of added) call.settle({ status: 'done', output });
+    yield;
+    yield* execution.catchUp();
+  }
+  return execution.seen;
+}
+
+/** Returns a truthy value that survives most uses: each of its properties and calls yields the value again. */
+function anyValue(onRead: () => void): unknown {
+  const value: unknown = new Proxy(() => {}, {
+    apply: () => value,
+    get(_, name) {
+      if (name === 'then') return undefined;
+      onRead();
+      if (name === Symbol.toPrimitive) return () => 1;
+      return name === Symbol.iterator ? () => [value].values() : value;
+    },
+  });
+  return value;
+}

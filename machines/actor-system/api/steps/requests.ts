@@ -1,0 +1,134 @@
+import { types } from 'node:util';
+import type { AnyActorRef, EventObject } from 'xstate';
+import {
+  abortSignal,
+  callback,
+  checkOption,
+  checkOptions,
+  milliseconds,
+  optionsOf,
+  type Rule,
+  required,
+} from '../../../../actors/support/options.ts';
+import { RECEIVE } from '../../../../actors/xstate/actors.ts';
+import { startActor } from '../addressing.ts';
+import type { CronDelay } from '../cron.ts';
+import { AN_EVENT, reply, replyWithError } from '../responses.ts';
+import { RETRY_RULES, type RetryPolicy, retryPolicy } from '../retry/policy.ts';
+import { scheduleOf } from '../schedule.ts';
+import type { ReceiveOptions, StepContext, StepKind, StepOptions, Steps, WaitingOptions } from './types.ts';
+
+/** What a function asks for, in terms of the parts from which all steps are built. */
+export interface Request {
+  readonly kind: StepKind;
+  readonly options: WaitingOptions | undefined;
+  /** Code to run in attempts. */
+  readonly attempts?: { readonly run: (context: StepContext) => unknown; readonly policy: RetryPolicy };
+  /** The input of a `fromRequest` or `fromOutput` child. */
+  readonly input?: object;
+  /** When the step ends by itself. */
+  readonly until?: number | Date | CronDelay | undefined;
+  readonly accepts?: (event: EventObject) => boolean;
+  /** Sends something as part of the actor's step, and returns the result. */
+  readonly effect?: (self: AnyActorRef) => unknown;
+}
+
+export type Methods = Omit<Steps, 'input' | 'services' | 'self' | 'actorOf'>;
+
+const ID: Rule = {
+  expected: 'a string or a finite number',
+  accepts: (value) => typeof value === 'string' || Number.isFinite(value),
+};
+const WAITING_RULES = { id: ID, signal: abortSignal };
+const NAME_OPTIONS = optionsOf({ id: ID });
+const WAITING_OPTIONS = optionsOf<WaitingOptions>(WAITING_RULES);
+const STEP_OPTIONS = optionsOf<StepOptions>({
+  ...RETRY_RULES,
+  ...WAITING_RULES,
+  key: {
+    expected: `${ID.expected}, or a function`,
+    accepts: (key) => typeof key === 'function' || ID.accepts(key),
+  },
+});
+const RECEIVE_OPTIONS = required(
+  optionsOf<ReceiveOptions<string, unknown>>({
+    ...WAITING_RULES,
+    type: required({
+      expected: 'the type of an event, or an array of types',
+      accepts: (value) =>
+        [value].flat().length > 0 && [value].flat().every((type) => typeof type === 'string'),
+    }),
+    where: callback,
+    timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY),
+  }),
+);
+const CODE = required(callback);
+const UNTIL = required({
+  expected: 'a number of milliseconds, a Date, or the result of `cron`',
+  accepts: (value) =>
+    typeof value === 'number' || types.isDate(value)
+      ? !Number.isNaN(Number(value))
+      : scheduleOf(value) !== undefined,
+});
+const TO = required({
+  expected: 'a reference to an actor, such as the result of `actorOf` or `start`',
+  accepts: (value) => typeof value === 'object' && value !== null && RECEIVE in value,
+});
+const DEFAULT_POLICY = retryPolicy(undefined);
+
+/** Returns the methods of `Steps`. Each validates its arguments, and passes its request to `ask`. */
+export function methodsFor(ask: (name: string, request: Request) => Promise<unknown>): Methods {
+  const replying =
+    (respond: typeof reply) => (name: string, event: EventObject, value: unknown, options?: object) => {
+      checkOption(AN_EVENT, event, 'request');
+      checkOptions(NAME_OPTIONS, options);
+      return ask(name, { kind: 'reply', options, effect: () => respond(event, value) });
+    };
+  const methods: {
+    readonly [Name in keyof Methods]: (...values: Parameters<Methods[Name]>) => Promise<unknown>;
+  } = {
+    step(name, run, options) {
+      checkOption(CODE, run, 'run');
+      checkOptions(STEP_OPTIONS, options);
+      return ask(name, { kind: 'step', options, attempts: { run, policy: policyOf(options) } });
+    },
+    sleep(name, until, options) {
+      checkOption(UNTIL, until, 'until');
+      checkOptions(WAITING_OPTIONS, options);
+      return ask(name, { kind: 'sleep', options, until });
+    },
+    receive(name, options) {
+      checkOptions(RECEIVE_OPTIONS, options);
+      const { type, where = () => true, timeoutMs } = options;
+      const wanted = [type].flat();
+      const accepts = (event: EventObject): boolean => wanted.includes(event.type) && where(event);
+      return ask(name, { kind: 'receive', options, until: timeoutMs, accepts });
+    },
+    send(name, to, event, options) {
+      checkOption(TO, to, 'to');
+      checkOption(AN_EVENT, event, 'event');
+      checkOptions(NAME_OPTIONS, options);
+      return ask(name, { kind: 'send', options, effect: () => to.send(event) });
+    },
+    start: (name, machine, options) =>
+      ask(name, { kind: 'start', options: undefined, effect: (self) => startActor(self, machine, options) }),
+    request(name, to, event, options) {
+      checkOption(AN_EVENT, event, 'event');
+      checkOptions(WAITING_OPTIONS, options);
+      return ask(name, { kind: 'request', options, input: { to, event } });
+    },
+    output(name, to, options) {
+      checkOptions(WAITING_OPTIONS, options);
+      return ask(name, { kind: 'output', options, input: { to } });
+    },
+    reply: replying(reply),
+    replyWithError: replying(replyWithError),
+  };
+  return methods as Methods;
+}
+
+function policyOf(options: StepOptions | undefined): RetryPolicy {
+  if (options === undefined) return DEFAULT_POLICY;
+  const { id, signal, key, ...retry } = options;
+  return retryPolicy({ ...retry, key: key === undefined || typeof key === 'function' ? key : () => key });
+}

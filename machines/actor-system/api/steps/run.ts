@@ -1,0 +1,338 @@
+import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
+import { SynodError } from '../../../../actors/support/errors.ts';
+import { parentOf } from '../../../../actors/xstate/actors.ts';
+import { endingOf, isOutcome } from '../../messages/child-events.ts';
+import { actorOf, referenceOf } from '../addressing.ts';
+import { gates } from '../gated-machine.ts';
+import { replyWithError } from '../responses.ts';
+import type { RetryProgress } from '../retry/with-retry.ts';
+import { ADVANCE, labelOf, type StepsDefinition, type StepsHost } from './definition.ts';
+import { BadStepError, TooManyStepsError } from './errors.ts';
+import { type Call, type Environment, Execution } from './execution.ts';
+import { PLAIN_HOST } from './plain-host.ts';
+import { type Difference, differenceOf, judge } from './recovery.ts';
+import { DUE, type DueEvent, StepChildren } from './step-children.ts';
+import { keyOf, StepLog } from './step-log.ts';
+import type { Steps, StepsContext, StoredStep } from './types.ts';
+
+/** Each load runs through all steps, and each snapshot walks them. */
+const STEPS_MAX = 10_000;
+/** Further events become dead letters while the function has not received this many. */
+const EVENTS_MAX = 1000;
+
+const RUN = Symbol.for('synod.stepsRun');
+
+/** Returns the run of an actor that has started a durable function. */
+export function runOf(actor: AnyActorRef): Run | undefined {
+  return (actor as { [RUN]?: Run })[RUN];
+}
+
+/**
+ * Connects an XState actor to an execution of its function. A transition adds a result or an event to the log. The
+ * function then continues in promise jobs, and a second transition starts what it has asked for. In an actor system, both
+ * belong to one step, so no snapshot between them is ever stored.
+ */
+export class Run {
+  readonly #scope: AnyActorScope;
+  readonly #host: StepsHost;
+  readonly #environment: Environment;
+  readonly #log: StepLog;
+  readonly #execution: Execution;
+  readonly #children: StepChildren;
+  #events: readonly EventObject[];
+  /** Set while the function is catching up. */
+  #work: Generator<void, void> | undefined;
+  /** An error that ends the actor, and that the function cannot catch. */
+  #fatal: { readonly error: unknown } | undefined;
+  #isOver = false;
+
+  constructor(definition: StepsDefinition, snapshot: AnyMachineSnapshot, scope: AnyActorScope) {
+    const { self, system } = scope;
+    const { input, steps, events } = snapshot.context as StepsContext;
+    const gate = gates.get(system);
+    const host = gate?.functions ?? PLAIN_HOST;
+    const reference = gate?.addressOf(self) ?? (parentOf(self) ? self : referenceOf(self));
+    this.#scope = scope;
+    this.#host = host;
+    this.#environment = {
+      definition,
+      input,
+      self: reference as Steps['self'],
+      actorOf: (machine, id) => actorOf(self, machine, id),
+      copy: (value) => host.copy(value),
+    };
+    this.#log = new StepLog(steps);
+    this.#events = events;
+    this.#children = new StepChildren(
+      snapshot.children as StepChildren['listed'],
+      scope,
+      host,
+      this.#environment,
+    );
+    this.#execution = new Execution(this.#environment, this.#log, () => {
+      if (this.#isOver) return;
+      this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
+      self.send(ADVANCE);
+    });
+    Object.assign(self, { [RUN]: this });
+  }
+
+  /** Runs the function from its start. */
+  start(): void {
+    this.#begin(this.#recover());
+  }
+
+  transition(snapshot: AnyMachineSnapshot, event: EventObject): AnyMachineSnapshot {
+    if (event.type === 'xstate.stop') {
+      this.#close('ended');
+      return { ...snapshot, status: 'stopped', children: {} } as AnyMachineSnapshot;
+    }
+    if (event.type !== ADVANCE.type) this.#accept(event);
+    // A function that the event does not wake needs no second transition.
+    if (this.#work === undefined) this.#advance();
+    const { input } = this.#environment;
+    const next = {
+      ...snapshot,
+      value: this.#log.current?.name ?? snapshot.value,
+      context: { input, steps: this.#log.steps, events: this.#events },
+      children: this.#children.listed,
+    };
+    const ending = this.#isOver && { status: 'done', value: 'done', output: this.#execution.end!.output };
+    return (ending ? { ...next, ...ending } : next) as AnyMachineSnapshot;
+  }
+
+  /** Runs the function once more without any effect, and returns how it differs. Returns undefined while it is busy. */
+  *replay(): Generator<void, Difference | undefined> {
+    if (this.#work !== undefined || this.#fatal !== undefined) return undefined;
+    const execution = new Execution(this.#environment, this.#log);
+    yield* execution.catchUp();
+    return differenceOf(execution, this.#log);
+  }
+
+  #accept(event: EventObject): void {
+    if (isOutcome(event)) {
+      const { status, output, error } = endingOf(event);
+      const { copy } = this.#environment;
+      this.#end(
+        event.actorId,
+        status === 'done' ? { status, output: copy(output) } : { status: 'error', error: copy(error) },
+      );
+    } else if (event.type === DUE) {
+      const { child, isEarly } = event as DueEvent;
+      if (isEarly) this.#children.stop(child);
+      else this.#end(child, { status: 'done' });
+    } else {
+      this.#events = [...this.#events, this.#host.copy(event) as EventObject];
+    }
+    if (this.#work === undefined) this.#begin(this.#continue());
+  }
+
+  /** Stores the result of the step that has this child or timer, if it is still running. */
+  #end(child: string, result: Pick<StoredStep, 'status' | 'output' | 'error'>): void {
+    const key = this.#log.running.get(child);
+    if (key === undefined) return;
+    const progress: RetryProgress | undefined = this.#children.listed[child]?.getSnapshot().retry;
+    const retried = progress !== undefined &&
+      progress.attempt > 1 && { attempts: progress.attempt, lastError: progress.lastError! };
+    this.#log.end(key, { ...result, endedAt: this.#nowMs, ...retried });
+    this.#children.stop(child);
+    this.#execution.noteResult(key);
+  }
+
+  get #nowMs(): number {
+    return Math.floor(this.#host.timeMs(this.#scope.self));
+  }
+
+  /** Drives some work, and advances the actor afterwards unless the work is finished immediately. */
+  #begin(work: Generator<void, void>): void {
+    this.#work = work;
+    const resume = (): void => {
+      if (this.#isOver) return;
+      if (this.#resume()) this.#host.afterJobs(resume);
+      else if (this.#needsAdvance()) this.#scope.self.send(ADVANCE);
+      else this.#supplyCode();
+    };
+    if (this.#resume()) this.#host.afterJobs(resume);
+  }
+
+  /** Returns whether the work has to wait for promise jobs. */
+  #resume(): boolean {
+    try {
+      if (!this.#work!.next().done) return true;
+    } catch (error) {
+      this.#fatal ??= { error };
+    }
+    this.#work = undefined;
+    return false;
+  }
+
+  /** A load that changes nothing must not count as a step. */
+  #needsAdvance(): boolean {
+    const { value, context } = this.#scope.self.getSnapshot();
+    const log = this.#log;
+    const { end, waiting } = this.#execution;
+    if (this.#fatal !== undefined || end !== undefined || log.current?.name !== value) return true;
+    if (log.steps !== context.steps || this.#events !== context.events || this.#events.length > EVENTS_MAX)
+      return true;
+    const isPending = ([child, key]: [string, string]): boolean =>
+      !waiting.has(key) || (!this.#children.has(child) && !isOpenEnded(log.get(key)!));
+    return [...log.running].some(isPending) || this.#children.ids.some((child) => !log.running.has(child));
+  }
+
+  *#recover(): Generator<void, void> {
+    const log = this.#log;
+    // `retry({ skip: true })` has ended these children without a result.
+    for (const [id, child] of Object.entries(this.#children.listed)) {
+      const { status, hasResult } = child.getSnapshot();
+      if (status === 'done' && !hasResult) this.#end(id, { status });
+    }
+    yield* this.#execution.catchUp();
+    const difference = log.size === 0 ? undefined : differenceOf(this.#execution, log);
+    if (difference !== undefined && difference.missing.length > 0) {
+      const verdict = yield* judge(difference, this.#environment, log);
+      if (typeof verdict !== 'string') {
+        this.#isOver = this.#host.strand(verdict);
+        throw verdict;
+      }
+      this.#host.noteChange(verdict, difference.added.length > 0);
+      for (const step of difference.missing)
+        log.set(keyOf(step), { ...log.get(keyOf(step))!, isDetached: true });
+    } else {
+      for (const { step } of difference?.added ?? [])
+        this.#host.noteChange(`runs the new ${step.kind} '${step.name}'`, false);
+    }
+    yield* this.#continue();
+  }
+
+  *#continue(): Generator<void, void> {
+    // One event at a time, because the winner of a race may abort another `receive`.
+    do {
+      yield* this.#execution.catchUp();
+      for (const call of this.#execution.takeCalls()) this.#register(call);
+    } while (this.#execution.end === undefined && this.#passEvent());
+  }
+
+  /** Adds a step to the log, unless the function has only asked for it again. */
+  #register({ key, step, request: { until } }: Call): void {
+    const log = this.#log;
+    const stored = log.get(key);
+    if (stored !== undefined && stored.status !== 'aborted') {
+      const { isDetached, ...attached } = stored;
+      if (isDetached) log.set(key, attached);
+    } else if (this.#execution.waiting.has(key)) {
+      if (stored === undefined && log.size >= STEPS_MAX) throw new TooManyStepsError(STEPS_MAX);
+      let child = labelOf(step);
+      while (log.running.has(child) || this.#children.has(child)) child += "'";
+      const dueAt = until === undefined ? Number.POSITIVE_INFINITY : this.#children.dueAtOf(until);
+      log.set(key, {
+        ...step,
+        status: 'running',
+        startedAt: this.#nowMs,
+        child,
+        ...(dueAt < Number.POSITIVE_INFINITY && { dueAt }),
+      });
+    }
+  }
+
+  /** Completes the `receive` that matches the oldest event, if any. */
+  #passEvent(): boolean {
+    if (this.#events.length === 0) return false;
+    const receivers = [...this.#execution.waiting.values()].filter(({ request }) => request.accepts);
+    for (const [index, event] of this.#events.entries()) {
+      const call = receivers.find(({ request }) => request.accepts!(event));
+      if (call === undefined) continue;
+      this.#events = this.#events.toSpliced(index, 1);
+      this.#end(this.#log.get(call.key)!.child!, { status: 'done', output: event });
+      return true;
+    }
+    return false;
+  }
+
+  /** Starts and stops children and timers, so that they match what the function is waiting for. */
+  #advance(): void {
+    const log = this.#log;
+    const { end, waiting } = this.#execution;
+    if (end === undefined && waiting.size === 0)
+      this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
+    if (this.#fatal !== undefined) this.#fail(this.#fatal.error);
+    let hasFailure = false;
+    for (const [child, key] of log.running) {
+      const call = waiting.get(key);
+      if (call !== undefined && !this.#children.has(child) && (end === undefined || call.request.effect))
+        hasFailure = !this.#startStep(child, call) || hasFailure;
+      if (!log.running.has(child) || (end === undefined && (call !== undefined || log.get(key)!.isDetached)))
+        continue;
+      if (call?.request.effect === undefined) log.end(key, { status: 'aborted', endedAt: this.#nowMs });
+      else log.end(key, { status: 'done', endedAt: this.#nowMs });
+    }
+    for (const child of this.#children.ids) if (!log.running.has(child)) this.#children.stop(child);
+    this.#limitEvents();
+    if (end?.status === 'error') this.#failWith(end.error);
+    else if (end !== undefined) this.#close('ended');
+    else if (hasFailure) this.#begin(this.#continue());
+    if (end === undefined) this.#supplyCode();
+  }
+
+  /** Returns false if the step has failed immediately. */
+  #startStep(child: string, call: Call): boolean {
+    const { key, request } = call;
+    const step = this.#log.get(key)!;
+    if (step.dueAt !== undefined) this.#children.schedule(child, step.dueAt);
+    else if (request.attempts ?? request.input) this.#children.spawn(child, call);
+    else if (request.effect !== undefined) {
+      try {
+        this.#log.set(key, { ...step, output: request.effect(this.#scope.self), dueAt: step.startedAt });
+      } catch (error) {
+        this.#end(child, { status: 'error', error: this.#host.copy(error) });
+        return false;
+      }
+      // The function continues in a later step. If it threw in this one, the effect would be rolled back.
+      this.#children.schedule(child, step.startedAt);
+    }
+    return true;
+  }
+
+  #supplyCode(): void {
+    for (const [child, key] of this.#log.running) {
+      const call = this.#execution.waiting.get(key);
+      if (call !== undefined) this.#children.supplyCode(child, call);
+    }
+  }
+
+  #limitEvents(): void {
+    if (this.#events.length <= EVENTS_MAX) return;
+    const message = `the function has ${EVENTS_MAX} events that it has not received. Send the event again later`;
+    for (const event of this.#events.slice(EVENTS_MAX)) {
+      this.#host.deadLetter(this.#scope.self, event, 'full');
+      replyWithError(event, new SynodError('SYNOD_MAILBOX_FULL', message));
+    }
+    this.#events = this.#events.slice(0, EVENTS_MAX);
+  }
+
+  /** Ends the actor with the error that its function has thrown. */
+  #failWith(error: unknown): never {
+    const { steps } = this.#log;
+    const failed = steps.findLast(({ status }) => status === 'error');
+    if (failed !== undefined && failed.order !== this.#execution.last?.order)
+      this.#host.noteUnrepeatable(failed, this.#execution.last ?? steps.at(-1)!);
+    this.#fail(error);
+  }
+
+  #fail(error: unknown): never {
+    this.#close('failed');
+    throw error;
+  }
+
+  /** Leaves the promises of the function pending, so that no `catch` or `finally` runs. */
+  #close(reason: 'ended' | 'failed'): void {
+    this.#isOver = true;
+    for (const child of this.#children.ids) this.#children.stop(child);
+    for (const event of this.#events) this.#host.deadLetter(this.#scope.self, event, reason);
+    this.#events = [];
+  }
+}
+
+/** Returns whether a running step needs neither a child nor a timer. */
+function isOpenEnded({ kind, dueAt }: StoredStep): boolean {
+  return dueAt === undefined && (kind === 'sleep' || kind === 'receive');
+}

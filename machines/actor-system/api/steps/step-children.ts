@@ -1,0 +1,163 @@
+import { types } from 'node:util';
+import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xstate';
+import { currentDateMs } from '../../../../actors/platform/real-time.ts';
+import { isSynodError } from '../../../../actors/support/errors.ts';
+import { cancelTimer, parentOf, scheduledEventsOf, scheduleTimer } from '../../../../actors/xstate/actors.ts';
+import { createActor } from '../../../../actors/xstate/library.ts';
+import { gates, idempotencyKey } from '../gated-machine.ts';
+import { fromOutput, fromRequest } from '../remote-invocation.ts';
+import { DELAY_MS_MAX, PlainHost } from '../retry/plain-host.ts';
+import { attemptOf, type Retried, retryingLogic } from '../retry/with-retry.ts';
+import type { StepsHost } from './definition.ts';
+import type { Call, Environment } from './execution.ts';
+import type { Request } from './requests.ts';
+import { scope } from './scope.ts';
+
+/** The type of the event that ends the timer of a step. It is stored with the timer. */
+export const DUE = 'synod.steps.due';
+
+export interface DueEvent extends EventObject {
+  readonly child: string;
+  /** Set if the delay is too long for one timer of plain XState. */
+  readonly isEarly?: true;
+}
+
+const CHILDREN = Symbol.for('synod.stepChildren');
+type Parent = AnyActorRef & { [CHILDREN]?: StepChildren };
+
+/** The logic of the children, by the kind of their step. These names are stored. */
+export const STEP_LOGIC: Readonly<Record<string, AnyActorLogic>> = {
+  step: retryingLogic(
+    () => {},
+    ({ self }, use) => (parentOf(self) as Parent)[CHILDREN]!.withCode(self.id, use),
+  ),
+  request: fromRequest(),
+  output: fromOutput(),
+};
+
+/** The limits of steps under plain XState, by their function and name. */
+const plainHosts = new WeakMap<object, Map<string, PlainHost>>();
+
+/** Starts and stops the children and timers for which the steps of one function wait. */
+export class StepChildren {
+  /** The `children` of the next snapshot. */
+  listed: Readonly<Record<string, AnyActorRef>>;
+  readonly #scope: AnyActorScope;
+  readonly #host: StepsHost;
+  readonly #environment: Environment;
+  readonly #timers: Set<string>;
+  readonly #code = new Map<string, Retried>();
+  /** A restored child has no code until the function has asked for its step again. */
+  readonly #needsCode = new Map<string, (retried: Retried) => void>();
+
+  constructor(
+    listed: StepChildren['listed'],
+    scope: AnyActorScope,
+    host: StepsHost,
+    environment: Environment,
+  ) {
+    const { self } = scope;
+    this.listed = listed;
+    this.#scope = scope;
+    this.#host = host;
+    this.#environment = environment;
+    this.#timers = new Set(scheduledEventsOf(self).flatMap(({ source, id }) => (source === self ? id : [])));
+    (self as Parent)[CHILDREN] = this;
+  }
+
+  /** The ids of all children and timers. */
+  get ids(): string[] {
+    return [...Object.keys(this.listed), ...this.#timers];
+  }
+
+  has(id: string): boolean {
+    return Object.hasOwn(this.listed, id) || this.#timers.has(id);
+  }
+
+  spawn(id: string, { step: { kind }, request: { input } }: Call): void {
+    const child = createActor(STEP_LOGIC[kind]!, { id, parent: this.#scope.self, src: kind, input });
+    this.listed = { ...this.listed, [id]: child };
+    this.#scope.defer(() => child.start());
+  }
+
+  /** Returns the time at which a wait that starts now ends. */
+  dueAtOf(until: NonNullable<Request['until']>): number {
+    const { self, system } = this.#scope;
+    const nowMs = this.#host.timeMs(self);
+    if (!types.isDate(until)) return nowMs + (typeof until === 'number' ? until : until({ self }));
+    // A simulated clock of XState starts at 0.
+    return gates.has(system) ? until.getTime() : nowMs + until.getTime() - currentDateMs();
+  }
+
+  schedule(id: string, dueAt: number): void {
+    const { self, system } = this.#scope;
+    const delayMs = Math.max(0, dueAt - this.#host.timeMs(self));
+    const isEarly = delayMs > DELAY_MS_MAX && !gates.has(system);
+    const event: DueEvent = { type: DUE, child: id, ...(isEarly && { isEarly }) };
+    this.#timers.add(id);
+    scheduleTimer(self, self, event, isEarly ? DELAY_MS_MAX : delayMs, id);
+  }
+
+  /** Removes a child or a timer, which aborts a running attempt. */
+  stop(id: string): void {
+    if (this.#timers.delete(id)) cancelTimer(this.#scope.self, id);
+    if (!Object.hasOwn(this.listed, id)) return;
+    const { [id]: child, ...others } = this.listed;
+    this.listed = others;
+    this.#code.delete(id);
+    this.#needsCode.delete(id);
+    if (child!.getSnapshot().status === 'active') this.#scope.stopChild(child!);
+  }
+
+  /** Gives the child of a `step` its code, unless it has it. */
+  supplyCode(id: string, call: Call): void {
+    if (call.request.attempts === undefined || this.#code.has(id)) return;
+    const retried = this.#retriedOf(call);
+    const use = this.#needsCode.get(id);
+    this.#code.set(id, retried);
+    this.#needsCode.delete(id);
+    use?.(retried);
+  }
+
+  withCode(id: string, use: (retried: Retried) => void): void {
+    const retried = this.#code.get(id);
+    if (retried === undefined) this.#needsCode.set(id, use);
+    else use(retried);
+  }
+
+  #retriedOf({ step: { name, id }, request }: Call): Retried {
+    const { definition, input, copy } = this.#environment;
+    const { self: parent, system, emit: emitAsParent } = this.#scope;
+    const { policy } = request.attempts!;
+    const { steps = {} } = definition;
+    const run = Object.hasOwn(steps, name) ? steps[name]! : request.attempts!.run;
+    const isLimited = policy.concurrencyMax < Number.POSITIVE_INFINITY || policy.rate !== undefined;
+    const limitName = policy.limitName ?? (isLimited ? `${this.#host.nameOf(parent)}.${name}` : '');
+    const hosts = plainHosts.get(definition.run) ?? new Map<string, PlainHost>();
+    if (!hosts.has(limitName)) plainHosts.set(definition.run, hosts.set(limitName, new PlainHost()));
+    return {
+      create: ({ self, signal, emit }) =>
+        scope.run('step', run, {
+          get idempotencyKey() {
+            return idempotencyKey(self);
+          },
+          signal,
+          attempt: attemptOf(self),
+          // Without event streams, only the function's own actor has listeners.
+          emit: gates.has(system) ? emit : emitAsParent,
+          id,
+          get input() {
+            return copy(input);
+          },
+        }),
+      policy: {
+        ...policy,
+        limitName,
+        key: policy.key && (() => policy.key!({ input })),
+        retryIf: (error, attempt) =>
+          !(isSynodError(error) && error.code === 'SYNOD_BAD_STEP') && policy.retryIf(error, attempt),
+      },
+      plainHost: hosts.get(limitName)!,
+    };
+  }
+}

@@ -1,0 +1,197 @@
+import type { AnyActorLogic, AnyEventObject, EventObject, OutputFrom } from 'xstate';
+import type { Statechart } from '../../../shared/statechart.ts';
+import type { StartActorOptions } from '../addressing.ts';
+import type { CronDelay } from '../cron.ts';
+import type { EventOf, RemoteActor } from '../remote-actor.ts';
+import type { AttemptError } from '../retry/attempt.ts';
+import type { RetryOptions } from '../retry/policy.ts';
+
+/** The option of every method of {@link Steps}. */
+export interface NameOptions {
+  /** Tells apart the steps of one name that run concurrently, such as one for each item of a list. */
+  readonly id?: string | number | undefined;
+}
+
+/** The options of the methods that wait. */
+export interface WaitingOptions extends NameOptions {
+  /** Ends the wait, which then rejects with the signal's reason. Only the function itself may abort the signal. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The options of `step`. `key` can also be the key itself. */
+export interface StepOptions<Input = unknown> extends WaitingOptions, Omit<RetryOptions<Input>, 'key'> {
+  readonly key?: string | number | RetryOptions<Input>['key'];
+}
+
+/** The options of `receive`. */
+export interface ReceiveOptions<Type extends string, Event> extends WaitingOptions {
+  /** The type of the event, or several. */
+  readonly type: Type | readonly Type[];
+  /** Selects among the events of that type. The others stay for a later `receive`. */
+  readonly where?: ((event: Event) => boolean) | undefined;
+  /** Resolves with undefined if no event has arrived after this long. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The argument of a step's code. */
+export interface StepContext<Input = unknown> {
+  /** The same for all attempts of this step, also after a crash. Pass it to other services. */
+  readonly idempotencyKey: string;
+  /** Aborted when the attempt times out, or its result is no longer needed. */
+  readonly signal: AbortSignal;
+  /** The number of the attempt, starting at 1. */
+  readonly attempt: number;
+  /** Emits an event for `actor.events()`. */
+  readonly emit: (event: AnyEventObject) => void;
+  /** The `id` of the step and the input of the function, for a step that `provide` has replaced. */
+  readonly id: string | undefined;
+  readonly input: Input;
+}
+
+type Received<Event extends EventObject, Type extends string> = string extends Event['type']
+  ? Event
+  : Extract<Event, { readonly type: Type }>;
+
+/**
+ * The argument of a durable function. Each method takes the name under which its result is stored, and a name that is
+ * repeated is numbered. When the function runs again, the method resolves with that result, and has no other effect.
+ *
+ * @typeParam Input The input of the actor.
+ * @typeParam Event The events that the function receives.
+ * @typeParam Services What `provide` returns as `services`.
+ */
+export interface Steps<Input = unknown, Event extends EventObject = AnyEventObject, Services = unknown> {
+  readonly input: Input;
+  readonly services: Services;
+  /** A reference to this function. Its `id` is that of the top-level actor. */
+  readonly self: RemoteActor<Event>;
+  /** Returns a reference to an actor of the system, without checking that the actor exists. */
+  readonly actorOf: <Target = unknown>(machine: string, id: string) => RemoteActor<Target>;
+  /**
+   * Runs code with side effects, and retries it as `withRetry` does. Resolves with its result, or rejects with the error
+   * of its last attempt, once that is on disk. An attempt that a crash interrupts runs again with the same key.
+   */
+  readonly step: <Result>(
+    name: string,
+    run: (context: StepContext<Input>) => Result | PromiseLike<Result>,
+    options?: StepOptions<Input>,
+  ) => Promise<Result>;
+  /** Waits for a number of milliseconds, until a date, or until the next occurrence of a `cron` schedule. */
+  readonly sleep: (name: string, until: number | Date | CronDelay, options?: WaitingOptions) => Promise<void>;
+  /** Resolves with the oldest matching event that no other `receive` has taken, even if it has arrived earlier. */
+  readonly receive: {
+    <Type extends Event['type']>(
+      name: string,
+      options: ReceiveOptions<Type, Received<Event, Type>> & { readonly timeoutMs?: undefined },
+    ): Promise<Received<Event, Type>>;
+    <Type extends Event['type']>(
+      name: string,
+      options: ReceiveOptions<Type, Received<Event, Type>>,
+    ): Promise<Received<Event, Type> | undefined>;
+  };
+  /** Sends an event to an actor exactly once. Resolves when that is stored. */
+  readonly send: <Target>(
+    name: string,
+    to: RemoteActor<Target>,
+    event: NoInfer<EventOf<Target>>,
+    options?: NameOptions,
+  ) => Promise<void>;
+  /** Starts an independent actor unless its id exists, and resolves with a reference to it. */
+  readonly start: <Target = unknown>(
+    name: string,
+    machine: string,
+    options: StartActorOptions<Target>,
+  ) => Promise<RemoteActor<Target>>;
+  /** Sends an event exactly once, and resolves with the receiver's reply. Rejects as `fromRequest` does. */
+  readonly request: <Reply = unknown>(
+    name: string,
+    to: RemoteActor<never, never> | RemoteActor,
+    event: AnyEventObject,
+    options?: WaitingOptions,
+  ) => Promise<Reply>;
+  /** Resolves with the output of an actor. Rejects as `fromOutput` does. */
+  readonly output: <Target>(
+    name: string,
+    of: RemoteActor<Target>,
+    options?: WaitingOptions,
+  ) => Promise<Target extends AnyActorLogic ? OutputFrom<Target> : unknown>;
+  /** Replies exactly once to an event from `receive`. Has no effect if the event is not a request. */
+  readonly reply: (
+    name: string,
+    request: EventObject,
+    value?: unknown,
+    options?: NameOptions,
+  ) => Promise<void>;
+  /** Like `reply`, but rejects the request. */
+  readonly replyWithError: (
+    name: string,
+    request: EventObject,
+    error: unknown,
+    options?: NameOptions,
+  ) => Promise<void>;
+}
+
+/** The method of {@link Steps} that has created a step. `replyWithError` counts as `reply`. */
+export type StepKind = 'step' | 'sleep' | 'receive' | 'send' | 'start' | 'request' | 'output' | 'reply';
+
+/** What identifies a step. */
+export interface StepName {
+  readonly kind: StepKind;
+  readonly name: string;
+  readonly id?: string;
+  /** Counts the steps with the same kind, name and id. Absent for the first. */
+  readonly number?: number;
+}
+
+/** A step in the context of a durable function. Times are milliseconds since the Unix epoch. */
+export interface StoredStep extends StepName {
+  /** `aborted`: the step's signal was aborted, or the function has ended without it. */
+  readonly status: 'running' | 'done' | 'error' | 'aborted';
+  readonly startedAt: number;
+  readonly endedAt?: number;
+  /** When a sleep ends, or a `receive` times out. */
+  readonly dueAt?: number;
+  /** The id of the child or the timer for which a running step waits. */
+  readonly child?: string;
+  /** The position of the result among all results. */
+  readonly order?: number;
+  readonly output?: unknown;
+  readonly error?: unknown;
+  /** The number of attempts of a finished step, if there were several, and the error of the last that has failed. */
+  readonly attempts?: number;
+  readonly lastError?: AttemptError;
+  /** Set if a deploy has removed the step, or has put a new one before it, until the function asks for it again. */
+  readonly isDetached?: true;
+}
+
+/** The context of a durable function. A migration can rename or drop its `steps`. */
+export interface StepsContext<Input = unknown> {
+  readonly input: Input;
+  /** In the order in which they have started. */
+  readonly steps: readonly StoredStep[];
+  /** The events that the function has not received yet, oldest first. */
+  readonly events: readonly EventObject[];
+}
+
+/** What `provide` supplies for a durable function. */
+export interface StepsImplementations<Input = unknown, Services = unknown> {
+  readonly services?: Services;
+  /** Code that replaces that of the steps with these names. Their options still apply. */
+  readonly steps?: Readonly<Record<string, (context: StepContext<Input>) => unknown>>;
+}
+
+/** The logic that `fromSteps` returns. It can be used wherever a machine can. */
+export type StepsLogic<
+  Input = unknown,
+  Event extends EventObject = AnyEventObject,
+  Output = unknown,
+  Services = unknown,
+> = Statechart<StepsContext<Input>, Event, Input, Output, string> & {
+  provide(implementations: StepsImplementations<Input, Services>): StepsLogic<Input, Event, Output, Services>;
+};
+
+/** Options for `fromSteps`. */
+export interface FromStepsOptions {
+  /** The version for migrations, as in the definition of a machine. */
+  readonly version?: string | undefined;
+}

@@ -1,0 +1,15 @@
+import { labelOf } from '../../../../machines/actor-system/api/steps/definition.ts';
+import type { JsonObject } from './json-values.ts';
+import type { JsonStep } from './operator.ts';
+
+/** Returns what the console and the command line say about a step of a durable function, apart from its times. */
+export function stepText(step: JsonStep): { name: string; status: string; problem: string } {
+  const { kind, status, attempts = 1, error, lastError, isDetached } = step;
+  const { message = JSON.stringify(error) } = ((error as JsonObject | undefined)?.$error ?? {}) as JsonObject;
+  const progress = status === 'running' ? `attempt ${attempts}` : `${attempts} attempts`;
+  return {
+    name: `${kind} ${labelOf(step)}`,
+    status: `${status}${attempts > 1 ? `, ${progress}` : ''}${isDetached ? ', not in the code' : ''}`,
+    problem: status === 'error' ? `error: ${message}` : lastError ? `last error: ${lastError.message}` : '',
+  };
+}

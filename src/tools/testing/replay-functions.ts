@@ -1,0 +1,56 @@
+import { promiseJobs } from '../../../actors/platform/real-time.ts';
+import { labelOf } from '../../../machines/actor-system/api/steps/definition.ts';
+import type { Difference } from '../../../machines/actor-system/api/steps/recovery.ts';
+import { type Run, runOf } from '../../../machines/actor-system/api/steps/run.ts';
+import { scope } from '../../../machines/actor-system/api/steps/scope.ts';
+import type { Deed } from './activity.ts';
+import { runIn } from './machine-scope.ts';
+
+const HOUR_MS = 3_600_000;
+/** Between them, these change every field of a date and its parity, and any comparison with a random number. */
+const VARIANTS = [
+  { laterMs: 13 * HOUR_MS + 61_001, random: 0 },
+  { laterMs: 400 * 24 * HOUR_MS + 2, random: 1 - Number.EPSILON },
+];
+/** Later numbers are really random, so that a loop that waits for another number ends. */
+const FIXED_RANDOMS_MAX = 1000;
+
+/**
+ * Runs the durable functions of a test again on their stored results, at other times and with other random numbers.
+ * A crash alone would rarely show the difference, because the restart takes no virtual time.
+ * @throws Error if a function takes another path.
+ */
+export async function replayFunctions(deeds: readonly Deed[], nowMs: number): Promise<void> {
+  for (const { actor, name, subject } of deeds) {
+    const run = subject && runOf(subject);
+    if (run === undefined) continue;
+    for (const { laterMs, random } of VARIANTS) {
+      const { missing = [], added = [] } = (await replay(run, nowMs + laterMs, random)) ?? {};
+      if (missing.length + added.length === 0) continue;
+      const changes = [
+        ...missing.slice(0, 1).map((step) => `skips '${labelOf(step)}'`),
+        ...added.slice(0, 1).map(({ step }) => `runs '${labelOf(step)}'`),
+      ];
+      throw new Error(
+        `the path of the function ${name === undefined ? '' : `${name} of `}${actor} depends on the time, on chance or on other data from outside its steps: when it runs again after a restart, it ${changes.join(' and ')}. Read such values inside a step, as in await step('now', () => Date.now())`,
+      );
+    }
+  }
+}
+
+async function replay(run: Run, nowMs: number, number: number): Promise<Difference | undefined> {
+  const { random } = Math;
+  let left = FIXED_RANDOMS_MAX;
+  Math.random = () => (scope.getStore() === 'body' && left-- > 0 ? number : random());
+  try {
+    return await runIn({ now: () => nowMs, noteResource() {} }, async () => {
+      const work = run.replay();
+      for (let next = work.next(); ; next = work.next()) {
+        if (next.done) return next.value;
+        await Promise.resolve().then(promiseJobs);
+      }
+    });
+  } finally {
+    Math.random = random;
+  }
+}

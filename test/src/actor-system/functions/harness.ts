@@ -1,0 +1,65 @@
+import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
+import { createTestSystem } from '../../../../src/tools/testing/index.ts';
+
+// biome-ignore lint/suspicious/noExplicitAny: the tests read results of many shapes
+type Any = any;
+export type Body = (steps: Steps<Any, Any, Any>) => unknown;
+
+export const never = (): Promise<never> => new Promise(() => {});
+
+/** Returns code that never finishes, and first calls `onStart`. */
+export function hangs(onStart: (context: Any) => unknown): (context: Any) => Promise<never> {
+  return (context) => {
+    onStart(context);
+    return never();
+  };
+}
+
+export function fails(message: string): () => never {
+  return () => {
+    throw new Error(message);
+  };
+}
+
+/** Records the steps that run. */
+export function recorder() {
+  const ran: string[] = [];
+  const does =
+    <Result>(name: string, result?: Result) =>
+    (): Result => {
+      ran.push(name);
+      return result as Result;
+    };
+  return { ran, does };
+}
+
+/** Starts a function as the actor `run/1` of a new test system. */
+export async function started(body: Body, { machines, input, ...options }: Any = {}) {
+  const failures: Any[] = [];
+  let deploys = 0;
+  const letters: Any[] = [];
+  const system: Any = await createTestSystem({
+    machines: { run: fromSteps(body), ...machines },
+    onActorFailed: (_, error) => void failures.push(error),
+    onDeadLetter: (_, event, reason) => void letters.push({ event, reason }),
+    onWarning: () => {},
+    ...options,
+  });
+  const actor = await system.start('run', { id: '1', input });
+  await system.advance(0);
+  return {
+    system,
+    actor,
+    failures,
+    letters,
+    value: async (): Promise<string> => (await actor.getSnapshot()).value,
+    output: async (): Promise<Any> => (await actor.waitFor(({ status }: Any) => status === 'done')).output,
+    deploy: async (next: Body, version?: string, exported: object = {}): Promise<void> => {
+      // The tests create different functions from the same text.
+      const text = `deploy ${++deploys}`;
+      const run = Object.assign((steps: Steps) => next(steps), { toString: () => text });
+      await system.deploy({ machines: { run: fromSteps(run, { version }), ...machines, ...exported } });
+      await system.advance(0);
+    },
+  };
+}
