@@ -1,4 +1,4 @@
-import type { AnyStateMachine } from 'xstate';
+import type { AnyStateMachine, PromiseActorLogic } from 'xstate';
 
 /** The second argument of a {@link Provide} function. */
 export interface ProvideContext {
@@ -16,11 +16,30 @@ export interface ProvideContext {
 /** The `actors`, `actions`, `guards` and `delays` of one machine, as for XState's `machine.provide`. */
 export type Implementations<Machine extends AnyStateMachine> = Parameters<Machine['provide']>[0];
 
+type Finished<Output> = { status: 'done'; output: Output } | { status: 'active' | 'error' | 'stopped' };
+
+/**
+ * Logic that accepts `Input` and finishes with `Output`, and so can replace a promise. TypeScript reports a mismatch
+ * with this type in a few lines. For XState's `ActorLogic`, it prints each signature on the way to the difference.
+ */
+type LogicWith<Input, Output> = { getInitialSnapshot: (scope: never, input: Input) => Finished<Output> };
+
+type Replacement<Logic> =
+  Logic extends PromiseActorLogic<infer Output, infer Input> ? LogicWith<Input, Output> : Logic;
+
+/** A machine without `setup` accepts any logic under any name. */
+type Replacements<Actors> = {
+  [Name in keyof Actors]: string extends Name ? Actors[Name] : Replacement<Actors[Name]>;
+};
+
+/** {@link Implementations} whose `actors` cause short type errors. */
+type Concise<All> = { [Kind in keyof All]: Kind extends 'actors' ? Replacements<All[Kind]> : All[Kind] };
+
 /** Implementations by the export name of their machine. */
 export type Provided<Machines> = {
   readonly [Name in keyof Machines as Machines[Name] extends AnyStateMachine
     ? Name
-    : never]?: Machines[Name] extends AnyStateMachine ? Implementations<Machines[Name]> : never;
+    : never]?: Machines[Name] extends AnyStateMachine ? Concise<Implementations<Machines[Name]>> : never;
 };
 
 /**
@@ -47,7 +66,10 @@ export type Provide<Machines, Config = undefined> = (
  * function, which `assign` and similar calls in the function depend on.
  */
 export type ProvideOne<Machine, Config> = Machine extends AnyStateMachine
-  ? (config: Config, context: ProvideContext) => Implementations<Machine> | Promise<Implementations<Machine>>
+  ? (
+      config: Config,
+      context: ProvideContext,
+    ) => Concise<Implementations<Machine>> | Promise<Concise<Implementations<Machine>>>
   : never;
 
 /** A `provide` function whose result has not been validated. */

@@ -5,15 +5,27 @@ import { ROOT } from '../../files.ts';
 
 const root = fileURLToPath(ROOT);
 
+/** Type-checks a project in this folder. The tests are built without type checks. */
+function compile(project: string) {
+  const command = ['node_modules/typescript/bin/tsc', '-p', `test/src/actor-system/${project}`];
+  return spawnSync(process.execPath, command, { cwd: root, encoding: 'utf8' });
+}
+
 describe('the types of actor systems', () => {
-  // The tests are built without type checks.
   it('accept correct programs, and reject each line that is marked as an error', () => {
-    const compiler = 'node_modules/typescript/bin/tsc';
-    const project = 'test/src/actor-system/tsconfig.types.json';
-    const { status, stdout } = spawnSync(process.execPath, [compiler, '-p', project], {
-      cwd: root,
-      encoding: 'utf8',
-    });
+    const { status, stdout } = compile('tsconfig.types.json');
     expect(status, stdout).to.equal(0);
+  });
+
+  it('report a wrong fake in `provide` in a few lines', () => {
+    const { stdout } = compile('provide/tsconfig.fakes.json');
+    const messages = stdout.trim().split(/\n(?=\S)/);
+    expect(messages, stdout).to.have.length(11);
+    for (const message of messages) {
+      // Unless the compiler can point at the fake itself, it also prints the type of the machines.
+      const [maxLines, maxLength] = message.includes('StateMachine<') ? [12, 4000] : [9, 1300];
+      expect(message.split('\n'), message).to.have.length.at.most(maxLines);
+      expect(message).to.have.length.at.most(maxLength);
+    }
   });
 });
