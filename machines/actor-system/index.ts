@@ -8,7 +8,7 @@ export { idempotencyKey } from './api/gated-machine.ts';
 export type { Implementations, Provide, ProvideContext, Provided } from './api/provide.ts';
 export type { RemoteActor } from './api/remote-actor.ts';
 export { fromOutput, fromRequest, type OutputLogic, type RequestLogic } from './api/remote-invocation.ts';
-export { reply, replyWithError } from './api/responses.ts';
+export { type Reply, type ReplyOf, reply, replyWithError } from './api/responses.ts';
 export type { RetryOptions } from './api/retry/policy.ts';
 export {
   attemptOf,

@@ -12,6 +12,7 @@ import { sendCommand } from './commands.ts';
 import { gates } from './gated-machine.ts';
 import { findLocalActor, onLocalEnd } from './local-actors.ts';
 import type { EventOf, RemoteActor } from './remote-actor.ts';
+import type { ReplyOf, Requests, RequestsOfType } from './reply-types.ts';
 import { AN_EVENT, REPLY_TO, RESPONSE, type Response, WAITING_AT } from './responses.ts';
 import { addressOfTarget } from './watch.ts';
 
@@ -70,19 +71,33 @@ const unsubscribes = new WeakMap<AnyActorRef, () => void>();
  * - `SYNOD_ACTOR_FAILED`: the request made the receiver throw, or the receiver failed permanently.
  * - `SYNOD_UNHANDLED_REQUEST`: the receiver has no transition for the event in its current state.
  *
- * @typeParam Reply The type of the reply.
- * @typeParam Target The receiver's machine or a union of its events, to type-check `input.event`.
+ * @typeParam Target The receiver's machine or a union of its events, which declare their replies with `Reply`.
+ * @typeParam Type The type of `input.event`. Defaults to all events that declare a reply.
  *
  * @example
- * // In `setup`: actors: { getBalance: fromRequest<number, typeof account>() }
+ * // In `setup`: actors: { getBalance: fromRequest<typeof account, 'getBalance'>() }
  * invoke: {
  *   src: 'getBalance',
  *   input: ({ self }) => ({ to: actorOf(self, 'account', 'a-1'), event: { type: 'getBalance' } }),
  *   onDone: { actions: assign({ balance: ({ event }) => event.output }) },
  * }
  */
-export function fromRequest<Reply = unknown, Target = unknown>(): RequestLogic<Reply, Target> {
-  return createLogic(REQUEST_INPUT, 'reply') as AnyActorLogic;
+export function fromRequest<
+  Target,
+  Type extends Requests<EventOf<Target>>['type'] = Requests<EventOf<Target>>['type'],
+>(
+  // Selects the next overload if `Target` declares no reply.
+  ...none: [Requests<EventOf<Target>>] extends [never] ? [never] : []
+): RequestLogic<ReplyOf<RequestsOfType<EventOf<Target>, Type>>, RequestsOfType<EventOf<Target>, Type>>;
+/**
+ * Creates the same logic for an event that declares no reply, as in `fromRequest<number, typeof account>()`.
+ *
+ * @typeParam Reply The type of the reply. It is not checked against the receiver.
+ * @typeParam Target The receiver's machine or a union of its events, to type-check `input.event`.
+ */
+export function fromRequest<Reply = unknown, Target = unknown>(): RequestLogic<Reply, Target>;
+export function fromRequest(..._none: unknown[]): AnyActorLogic {
+  return createLogic(REQUEST_INPUT, 'reply');
 }
 
 /**

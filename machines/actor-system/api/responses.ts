@@ -4,7 +4,10 @@ import { checkOption, type Rule } from '../../../actors/support/options.ts';
 import { isInvocationPath, keyOf, type Watcher } from '../messages/addresses.ts';
 import { isEvent, type Operation } from '../messages/operations.ts';
 import type { EndOperation, EventOperation, NoResponse } from '../operations/event/definition.ts';
+import type { ReplyOf } from './reply-types.ts';
 import { checkNotInBody } from './steps/scope.ts';
+
+export type { Reply, ReplyOf } from './reply-types.ts';
 
 // Responses are the events that settle `fromRequest` and `fromOutput` invocations. The strings in this file are
 // stored on disk.
@@ -47,11 +50,18 @@ export function checkNotStopEvent(event: unknown): void {
  * Resolves the `actor.request` call or the `fromRequest` invocation that sent an event. To reply in a later step, keep the event in the
  * context. Does nothing if the event is not a request, or if the request has ended or has a reply already.
  *
- * The reply is stored together with the step, and is not sent if the step throws.
+ * The reply is stored together with the step, and is not sent if the step throws. If the event declares its
+ * reply with `Reply`, the value must have that type.
  *
  * @example
  * on: { getBalance: { actions: ({ context, event }) => reply(event, context.balance) } }
  */
+export function reply(request: EventObject & { readonly '~reply'?: never }, value?: unknown): void;
+/** Replies to an event that declares its reply. The first overload also accepts an event whose type is generic. */
+export function reply<Event extends EventObject>(
+  request: Event,
+  ...value: undefined extends ReplyOf<Event> ? [value?: ReplyOf<Event>] : [value: ReplyOf<Event>]
+): void;
 export function reply(request: EventObject, value?: unknown): void {
   respond(request, { type: RESPONSE, kind: 'reply', value });
 }

@@ -16,6 +16,7 @@ import {
 } from '../../../actors/support/options.ts';
 import { RECEIVE } from '../../../actors/xstate/actors.ts';
 import { RemoteActor } from '../../../machines/actor-system/api/remote-actor.ts';
+import type { ReplyOf, Requests, RequestsOfType } from '../../../machines/actor-system/api/reply-types.ts';
 import { type Response, withOrigin } from '../../../machines/actor-system/api/responses.ts';
 import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Reply, SnapshotReply } from '../../../machines/actor-system/messages/client-messages.ts';
@@ -201,9 +202,9 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
   /**
    * Sends an event and resolves with the value that the machine passes to `reply(event, value)`, in that step or in a
    * later one. Rejects with the error that it passes to `replyWithError`, and for the same reasons as {@link ask}. Unlike
-   * `ask`, it does not transfer the snapshot.
+   * `ask`, it does not transfer the snapshot. The result has the type that the event declares with `Reply`.
    *
-   * @typeParam Value The type of the reply. It is not checked against the machine.
+   * @typeParam _Skip Makes a call with one type argument, such as `request<any>`, select the next overload.
    * @throws UnhandledRequestError if the machine has no transition for the event in its current state.
    * @throws ActorEndedError if the actor reaches a final state or is deleted before it replies.
    * @throws ActorFailedError if the event makes the machine throw, or the actor fails permanently before it replies.
@@ -211,9 +212,16 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws IdempotencyConflictError if the `idempotencyKey` belongs to a different event, or to a `send`.
    *
    * @example
+   * // Among the machine's events: { type: 'getTotal' } & Reply<number>
    * // In the machine: on: { getTotal: { actions: ({ context, event }) => reply(event, context.total) } }
-   * const total = await cart.request<number>({ type: 'getTotal' });
+   * const total = await cart.request({ type: 'getTotal' });
    */
+  request<Type extends Requests<EventFromLogic<Machine>>['type'], _Skip>(
+    event: Requests<EventFromLogic<Machine>> & { readonly type: Type },
+    options?: ActorRequestOptions,
+  ): Promise<ReplyOf<RequestsOfType<EventFromLogic<Machine>, Type>>>;
+  /** Sends a request whose reply is not declared, or has the type `Value`, which is not checked against the machine. */
+  request<Value = unknown>(event: EventFromLogic<Machine>, options?: ActorRequestOptions): Promise<Value>;
   async request<Value = unknown>(
     event: EventFromLogic<Machine>,
     options?: ActorRequestOptions,

@@ -1,4 +1,5 @@
 import type { ActorRef, AnyStateMachine, ContextFrom, EventFromLogic, SnapshotFrom } from 'xstate';
+import type { ReplyOf, Requests, RequestsOfType } from '../../../machines/actor-system/api/reply-types.ts';
 import type {
   EventsOptions as ServerEventsOptions,
   StreamedEvent,
@@ -77,7 +78,17 @@ export interface ConnectedActor<
    */
   send: (event: EventFromLogic<Machine>, options?: CallOptions) => Promise<void>;
 
-  /** Like `send`, but resolves with the value that the machine passes to `reply`. Later calls do not wait for it. */
+  /**
+   * Like `send`, but resolves with the value that the machine passes to `reply`. Later calls do not wait for it. The
+   * result has the type that the event declares with `Reply`.
+   *
+   * @typeParam _Skip Makes a call with one type argument, such as `request<any>`, select the next overload.
+   */
+  request<Type extends Requests<EventFromLogic<Machine>>['type'], _Skip>(
+    event: Requests<EventFromLogic<Machine>> & { readonly type: Type },
+    options?: CallOptions,
+  ): Promise<ReplyOf<RequestsOfType<EventFromLogic<Machine>, Type>>>;
+  /** Sends a request whose reply is not declared, or has the type `Value`, which is not checked against the machine. */
   request<Value = unknown>(event: EventFromLogic<Machine>, options?: CallOptions): Promise<Value>;
 
   /**
