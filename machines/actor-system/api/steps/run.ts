@@ -221,7 +221,7 @@ export class Run {
       if (isDetached) log.set(key, attached);
     } else if (this.#execution.waiting.has(key)) {
       if (stored === undefined && log.size >= STEPS_MAX) throw new TooManyStepsError(STEPS_MAX);
-      let child = labelOf(step);
+      let child = step.kind === 'step' ? labelOf(step) : `${step.kind} ${labelOf(step)}`;
       while (log.running.has(child) || this.#children.has(child)) child += "'";
       const dueAt = until === undefined ? Number.POSITIVE_INFINITY : this.#children.dueAtOf(until);
       log.set(key, {

@@ -3,6 +3,7 @@ import type { Statechart } from '../../../shared/statechart.ts';
 import type { StartActorOptions } from '../addressing.ts';
 import type { CronDelay } from '../cron.ts';
 import type { EventOf, RemoteActor } from '../remote-actor.ts';
+import type { ReplyOf, RequestsOfType } from '../reply-types.ts';
 import type { AttemptError } from '../retry/attempt.ts';
 import type { RetryOptions } from '../retry/policy.ts';
 
@@ -47,6 +48,8 @@ export interface StepContext<Input = unknown> {
   readonly id: string | undefined;
   readonly input: Input;
 }
+
+type OrUntyped<Event> = [Event] extends [never] ? EventObject : Event;
 
 type Received<Event extends EventObject, Type extends string> = string extends Event['type']
   ? Event
@@ -103,12 +106,12 @@ export interface Steps<Input = unknown, Event extends EventObject = AnyEventObje
     options: StartActorOptions<Target>,
   ) => Promise<RemoteActor<Target>>;
   /** Sends an event exactly once, and resolves with the receiver's reply. Rejects as `fromRequest` does. */
-  readonly request: <Reply = unknown>(
+  readonly request: <Target, Sent extends EventOf<Target>>(
     name: string,
-    to: RemoteActor<never, never> | RemoteActor,
-    event: AnyEventObject,
+    to: RemoteActor<Target>,
+    event: Sent,
     options?: WaitingOptions,
-  ) => Promise<Reply>;
+  ) => Promise<ReplyOf<OrUntyped<RequestsOfType<EventOf<Target>, Sent['type']>>>>;
   /** Resolves with the output of an actor. Rejects as `fromOutput` does. */
   readonly output: <Target>(
     name: string,
@@ -116,11 +119,12 @@ export interface Steps<Input = unknown, Event extends EventObject = AnyEventObje
     options?: WaitingOptions,
   ) => Promise<Target extends AnyActorLogic ? OutputFrom<Target> : unknown>;
   /** Replies exactly once to an event from `receive`. Has no effect if the event is not a request. */
-  readonly reply: (
+  readonly reply: <Request extends EventObject>(
     name: string,
-    request: EventObject,
-    value?: unknown,
-    options?: NameOptions,
+    request: Request,
+    ...rest: undefined extends ReplyOf<Request>
+      ? [value?: ReplyOf<Request>, options?: NameOptions]
+      : [value: ReplyOf<Request>, options?: NameOptions]
   ) => Promise<void>;
   /** Like `reply`, but rejects the request. */
   readonly replyWithError: (

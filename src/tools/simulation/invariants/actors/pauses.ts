@@ -1,4 +1,4 @@
-import type { Chore, ClerkStep } from '../../protocols/actors/pauses/pause-machines.ts';
+import type { Chore, ClerkStep } from '../../protocols/actors/pauses/clerk-types.ts';
 import type { History } from '../../protocols/actors/recorder/history.ts';
 import type { ActorInvariant } from './invariant.ts';
 

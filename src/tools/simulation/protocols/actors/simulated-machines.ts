@@ -5,7 +5,7 @@ import { type Codec, idempotencyKey } from '../../../../../machines/actor-system
 import type { LinkEnvironment } from './chains/link-machine.ts';
 import { createTicket, type Ticket, type TicketEnvironment } from './operator/ticket-machine.ts';
 import { createProbe, type Probe, type ProbeEnvironment } from './partitions/probe-machine.ts';
-import type { ClerkEnvironment } from './pauses/pause-machines.ts';
+import type { ClerkEnvironment } from './pauses/clerk-types.ts';
 import { createRecorder, type Recorder, type SideEffect } from './recorder/recorder-machine.ts';
 import type { WalletEnvironment } from './restores/wallet-machine.ts';
 import { createPayer, type Payer, type PaymentService } from './retries/payer-machine.ts';

@@ -3,44 +3,11 @@ import { assign, fromPromise, setup } from '../../../../../../actors/xstate/libr
 import { attemptOf, withRetry } from '../../../../../../machines/actor-system/index.ts';
 import type { Statechart } from '../../../../../../machines/shared/statechart.ts';
 import { environmentsOf } from '../simulated-machines.ts';
+import type { Chore, ClerkContext, ClerkInput, Job } from './clerk-types.ts';
 
 export * from '../simulated-machines.ts';
 
 export const PAUSE_MACHINES_URL: string = import.meta.url;
-
-type Job = 'delay' | 'promise' | 'attempt';
-
-/** An event, which also starts a job of `ms` unless the clerk already has one of that kind. */
-export interface Chore {
-  readonly type: Job | 'note' | 'throw';
-  readonly id: number;
-  readonly ms: number;
-}
-
-/** The step for an event, or for the end of its job. The result of a promise is the index of its run. */
-export interface ClerkStep {
-  readonly id: number;
-  readonly atMs: number;
-  readonly isEnd: boolean;
-  readonly run: number | undefined;
-}
-
-export interface ClerkInput {
-  readonly run: string;
-  /** Differs between the actors that have had one id. */
-  readonly life: number;
-}
-
-export interface ClerkContext extends ClerkInput {
-  readonly log: readonly ClerkStep[];
-  readonly jobs: Partial<Record<Job, Chore | undefined>>;
-}
-
-export interface ClerkEnvironment {
-  /** Receives the context after each step, including those that a crash undoes. Throws if the step is to fail. */
-  noteStep(context: ClerkContext): void;
-  work(life: number, chore: Chore, attempt: number, signal: AbortSignal): Promise<number>;
-}
 
 function step(context: ClerkContext, id: number, jobs: ClerkContext['jobs'], end?: object): ClerkContext {
   const { clock, clerks } = environmentsOf(context.run);

@@ -15,7 +15,8 @@ import { pick } from '../../../pick.ts';
 import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import type { ActorClient } from '../recorder/sender.ts';
 import { collect } from '../worlds/collect.ts';
-import type { Chore, ClerkContext, ClerkEnvironment, clerk } from './pause-machines.ts';
+import type { Chore, ClerkContext, ClerkEnvironment } from './clerk-types.ts';
+import type { clerk } from './pause-machines.ts';
 
 type PauseClient = Actors<{ readonly clerk: typeof clerk }> & Pick<ActorOperations, 'list'>;
 

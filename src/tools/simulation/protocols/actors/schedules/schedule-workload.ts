@@ -1,7 +1,7 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
+import { schedulesFireOnce } from '../../../invariants/actors/delays-end-when-due.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
-import { schedulesFireOnce } from '../../../invariants/actors/schedules.ts';
 import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import { PERIOD_MS, TICKS, type ticker } from './schedule-machines.ts';
 

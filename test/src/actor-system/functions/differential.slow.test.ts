@@ -1,0 +1,136 @@
+import { expect } from 'chai';
+import { assign, createMachine, forwardTo } from 'xstate';
+import { seededRandom } from '../../../../actors/core/world.ts';
+import { fromSteps, type StepContext } from '../../../../machines/actor-system/index.ts';
+import { CrashRun } from '../../../../src/tools/testing/crash-run.ts';
+import type { TestSystem } from '../../../../src/tools/testing/index.ts';
+import { isLong } from '../../../long.ts';
+import { EVENT_TYPES, interpret, model, performerOf, pick, programOf, type Sight } from './programs.ts';
+
+const FIRST_SEED = Number(process.env.SYNOD_SEED ?? 1);
+const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 5000 : 250));
+const IDLE_MS = 1000;
+
+const sink = createMachine({
+  context: { labels: [] as string[] },
+  on: { note: { actions: assign({ labels: ({ context, event }) => [...context.labels, event.label] }) } },
+});
+
+/** Runs one generated function under crashes and evictions, and compares it with the model. */
+async function check(seed: number): Promise<{ executions: number; hasCrashed: boolean }> {
+  const random = seededRandom(seed);
+  const program = programOf(random);
+  /** One trace for each time that the function has run from its start. */
+  const traces: Sight[][] = [];
+  const starts: (Sight & { key: string })[] = [];
+  const repeated: string[] = [];
+  let running: (() => void)[] = [];
+  const attempt = (call: Sight, { idempotencyKey: key }: StepContext) =>
+    new Promise((resolve, reject) => {
+      if (
+        traces.flat().some(({ label, result }) => label === call.label && result && result.value !== 'lost')
+      )
+        repeated.push(call.label);
+      // No two attempts have the same result, so a result that was lost changes all later states.
+      const number = starts.push({ ...call, key });
+      running.push(() =>
+        random.next() < 0.2 ? reject(new Error(`failure ${number}`)) : resolve({ number }),
+      );
+    });
+  const body = fromSteps((steps) => {
+    traces.push([]);
+    return interpret(program, performerOf(steps, attempt), traces.at(-1)!);
+  });
+  const parent = createMachine({
+    context: {},
+    initial: 'working',
+    states: {
+      working: {
+        invoke: {
+          id: 'body',
+          src: body,
+          onDone: { target: 'done', actions: assign({ output: ({ event }) => event.output }) },
+        },
+        on: Object.fromEntries(EVENT_TYPES.map((type) => [type, { actions: forwardTo('body') }])),
+      },
+      done: { type: 'final' },
+    },
+    output: ({ context }) => context.output,
+  });
+  const sent: { type: string; number: number }[] = [];
+  let actual!: { output: unknown; labels: string[]; trace: Sight[] };
+
+  const test = async (system: TestSystem): Promise<void> => {
+    const notes = await system.start('sink', { id: '1' });
+    const actor = await system.start('run', { id: '1' });
+    const finish = (): void => running.splice(random.integer(0, Math.max(0, running.length - 1)), 1)[0]?.();
+    const send = async (): Promise<void> => {
+      const event = { type: pick(random, EVENT_TYPES), number: sent.length };
+      sent.push(event);
+      await actor.send(event).catch((error) => expect(error.code).to.equal('SYNOD_ACTOR_ENDED'));
+    };
+    const crash = async (): Promise<void> => {
+      running = [];
+      await system.crash();
+    };
+    const wait = () => system.advance(pick(random, [0, 100, 400, 3 * IDLE_MS]));
+    for (let turn = 0; (await actor.describe()).status === 'active'; turn++) {
+      expect(turn, 'turns').to.be.below(2000);
+      // Several results often reach the actor together.
+      for (let count = random.integer(0, 2); count > 0; count--) finish();
+      await pick(random, [send, send, wait, wait, wait, wait, wait, crash])();
+    }
+    await system.advance(0);
+    const { output, error } = await actor.describe();
+    if (error !== undefined) throw error;
+    actual = { output, labels: (await notes.getSnapshot()).context.labels, trace: traces.at(-1)! };
+  };
+  const options = {
+    machines: { run: seed % 3 === 0 ? parent : body, sink },
+    seed,
+    idleMs: IDLE_MS,
+    onDeadLetter() {},
+  };
+  const { failure, hasCrashed } = await new CrashRun(options, random.integer(1, 60)).run(test, 60_000);
+  if (failure !== undefined) throw failure.error;
+
+  const expected = await model(program, actual.trace);
+  expect(actual.trace).to.deep.equal(expected.trace);
+  expect(actual.output).to.deep.equal(expected.output);
+  expect(repeated, 'steps that ran after the function had their result').to.deep.equal([]);
+  const calls = expected.trace.filter(({ result }) => result === undefined);
+  const states = new Map(calls.map(({ label, state }) => [label, state]));
+  for (const { label, state } of starts)
+    expect(state, `the results before ${label}`).to.equal(states.get(label));
+  const count = (values: string[]) => new Set(values).size;
+  const labels = count(starts.map(({ label }) => label));
+  expect([
+    count(starts.map(({ key }) => key)),
+    count(starts.map(({ label, key }) => label + key)),
+  ]).to.deep.equal([labels, labels]);
+  expect(actual.labels).to.deep.equal(
+    calls.map(({ label }) => label).filter((label) => label.startsWith('send')),
+  );
+  for (const type of EVENT_TYPES) {
+    const received = expected.trace.flatMap(({ label, result }) =>
+      label.startsWith(`receive ${type}`) && result?.isError === false ? (result.value ?? []) : [],
+    );
+    expect(received).to.deep.equal(sent.filter((event) => event.type === type).slice(0, received.length));
+  }
+  return { executions: traces.length, hasCrashed };
+}
+
+describe('generated durable functions', () => {
+  it('end as they could without crashes and evictions, and start no step on a result that is lost', async () => {
+    const totals = { executions: 0, crashPoints: 0 };
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+      const { executions, hasCrashed } = await check(seed).catch((error) => {
+        throw Object.assign(error, { message: `SYNOD_SEED=${seed} SYNOD_RUNS=1: ${error.message}` });
+      });
+      totals.executions += executions;
+      totals.crashPoints += Number(hasCrashed);
+    }
+    if (isLong) console.log(totals);
+    expect(totals.executions).to.be.at.least(SEEDS > 100 ? 2 * SEEDS : SEEDS);
+  }).timeout(30_000 + SEEDS * 1000);
+});
