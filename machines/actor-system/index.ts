@@ -34,3 +34,4 @@ export { fromMachine } from './backends/from-machine.ts';
 export type { Codec, Codecs } from './data/codec/data-codec.ts';
 export type { Attributes } from './executor/module/attributes.ts';
 export type { Migrate } from './executor/module/machines-module.ts';
+export type { Schemas } from './executor/module/schemas.ts';

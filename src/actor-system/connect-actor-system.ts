@@ -124,7 +124,7 @@ async function systemOptionsOf({
   strictData,
   listenMetrics,
 }: Omit<ConnectPostgresActorSystemOptions, 'postgres'>): Promise<SystemOptions> {
-  const { machines, codecs } = await loadMachines(module);
-  const settings = { machines, codecs, strictData, onActorFailed, onDeadLetter, onWarning };
+  const { machines, codecs, schemas } = await loadMachines(module);
+  const settings = { machines, codecs, schemas, strictData, onActorFailed, onDeadLetter, onWarning };
   return { ...settings, clientId: randomUUID(), ...(listenMetrics !== undefined && { listenMetrics }) };
 }

@@ -180,7 +180,7 @@ async function startSystem<Module>(
   module: MachinesModule,
   { channel: inspection }: InspectionReceiver,
 ): Promise<ActorSystem<Module> | ReplicatedActorSystem<Module>> {
-  const { url, machines, codecs, provide } = module;
+  const { url, machines, codecs, schemas, provide } = module;
   // Only the executors receive `config`.
   const { config, listenMetrics, postgres, ...options } = given;
   const { threads, dataDir, onActorFailed, onDeadLetter, onWarning, strictData, replicate } = options;
@@ -197,6 +197,7 @@ async function startSystem<Module>(
       machines,
       clientId: randomUUID(),
       codecs,
+      schemas,
       strictData,
       onActorFailed,
       onDeadLetter,

@@ -10,6 +10,7 @@ import {
 } from '../../actors/support/options.ts';
 import type { MachineApplication } from '../../machines/actor-system/backends/from-machine.ts';
 import type { AttributeValues } from '../../machines/actor-system/executor/module/attributes.ts';
+import { schemasOf } from '../../machines/actor-system/executor/module/schemas.ts';
 import type { DeadLetterReason } from '../../machines/actor-system/messages/dead-letters.ts';
 import type { Client } from '../client/client.ts';
 import { CLIENT } from '../client/client-options.ts';
@@ -75,6 +76,7 @@ export function openActors<Machine extends AnyStateMachine, Values = AttributeVa
     machines: { [name]: machine },
     clientId: randomUUID(),
     codecs: code.codecs,
+    schemas: schemasOf(code),
     strictData,
     onActorFailed: onActorFailed && (({ id }, error, restarts) => onActorFailed(id, error, restarts)),
     onDeadLetter: onDeadLetter && (({ id }, event, reason) => onDeadLetter(id, event, reason)),

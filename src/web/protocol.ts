@@ -50,7 +50,13 @@ export interface PublicSnapshot {
 
 /** The body of an error response, and the data of a stream's `failure`. */
 export interface Failure {
-  readonly error: { readonly code: string; readonly message: string; readonly status: number };
+  readonly error: {
+    readonly code: string;
+    readonly message: string;
+    readonly status: number;
+    /** For `SYNOD_INVALID_DATA`: the parts of the event that its schema rejects. */
+    readonly issues?: readonly { readonly path: readonly (string | number)[] }[];
+  };
 }
 
 /** Carries the types of a handler's machines and views to `connectActor`. The property never has a value. */

@@ -1,8 +1,11 @@
 /* What `synod/http` and the inspector's HTTP API have in common: bodies, keys, events and statuses. */
-import { SynodError } from '../../actors/support/errors.ts';
+
+import { isSynodError, SynodError } from '../../actors/support/errors.ts';
 import { checkOption, type Rule } from '../../actors/support/options.ts';
 import { AN_EVENT } from '../../machines/actor-system/api/responses.ts';
+import type { InvalidDataError } from '../actor-system/client/errors.ts';
 import { roundingProblemIn } from '../support/json-text.ts';
+import type { Failure } from './protocol.ts';
 
 export const BODY_BYTES_MAX = 1024 * 1024;
 
@@ -17,6 +20,7 @@ const STATUSES: Readonly<Record<string, number>> = {
   SYNOD_EVENTS_GONE: 410,
   SYNOD_RECORD_TOO_LARGE: 413,
   SYNOD_IDEMPOTENCY_CONFLICT: 422,
+  SYNOD_INVALID_DATA: 422,
   SYNOD_MAILBOX_FULL: 429,
   SYNOD_OVERLOADED: 429,
   SYNOD_INTERNAL: 500,
@@ -33,6 +37,13 @@ const CONFLICT = 409;
 
 export function statusOf(code: string): number {
   return STATUSES[code] ?? CONFLICT;
+}
+
+/** Returns the `issues` for the response to an error. Their messages are left out, because they may quote the server's data. */
+export function issuesOf(error: unknown): Pick<Failure['error'], 'issues'> {
+  const issues =
+    isSynodError(error) && error.code === 'SYNOD_INVALID_DATA' && (error as InvalidDataError).issues;
+  return issues ? { issues: issues.map(({ path }) => ({ path })) } : {};
 }
 
 /** An HTTP request was rejected before its arguments were read. */

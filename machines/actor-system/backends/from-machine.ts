@@ -18,6 +18,7 @@ import { CODECS_RULE, type Codecs } from '../data/codec/data-codec.ts';
 import type { AttributesOf, AttributeValues } from '../executor/module/attributes.ts';
 import { packConfig } from '../executor/module/config.ts';
 import type { Migrate, UserCode } from '../executor/module/machines-module.ts';
+import { SCHEMAS_RULE, type SchemasOf } from '../executor/module/schemas.ts';
 import { ACTOR_RULES, type ActorSettings, PARTITIONS_RULE } from '../shard/settings.ts';
 import { type ActorsApplication, replicatedActors } from './replicated.ts';
 
@@ -41,6 +42,8 @@ export interface FromMachineOptions<
   readonly migrate?: Migrate;
   /** Computes the attributes by which `list` and `count` find an actor. */
   readonly attributes?: AttributesOf<Machine, Values>;
+  /** Validates the input and the events that `openActors` sends. */
+  readonly schemas?: SchemasOf<NoInfer<Machine>>;
   /** Codecs that preserve instances of the application's own classes. */
   readonly codecs?: Codecs;
   /** Opens the machine's dependencies and returns its implementations. Runs once on each executor thread. */
@@ -78,6 +81,7 @@ const OPTIONS = required(
     name: NAME,
     migrate: callback,
     attributes: callback,
+    schemas: SCHEMAS_RULE,
     codecs: CODECS_RULE,
     provide: callback,
     config: anything,
@@ -122,6 +126,7 @@ export function fromMachine<
     migrations: new Map(migrate && [[name, migrate]]),
     codecs,
     attributes: attributes && { [name]: attributes },
+    schemas: options.schemas && { [name]: options.schemas },
     provide: provideByName,
     exported: { [name]: machine },
   };

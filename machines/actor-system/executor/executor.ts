@@ -28,6 +28,7 @@ import { Successors } from './instance/successors.ts';
 import { AttributeFunctions } from './module/attributes.ts';
 import { checkMigrations } from './module/check-migrations.ts';
 import type { UserCode } from './module/machines-module.ts';
+import { checkSchemas } from './module/schemas.ts';
 import { ExecutorTracing } from './monitoring/tracing/executor-tracing.ts';
 import { type QueuedTask, type TaskQueue, TaskQueues } from './task-queues.ts';
 
@@ -281,7 +282,7 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (task.kind === 'describe') {
       // The executor serves a new leader, so the last drain was not for its own host.
       this.#hasCleanups = false;
-      for (const warning of checkMigrations(this.code)) this.warn(warning);
+      for (const warning of [...checkMigrations(this.code), ...checkSchemas(this.code)]) this.warn(warning);
       if (this.isDurable) this.attributes.restart();
       this.report({ kind: 'machines', machines: this.versions.resume(task.histories) });
       return true;

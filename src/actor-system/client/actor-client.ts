@@ -12,6 +12,7 @@ import { keyedOperation } from '../../../machines/actor-system/data/key-record.t
 import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
 import { fromStored } from '../../../machines/actor-system/data/stored-snapshot.ts';
 import { EVENT, type PackOptions, UserData } from '../../../machines/actor-system/data/user-data.ts';
+import { BadSchemasError, type SchemaTable } from '../../../machines/actor-system/executor/module/schemas.ts';
 import { activeTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
 import { type ActorKey, type ChildPath, keyOf } from '../../../machines/actor-system/messages/addresses.ts';
 import { type Reply, SYSTEM_NAME } from '../../../machines/actor-system/messages/client-messages.ts';
@@ -40,6 +41,7 @@ import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
 import type { Machines } from './stand-ins.ts';
 import type { ActorObserver } from './subscriptions.ts';
 import type { SqlTransaction, WriteInTransaction } from './types.ts';
+import { parse } from './validation.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
 
@@ -62,6 +64,7 @@ export type DeadLetterHandler = (actor: ActorName, event: EventObject, reason: D
  */
 export interface ClientSettings {
   readonly codecs?: CodecSource | undefined;
+  readonly schemas?: SchemaTable | undefined;
   readonly strictData?: boolean | undefined;
   readonly onActorFailed?: ActorFailedHandler | undefined;
   readonly onDeadLetter?: DeadLetterHandler | undefined;
@@ -93,6 +96,7 @@ export class ActorClient implements Outgoing {
   readonly connections: readonly ShardConnection[];
   readonly data: UserData;
   readonly warn: (warning: Error) => void;
+  readonly schemas: SchemaTable;
   readonly #machines: Machines;
   readonly #codecs: CodecSource | undefined;
   readonly #eventReads: EventReads;
@@ -122,6 +126,7 @@ export class ActorClient implements Outgoing {
     this.gateway = gateway;
     this.#machines = options.machines;
     this.#codecs = codecs;
+    this.schemas = options.schemas ?? new Map();
     this.#eventReads = new EventReads(gateway, name);
     this.#isStrict = strictData;
     this.#writeInTransaction = options.writeInTransaction;
@@ -151,12 +156,18 @@ export class ActorClient implements Outgoing {
   }
 
   /**
-   * Packs an event or an input for an actor.
+   * Parses an event or an input with the schemas of an actor's machine, if it has any, and packs the result.
+   * @throws InvalidDataError if the schemas reject the value.
    * @throws BadOptionError if the value cannot be packed, or is the event `xstate.stop`.
    * @throws RecordTooLargeError if the packed value exceeds the size limit.
    * @throws DataLossError if `strictData` is set and the value cannot be stored unchanged.
    */
   pack(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array {
+    const schemas = this.schemas.get(key[0]);
+    return this.#packUnparsed(key, what, schemas ? parse(schemas, key, what, value) : value);
+  }
+
+  #packUnparsed(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array {
     if (what === 'event') checkNotStopEvent(value);
     try {
       return this.data.pack(key, value, what === 'event' ? EVENT : INPUT);
@@ -178,7 +189,9 @@ export class ActorClient implements Outgoing {
     options?: object,
   ): KeyedOperation {
     const { caller, event: sent = event } = (options as RelayedOptions | undefined)?.[RELAYED] ?? {};
-    const data = sent === event ? operation.data : this.pack(keyOf(operation), 'event', sent);
+    // A schema may add a different default each time, such as the current time.
+    const isAsSent = sent === event && !this.schemas.has(operation.machine);
+    const data = isAsSent ? operation.data : this.#packUnparsed(keyOf(operation), 'event', sent);
     const keyed = keyedOperation(operation, key, awaits, { caller, data });
     const codec = randomCodecIn(sent, keyed.digest, this.#codecs);
     if (codec === undefined) return keyed;
@@ -302,7 +315,10 @@ export class ActorClient implements Outgoing {
     const reject = () => this.#onDeadLetter?.({ machine, id }, event, 'rejected');
     try {
       if (typeof event?.type !== 'string') throw new TypeError('not an event');
-      const operation: Operation = { kind: 'post', machine, id, data: this.pack(key, 'event', event), path };
+      // The schemas of a machine do not describe its children.
+      const data =
+        path.length === 0 ? this.pack(key, 'event', event) : this.#packUnparsed(key, 'event', event);
+      const operation: Operation = { kind: 'post', machine, id, data, path };
       // Report a dead letter only if the event was never sent. Otherwise the actor may have processed it.
       const outcome = { resolve: () => {}, reject: () => submission.sends === 0 && reject() };
       const submission = this.#connectionOf(key).session.submit(
@@ -310,7 +326,8 @@ export class ActorClient implements Outgoing {
         Number.POSITIVE_INFINITY,
         outcome,
       );
-    } catch {
+    } catch (error) {
+      if (error instanceof BadSchemasError) this.warn(error);
       reject();
     }
   }

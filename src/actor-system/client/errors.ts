@@ -1,4 +1,5 @@
 import { SynodError } from '../../../actors/support/errors.ts';
+import { formatPath } from '../../../machines/actor-system/data/codec/data-loss.ts';
 
 export {
   ActorEndedError,
@@ -41,6 +42,33 @@ export class IdempotencyConflictError extends SynodError {
         ? `${actor} has accepted the event with this idempotency key from \`send\`, so there is no reply: use \`request\` for every call with the key`
         : `${actor} has accepted a different event with this idempotency key: repeat that event unchanged. Use a new key only if both events should take effect`,
     );
+  }
+}
+
+/** A part of an input or an event that does not match its schema. */
+export interface DataIssue {
+  /** The keys that lead to the part. Empty for the whole value. */
+  readonly path: readonly (string | number)[];
+  /** The message of the schema library, which may quote the value. */
+  readonly message: string;
+}
+
+/** The call was rejected because its input or event does not match the machine's `schemas`. It had no effect. */
+export class InvalidDataError extends SynodError {
+  readonly #issues: readonly DataIssue[];
+
+  constructor(actor: string, what: 'event' | 'input', issues: readonly DataIssue[]) {
+    const paths = new Set(issues.map(({ path }) => formatPath([what, ...path])));
+    super(
+      'SYNOD_INVALID_DATA',
+      `${actor} did not receive the ${what}, because its schemas reject ${[...paths].join(', ')}. Correct the ${what}, or the schemas`,
+    );
+    this.#issues = issues;
+  }
+
+  /** The first 20 issues. This is a getter, so that logging the error prints no rejected value. */
+  get issues(): readonly DataIssue[] {
+    return this.#issues;
   }
 }
 

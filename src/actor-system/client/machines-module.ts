@@ -9,6 +9,7 @@ import type { AnyProvide } from '../../../machines/actor-system/api/provide.ts';
 import type { Codecs } from '../../../machines/actor-system/data/codec/data-codec.ts';
 import { attributesSignatureOf } from '../../../machines/actor-system/executor/module/attributes.ts';
 import { machinesOf, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import { type SchemaTable, schemasOf } from '../../../machines/actor-system/executor/module/schemas.ts';
 import { BadOptionError } from '../../errors.ts';
 
 const IMPORT_MS_MAX = 15_000;
@@ -23,6 +24,7 @@ export interface MachinesModule {
   readonly url: string;
   readonly machines: Readonly<Record<string, AnyStateMachine>>;
   readonly codecs: Codecs | undefined;
+  readonly schemas: SchemaTable;
   readonly provide: AnyProvide | undefined;
   /** The signature of each machine's `attributes` function. Empty if there is none. */
   readonly attributes?: readonly string[];
@@ -39,7 +41,14 @@ export async function loadMachines(module: URL | string): Promise<MachinesModule
   const { machines, codecs, provide, exported } = code;
   if (machines.size === 0) throw noMachines(url, exported);
   const attributes = [...machines.keys()].flatMap((name) => attributesSignatureOf(code, name) ?? []);
-  return { url, machines: Object.fromEntries(machines), codecs, provide, attributes };
+  return {
+    url,
+    machines: Object.fromEntries(machines),
+    codecs,
+    schemas: schemasOf(code),
+    provide,
+    attributes,
+  };
 }
 
 function noMachines(url: string, exported: Readonly<Record<string, unknown>>): BadOptionError {

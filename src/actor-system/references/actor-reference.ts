@@ -156,6 +156,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * After the promise resolves, the event is either processed exactly once or reported as a dead letter. An
    * event that makes the machine throw does not reject `send`; use {@link ask} to receive that error.
    *
+   * @throws InvalidDataError if the machine's `schemas` reject the event.
    * @throws NoSuchActorError if the actor does not exist.
    * @throws ActorEndedError if the actor has reached a final state or was deleted.
    * @throws ActorFailedError if the actor has failed permanently.

@@ -106,6 +106,7 @@ export abstract class BaseActorSystem<Module, Status>
    *
    * @param machine The name under which the machines module exports the machine.
    * @throws BadOptionError if the machine is unknown, or if the id or the input is invalid.
+   * @throws InvalidDataError if the machine's `schemas` reject the input, even if the actor exists.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be started.
    *
    * @example

@@ -6,6 +6,7 @@ import {
   type ProvidedCode,
   provideCode,
 } from '../../../machines/actor-system/executor/module/provide-code.ts';
+import { type MachineSchemas, schemasOf } from '../../../machines/actor-system/executor/module/schemas.ts';
 import type { TestCode } from './types.ts';
 
 /** One version of the user's code. */
@@ -26,6 +27,7 @@ export class Deployment {
   /** The machines for the client. Each forwards to its latest version, so that references survive a deploy. */
   readonly machines: Record<string, AnyStateMachine> = {};
   readonly codecs = new Map<string, Codec>();
+  readonly schemas = new Map<string, MachineSchemas>();
   readonly #latest = new Map<string, AnyStateMachine>();
   #version: Version;
 
@@ -50,6 +52,8 @@ export class Deployment {
     }
     this.codecs.clear();
     for (const [name, codec] of Object.entries(codecs)) this.codecs.set(name, codec);
+    this.schemas.clear();
+    for (const [name, schemas] of schemasOf(version.code)) this.schemas.set(name, schemas);
   }
 
   /** Returns private copies of the machines for one executor, with all implementations applied. */

@@ -163,11 +163,12 @@ export class TestWorld {
     await pause(this.host.clock, 1);
     const group = this.#group;
     const { strictData, onActorFailed, onDeadLetter, onWarning } = this.#options;
-    const { machines, codecs } = this.#deployment;
+    const { machines, codecs, schemas } = this.#deployment;
     const options = {
       machines,
       clientId: CLIENT_ID,
       codecs,
+      schemas,
       strictData,
       onActorFailed,
       onDeadLetter,

@@ -9,8 +9,8 @@ import type { ActorSystemEvents } from '../../actor-system/system/base-actor-sys
 /** The code that a test system runs. */
 export interface TestCode<Module> {
   /**
-   * The machines by name, or the namespace of a machines module, whose `migrations`, `codecs` and `provide`
-   * then apply too.
+   * The machines by name, or the namespace of a machines module, whose `migrations`, `codecs`, `schemas` and
+   * `provide` then apply too.
    */
   readonly machines: Module;
   /**

@@ -26,8 +26,8 @@ export function parse<Value>(text: string): Value {
   return read(JSON.parse(text), 'response') as Value;
 }
 
-export function errorOf({ error: { code, message, status } }: Failure): ConnectedActorError {
-  return new ConnectedActorError(code, message, { status });
+export function errorOf({ error }: Failure): ConnectedActorError {
+  return new ConnectedActorError(error.code, error.message, error);
 }
 
 /** Returns the error for a response that has an error status or the wrong type. */

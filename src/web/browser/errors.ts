@@ -1,14 +1,19 @@
+import type { Failure } from '../protocol.ts';
+
 /** The error of a connected actor. Its `code` is listed in docs/errors.md. */
 export class ConnectedActorError extends Error {
   override readonly name = 'ConnectedActorError';
   readonly code: string;
   /** The HTTP status, if the server has responded. */
   readonly status: number | undefined;
+  /** For `SYNOD_INVALID_DATA`: the paths in the event that its schema rejects. */
+  readonly issues: Failure['error']['issues'];
 
-  constructor(code: string, message: string, options?: ErrorOptions & { readonly status?: number }) {
+  constructor(code: string, message: string, options?: ErrorOptions & Partial<Failure['error']>) {
     super(message, options);
     this.code = code;
     this.status = options?.status;
+    this.issues = options?.issues;
   }
 }
 

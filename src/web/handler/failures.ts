@@ -2,7 +2,7 @@
 import { isSynodError, type SynodError } from '../../../actors/support/errors.ts';
 import { originOf } from '../../../machines/actor-system/api/responses.ts';
 import { type Failure, refusalWith } from '../protocol.ts';
-import { BadRequestError, statusOf } from '../requests.ts';
+import { BadRequestError, issuesOf, statusOf } from '../requests.ts';
 
 const UNAVAILABLE = 'the server is unavailable. Repeat the call later, with the same idempotency key';
 
@@ -14,6 +14,7 @@ const MESSAGES = {
   SYNOD_UNHANDLED_REQUEST: 'the actor has no transition for the event in its current state',
   SYNOD_REQUEST_REJECTED: 'the actor has replied with an error, which the server does not reveal',
   SYNOD_IDEMPOTENCY_CONFLICT: 'the idempotency key belongs to a different call. Use a new key',
+  SYNOD_INVALID_DATA: "the data does not match the machine's schemas. Correct the paths in `issues`",
   SYNOD_EVENTS_GONE:
     'the events that follow this offset are no longer kept. Read the snapshot, and omit the offset',
   SYNOD_RECORD_TOO_LARGE: 'the event is too large to be stored',
@@ -96,5 +97,6 @@ export function failureOf(thrown: unknown, report: (error: unknown) => void): Fa
   const code = Object.hasOwn(MESSAGES, known) ? (known as PublicCode) : 'SYNOD_INTERNAL';
   if (thrown instanceof Refusal && 'cause' in thrown) report(thrown.cause);
   else if (code === 'SYNOD_INTERNAL' || code === 'SYNOD_UNSUPPORTED') report(thrown);
-  return { error: { code, message: MESSAGES[code], status: statusOf(code) } };
+  const issues = code === 'SYNOD_INVALID_DATA' && issuesOf(thrown);
+  return { error: { code, message: MESSAGES[code], status: statusOf(code), ...issues } };
 }

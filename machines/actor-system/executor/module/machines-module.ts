@@ -36,6 +36,8 @@ export interface UserCode {
   readonly codecs: Codecs | undefined;
   /** The export of this name, which may be unrelated. See `AttributeFunctions`. */
   readonly attributes?: unknown;
+  /** The export of this name, which may be unrelated. See `schemasOf`. */
+  readonly schemas?: unknown;
   /** Supplies implementations for the machines. `provideCode` applies it. */
   readonly provide?: AnyProvide | undefined;
   /** All exports of the module. They are searched for the logic of unnamed children. */
@@ -43,7 +45,7 @@ export interface UserCode {
 }
 
 /**
- * Extracts the machines, migrations, codecs, attributes and `provide` function from the exports of a module.
+ * Extracts the machines, migrations, codecs, attributes, schemas and `provide` function from the exports of a module.
  * @throws BadOptionError if the codecs or `provide` are invalid.
  */
 export function userCodeOf(exported: ModuleExports): UserCode {
@@ -61,6 +63,7 @@ export function userCodeOf(exported: ModuleExports): UserCode {
     migrations: new Map(Object.entries(migrations ?? {})),
     codecs: codecs as Codecs | undefined,
     attributes: exported.attributes,
+    schemas: exported.schemas,
     provide: provide as AnyProvide | undefined,
     exported,
   };

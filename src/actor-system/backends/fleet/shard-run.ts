@@ -6,7 +6,7 @@ import { fitsJournal } from '../../../../machines/actor-system/data/records.ts';
 import type { ShardBackend } from '../../../../machines/actor-system/shard/backend.ts';
 import type { TrialLocks } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../machines/actor-system/shard/settings.ts';
-import { ShardInbox } from './exchange/inbox.ts';
+import { type ConvertRows, ShardInbox } from './exchange/inbox.ts';
 import type { ShardJournal } from './journal/shard-journal.ts';
 
 export interface ShardRunOptions
@@ -16,6 +16,7 @@ export interface ShardRunOptions
   readonly settings: ShardSettings;
   /** Requests a read of the shard's inbox. */
   readonly readInbox: () => void;
+  readonly convertRows: ConvertRows | undefined;
   readonly probation: NonNullable<ShardBackend['probation']>;
   readonly supports: ShardBackend['supports'];
   readonly leavesToSuccessor: (machine: string) => boolean;
@@ -36,6 +37,7 @@ export class ShardRun {
     channel,
     settings,
     readInbox,
+    convertRows,
     probation,
     supports,
     leavesToSuccessor,
@@ -47,7 +49,7 @@ export class ShardRun {
     this.journal = journal;
     this.channel = channel;
     this.locks = probation.locks;
-    this.inbox = new ShardInbox(this.shard, readInbox);
+    this.inbox = new ShardInbox(this.shard, readInbox, convertRows);
     const program = (context: ProgramContext): Program =>
       shardProgram(context, settings, {
         isDurable: true,

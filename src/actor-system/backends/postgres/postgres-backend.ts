@@ -6,6 +6,7 @@ import type { WriteInTransaction } from '../../client/types.ts';
 import { Actors } from '../../references/actors.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
 import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
+import type { Validator } from '../fleet/exchange/inbox-rows.ts';
 import { MEMBER, type MemberSummary } from '../fleet/link-messages.ts';
 import { MemberLink, type MemberLinkOptions } from './member-link.ts';
 
@@ -43,6 +44,8 @@ export interface PostgresActorSystemStatus extends ActorSystemStatus {
 }
 
 export interface PostgresBackendOptions extends MemberLinkOptions, Pick<Backend<unknown>, 'backUp'> {
+  /** Called before the member starts. */
+  readonly onClient?: (client: Validator) => void;
   readonly runsActors: boolean;
   readonly writeInTransaction: WriteInTransaction;
 }
@@ -91,6 +94,7 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
       },
     });
     this.#client = actors;
+    this.#options.onClient?.(actors.client);
     const [failure] = (await this.startNodes(host.nodes)).values();
     if (failure !== undefined) throw failure;
     await joined;

@@ -8,10 +8,12 @@ import type { MachinesModule } from '../../client/machines-module.ts';
 import { ActorSystem } from '../../system/actor-system.ts';
 import type { ActorBackup, BackUpOptions } from '../../system/back-up.ts';
 import type { BackendOptions } from '../backend-options.ts';
+import type { Validator } from '../fleet/exchange/inbox-rows.ts';
 import type { MemberActors } from './member/member-program.ts';
 import { type PostgresSettings, postgresSettings, withVisibleKey } from './options.ts';
 import { type PostgresActorSystemStatus, PostgresBackend } from './postgres-backend.ts';
 import { releaseOf } from './release.ts';
+import { serveSchemas } from './schema-bridge.ts';
 import { openSchema } from './sql/open-schema.ts';
 import { servePassword } from './sql/password-bridge.ts';
 import { inboxWriter } from './sql/transactions.ts';
@@ -60,10 +62,23 @@ async function openMember<Module>(
   const bridge =
     typeof client.password === 'function' ? servePassword(client.password as () => string) : undefined;
   const connection = { schema, client: withVisibleKey(bridge ? { ...client, password: undefined } : client) };
+  const machines = runsActors ? [...(system.schemas?.keys() ?? [])] : [];
+  const schemaBridge = machines.length > 0 ? { channel: `synod schemas ${id}`, machines } : undefined;
+  let validator: Validator | undefined;
+  const served = schemaBridge && serveSchemas(schemaBridge, () => validator!);
+  const closeBridges = (): void => {
+    bridge?.close();
+    served?.close();
+  };
   const closing = new AbortController();
   const backUp = (file: string, options: BackUpOptions | undefined): Promise<ActorBackup> => {
     const { timeoutMs, signal = closing.signal } = limitsOf(options);
-    return backUpSchema(settings, file, { timeoutMs, signal: AbortSignal.any([signal, closing.signal]) });
+    return backUpSchema(
+      settings,
+      file,
+      { timeoutMs, signal: AbortSignal.any([signal, closing.signal]) },
+      validator,
+    );
   };
   const backend = {
     id,
@@ -72,6 +87,9 @@ async function openMember<Module>(
     runsActors,
     backUp,
     writeInTransaction: inboxWriter(schema),
+    onClient(client: Validator): void {
+      validator = client;
+    },
   };
   let opened: PostgresActorSystem<Module> | undefined;
   try {
@@ -86,6 +104,7 @@ async function openMember<Module>(
           actors,
           ...connection,
           passwordChannel: bridge?.channel,
+          schemaBridge,
         }),
         ...(actors && {
           preloadedWorker: executorOf(actors.machines, { ...actorSettings(actors), isDurable: true }).module,
@@ -98,14 +117,14 @@ async function openMember<Module>(
       (threads, group, afterClose) =>
         new PostgresBackend(backend, threads, group, () => {
           closing.abort();
-          return afterClose().finally(bridge?.close);
+          return afterClose().finally(closeBridges);
         }),
       async (started) => {
         opened = await ActorSystem.open(started, system);
       },
     );
   } catch (error) {
-    bridge?.close();
+    closeBridges();
     throw error;
   }
   return opened!;

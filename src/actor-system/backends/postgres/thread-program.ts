@@ -1,6 +1,7 @@
 import type { LoadProgram, ProgramReference } from '../../../../actors/core/program.ts';
 import { type MemberProgramOptions, memberProgram } from './member/member-program.ts';
 import type { PostgresSettings } from './options.ts';
+import { convertThrough, type SchemaBridge } from './schema-bridge.ts';
 import { passwordFrom } from './sql/password-bridge.ts';
 import { SqlDatabase } from './sql/sql-database.ts';
 
@@ -9,6 +10,7 @@ export interface ThreadProgramOptions
     Pick<PostgresSettings, 'schema' | 'client'> {
   /** Set if the password is a function, which stays on the thread of the application. */
   readonly passwordChannel: string | undefined;
+  readonly schemaBridge: SchemaBridge | undefined;
 }
 
 /** Returns a reference to the program of a member on a real database. */
@@ -17,7 +19,8 @@ export function threadProgram(options: ThreadProgramOptions): ProgramReference {
 }
 
 export const program: LoadProgram = (context, given) => {
-  const { client, passwordChannel, ...options } = given as ThreadProgramOptions;
+  const { client, passwordChannel, schemaBridge, ...options } = given as ThreadProgramOptions;
   const password = passwordChannel === undefined ? client.password : passwordFrom(passwordChannel);
-  return memberProgram(context, options, new SqlDatabase({ ...options, client: { ...client, password } }));
+  const database = new SqlDatabase({ ...options, client: { ...client, password } });
+  return memberProgram(context, options, database, schemaBridge && convertThrough(schemaBridge));
 };

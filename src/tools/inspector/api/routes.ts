@@ -6,7 +6,7 @@ import { anything, checkOptions, flag, optionsOf, required } from '../../../../a
 import { describeThrown } from '../../../../machines/actor-system/api/thrown.ts';
 import type { ActorFilter } from '../../../actor-system/operating/types.ts';
 import type { Actors } from '../../../actor-system/references/actors.ts';
-import { BadRequestError, bodyOf, keyInHeader, statusOf } from '../../../web/requests.ts';
+import { BadRequestError, bodyOf, issuesOf, keyInHeader, statusOf } from '../../../web/requests.ts';
 import { HEADERS, jsonLine, sendJson, signalOf } from '../http.ts';
 import { LocalOperator } from './local-operator.ts';
 import { type MachineCharts, machineChartsOf } from './machine-charts.ts';
@@ -18,7 +18,7 @@ const NO_ARGUMENTS = optionsOf({});
 const RETRY_ALL = required(optionsOf({ filter: anything, skip: flag }));
 const PAUSE_ALL = required(optionsOf({ filter: anything }));
 
-export interface ApiError {
+export interface ApiError extends ReturnType<typeof issuesOf> {
   readonly code: string;
   readonly message: string;
 }
@@ -96,7 +96,7 @@ export function sendApiError(response: ServerResponse, thrown: unknown): void {
 
 export function apiErrorOf(thrown: unknown): ApiError {
   return isSynodError(thrown)
-    ? { code: thrown.code, message: thrown.message }
+    ? { code: thrown.code, message: thrown.message, ...issuesOf(thrown) }
     : { code: 'SYNOD_INTERNAL', message: describeThrown(thrown) };
 }
 

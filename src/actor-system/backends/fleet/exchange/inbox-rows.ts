@@ -11,7 +11,7 @@ import { DataCodec } from '../../../../../machines/actor-system/data/codec/data-
 import { keyedOperation } from '../../../../../machines/actor-system/data/key-record.ts';
 import { fitsJournal, readValue } from '../../../../../machines/actor-system/data/records.ts';
 import { DATA_BYTES_MAX } from '../../../../../machines/actor-system/data/user-data.ts';
-import { keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
+import { type ActorKey, keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import {
   OPERATION,
   type Operation,
@@ -41,11 +41,18 @@ interface Labels {
   type?: unknown;
 }
 
+/** Applies the application's schemas. Only the thread of the application has one. */
+export interface Validator {
+  readonly schemas: ReadonlyMap<string, unknown>;
+  pack(key: ActorKey, what: 'event' | 'input', value: unknown): Uint8Array;
+}
+
 /** Returns the operation of a row, or one that becomes a dead letter with the row's content. Never throws. */
-export function operationOf(row: InboxRow): Operation {
+export function operationOf(row: InboxRow, validator?: Validator): Operation {
   const labels: Labels = {};
   try {
-    const operation = row.kind === 'packed' ? unpacked(row.operation, labels) : parsed(row, labels);
+    const operation =
+      row.kind === 'packed' ? unpacked(row.operation, labels) : parsed(row, labels, validator);
     checkOption(ACTOR_ID, operation.id, 'id');
     if (!isName(operation.machine)) throw new Error('machine: expected the name of an exported machine');
     if (operation.kind === 'start' && !fitsJournal(keyOf(operation), false))
@@ -66,7 +73,11 @@ export function operationOf(row: InboxRow): Operation {
   }
 }
 
-function parsed({ kind, machine, actor: id, json }: JsonRow, labels: Labels): Operation {
+function parsed(
+  { kind, machine, actor: id, json }: JsonRow,
+  labels: Labels,
+  validator?: Validator,
+): Operation {
   const isStart = kind === 'start' || kind === 'unknown';
   Object.assign(labels, { machine, id, type: isStart ? 'synod.start' : undefined });
   if (!isStart && kind !== 'send' && kind !== 'keyed')
@@ -84,14 +95,18 @@ function parsed({ kind, machine, actor: id, json }: JsonRow, labels: Labels): Op
   }
   const problem = roundingProblemIn(json ?? '', false);
   if (problem !== undefined) throw new Error(`${problem}, as with a cast to text`);
-  if (kind === 'start') return { kind, machine, id, data: codec.pack(data) };
-  if (kind === 'keyed') {
-    checkOption(ACTOR_ID, key, 'idempotency_key');
-    return keyedOperation({ machine, id, data: codec.pack(data) }, key, 'acceptance');
-  }
   // Only events can be dead letters. This one becomes one, because its actor does not exist.
-  const event = kind === 'send' ? data : { type: 'synod.start', input: data };
-  return { kind: 'post', machine, id, data: codec.pack(event), path: [] };
+  if (kind === 'unknown')
+    return { kind: 'post', machine, id, data: codec.pack({ type: 'synod.start', input: data }), path: [] };
+  const checked = validator?.schemas.has(machine)
+    ? validator.pack([machine, id], isStart ? 'input' : 'event', data)
+    : undefined;
+  const packed = checked ?? codec.pack(data);
+  if (kind === 'start') return { kind, machine, id, data: packed };
+  if (kind === 'send') return { kind: 'post', machine, id, data: packed, path: [] };
+  checkOption(ACTOR_ID, key, 'idempotency_key');
+  const unparsed = checked && { caller: undefined, data: codec.pack(data) };
+  return keyedOperation({ machine, id, data: packed }, key, 'acceptance', unparsed);
 }
 
 /** Accepts only the operations and the fields that the `transaction` option writes. */

@@ -1,7 +1,7 @@
 import type { JournalKey } from '../../../../../actors/storage/journal.ts';
 import type { Inbox, StoredOperation } from '../../../../../machines/actor-system/shard/backend.ts';
 import type { InboxPage, InboxRow } from '../database.ts';
-import { operationOf } from './inbox-rows.ts';
+import { operationOf, type Validator } from './inbox-rows.ts';
 
 /** A shard deletes an inbox row as if it were a record in this table of its journal. */
 const INBOX = 'inbox';
@@ -12,10 +12,19 @@ export interface InboxRead {
   deliver(page: InboxPage): void;
 }
 
+/** Converts rows to operations, in the same order. It may call `done` later. */
+export type ConvertRows = (
+  rows: readonly InboxRow[],
+  done: (operations: readonly StoredOperation[]) => void,
+) => void;
+
+export const convertRows: ConvertRows = (rows, done) => done(rows.map((row) => storedOperationOf(row)));
+
 /** Passes the rows of a shard's inbox to the shard. The reads are numbered in the order in which they begin. */
 export class ShardInbox implements Inbox {
   readonly #shard: number;
   readonly #requestRead: () => void;
+  readonly #convert: ConvertRows;
   #accept: Parameters<Inbox['listen']>[0] | undefined;
   #isDelivering = false;
   #begun = 0;
@@ -24,9 +33,10 @@ export class ShardInbox implements Inbox {
   /** The last read that the shard has waited for. */
   #awaited = 0;
 
-  constructor(shard: number, requestRead: () => void) {
+  constructor(shard: number, requestRead: () => void, convert: ConvertRows = convertRows) {
     this.#shard = shard;
     this.#requestRead = requestRead;
+    this.#convert = convert;
   }
 
   listen(accept: Parameters<Inbox['listen']>[0]): void {
@@ -57,16 +67,17 @@ export class ShardInbox implements Inbox {
       return;
     }
     this.#isDelivering = true;
-    this.#accept!(rows.map(storedOperationOf), () => {
+    const deleted = (): void => {
       this.#isDelivering = false;
       if (!hasMore) this.#accepted = read;
       if (rows.length > 0 || this.#awaited > read) this.#requestRead();
-    });
+    };
+    this.#convert(rows, (operations) => this.#accept!(operations, deleted));
   }
 }
 
-export function storedOperationOf(row: InboxRow): StoredOperation {
-  return { key: [INBOX, row.id], operation: operationOf(row) };
+export function storedOperationOf(row: InboxRow, validator?: Validator): StoredOperation {
+  return { key: [INBOX, row.id], operation: operationOf(row, validator) };
 }
 
 /** Returns the id of the inbox row that a key stands for, if any. */

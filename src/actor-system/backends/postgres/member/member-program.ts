@@ -30,6 +30,7 @@ export async function memberProgram(
   context: ProgramContext,
   { id, shards, leaseMs, actors: given }: MemberProgramOptions,
   database: Database,
+  convertRows?: MemberOptions['convertRows'],
 ): Promise<Program> {
   const services = context as Required<ProgramContext>;
   const timeMemory = sharedTimeMemory();
@@ -41,6 +42,7 @@ export async function memberProgram(
     shards,
     leaseMs,
     database,
+    convertRows,
     services,
     timeMemory,
     actors,

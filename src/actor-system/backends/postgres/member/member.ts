@@ -14,6 +14,7 @@ import type { ShardSettings } from '../../../../../machines/actor-system/shard/s
 import { sizeMark } from '../../../../../machines/shared/limits.ts';
 import type { Database, Fence, Release, View } from '../../fleet/database.ts';
 import { Exchange, type Item } from '../../fleet/exchange/exchange.ts';
+import type { ConvertRows } from '../../fleet/exchange/inbox.ts';
 import { DatabaseClock } from '../../fleet/leases/database-clock.ts';
 import { Fitness } from '../../fleet/leases/fitness.ts';
 import { Lease, type LeaseHolder } from '../../fleet/leases/lease.ts';
@@ -33,6 +34,8 @@ export interface MemberOptions {
   readonly shards: number;
   readonly leaseMs: number;
   readonly database: Database;
+  /** Set if a machine has schemas. */
+  readonly convertRows?: ConvertRows | undefined;
   readonly services: HostedNodeOptions['services'];
   /** The memory of the {@link SharedTime} that the executors follow too. */
   readonly timeMemory: SharedArrayBuffer;
@@ -178,6 +181,7 @@ export class Member implements LeaseHolder {
       },
       wake: this.#wake,
       readInbox: () => this.#exchange.readInbox(shard),
+      convertRows: this.#options.convertRows,
       supports: (feature) => this.#commonLevel >= FEATURES[feature],
       leavesToSuccessor: (machine) => this.#leavesToSuccessor(started, machine),
     });

@@ -12,6 +12,7 @@ import { checkTarget } from '../../../../cluster/backup/backup-target.ts';
 import { type Progress, throwIfAborted } from '../../../../cluster/backup/progress.ts';
 import type { ActorBackup } from '../../../system/back-up.ts';
 import { storedOperationOf } from '../../fleet/exchange/inbox.ts';
+import type { Validator } from '../../fleet/exchange/inbox-rows.ts';
 import type { PostgresSettings } from '../options.ts';
 import { Snapshot } from './snapshot.ts';
 import type { TransactionLimits } from './transaction.ts';
@@ -19,11 +20,13 @@ import type { TransactionLimits } from './transaction.ts';
 /**
  * Writes a backup of a schema, in which each shard takes the place of a thread. A snapshot of the database is a
  * consistent cut, because no message leaves a shard before its commit.
+ * @param validator Checks the rows that are still in the inbox, which a restored system accepts as they are.
  */
 export async function backUpSchema(
   settings: PostgresSettings,
   file: string,
   options: TransactionLimits & Progress,
+  validator?: Validator,
 ): Promise<ActorBackup> {
   checkOption(required(text), file, 'file');
   checkTarget(file);
@@ -31,7 +34,7 @@ export async function backUpSchema(
   try {
     await using snapshot = await Snapshot.open(settings, options);
     const header = { threads: snapshot.shards, time, backend: 'postgres' } as const;
-    await writeBackup(file, header, pagesOf(snapshot, options), options.signal);
+    await writeBackup(file, header, pagesOf(snapshot, options, validator), options.signal);
     return { time };
   } catch (error) {
     throwIfAborted(options.signal, 'backup');
@@ -39,15 +42,24 @@ export async function backUpSchema(
   }
 }
 
-async function* pagesOf(snapshot: Snapshot, { onProgress }: Progress): AsyncGenerator<ThreadPage> {
+async function* pagesOf(
+  snapshot: Snapshot,
+  { onProgress }: Progress,
+  validator?: Validator,
+): AsyncGenerator<ThreadPage> {
   for (let shard = 0; shard < snapshot.shards; shard++) {
     onProgress?.(shard / snapshot.shards);
-    for await (const records of journalOf(snapshot, shard)) yield { thread: shard, records: pack(records) };
+    for await (const records of journalOf(snapshot, shard, validator))
+      yield { thread: shard, records: pack(records) };
   }
 }
 
 /** Yields the records of a shard as a thread would have them, which every release can restore. */
-async function* journalOf(snapshot: Snapshot, shard: number): AsyncGenerator<StoredRecord[]> {
+async function* journalOf(
+  snapshot: Snapshot,
+  shard: number,
+  validator?: Validator,
+): AsyncGenerator<StoredRecord[]> {
   let lastRestored = 0;
   for await (const records of snapshot.records(shard)) {
     for (const [[table, receiver, number]] of records)
@@ -57,7 +69,7 @@ async function* journalOf(snapshot: Snapshot, shard: number): AsyncGenerator<Sto
   for await (const rows of snapshot.inbox(shard))
     yield rows.map((row) => [
       [TABLES.forward, RESTORED, ++lastRestored],
-      pack(OPERATION.encode(storedOperationOf(row).operation)),
+      pack(OPERATION.encode(storedOperationOf(row, validator).operation)),
     ]);
 }
 

@@ -1,0 +1,80 @@
+import { types } from 'node:util';
+import type { EventObject } from 'xstate';
+import {
+  BadSchemasError,
+  type MachineSchemas,
+  type StandardIssue,
+  type StandardResult,
+  type StandardSchema,
+} from '../../../machines/actor-system/executor/module/schemas.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
+import { type DataIssue, InvalidDataError } from './errors.ts';
+import { describeActor } from './outcomes.ts';
+
+/** The sender decides the number of issues and their keys, so an error keeps only this much. */
+const ISSUES = { countMax: 20, depthMax: 20, keyLengthMax: 100 };
+
+/**
+ * Returns the value that a machine receives for an input or an event.
+ * @throws InvalidDataError if the value does not match its schema, or the type of the event is not listed.
+ * @throws BadSchemasError if the schema is asynchronous or throws.
+ */
+export function parse(
+  { input, events }: MachineSchemas,
+  key: ActorKey,
+  what: 'event' | 'input',
+  value: unknown,
+): unknown {
+  const accepted = (result: StandardResult): unknown => {
+    if (!result.issues) return result.value;
+    throw new InvalidDataError(
+      describeActor(key),
+      what,
+      Array.from(result.issues.slice(0, ISSUES.countMax), issueOf),
+    );
+  };
+  if (what === 'input') return input ? accepted(validate(input, value, `schemas.${key[0]}.input`)) : value;
+  if (events === undefined) return value;
+  const { type } = value as EventObject;
+  if (!Object.hasOwn(events, type))
+    return accepted({ issues: [{ path: ['type'], message: `is not listed in schemas.${key[0]}.events` }] });
+  const name = `schemas.${key[0]}.events.${type}`;
+  const parsed = accepted(validateEvent(events[type]!, value as EventObject, name));
+  if (typeof parsed !== 'object' || parsed === null)
+    throw new BadSchemasError(`${name} must return an object`);
+  return (parsed as EventObject).type === type ? parsed : { ...parsed, type };
+}
+
+/** A strict schema may forbid `type`, and another may require it. Standard Schema cannot tell which, so try both. */
+function validateEvent(schema: StandardSchema, event: EventObject, name: string): StandardResult {
+  const { type: _, ...fields } = event;
+  const bare = validate(schema, fields, name);
+  if (!bare.issues) return bare;
+  const whole = validate(schema, event, name);
+  const needsType = bare.issues.some((issue) => issueOf(issue).path[0] === 'type');
+  return !whole.issues || needsType ? whole : bare;
+}
+
+function validate(schema: StandardSchema, value: unknown, name: string): StandardResult {
+  let result: StandardResult | Promise<StandardResult>;
+  try {
+    result = schema['~standard'].validate(value);
+  } catch (cause) {
+    throw new BadSchemasError(`${name} has thrown. Make it report an issue instead`, { cause });
+  }
+  if (!types.isPromise(result)) return result;
+  result.catch(() => {});
+  // Zod also returns a promise if a refinement or a transform throws.
+  throw new BadSchemasError(
+    `${name} has returned a promise, but must be synchronous. Remove its async checks, and let none of its callbacks throw`,
+  );
+}
+
+function issueOf({ path = [], message }: StandardIssue): DataIssue {
+  const steps = Array.from(path.slice(0, ISSUES.depthMax), (step) => {
+    // Valibot reports null for a member of a set, and any value for the key of a map.
+    const key: unknown = typeof step === 'object' ? step?.key : step;
+    return typeof key === 'number' ? key : typeof key === 'string' ? key.slice(0, ISSUES.keyLengthMax) : '?';
+  });
+  return { path: steps, message };
+}
