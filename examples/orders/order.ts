@@ -1,7 +1,7 @@
-import { actorOf, fromOutput, fromRequest, startActor } from 'synod/actor';
+import { actorOf, fromRequest } from 'synod/actor';
 import { assign, fromPromise, sendTo, setup } from 'xstate';
+import { delivery } from './delivery.ts';
 import { type Charge, isDeclined } from './payments.ts';
-import type { shipment } from './shipment.ts';
 import type { stock } from './stock.ts';
 
 const MINUTE_MS = 60 * 1000;
@@ -21,7 +21,7 @@ export const order = setup({
   },
   actors: {
     reserve: fromRequest<{ cents: number }, typeof stock>(),
-    awaitShipment: fromOutput<typeof shipment>(),
+    delivery,
     // machines.ts provides these two.
     charge: fromPromise<void, Charge>(notProvided),
     refund: fromPromise<void, string>(notProvided),
@@ -69,12 +69,10 @@ export const order = setup({
       },
     },
     shipping: {
-      entry: ({ self }) => startActor<typeof shipment>(self, 'shipment', { id: self.id }),
       invoke: {
-        src: 'awaitShipment',
-        input: ({ self }) => ({ to: actorOf<typeof shipment>(self, 'shipment', self.id) }),
-        onDone: [{ guard: ({ event }) => event.output.isDelivered, target: 'delivered' }, 'refunding'],
-        onError: 'refunding',
+        src: 'delivery',
+        input: ({ self }) => ({ order: self.id }),
+        onDone: [{ guard: ({ event }) => event.output === 'delivered', target: 'delivered' }, 'refunded'],
       },
     },
     delivered: {

@@ -26,6 +26,10 @@ export function isDeclined(error: unknown): boolean {
   return (error as { code?: string } | undefined)?.code === DECLINED;
 }
 
+const LIMITS = { timeoutMs: 10_000, concurrencyMax: 20 };
+/** A customer is owed this money, so a refund never gives up. */
+export const REFUND_POLICY = { ...LIMITS, attemptsMax: Number.POSITIVE_INFINITY, limitName: 'refund' };
+
 /** Returns the order's payment actors. Tests call this with a fake provider, and so keep the retry policies. */
 export function paymentActors(payments: Payments) {
   const charge = fromPromise<void, Charge>(({ input, self, signal }) =>
@@ -34,11 +38,9 @@ export function paymentActors(payments: Payments) {
   const refund = fromPromise<void, string>(({ input, self, signal }) =>
     payments.refund(input, { key: idempotencyKey(self), signal }),
   );
-  const limits = { timeoutMs: 10_000, concurrencyMax: 20 };
   return {
-    charge: withRetry(charge, { ...limits, attemptsMax: 8, retryIf: (error) => !isDeclined(error) }),
-    // A customer is owed this money, so the refund never gives up.
-    refund: withRetry(refund, { ...limits, attemptsMax: Number.POSITIVE_INFINITY }),
+    charge: withRetry(charge, { ...LIMITS, attemptsMax: 8, retryIf: (error) => !isDeclined(error) }),
+    refund: withRetry(refund, REFUND_POLICY),
   };
 }
 

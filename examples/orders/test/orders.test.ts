@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTestSystem, type TestSystem, testCrashes } from 'synod/testing';
-import { migrations, order, shipment, stock } from '../machines.ts';
+import { delivery, migrations, order, shipment, stock } from '../machines.ts';
 import { paymentActors } from '../payments.ts';
 import { FakePayments } from './fake-payments.ts';
 import * as version1 from './version-1.ts';
@@ -9,7 +9,7 @@ import * as version1 from './version-1.ts';
 const MINUTE_MS = 60 * 1000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
-const machines = { order, shipment, stock, migrations };
+const machines = { order, delivery, shipment, stock, migrations };
 type System = TestSystem<typeof machines>;
 
 let payments: FakePayments;
@@ -17,7 +17,10 @@ let payments: FakePayments;
 /** Returns the options for a system with a new fake payment provider. */
 function options() {
   payments = new FakePayments();
-  return { machines, provide: { order: { actors: paymentActors(payments) } } };
+  return {
+    machines,
+    provide: { order: { actors: paymentActors(payments) }, delivery: { services: payments } },
+  };
 }
 
 /** Puts one book in stock, and orders it. */

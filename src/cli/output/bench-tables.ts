@@ -63,6 +63,12 @@ export function drawRows(rows: readonly AnyRow[]): string {
       ['durable ms', (row) => grouped(row.durableMs)],
       ['durable / plain', (row) => row.plainRatio.toFixed(2)],
     ]),
+    drawTable(rowsOf('long-function'), [
+      ['long-function, 10th step ms', (row) => row.earlyMs.toFixed(2)],
+      ['1,000th step ms', (row) => row.lateMs.toFixed(2)],
+      ['bytes per step of 100', (row) => grouped(row.shortBytes)],
+      ['of 1,000', (row) => grouped(row.longBytes)],
+    ]),
     drawTable(rowsOf('partitions'), PARTITIONS, { compact: true }),
     drawTable(rowsOf('postgres'), [
       ['workload', (row) => row.workload],

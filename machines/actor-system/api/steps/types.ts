@@ -106,7 +106,7 @@ export interface Steps<Input = unknown, Event extends EventObject = AnyEventObje
     options: StartActorOptions<Target>,
   ) => Promise<RemoteActor<Target>>;
   /** Sends an event exactly once, and resolves with the receiver's reply. Rejects as `fromRequest` does. */
-  readonly request: <Target, Sent extends EventOf<Target>>(
+  readonly request: <Target, const Sent extends EventOf<Target>>(
     name: string,
     to: RemoteActor<Target>,
     event: Sent,

@@ -9,11 +9,11 @@ import { mappedMegabytes } from './many-actors.ts';
 import { type ActorBenchOptions, LIMITS, SYSTEM_SETTINGS, type WorkloadMachines } from './runtime.ts';
 import { batch, MESSAGE_BYTES } from './workload-machines.ts';
 
-export const GROWTH_OPERATIONS = ['footprint', 'append-5mb', 'fan-in'] as const;
+export const GROWTH_OPERATIONS = ['footprint', 'append-5mb', 'fan-in', 'long-function'] as const;
 type GrowthOperation = (typeof GROWTH_OPERATIONS)[number];
 
-/** The number of actors of each machine in `footprint`, of messages in the conversation, and of promises. */
-const SIZES = { counter: 10_000, cart: 250, messages: 5000, promises: 1000 };
+/** The number of actors of each machine in `footprint`, of messages in the conversation, of promises and of steps. */
+const SIZES = { counter: 10_000, cart: 250, messages: 5000, promises: 1000, steps: 1000 };
 type Sizes = Readonly<typeof SIZES>;
 const STARTS_IN_FLIGHT = 64;
 
@@ -23,6 +23,8 @@ interface Figures {
   /** The bytes written to the journal, averaged over the `events` from one whole snapshot to the next. */
   readonly 'append-5mb': { readonly events: number; readonly bytesPerEvent: number };
   readonly 'fan-in': { readonly plainMs: number; readonly durableMs: number; readonly plainRatio: number };
+  /** The median time of the steps around the 10th and of the last ones, and the bytes per step of the whole run and of a tenth. */
+  readonly 'long-function': Readonly<Record<'earlyMs' | 'lateMs' | 'shortBytes' | 'longBytes', number>>;
 }
 
 export type GrowthRow = {
@@ -41,7 +43,12 @@ export async function* benchGrowth(
   options: Options,
   sizes: Sizes = SIZES,
 ): AsyncGenerator<GrowthRow> {
-  const measures = { footprint: measureFootprint, 'append-5mb': measureAppends, 'fan-in': measureFanIn };
+  const measures = {
+    footprint: measureFootprint,
+    'append-5mb': measureAppends,
+    'fan-in': measureFanIn,
+    'long-function': measureSteps,
+  };
   for (const operation of GROWTH_OPERATIONS.filter((name) => operations.includes(name))) {
     options.progress(operation, 0);
     await using system = await createActorSystem<WorkloadMachines>({
@@ -124,5 +131,23 @@ async function measureFanIn(
     plainMs: rounded(plainMs),
     durableMs: rounded(durableMs),
     plainRatio: rounded(durableMs / plainMs),
+  };
+}
+
+async function measureSteps(system: System, _: Options, { steps }: Sizes): Promise<Figures['long-function']> {
+  const run = async (id: string, input: number): Promise<{ gaps: number[]; bytes: number }> => {
+    const before = await system.tally();
+    const times = await (await system.start('sequence', { id, input, ...LIMITS })).output(LIMITS);
+    const { bytes } = await system.tally();
+    const gaps = times.slice(1).map((time, index) => time - times[index]!);
+    return { gaps, bytes: Math.round((bytes - before.bytes) / input) };
+  };
+  await run('warm-up', steps);
+  const [short, long] = [await run('short', steps / 10), await run('long', steps)];
+  return {
+    earlyMs: rounded(median(long.gaps.slice(0, 20))),
+    lateMs: rounded(median(long.gaps.slice(-20))),
+    shortBytes: short.bytes,
+    longBytes: long.bytes,
   };
 }

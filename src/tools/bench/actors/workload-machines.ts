@@ -2,6 +2,8 @@ import { randomBytes } from 'node:crypto';
 import type { AnyEventObject, MachineContext } from 'xstate';
 import { assign, enqueueActions, fromPromise, setup } from '../../../../actors/xstate/library.ts';
 import { reply } from '../../../../machines/actor-system/api/responses.ts';
+import { fromSteps } from '../../../../machines/actor-system/api/steps/from-steps.ts';
+import type { Steps, StepsLogic } from '../../../../machines/actor-system/api/steps/types.ts';
 import type { Statechart } from '../../../../machines/shared/statechart.ts';
 
 type Increment = { type: 'increment' };
@@ -174,3 +176,12 @@ export const faulty: Statechart<MachineContext, AnyEventObject> = setup({}).crea
     },
   },
 });
+
+/** Runs as many steps as its input says, and returns when each of them ran. */
+export const sequence: StepsLogic<number, AnyEventObject, number[]> = fromSteps(
+  async ({ input, step }: Steps<number>) => {
+    const times: number[] = [];
+    while (times.length < input) times.push(await step('read the clock', () => performance.now()));
+    return times;
+  },
+);

@@ -220,6 +220,41 @@ describe('the steps of a durable function', () => {
     expect(failures[0].message).to.contain('awaits something other than its steps');
   });
 
+  it('names the remedy past the limit on steps', async () => {
+    const { failures } = await started(({ sleep }) =>
+      Promise.all(Array.from({ length: 10_001 }, () => sleep('rest', 1))),
+    );
+    expect(failures[0].message).to.match(/limit of 10000 steps.* invoke it from a state that loops/);
+  });
+
+  it('lets the others continue if one of several steps fails, awaited or not', async () => {
+    const { output } = await started(async ({ step, sleep }) => {
+      void step('ignored', fails('no'), { attemptsMax: 1 });
+      const slow = sleep('rest', 1000).then(() => step('slow', () => 'finished'));
+      const error = await Promise.all([slow, step('quick', fails('no'), { attemptsMax: 1 })]).catch(String);
+      return [error, await slow];
+    });
+    expect(await output()).to.deep.equal(['Error: no', 'finished']);
+  });
+
+  it('leaves the time of the next attempt to the function if `retryIf` declines', async () => {
+    let calls = 0;
+    const call = () =>
+      ++calls < 3 ? Promise.reject(Object.assign(new Error('busy'), { waitMs: 1000 })) : calls;
+    const { system, value, output } = await started(async ({ step, sleep }) => {
+      for (;;) {
+        try {
+          return await step('call', call, { retryIf: () => false });
+        } catch (error) {
+          await sleep('as told', (error as { waitMs: number }).waitMs);
+        }
+      }
+    });
+    await system.advance(1999);
+    expect([await value(), calls]).to.deep.equal(['as told', 2]);
+    expect(await output()).to.equal(3);
+  });
+
   it('rejects bad arguments, naming them', async () => {
     const { output } = await started(({ step, sleep, receive, send }) =>
       [
