@@ -1,5 +1,6 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { type Chart, chartOf } from '../../../../actors/core/inspection/chart.ts';
+import { functionOf } from '../../../../machines/actor-system/api/steps/definition.ts';
 
 /** Machines refer to their charts by index, because a machine can be its own descendant. */
 export interface MachineCharts {
@@ -7,6 +8,8 @@ export interface MachineCharts {
   readonly machines: Readonly<Record<string, number>>;
   readonly charts: readonly {
     readonly chart: Chart;
+    /** Set for a durable function, whose steps are not on its chart. */
+    readonly isFunction?: true;
     /** The index of the chart of each child machine, by the `src` of its invocations. */
     readonly children: Readonly<Record<string, number>>;
   }[];
@@ -27,6 +30,7 @@ export function machineChartsOf(exported: Readonly<Record<string, AnyStateMachin
   // The iterator also visits the children that are added on the way.
   const charts = Array.from(indexes.keys(), (machine) => ({
     chart: chartOf(machine),
+    ...(functionOf(machine) && { isFunction: true as const }),
     children: indexesOf([...Object.entries(machine.implementations.actors), ...invokedBy(machine.root)]),
   }));
   return { machines, charts };

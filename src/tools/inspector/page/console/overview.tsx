@@ -21,6 +21,9 @@ export function Overview({ machine, chart, groups }: OverviewProps) {
   const { view, state } = route.value;
   const select = (path: string) =>
     changeRoute({ view: undefined, state: path === route.value.state || path === '[]' ? undefined : path });
+  const unknownTitle = machineChart(charts, machine)?.isFunction
+    ? 'Current steps'
+    : 'States that only stored actors have';
   return (
     <>
       <main>
@@ -37,8 +40,8 @@ export function Overview({ machine, chart, groups }: OverviewProps) {
           )}
         </div>
         {unknown.size === 0 ? null : (
-          <section class="stored-states chips" aria-label="States that only stored actors have">
-            <h2>States that only stored actors have</h2>
+          <section class="stored-states chips" aria-label={unknownTitle}>
+            <h2>{unknownTitle}</h2>
             <Paged items={[...unknown]}>
               {([path, { total, failed }]) => (
                 <button key={path} type="button" aria-pressed={path === state} onClick={() => select(path)}>

@@ -136,7 +136,7 @@ export const OPERATOR_BUGS: readonly ActorBug[] = [
   loadBug(
     'a retry runs a promise whose result is stored',
     'A stored result is not computed again',
-    ({ retry }) => (retry!.isSkipping ? {} : { retry: { isSkipping: false, input: undefined } }),
+    ({ retry }) => (retry!.isSkipping ? {} : { retry: { isSkipping: false, input: undefined }, settled: [] }),
   ),
   loadBug('a retried step gets new idempotency keys', 'A retry keeps idempotency keys', () => ({
     reservations: [],
