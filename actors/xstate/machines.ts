@@ -156,3 +156,8 @@ export function watchCreations(
   machine.restoreSnapshot = (snapshot, scope) =>
     (replacementFor(scope, true)?.restoreSnapshot ?? restoreSnapshot)(snapshot, scope);
 }
+
+/** Makes `can` return true for every event, whatever the state value of the snapshot. Modifies the machine. */
+export function acceptEveryEvent(machine: AnyStateMachine): void {
+  Object.assign(machine, { getTransitionData: () => [{ target: [], actions: [] }] });
+}

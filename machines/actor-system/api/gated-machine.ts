@@ -5,7 +5,7 @@ import { watchCreations, watchEntries } from '../../../actors/xstate/machines.ts
 import type { Outgoing, RemoteActor } from './remote-actor.ts';
 import type { AttemptHost } from './retry/attempt-host.ts';
 import type { Schedule } from './schedule.ts';
-import type { StepsHost } from './steps/definition.ts';
+import type { StepsHost } from './steps/host.ts';
 
 /** Connects the XState actors of one actor to its system. */
 export interface EventGate {

@@ -92,7 +92,7 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
 }
 
 function stepsOf({ context, children = {} }: SavedMachine): StepDescription[] {
-  return (context as StepsContext).steps.map(({ child, order, ...step }) => {
+  return (context as StepsContext).steps.map(({ child, order, idempotencyKey, ...step }) => {
     if (step.kind !== 'step') return step;
     const { retry } = (child === undefined ? {} : (children[child]?.snapshot ?? {})) as {
       retry?: RetryProgress;

@@ -32,7 +32,7 @@ export async function replayFunctions(deeds: readonly Deed[], nowMs: number): Pr
         ...added.slice(0, 1).map(({ step }) => `runs '${labelOf(step)}'`),
       ];
       throw new Error(
-        `the path of the function ${name === undefined ? '' : `${name} of `}${actor} depends on the time, on chance or on other data from outside its steps: when it runs again after a restart, it ${changes.join(' and ')}. Read such values inside a step, as in await step('now', () => Date.now())`,
+        `the path of the function ${name === undefined ? '' : `${name} of `}${actor} depends on the time, on chance or on other data or promises from outside its steps: when it runs again after a restart, it ${changes.join(' and ')}. Read such values inside a step, as in await step('now', () => Date.now())`,
       );
     }
   }

@@ -1,23 +1,22 @@
-import { checkOption, required } from '../../../../actors/support/options.ts';
-import type { StepsDefinition, StepsHost } from './definition.ts';
-import { BadStepError } from './errors.ts';
+import { isWait, type StepsDefinition } from './definition.ts';
+import type { StepsHost } from './host.ts';
 import { methodsFor, type Request } from './requests.ts';
-import { scope } from './scope.ts';
+import { BadStepError, scope } from './scope.ts';
 import { hasResult, keyOf, type StepLog } from './step-log.ts';
 import type { StepName, Steps, StoredStep } from './types.ts';
 
-/** A name is a state value, and part of the id of a child. */
-const NAME = required({
-  expected: 'a name of 1 to 200 characters',
-  accepts: (value) =>
-    typeof value === 'string' && value !== '' && value.length <= 200 && value !== '__proto__',
-});
+/** The distance between the positions of inserted steps. Sums of it are exact. */
+const PLACE_STEP = 2 ** -20;
 
 /** A step that the function has asked for. */
 export interface Call {
   readonly key: string;
   readonly step: StepName;
   readonly request: Request;
+  /** How many results the function had received before the call. */
+  readonly turn: number;
+  /** The position of the result of a new step that later results wait for. */
+  place?: number;
   settle(result: Pick<StoredStep, 'status' | 'output' | 'error'>): void;
 }
 
@@ -40,6 +39,15 @@ export class Execution {
   end: Pick<StoredStep, 'status' | 'output' | 'error'> | undefined;
   /** The last result that the function has received. */
   last: StoredStep | undefined;
+  /** The errors that it has received since its last call. */
+  failures: StoredStep[] = [];
+  /** The last error that it has followed up with a call, and that call. */
+  handled: readonly [failed: StepName, later: StepName] | undefined;
+  /**
+   * A step that a deploy has inserted must not change the winner of a race, so later results wait for it. These keys are
+   * known to be inserted. So is a call that follows a result while a concurrent one is ready. Undefined: none are.
+   */
+  inserted: ReadonlySet<string> | undefined;
   readonly #environment: Environment;
   readonly #log: StepLog;
   readonly #onStray: () => void;
@@ -47,6 +55,10 @@ export class Execution {
   #calls: Call[] = [];
   /** The keys of the waiting calls that have a result. */
   readonly #ready: string[] = [];
+  /** The calls that may be inserted steps. A wait is not, because it could hold the others back forever. */
+  readonly #candidates = new Set<Call>();
+  #turn = 0;
+  #place = 0;
   #hasStarted = false;
   /** False while the function can only be waiting for its steps. */
   #isAwake = false;
@@ -96,21 +108,40 @@ export class Execution {
   #passResult(): boolean {
     const orderOf = (key: string): number => this.#log.get(key)!.order ?? 0;
     this.#ready.sort((one, other) => orderOf(other) - orderOf(one));
-    for (let key = this.#ready.pop(); key !== undefined; key = this.#ready.pop()) {
-      const call = this.waiting.get(key);
-      if (call === undefined) continue;
-      const { copy } = this.#environment;
-      this.last = this.#log.get(key)!;
-      // The function may change its copy.
-      call.settle({ status: this.last.status, output: copy(this.last.output), error: copy(this.last.error) });
-      return true;
+    while (this.#ready.length > 0 && !this.waiting.has(this.#ready.at(-1)!)) this.#ready.pop();
+    const call = this.waiting.get(this.#ready.at(-1)!);
+    if (call === undefined || this.#isHeldBack(call, orderOf(call.key))) return false;
+    const { copy } = this.#environment;
+    const last = this.#log.get(this.#ready.pop()!)!;
+    this.last = last;
+    this.#turn += 1;
+    if (last.status === 'error') this.failures.push(last);
+    // The function may change its copy.
+    call.settle({ status: last.status, output: copy(last.output), error: copy(last.error) });
+    return true;
+  }
+
+  #isHeldBack({ turn }: Call, order: number): boolean {
+    let isHeldBack = false;
+    for (const call of this.#candidates) {
+      const stored = this.#log.get(call.key);
+      const isNew = stored === undefined;
+      if (isNew && this.inserted !== undefined && call.turn > turn) call.place ??= this.#nextPlace();
+      const place = isNew ? call.place : stored.order;
+      if (!this.waiting.has(call.key) || (!isNew && (hasResult(stored) || place === undefined)))
+        this.#candidates.delete(call);
+      else isHeldBack ||= place !== undefined && place < order;
     }
-    return false;
+    return isHeldBack;
+  }
+
+  #nextPlace(): number {
+    this.#place = Math.max(this.#place, this.last?.order ?? 0) + PLACE_STEP;
+    return this.#place;
   }
 
   #ask(name: string, request: Request): Promise<unknown> {
     const { kind, options: { id, signal } = {} } = request;
-    checkOption(NAME, name, 'name');
     if (scope.getStore() === 'step') throw new BadStepError(`${kind}('${name}')`, 'nested');
     this.#checkAwake();
     const first: StepName = { kind, name, ...(id !== undefined && { id: String(id) }) };
@@ -118,6 +149,7 @@ export class Execution {
     this.#counts.set(keyOf(first), number);
     const step = number === 1 ? first : { ...first, number };
     const key = keyOf(step);
+    if (this.failures.length > 0) [this.handled, this.failures] = [[this.failures.at(-1)!, step], []];
     const promise = new Promise((resolve, reject) => {
       const settle: Call['settle'] = ({ status, output, error }) => {
         this.waiting.delete(key);
@@ -129,11 +161,18 @@ export class Execution {
         this.#checkAwake();
         settle({ status: 'aborted', error: signal!.reason });
       };
-      const call = { key, step, request, settle };
+      const call: Call = { key, step, request, turn: this.#turn, settle };
+      const stored = this.#log.get(key);
+      if (!isWait(kind)) {
+        this.#candidates.add(call);
+        if (stored === undefined && this.inserted?.has(key)) call.place = this.#nextPlace();
+        else if (stored?.order !== undefined && stored.order % 1 > 0)
+          this.#place = Math.max(this.#place, stored.order);
+      }
       this.seen.add(key);
       this.waiting.set(key, call);
       this.#calls.push(call);
-      if (hasResult(this.#log.get(key))) this.#ready.push(key);
+      if (hasResult(stored)) this.#ready.push(key);
       if (signal?.aborted) abort();
       else signal?.addEventListener('abort', abort);
     });

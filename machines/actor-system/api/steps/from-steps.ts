@@ -8,6 +8,7 @@ import {
   text,
 } from '../../../../actors/support/options.ts';
 import { createMachine } from '../../../../actors/xstate/library.ts';
+import { acceptEveryEvent } from '../../../../actors/xstate/machines.ts';
 import { gates } from '../gated-machine.ts';
 import { DEFINITION, type StepsDefinition } from './definition.ts';
 import { Run, runOf } from './run.ts';
@@ -15,9 +16,6 @@ import { STEP_LOGIC } from './step-children.ts';
 import type { FromStepsOptions, Steps, StepsContext, StepsImplementations, StepsLogic } from './types.ts';
 
 const OPTIONS = optionsOf<FromStepsOptions>({ version: text });
-
-/** A function keeps every event for a later `receive`. */
-const ACCEPTING = [{ target: [], actions: [] }];
 
 /**
  * Creates actor logic from an async function whose progress is stored. Export it from the machines module, or invoke it
@@ -60,6 +58,8 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
   const machine: AnyStateMachine = createMachine(config, { actors: STEP_LOGIC });
   const { restoreSnapshot, start } = machine;
   const blank: AnyMachineSnapshot = machine.resolveState({ value: {}, context: {} });
+  // A function keeps every event for a later `receive`.
+  acceptEveryEvent(machine);
   return Object.assign(machine, {
     [DEFINITION]: definition,
     provide: ({ services = definition.services, steps }: StepsImplementations) =>
@@ -80,7 +80,6 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
       });
     },
     resolveState: (state: object) => ({ ...blank, ...state }),
-    getTransitionData: () => ACCEPTING,
     start(snapshot: AnyMachineSnapshot, scope: AnyActorScope): void {
       const run = new Run(definition, snapshot, scope);
       start(snapshot);

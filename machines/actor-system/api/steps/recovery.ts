@@ -1,4 +1,4 @@
-import { labelOf } from './definition.ts';
+import { isWait, labelOf } from './definition.ts';
 import { StepsChangedError } from './errors.ts';
 import { type Call, type Environment, Execution } from './execution.ts';
 import { keyOf, type StepLog } from './step-log.ts';
@@ -6,6 +6,8 @@ import type { StoredStep } from './types.ts';
 
 /** A probe ends after this many new steps, because a made-up result may keep a loop going. */
 const PROBED_STEPS_MAX = 100;
+/** The same for a loop without steps, such as `while (node.parent) node = node.parent`. */
+const PROBED_USES_MAX = 10_000;
 
 /** How an execution that has caught up differs from the stored steps. */
 export interface Difference {
@@ -38,7 +40,7 @@ export function* judge(
   { missing, added, thrown }: Difference,
   environment: Environment,
   log: StepLog,
-): Generator<void, string | Error> {
+): Generator<void, string | StepsChangedError> {
   const [first] = added;
   if (first === undefined || thrown !== undefined) {
     const awaited = missing.find(({ status }) => status === 'running');
@@ -46,51 +48,63 @@ export function* judge(
       ? new StepsChangedError(awaited, undefined, thrown)
       : `no longer uses '${missing[0]!.name}'`;
   }
+  const inserted = new Set(added.map(({ key }) => key));
   let lost = missing;
-  let readsResult = false;
+  let [readsResult, meetsWait] = [false, false];
   const anything = anyValue(() => {
     readsResult = true;
   });
   for (const result of [undefined, anything]) {
     if (lost.length === 0) break;
-    const seen = yield* probe(environment, log, result);
-    lost = lost.filter((step) => !seen.has(keyOf(step)));
+    const probed = yield* probe(Object.assign(new Execution(environment, log), { inserted }), log, result);
+    lost = lost.filter((step) => !probed.seen.has(keyOf(step)));
+    meetsWait ||= probed.meetsWait;
   }
-  // The real result may lead to a wait after all, and missing a wait repeats no effect.
-  const blocking = lost.find(
-    ({ kind, status }) => !(readsResult && status === 'running' && (kind === 'sleep' || kind === 'receive')),
-  );
+  // No made-up result passes a check such as `status === 'approved'`. The text then shows whether a step still exists.
+  const isStuck = lost.length === missing.length && !meetsWait;
+  const text = String(environment.definition.run);
+  const isHidden = ({ kind, name, status }: StoredStep): boolean =>
+    (isStuck && [...`'"\``].some((quote) => text.includes(`${quote}${name}${quote},`))) ||
+    // The real result may lead to a wait after all, and missing a wait repeats no effect.
+    (readsResult && status === 'running' && isWait(kind));
+  const blocking = lost.find((step) => !isHidden(step));
   if (blocking !== undefined) return new StepsChangedError(blocking, first.step);
   return `undecided: runs the new ${first.step.kind} '${labelOf(first.step)}', whose result decides whether it reaches '${missing[0]!.name}'`;
 }
 
-/** Returns the keys that the function asks for if each new step has the same result. */
+/** Returns the keys that a function asks for if each new step has the same result, and whether a new one is a wait. */
 function* probe(
-  environment: Environment,
+  execution: Execution,
   log: StepLog,
   output: unknown,
-): Generator<void, ReadonlySet<string>> {
-  const execution = new Execution(environment, log);
+): Generator<void, { seen: ReadonlySet<string>; meetsWait: boolean }> {
+  let meetsWait = false;
   yield* execution.catchUp();
   for (let left = PROBED_STEPS_MAX; left > 0 && execution.end === undefined; left--) {
     const added = [...execution.waiting.values()].filter(({ key }) => log.get(key) === undefined);
     if (added.length === 0) break;
+    meetsWait ||= added.some(({ step }) => isWait(step.kind));
     for (const call of added) call.settle({ status: 'done', output });
     yield;
     yield* execution.catchUp();
   }
-  return execution.seen;
+  return { seen: execution.seen, meetsWait };
 }
 
 /** Returns a truthy value that survives most uses: each of its properties and calls yields the value again. */
 function anyValue(onRead: () => void): unknown {
+  let usesLeft = PROBED_USES_MAX;
+  const use = (): unknown => {
+    if (usesLeft-- <= 0) throw new RangeError('the made-up result is used up');
+    return value;
+  };
   const value: unknown = new Proxy(() => {}, {
-    apply: () => value,
+    apply: use,
     get(_, name) {
       if (name === 'then') return undefined;
       onRead();
       if (name === Symbol.toPrimitive) return () => 1;
-      return name === Symbol.iterator ? () => [value].values() : value;
+      return name === Symbol.iterator ? () => [value].values() : use();
     },
   });
   return value;

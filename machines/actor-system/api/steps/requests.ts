@@ -5,7 +5,6 @@ import {
   callback,
   checkOption,
   checkOptions,
-  milliseconds,
   optionsOf,
   type Rule,
   required,
@@ -59,7 +58,11 @@ const RECEIVE_OPTIONS = required(
         [value].flat().length > 0 && [value].flat().every((type) => typeof type === 'string'),
     }),
     where: callback,
-    timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY),
+    // A deadline may have passed.
+    timeoutMs: {
+      expected: 'a number of milliseconds',
+      accepts: (value) => typeof value === 'number' && !Number.isNaN(value),
+    },
   }),
 );
 const CODE = required(callback);
@@ -74,12 +77,20 @@ const TO = required({
   expected: 'a reference to an actor, such as the result of `actorOf` or `start`',
   accepts: (value) => typeof value === 'object' && value !== null && RECEIVE in value,
 });
+const VERDICT: Rule = { expected: 'a boolean, and no promise', accepts: (value) => !types.isPromise(value) };
+/** A name is a state value, and part of the id of a child. */
+const NAME = required({
+  expected: "a string of 1 to 200 characters other than '__proto__'",
+  accepts: (value) =>
+    typeof value === 'string' && value !== '' && value.length <= 200 && value !== '__proto__',
+});
 const DEFAULT_POLICY = retryPolicy(undefined);
 
 /** Returns the methods of `Steps`. Each validates its arguments, and passes its request to `ask`. */
 export function methodsFor(ask: (name: string, request: Request) => Promise<unknown>): Methods {
   const replying =
     (respond: typeof reply) => (name: string, event: EventObject, value: unknown, options?: object) => {
+      checkOption(NAME, name, 'name');
       checkOption(AN_EVENT, event, 'request');
       checkOptions(NAME_OPTIONS, options);
       return ask(name, { kind: 'reply', options, effect: () => respond(event, value) });
@@ -88,36 +99,52 @@ export function methodsFor(ask: (name: string, request: Request) => Promise<unkn
     readonly [Name in keyof Methods]: (...values: Parameters<Methods[Name]>) => Promise<unknown>;
   } = {
     step(name, run, options) {
-      checkOption(CODE, run, 'run');
+      checkOption(NAME, name, 'name');
+      checkOption(CODE, run, 'code');
       checkOptions(STEP_OPTIONS, options);
       return ask(name, { kind: 'step', options, attempts: { run, policy: policyOf(options) } });
     },
     sleep(name, until, options) {
+      checkOption(NAME, name, 'name');
       checkOption(UNTIL, until, 'until');
       checkOptions(WAITING_OPTIONS, options);
       return ask(name, { kind: 'sleep', options, until });
     },
     receive(name, options) {
+      checkOption(NAME, name, 'name');
       checkOptions(RECEIVE_OPTIONS, options);
       const { type, where = () => true, timeoutMs } = options;
       const wanted = [type].flat();
-      const accepts = (event: EventObject): boolean => wanted.includes(event.type) && where(event);
+      const accepts = (event: EventObject): boolean => {
+        const verdict: unknown = wanted.includes(event.type) && where(event);
+        checkOption(VERDICT, verdict, 'the result of where');
+        return Boolean(verdict);
+      };
       return ask(name, { kind: 'receive', options, until: timeoutMs, accepts });
     },
     send(name, to, event, options) {
+      checkOption(NAME, name, 'name');
       checkOption(TO, to, 'to');
       checkOption(AN_EVENT, event, 'event');
       checkOptions(NAME_OPTIONS, options);
       return ask(name, { kind: 'send', options, effect: () => to.send(event) });
     },
-    start: (name, machine, options) =>
-      ask(name, { kind: 'start', options: undefined, effect: (self) => startActor(self, machine, options) }),
+    start(name, machine, options) {
+      checkOption(NAME, name, 'name');
+      return ask(name, {
+        kind: 'start',
+        options: undefined,
+        effect: (self) => startActor(self, machine, options),
+      });
+    },
     request(name, to, event, options) {
+      checkOption(NAME, name, 'name');
       checkOption(AN_EVENT, event, 'event');
       checkOptions(WAITING_OPTIONS, options);
       return ask(name, { kind: 'request', options, input: { to, event } });
     },
     output(name, to, options) {
+      checkOption(NAME, name, 'name');
       checkOptions(WAITING_OPTIONS, options);
       return ask(name, { kind: 'output', options, input: { to } });
     },

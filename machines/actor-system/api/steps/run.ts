@@ -3,14 +3,16 @@ import { SynodError } from '../../../../actors/support/errors.ts';
 import { parentOf } from '../../../../actors/xstate/actors.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
 import { actorOf, referenceOf } from '../addressing.ts';
-import { gates } from '../gated-machine.ts';
+import { gates, idempotencyKey } from '../gated-machine.ts';
 import { replyWithError } from '../responses.ts';
 import type { RetryProgress } from '../retry/with-retry.ts';
-import { ADVANCE, labelOf, type StepsDefinition, type StepsHost } from './definition.ts';
-import { BadStepError, TooManyStepsError } from './errors.ts';
+import { ADVANCE, isWait, labelOf, type StepsDefinition } from './definition.ts';
+import { TooManyStepsError, UnrepeatableStepError } from './errors.ts';
 import { type Call, type Environment, Execution } from './execution.ts';
+import type { StepsHost } from './host.ts';
 import { PLAIN_HOST } from './plain-host.ts';
 import { type Difference, differenceOf, judge } from './recovery.ts';
+import { BadStepError } from './scope.ts';
 import { DUE, type DueEvent, StepChildren } from './step-children.ts';
 import { keyOf, StepLog } from './step-log.ts';
 import type { Steps, StepsContext, StoredStep } from './types.ts';
@@ -19,6 +21,9 @@ import type { Steps, StepsContext, StoredStep } from './types.ts';
 const STEPS_MAX = 10_000;
 /** Further events become dead letters while the function has not received this many. */
 const EVENTS_MAX = 1000;
+
+/** The id of the timer after which the actor fails with the error of its function. */
+const FAILURE = 'synod.steps.failure';
 
 const RUN = Symbol.for('synod.stepsRun');
 
@@ -37,7 +42,7 @@ export class Run {
   readonly #host: StepsHost;
   readonly #environment: Environment;
   readonly #log: StepLog;
-  readonly #execution: Execution;
+  #execution: Execution;
   readonly #children: StepChildren;
   #events: readonly EventObject[];
   /** Set while the function is catching up. */
@@ -45,6 +50,8 @@ export class Run {
   /** An error that ends the actor, and that the function cannot catch. */
   #fatal: { readonly error: unknown } | undefined;
   #isOver = false;
+  /** What has woken the function. */
+  #cause: 'start' | 'event' | 'result' | 'failure' = 'start';
 
   constructor(definition: StepsDefinition, snapshot: AnyMachineSnapshot, scope: AnyActorScope) {
     const { self, system } = scope;
@@ -59,7 +66,7 @@ export class Run {
       input,
       self: reference as Steps['self'],
       actorOf: (machine, id) => actorOf(self, machine, id),
-      copy: (value) => host.copy(value),
+      copy: (value, step) => host.copy(value, step),
     };
     this.#log = new StepLog(steps);
     this.#events = events;
@@ -69,11 +76,7 @@ export class Run {
       host,
       this.#environment,
     );
-    this.#execution = new Execution(this.#environment, this.#log, () => {
-      if (this.#isOver) return;
-      this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
-      self.send(ADVANCE);
-    });
+    this.#execution = this.#newExecution();
     Object.assign(self, { [RUN]: this });
   }
 
@@ -109,19 +112,31 @@ export class Run {
     return differenceOf(execution, this.#log);
   }
 
+  #newExecution(inserted?: ReadonlySet<string>): Execution {
+    const execution = new Execution(this.#environment, this.#log, () => {
+      if (this.#isOver || execution !== this.#execution) return;
+      this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
+      this.#scope.self.send(ADVANCE);
+    });
+    return Object.assign(execution, { inserted });
+  }
+
   #accept(event: EventObject): void {
+    this.#cause = 'result';
     if (isOutcome(event)) {
       const { status, output, error } = endingOf(event);
-      const { copy } = this.#environment;
+      // The result of a step is a copy already, and the function receives a copy of any result.
       this.#end(
         event.actorId,
-        status === 'done' ? { status, output: copy(output) } : { status: 'error', error: copy(error) },
+        status === 'done' ? { status, output } : { status: 'error', error: this.#host.copy(error) },
       );
     } else if (event.type === DUE) {
       const { child, isEarly } = event as DueEvent;
-      if (isEarly) this.#children.stop(child);
+      if (child === FAILURE) this.#cause = 'failure';
+      if (isEarly || child === FAILURE) this.#children.stop(child);
       else this.#end(child, { status: 'done' });
     } else {
+      this.#cause = 'event';
       this.#events = [...this.#events, this.#host.copy(event) as EventObject];
     }
     if (this.#work === undefined) this.#begin(this.#continue());
@@ -131,10 +146,15 @@ export class Run {
   #end(child: string, result: Pick<StoredStep, 'status' | 'output' | 'error'>): void {
     const key = this.#log.running.get(child);
     if (key === undefined) return;
-    const progress: RetryProgress | undefined = this.#children.listed[child]?.getSnapshot().retry;
+    const actor = this.#children.listed[child];
+    const progress: RetryProgress | undefined = actor?.getSnapshot().retry;
+    const hasFailed = result.status === 'error' && progress !== undefined;
+    const keyed = hasFailed && {
+      idempotencyKey: this.#log.get(key)!.idempotencyKey ?? idempotencyKey(actor!),
+    };
     const retried = progress !== undefined &&
       progress.attempt > 1 && { attempts: progress.attempt, lastError: progress.lastError! };
-    this.#log.end(key, { ...result, endedAt: this.#nowMs, ...retried });
+    this.#log.end(key, { ...result, endedAt: this.#nowMs, ...retried, ...keyed });
     this.#children.stop(child);
     this.#execution.noteResult(key);
   }
@@ -181,27 +201,64 @@ export class Run {
 
   *#recover(): Generator<void, void> {
     const log = this.#log;
-    // `retry({ skip: true })` has ended these children without a result.
+    // After a failure that was not the function's, `retry({ skip: true })` has ended these children without a result.
     for (const [id, child] of Object.entries(this.#children.listed)) {
       const { status, hasResult } = child.getSnapshot();
       if (status === 'done' && !hasResult) this.#end(id, { status });
     }
     yield* this.#execution.catchUp();
-    const difference = log.size === 0 ? undefined : differenceOf(this.#execution, log);
-    if (difference !== undefined && difference.missing.length > 0) {
-      const verdict = yield* judge(difference, this.#environment, log);
-      if (typeof verdict !== 'string') {
-        this.#isOver = this.#host.strand(verdict);
-        throw verdict;
-      }
-      this.#host.noteChange(verdict, difference.added.length > 0);
-      for (const step of difference.missing)
-        log.set(keyOf(step), { ...log.get(keyOf(step))!, isDetached: true });
-    } else {
-      for (const { step } of difference?.added ?? [])
-        this.#host.noteChange(`runs the new ${step.kind} '${step.name}'`, false);
-    }
+    const { retry } = this.#host;
+    if (retry !== undefined && this.#execution.end?.status === 'error' && this.#undoFailure(retry.isSkipping))
+      yield* this.#restart();
+    if (log.size > 0) yield* this.#adapt();
+    this.#execution.inserted ??= new Set();
     yield* this.#continue();
+  }
+
+  *#restart(inserted?: ReadonlySet<string>): Generator<void, void> {
+    this.#execution = this.#newExecution(inserted);
+    yield* this.#execution.catchUp();
+  }
+
+  /** Withdraws the results that have made the function throw. Returns false if there are none. */
+  #undoFailure(isSkipping: boolean): boolean {
+    const { failures, handled, last, end } = this.#execution;
+    const endedAt = this.#nowMs;
+    for (const step of failures)
+      this.#log.end(keyOf(step), {
+        status: isSkipping && step.kind !== 'receive' ? 'done' : 'aborted',
+        endedAt,
+      });
+    if (failures.length > 0) return true;
+    if (isSkipping && last?.kind === 'receive' && last.output !== undefined) {
+      this.#host.deadLetter(this.#scope.self, last.output as EventObject, 'threw');
+      this.#log.end(keyOf(last), { status: 'aborted', endedAt });
+      return true;
+    }
+    return handled !== undefined && this.#refuse(new UnrepeatableStepError(...handled, end!.error));
+  }
+
+  /** Compares the function with its stored steps, which other code may have written. */
+  *#adapt(): Generator<void, void> {
+    const log = this.#log;
+    const difference = differenceOf(this.#execution, log);
+    const { missing, added } = difference;
+    if (missing.length > 0) {
+      const verdict = yield* judge(difference, this.#environment, log);
+      if (typeof verdict === 'string') this.#host.noteChange(verdict, added.length > 0);
+      else this.#refuse(verdict);
+    } else {
+      for (const { step } of added) this.#host.noteChange(`runs the new ${step.kind} '${step.name}'`, false);
+    }
+    if (added.length > 0)
+      yield* this.#restart(new Set(missing.length > 0 ? added.map(({ key }) => key) : []));
+    for (const step of added.length > 0 ? differenceOf(this.#execution, log).missing : missing)
+      log.set(keyOf(step), { ...step, isDetached: true });
+  }
+
+  #refuse(error: SynodError): never {
+    this.#isOver = this.#host.refuse(error);
+    throw error;
   }
 
   *#continue(): Generator<void, void> {
@@ -213,12 +270,15 @@ export class Run {
   }
 
   /** Adds a step to the log, unless the function has only asked for it again. */
-  #register({ key, step, request: { until } }: Call): void {
+  #register({ key, step, place, request: { until } }: Call): void {
     const log = this.#log;
     const stored = log.get(key);
     if (stored !== undefined && stored.status !== 'aborted') {
       const { isDetached, ...attached } = stored;
-      if (isDetached) log.set(key, attached);
+      // A deploy has added a timeout.
+      const isTimed = isOpenEnded(stored) && stored.status === 'running' && Number.isFinite(until);
+      if (isTimed) log.set(key, { ...attached, dueAt: stored.startedAt + (until as number) });
+      else if (isDetached) log.set(key, attached);
     } else if (this.#execution.waiting.has(key)) {
       if (stored === undefined && log.size >= STEPS_MAX) throw new TooManyStepsError(STEPS_MAX);
       let child = step.kind === 'step' ? labelOf(step) : `${step.kind} ${labelOf(step)}`;
@@ -229,6 +289,8 @@ export class Run {
         status: 'running',
         startedAt: this.#nowMs,
         child,
+        ...(place !== undefined && { order: place }),
+        ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
         ...(dueAt < Number.POSITIVE_INFINITY && { dueAt }),
       });
     }
@@ -239,11 +301,19 @@ export class Run {
     if (this.#events.length === 0) return false;
     const receivers = [...this.#execution.waiting.values()].filter(({ request }) => request.accepts);
     for (const [index, event] of this.#events.entries()) {
-      const call = receivers.find(({ request }) => request.accepts!(event));
-      if (call === undefined) continue;
-      this.#events = this.#events.toSpliced(index, 1);
-      this.#end(this.#log.get(call.key)!.child!, { status: 'done', output: event });
-      return true;
+      for (const { key, request } of receivers) {
+        let result: Pick<StoredStep, 'status' | 'output' | 'error'> = { status: 'done', output: event };
+        try {
+          if (!request.accepts!(event)) continue;
+        } catch (error) {
+          // If the event stayed, it would make every later attempt throw.
+          this.#host.deadLetter(this.#scope.self, event, 'threw');
+          result = { status: 'error', error: this.#host.copy(error) };
+        }
+        this.#events = this.#events.toSpliced(index, 1);
+        this.#end(this.#log.get(key)!.child!, result);
+        return true;
+      }
     }
     return false;
   }
@@ -255,6 +325,13 @@ export class Run {
     if (end === undefined && waiting.size === 0)
       this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
     if (this.#fatal !== undefined) this.#fail(this.#fatal.error);
+    if (end?.status === 'error') {
+      // Failing rolls the actor's step back, so a result is stored first. An event fails at once, as in a statechart.
+      if (this.#children.has(FAILURE)) return;
+      if (this.#cause !== 'result') this.#fail(end.error);
+      this.#children.schedule(FAILURE, this.#nowMs);
+      return;
+    }
     let hasFailure = false;
     for (const [child, key] of log.running) {
       const call = waiting.get(key);
@@ -267,8 +344,7 @@ export class Run {
     }
     for (const child of this.#children.ids) if (!log.running.has(child)) this.#children.stop(child);
     this.#limitEvents();
-    if (end?.status === 'error') this.#failWith(end.error);
-    else if (end !== undefined) this.#close('ended');
+    if (end !== undefined) this.#close('ended');
     else if (hasFailure) this.#begin(this.#continue());
     if (end === undefined) this.#supplyCode();
   }
@@ -295,7 +371,7 @@ export class Run {
   #supplyCode(): void {
     for (const [child, key] of this.#log.running) {
       const call = this.#execution.waiting.get(key);
-      if (call !== undefined) this.#children.supplyCode(child, call);
+      if (call !== undefined) this.#children.supplyCode(child, call, this.#log.get(key)!.idempotencyKey);
     }
   }
 
@@ -307,15 +383,6 @@ export class Run {
       replyWithError(event, new SynodError('SYNOD_MAILBOX_FULL', message));
     }
     this.#events = this.#events.slice(0, EVENTS_MAX);
-  }
-
-  /** Ends the actor with the error that its function has thrown. */
-  #failWith(error: unknown): never {
-    const { steps } = this.#log;
-    const failed = steps.findLast(({ status }) => status === 'error');
-    if (failed !== undefined && failed.order !== this.#execution.last?.order)
-      this.#host.noteUnrepeatable(failed, this.#execution.last ?? steps.at(-1)!);
-    this.#fail(error);
   }
 
   #fail(error: unknown): never {
@@ -334,5 +401,5 @@ export class Run {
 
 /** Returns whether a running step needs neither a child nor a timer. */
 function isOpenEnded({ kind, dueAt }: StoredStep): boolean {
-  return dueAt === undefined && (kind === 'sleep' || kind === 'receive');
+  return dueAt === undefined && isWait(kind);
 }

@@ -1,5 +1,21 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { BadStepError } from './errors.ts';
+import { SynodError } from '../../../../actors/support/errors.ts';
+
+const PROBLEMS = {
+  nested:
+    'was called inside a step. A completed step never runs again, so nothing within it can be resumed. Call it from the function itself, or from a helper that the function awaits',
+  foreign:
+    'awaits something other than its steps, such as a timer, a request or a signal that other code aborts, which a restart could not repeat. Move that work into a step, or use `sleep`',
+  repeated:
+    'would take effect again whenever a durable function runs from its start. Use the `send`, `start` or `reply` that the function receives',
+};
+
+/** A durable function does something that cannot be recovered. */
+export class BadStepError extends SynodError {
+  constructor(subject: string, problem: keyof typeof PROBLEMS) {
+    super('SYNOD_BAD_STEP', `${subject} ${PROBLEMS[problem]}`);
+  }
+}
 
 /** Which part of a durable function the running code belongs to. */
 type Scope = 'body' | 'step' | undefined;

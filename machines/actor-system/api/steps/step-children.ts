@@ -8,8 +8,9 @@ import { gates, idempotencyKey } from '../gated-machine.ts';
 import { fromOutput, fromRequest } from '../remote-invocation.ts';
 import { DELAY_MS_MAX, PlainHost } from '../retry/plain-host.ts';
 import { attemptOf, type Retried, retryingLogic } from '../retry/with-retry.ts';
-import type { StepsHost } from './definition.ts';
+import { labelOf } from './definition.ts';
 import type { Call, Environment } from './execution.ts';
+import type { StepsHost } from './host.ts';
 import type { Request } from './requests.ts';
 import { scope } from './scope.ts';
 
@@ -22,6 +23,7 @@ export interface DueEvent extends EventObject {
   readonly isEarly?: true;
 }
 
+const NONE = Symbol();
 const CHILDREN = Symbol.for('synod.stepChildren');
 type Parent = AnyActorRef & { [CHILDREN]?: StepChildren };
 
@@ -109,10 +111,10 @@ export class StepChildren {
     if (child!.getSnapshot().status === 'active') this.#scope.stopChild(child!);
   }
 
-  /** Gives the child of a `step` its code, unless it has it. */
-  supplyCode(id: string, call: Call): void {
+  /** Gives the child of a `step` its code, unless it has it. `key` replaces the child's own idempotency key. */
+  supplyCode(id: string, call: Call, key: string | undefined): void {
     if (call.request.attempts === undefined || this.#code.has(id)) return;
-    const retried = this.#retriedOf(call);
+    const retried = this.#retriedOf(call, key);
     const use = this.#needsCode.get(id);
     this.#code.set(id, retried);
     this.#needsCode.delete(id);
@@ -125,7 +127,8 @@ export class StepChildren {
     else use(retried);
   }
 
-  #retriedOf({ step: { name, id }, request }: Call): Retried {
+  #retriedOf({ step, request }: Call, key: string | undefined): Retried {
+    const { name, id } = step;
     const { definition, input, copy } = this.#environment;
     const { self: parent, system, emit: emitAsParent } = this.#scope;
     const { policy } = request.attempts!;
@@ -135,11 +138,12 @@ export class StepChildren {
     const limitName = policy.limitName ?? (isLimited ? `${this.#host.nameOf(parent)}.${name}` : '');
     const hosts = plainHosts.get(definition.run) ?? new Map<string, PlainHost>();
     if (!hosts.has(limitName)) plainHosts.set(definition.run, hosts.set(limitName, new PlainHost()));
+    let unstorable: unknown = NONE;
     return {
-      create: ({ self, signal, emit }) =>
-        scope.run('step', run, {
+      create: async ({ self, signal, emit }) => {
+        const result = await scope.run('step', run, {
           get idempotencyKey() {
-            return idempotencyKey(self);
+            return key ?? idempotencyKey(self);
           },
           signal,
           attempt: attemptOf(self),
@@ -149,13 +153,23 @@ export class StepChildren {
           get input() {
             return copy(input);
           },
-        }),
+        });
+        try {
+          return copy(result, `step '${labelOf(step)}'`);
+        } catch (error) {
+          // The function can catch this error, and another attempt would only repeat the effect.
+          unstorable = error;
+          throw error;
+        }
+      },
       policy: {
         ...policy,
         limitName,
         key: policy.key && (() => policy.key!({ input })),
         retryIf: (error, attempt) =>
-          !(isSynodError(error) && error.code === 'SYNOD_BAD_STEP') && policy.retryIf(error, attempt),
+          error !== unstorable &&
+          !(isSynodError(error) && error.code === 'SYNOD_BAD_STEP') &&
+          policy.retryIf(error, attempt),
       },
       plainHost: hosts.get(limitName)!,
     };

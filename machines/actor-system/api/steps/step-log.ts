@@ -71,8 +71,9 @@ export class StepLog {
   }
 
   end(key: string, ending: Pick<StoredStep, 'status' | 'endedAt'> & Partial<StoredStep>): void {
-    const { child, ...step } = this.get(key)!;
-    this.set(key, { ...step, ...ending, ...(ending.status !== 'aborted' && { order: this.#lastOrder + 1 }) });
+    const { child, order = Math.floor(this.#lastOrder) + 1, error, output, ...step } = this.get(key)!;
+    const result = ending.status === 'aborted' ? {} : { order, ...(output !== undefined && { output }) };
+    this.set(key, { ...step, ...result, ...ending });
   }
 
   #note(key: string, index: number, step: StoredStep): void {

@@ -76,7 +76,7 @@ export interface Steps<Input = unknown, Event extends EventObject = AnyEventObje
    */
   readonly step: <Result>(
     name: string,
-    run: (context: StepContext<Input>) => Result | PromiseLike<Result>,
+    code: (context: StepContext<Input>) => Result | PromiseLike<Result>,
     options?: StepOptions<Input>,
   ) => Promise<Result>;
   /** Waits for a number of milliseconds, until a date, or until the next occurrence of a `cron` schedule. */
@@ -157,10 +157,12 @@ export interface StoredStep extends StepName {
   readonly dueAt?: number;
   /** The id of the child or the timer for which a running step waits. */
   readonly child?: string;
-  /** The position of the result among all results. */
+  /** The position of the result among all results. A step that a deploy has inserted has a fraction from its start. */
   readonly order?: number;
   readonly output?: unknown;
   readonly error?: unknown;
+  /** The key of a failed step, which a retry uses again. */
+  readonly idempotencyKey?: string;
   /** The number of attempts of a finished step, if there were several, and the error of the last that has failed. */
   readonly attempts?: number;
   readonly lastError?: AttemptError;

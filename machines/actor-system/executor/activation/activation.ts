@@ -10,10 +10,9 @@ import {
 } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
-import { UnrepeatableStepError } from '../../api/steps/errors.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import type { PackOptions } from '../../data/user-data.ts';
-import { type ActorKey, type ChildPath, idOf, machineOf, uniqueName } from '../../messages/addresses.ts';
+import { type ActorKey, type ChildPath, machineOf, uniqueName } from '../../messages/addresses.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { Load, Origin, Report, State, StateReport } from '../../messages/executor-messages.ts';
@@ -92,8 +91,8 @@ export class Activation implements InstanceOptions {
   #hasFinished = false;
   #wasEvicted = false;
   #isPaused = false;
-  /** Whether the next step repeats the one that has failed. */
-  #isRetrying = false;
+  /** Set if an operator's retry has loaded the actor. */
+  retry: Load['retry'];
   /** The rest of a step in which a durable function is running. */
   #continuation: (() => void) | undefined;
 
@@ -357,9 +356,13 @@ export class Activation implements InstanceOptions {
     return this.#monitor.tracer.traceAttempt(child, attempt);
   }
 
-  copy(value: object): unknown {
+  copy(value: unknown, step?: string): unknown {
     const { data } = this.#host;
-    return data.unpack(data.pack(this.key, value, COPIED));
+    const options =
+      step === undefined
+        ? COPIED
+        : { pathOf: (path: readonly string[]) => [`the result of ${step}`, ...path] };
+    return data.unpack(data.pack(this.key, value, options as PackOptions));
   }
 
   deadLetter(path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
@@ -453,6 +456,7 @@ export class Activation implements InstanceOptions {
     { reservations, senders, settled, isObserved, retry, trace }: Load,
   ): void {
     const isChanged = changes.length > 0;
+    this.retry = retry;
     try {
       this.#packer.reset(isObserved);
       this.#monitor.beginLoad(saved, trace);
@@ -469,7 +473,6 @@ export class Activation implements InstanceOptions {
     }
     const isAdapted = isChanged || isLegacy;
     const hasChanged = isAdapted || retry !== undefined || this.#instance.hasChanged;
-    this.#isRetrying = retry?.isSkipping === false;
     this.#reportState('loaded', hasChanged, { stored, isAdapted });
   }
 
@@ -512,18 +515,16 @@ export class Activation implements InstanceOptions {
       };
       return;
     }
+    const refusal = instance.functions?.refusal;
     const fail = (error: unknown): void => {
-      const { mismatch, unrepeatable } = instance.functions ?? {};
-      const actor = `${machineOf(this.key)} '${idOf(this.key)}'`;
-      if (load !== undefined && (load.isAdapted || mismatch)) this.#reportUnreadable(load.stored, error);
       // This keeps the original failure.
-      else if (this.#isRetrying && unrepeatable)
-        this.#refuseLoad(new UnrepeatableStepError(actor, ...unrepeatable, error));
+      if (refusal?.code === 'SYNOD_CANNOT_RETRY') this.#refuseLoad(refusal);
+      else if (load !== undefined && (load.isAdapted || refusal)) this.#reportUnreadable(load.stored, error);
       else this.fail(kind === 'stepped' ? 'threw' : 'failed', error);
     };
     const { status, error, value } = instance.snapshot;
-    if (instance.functions?.mismatch !== undefined || status === 'error') {
-      fail(instance.functions?.mismatch ?? error);
+    if (refusal !== undefined || status === 'error') {
+      fail(refusal ?? error);
       return;
     }
     let state: State;
@@ -539,7 +540,7 @@ export class Activation implements InstanceOptions {
     if (terms !== undefined) state = { ...state, terms };
     if (this.#reportsPromises) state = { ...state, hasPromises: instance.hasRunningPromises };
     if (kind !== 'loaded') instance.endStep();
-    this.#isRetrying &&= kind === 'loaded';
+    this.retry = undefined;
     this.#firing = undefined;
     this.#monitor.end(value);
     this.#hasFinished = status !== 'active';

@@ -67,7 +67,7 @@ export class DryRun {
     const { saved, changes, hasFunctions } = snapshots.reconcile(stored);
     if (changes.length === 0 && !hasFunctions) return { changes, isUndecided: false };
     const machine = code.machines.get(machineOf(key))!;
-    const copy = (value: object): unknown => data.unpack(data.tryPack(value));
+    const copy = (value: unknown): unknown => data.unpack(data.tryPack(value));
     const instance = new Instance(
       { ...WITHOUT_EFFECTS, key, incarnation, machine, logic, timeMs, copy },
       { saved },
@@ -76,9 +76,9 @@ export class DryRun {
       await Promise.resolve().then(promiseJobs);
       instance.continueStep();
     }
-    const { mismatch, changes: ofFunctions = [], isUndecided = false } = instance.functions ?? {};
+    const { refusal, changes: ofFunctions = [], isUndecided = false } = instance.functions ?? {};
     const { status, error } = instance.snapshot;
-    if (mismatch !== undefined || status === 'error') throw mismatch ?? error;
+    if (refusal !== undefined || status === 'error') throw refusal ?? error;
     // A migration or the step may have added a value that cannot be stored.
     snapshots.pack(instance.save());
     return { changes: [...changes, ...ofFunctions], isUndecided };

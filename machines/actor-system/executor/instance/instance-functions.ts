@@ -1,7 +1,7 @@
 import type { AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
+import type { SynodError } from '../../../../actors/support/errors.ts';
 import { logicOf } from '../../../../actors/xstate/actors.ts';
-import type { StepsHost } from '../../api/steps/definition.ts';
-import type { StepName } from '../../api/steps/types.ts';
+import type { StepsHost } from '../../api/steps/host.ts';
 import type { ChildPath } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
@@ -11,8 +11,9 @@ export interface InstanceFunctionsOptions {
   readonly logic: LogicLocator;
   readonly timeMs: () => number;
   exportNameOf?(machine: AnyStateMachine): string | undefined;
-  /** Packs and unpacks an object. */
-  copy?(value: object): unknown;
+  readonly retry?: StepsHost['retry'];
+  /** Packs and unpacks a value. */
+  copy?: StepsHost['copy'];
   deadLetter?(path: ChildPath, event: EventObject, reason: DeadLetterReason): void;
 }
 
@@ -21,10 +22,9 @@ export class InstanceFunctions implements StepsHost {
   /** The rest of the current step, which must wait for promise jobs. */
   readonly pending: (() => void)[] = [];
   /** Why a restored function cannot continue. */
-  mismatch: Error | undefined;
+  refusal: SynodError | undefined;
   readonly changes: string[] = [];
   isUndecided = false;
-  unrepeatable: readonly [failed: StepName, later: StepName] | undefined;
   readonly #options: InstanceFunctionsOptions;
   readonly #addresses: Addresses;
 
@@ -37,9 +37,13 @@ export class InstanceFunctions implements StepsHost {
     return this.#options.timeMs();
   }
 
-  copy(value: unknown): unknown {
-    const isPrimitive = Object(value) !== value;
-    return isPrimitive || this.#options.copy === undefined ? value : this.#options.copy(value as object);
+  get retry(): StepsHost['retry'] {
+    return this.#options.retry;
+  }
+
+  copy(value: unknown, step?: string): unknown {
+    const isSettled = step === undefined && Object(value) !== value;
+    return isSettled || this.#options.copy === undefined ? value : this.#options.copy(value, step);
   }
 
   afterJobs(run: () => void): void {
@@ -56,17 +60,13 @@ export class InstanceFunctions implements StepsHost {
     this.#options.deadLetter?.(this.#addresses.pathOf(actor), event, reason);
   }
 
-  strand(error: Error): boolean {
-    this.mismatch ??= error;
+  refuse(error: SynodError): boolean {
+    this.refusal ??= error;
     return true;
   }
 
   noteChange(change: string, isUndecided: boolean): void {
     this.changes.push(change);
     this.isUndecided ||= isUndecided;
-  }
-
-  noteUnrepeatable(failed: StepName, later: StepName): void {
-    this.unrepeatable = [failed, later];
   }
 }

@@ -193,7 +193,7 @@ export class Instance {
   get isStepOpen(): boolean {
     const { functions } = this;
     return (
-      functions !== undefined && functions.pending.length > 0 && !functions.mismatch && !hasEnded(this.#root)
+      functions !== undefined && functions.pending.length > 0 && !functions.refusal && !hasEnded(this.#root)
     );
   }
 

@@ -158,6 +158,66 @@ describe('a deploy that changes a durable function', () => {
     expect(ran).to.deep.equal(['reserve', 'bill']);
   });
 
+  const racers: Record<string, (step: (name: string) => Promise<unknown>) => Promise<unknown>[]> = {
+    'before the winner': (step) => [step('log').then(() => step('pay'))],
+    'after the winner': (step) => [
+      step('pay')
+        .then(() => step('log'))
+        .then(() => step('log'))
+        .then(() => 'pay'),
+    ],
+    'as a further racer': (step) => [step('pay'), step('log')],
+  };
+  for (const [title, changed] of Object.entries(racers))
+    it(`keeps the winner of a race if it adds a step ${title}`, async () => {
+      const racing =
+        (branches: typeof changed): Body =>
+        async ({ step, sleep, receive }) => {
+          const slowly = (name: string) =>
+            step(name, ({ attempt }) => (attempt > 1 ? name : fails('busy')()), { backOffMs: 100 });
+          const winner = await Promise.race([...branches(slowly), sleep('limit', 500)]);
+          await receive('wait', { type: 'go' });
+          return winner;
+        };
+      const { system, actor, deploy, output } = await started(racing((step) => [step('pay')]));
+      await system.advance(1000);
+      await deploy(racing(changed));
+      await system.crash();
+      await system.advance(1000);
+      await system.crash();
+      await actor.send({ type: 'go' });
+      expect(await output()).to.equal('pay');
+    });
+
+  const uses: Record<string, (result: never) => boolean> = {
+    'compares it with a string': ({ status }) => status === 'approved',
+    'follows it in a loop': (node: { parent: never }) => {
+      while (node.parent) node = node.parent;
+      return true;
+    },
+  };
+  for (const [title, isApproved] of Object.entries(uses))
+    it(`runs an added step if the function ${title}`, async () => {
+      const { system, finish, ran, does } = await waiting();
+      const run = fromSteps(async ({ step, receive }) => {
+        if (!isApproved((await step('screen', () => ({ status: 'approved' }))) as never)) return 'refused';
+        await step('reserve', does('reserve'));
+        await step('charge', does('charge'));
+        await receive('wait', { type: 'go' });
+        return 'finished';
+      });
+      await system.deploy({ machines: { run } });
+      expect([await finish(), ran]).to.deep.equal(['finished', []]);
+    });
+
+  it('counts a timeout that it adds from the start of the wait', async () => {
+    const { system, deploy, value } = await started(({ receive }) => receive('wait', { type: 'go' }));
+    await system.advance(4000);
+    await deploy(({ receive }) => receive('wait', { type: 'go', timeoutMs: 5000 }));
+    await system.advance(1000);
+    expect(await value()).to.equal('done');
+  });
+
   it('keeps the end of a sleep that has started', async () => {
     const { system, deploy, value } = await started(({ sleep }) => sleep('rest', 5000));
     await deploy(({ sleep }) => sleep('rest', 60_000));

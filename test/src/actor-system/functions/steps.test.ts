@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { fromSteps } from '../../../../machines/actor-system/index.ts';
-import { describeEachSystem, errorOf, idsOf } from '../operating/systems.ts';
+import { describeEachSystem, idsOf } from '../operating/systems.ts';
 import { fails, hangs, never, recorder, started } from './harness.ts';
 
 describeEachSystem('a durable function', (open) => {
@@ -272,54 +272,6 @@ describe('the steps of a durable function', () => {
         }
       }),
     );
-    expect(await output()).to.deep.equal(['name', 'run', 'attemptMax', 'until', 'type', 'to']);
-  });
-});
-
-describe('a failed durable function', () => {
-  const flaky = (world: { isBroken: boolean }) => () => {
-    if (world.isBroken) throw new Error('down');
-    return 'shipped';
-  };
-
-  it('repeats only the failed step on `retry`', async () => {
-    const { ran, does } = recorder();
-    const world = { isBroken: true };
-    const { actor, output } = await started(async ({ step }) => {
-      await step('charge', does('charge'));
-      return step('ship', flaky(world), { attemptsMax: 1 });
-    });
-    expect(await actor.describe()).to.include({ status: 'error', value: 'ship' });
-    world.isBroken = false;
-    await actor.retry();
-    expect(await output()).to.equal('shipped');
-    expect(ran).to.deep.equal(['charge']);
-  });
-
-  it('continues without a result on `retry({ skip: true })`', async () => {
-    const { actor, output } = await started(async ({ step }) => [
-      await step('ship', fails('down'), { attemptsMax: 1 }),
-    ]);
-    await actor.retry({ skip: true });
-    expect(await output()).to.deep.equal([undefined]);
-  });
-
-  it('refuses `retry` once a later step has started', async () => {
-    const { ran, does } = recorder();
-    const world = { isBroken: true };
-    const { actor } = await started(async ({ step }) => {
-      try {
-        await step('ship', flaky(world), { attemptsMax: 1 });
-      } catch (error) {
-        await step('refund', does('refund'));
-        throw error;
-      }
-    });
-    world.isBroken = false;
-    const error = await errorOf(actor.retry());
-    expect(error.code).to.equal('SYNOD_CANNOT_RETRY');
-    expect(error.message).to.contain("'ship', because 'refund' has started");
-    expect((await actor.describe()).status).to.equal('error');
-    expect(ran).to.deep.equal(['refund']);
+    expect(await output()).to.deep.equal(['name', 'code', 'attemptMax', 'until', 'type', 'to']);
   });
 });

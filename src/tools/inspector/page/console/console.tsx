@@ -60,6 +60,7 @@ export function Console() {
             key={machine}
             machine={machine}
             chart={machineChart(charts, machine)?.chart}
+            isFunction={machineChart(charts, machine)?.isFunction}
             groups={groupsOf(machine)}
           />
         ) : (

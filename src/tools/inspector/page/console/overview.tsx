@@ -12,18 +12,17 @@ interface OverviewProps {
   readonly machine: string;
   /** Undefined if the code does not have the machine. */
   readonly chart: Chart | undefined;
+  readonly isFunction: boolean | undefined;
   readonly groups: readonly ActorGroup[];
 }
 
 /** Shows how the actors of a machine are distributed over its states, and lists them. */
-export function Overview({ machine, chart, groups }: OverviewProps) {
+export function Overview({ machine, chart, isFunction, groups }: OverviewProps) {
   const { known, unknown } = useMemo(() => countStates(chart, groups), [chart, groups]);
   const { view, state } = route.value;
   const select = (path: string) =>
     changeRoute({ view: undefined, state: path === route.value.state || path === '[]' ? undefined : path });
-  const unknownTitle = machineChart(charts, machine)?.isFunction
-    ? 'Current steps'
-    : 'States that only stored actors have';
+  const unknownTitle = isFunction ? 'Current steps' : 'States that only stored actors have';
   return (
     <>
       <main>

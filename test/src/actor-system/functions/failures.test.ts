@@ -1,0 +1,106 @@
+import { expect } from 'chai';
+import { errorOf } from '../operating/systems.ts';
+import { fails, recorder, started } from './harness.ts';
+
+describe('a failed durable function', () => {
+  const flaky = (world: { isBroken: boolean }) => () => {
+    if (world.isBroken) throw new Error('down');
+    return 'shipped';
+  };
+
+  it('repeats only the failed step on `retry`', async () => {
+    const { ran, does } = recorder();
+    const world = { isBroken: true };
+    const { actor, output } = await started(async ({ step }) => {
+      await step('charge', does('charge'));
+      return step('ship', flaky(world), { attemptsMax: 1 });
+    });
+    expect(await actor.describe()).to.include({ status: 'error', value: 'ship' });
+    world.isBroken = false;
+    await actor.retry();
+    expect(await output()).to.equal('shipped');
+    expect(ran).to.deep.equal(['charge']);
+  });
+
+  it('continues without a result on `retry({ skip: true })`', async () => {
+    const { actor, output } = await started(async ({ step }) => [
+      await step('ship', fails('down'), { attemptsMax: 1 }),
+    ]);
+    await actor.retry({ skip: true });
+    expect(await output()).to.deep.equal([undefined]);
+  });
+
+  it('refuses `retry` once a later step has started', async () => {
+    const { ran, does } = recorder();
+    const world = { isBroken: true };
+    const { actor } = await started(async ({ step }) => {
+      try {
+        await step('ship', flaky(world), { attemptsMax: 1 });
+      } catch (error) {
+        await step('refund', does('refund'));
+        throw error;
+      }
+    });
+    world.isBroken = false;
+    const error = await errorOf(actor.retry());
+    expect(error.code).to.equal('SYNOD_CANNOT_RETRY');
+    expect(error.message).to.contain("'ship', because 'refund' has started");
+    expect((await actor.describe()).status).to.equal('error');
+    expect((await errorOf(actor.retry({ skip: true }))).code).to.equal('SYNOD_CANNOT_RETRY');
+    expect(ran).to.deep.equal(['refund']);
+  });
+
+  it('repeats failed parallel steps with their keys, and with all their attempts', async () => {
+    const keys: string[] = [];
+    const { system, actor, output } = await started(async ({ step, sleep }) => {
+      const ship = ({ idempotencyKey }) =>
+        keys.push(idempotencyKey) < 4 ? Promise.reject(new Error('down')) : 'shipped';
+      const shipped = step('ship', ship, { attemptsMax: 2, backOffMs: 1 });
+      await Promise.allSettled([shipped, sleep('slow', 1000)]);
+      return shipped;
+    });
+    await system.advance(2000);
+    expect((await actor.describe()).steps[0]).to.include({ status: 'error', attempts: 2 });
+    await actor.retry();
+    expect(await output()).to.equal('shipped');
+    expect(keys).to.deep.equal(Array(4).fill(keys[0]));
+  });
+
+  it('keeps the result that preceded its error, through supervised restarts and a skip', async () => {
+    const { ran, does } = recorder();
+    const world = { isBroken: true };
+    const { system, actor, output } = await started(
+      async ({ step }) => [await step('charge', does('charge', 'receipt')), flaky(world)()],
+      { supervision: { restartsMax: 2 } },
+    );
+    await system.advance(60_000);
+    expect(await actor.describe()).to.include({ status: 'error', restartAt: undefined });
+    expect((await actor.describe()).steps[0]).to.include({ status: 'done', output: 'receipt' });
+    world.isBroken = false;
+    await actor.retry({ skip: true });
+    expect([await output(), ran]).to.deep.equal([['receipt', 'shipped'], ['charge']]);
+  });
+
+  for (const where of [undefined, ({ user }) => user.name !== ''])
+    it(`drops an early event that has made ${where ? '`where`' : 'it'} throw on a skip`, async () => {
+      const { system, actor, output, letters } = await started(async ({ sleep, receive }) => {
+        await sleep('busy', 1000);
+        return (await receive('login', { type: 'login', where })).user.name;
+      });
+      await actor.send({ type: 'login' });
+      await actor.send({ type: 'login', user: { name: 'Ann' } });
+      await system.advance(1000);
+      await actor.retry({ skip: true });
+      expect(await output()).to.equal('Ann');
+      expect(letters).to.deep.include({ event: { type: 'login' }, reason: 'threw' });
+    });
+
+  it('can catch a result that cannot be stored, which is not retried', async () => {
+    const { ran, does } = recorder();
+    const { output } = await started(({ step }) =>
+      step('read', does('read', { id: Symbol() })).catch(String),
+    );
+    expect(await output()).to.contain("the result of step 'read'");
+    expect(ran).to.deep.equal(['read']);
+  });
+});
