@@ -13,6 +13,7 @@ interface Services {
 const signUp = fromSteps(async (steps: Steps<{ email: string }, Event, Services>) => {
   const { input, services, step, receive, request, reply, send, actorOf } = steps;
   const isSent: boolean = await step('mail', () => services.mail(input.email));
+  await (({ sleep }: Steps) => sleep('in a helper', 1))(steps);
   const code: number = (await receive('confirmation', { type: 'confirm' })).code;
   // @ts-expect-error A wait with a timeout may end without an event.
   void (await receive('confirmation', { type: 'confirm', timeoutMs: 1 })).code;

@@ -61,12 +61,13 @@ export function* judge(
     meetsWait ||= probed.meetsWait;
   }
   // No made-up result passes a check such as `status === 'approved'`. The text then shows whether a step still exists.
-  const isStuck = lost.length === missing.length && !meetsWait;
+  const isStuck = lost.length === missing.length && !meetsWait && (readsResult || !isWait(missing[0]!.kind));
   const text = String(environment.definition.run);
   const isHidden = ({ kind, name, status }: StoredStep): boolean =>
-    (isStuck && [...`'"\``].some((quote) => text.includes(`${quote}${name}${quote},`))) ||
-    // The real result may lead to a wait after all, and missing a wait repeats no effect.
-    (readsResult && status === 'running' && isWait(kind));
+    // Missing a wait repeats no effect.
+    isWait(kind)
+      ? isStuck || (readsResult && status === 'running')
+      : isStuck && [...`'"\``].some((quote) => text.includes(quote + name + quote));
   const blocking = lost.find((step) => !isHidden(step));
   if (blocking !== undefined) return new StepsChangedError(blocking, first.step);
   return `undecided: runs the new ${first.step.kind} '${labelOf(first.step)}', whose result decides whether it reaches '${missing[0]!.name}'`;

@@ -63,7 +63,8 @@ type Received<Event extends EventObject, Type extends string> = string extends E
  * @typeParam Event The events that the function receives.
  * @typeParam Services What `provide` returns as `services`.
  */
-export interface Steps<Input = unknown, Event extends EventObject = AnyEventObject, Services = unknown> {
+// biome-ignore lint/suspicious/noExplicitAny: a helper that takes plain `Steps` must accept those of every function
+export interface Steps<Input = unknown, Event extends EventObject = any, Services = unknown> {
   readonly input: Input;
   readonly services: Services;
   /** A reference to this function. Its `id` is that of the top-level actor. */
