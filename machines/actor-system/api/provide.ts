@@ -1,4 +1,4 @@
-import type { AnyStateMachine, PromiseActorLogic } from 'xstate';
+import type { ActorLogic, AnyStateMachine, EventObject, PromiseActorLogic, Snapshot } from 'xstate';
 
 /** The second argument of a {@link Provide} function. */
 export interface ProvideContext {
@@ -16,16 +16,37 @@ export interface ProvideContext {
 /** The `actors`, `actions`, `guards` and `delays` of one machine, as for XState's `machine.provide`. */
 export type Implementations<Machine extends AnyStateMachine> = Parameters<Machine['provide']>[0];
 
-type Finished<Output> = { status: 'done'; output: Output } | { status: 'active' | 'error' | 'stopped' };
+// biome-ignore lint/suspicious/noExplicitAny: only `any` both accepts a fake and is accepted by `machine.provide`.
+type Unchecked = any;
+
+/** A fake infers its output from this type. From `Snapshot<Output>`, it would infer `Output | undefined`. */
+type Ended<Output> = { status: 'done'; output: Output } | { status: 'active' | 'error' | 'stopped' };
+
+type Finished<Output> =
+  | { status: 'done'; output: Output; error: Unchecked; input: Unchecked }
+  | { status: 'active' | 'error' | 'stopped'; output: undefined; error: Unchecked; input: Unchecked };
 
 /**
- * Logic that accepts `Input` and finishes with `Output`, and so can replace a promise. TypeScript reports a mismatch
- * with this type in a few lines. For XState's `ActorLogic`, it prints each signature on the way to the difference.
+ * Logic that accepts `Input` and has the snapshot `State`. TypeScript reports a mismatch with this type in a few
+ * lines. For XState's `ActorLogic`, it prints each signature on the way to the difference.
  */
-type LogicWith<Input, Output> = { getInitialSnapshot: (scope: never, input: Input) => Finished<Output> };
+interface LogicWith<Input, State> {
+  getInitialSnapshot: (scope: Unchecked, input: Input) => State;
+  transition: Unchecked;
+  getPersistedSnapshot: Unchecked;
+  restoreSnapshot?: Unchecked;
+  start?: Unchecked;
+  config?: Unchecked;
+}
 
-type Replacement<Logic> =
-  Logic extends PromiseActorLogic<infer Output, infer Input> ? LogicWith<Input, Output> : Logic;
+/** The conditions match `AnyActorLogic`, then promises, then the logic of `fromRequest` and `fromOutput`. */
+type Replacement<Logic> = Logic extends { getInitialSnapshot: (...args: never) => 'any' }
+  ? Logic
+  : Logic extends PromiseActorLogic<infer Output, infer Input>
+    ? LogicWith<Input, Finished<Output>>
+    : Logic extends ActorLogic<Snapshot<infer Output>, EventObject, infer Input>
+      ? LogicWith<Input, Snapshot<Output>> & LogicWith<Input, Ended<Output>>
+      : Logic;
 
 /** A machine without `setup` accepts any logic under any name. */
 type Replacements<Actors> = {

@@ -1,4 +1,11 @@
-import { type Implementations, type Provided, withRetry } from 'synod/actor';
+import {
+  fromOutput,
+  fromRequest,
+  type Implementations,
+  type Provided,
+  type Reply,
+  withRetry,
+} from 'synod/actor';
 import { type AnyActorLogic, createMachine, fromCallback, fromPromise, fromTransition, setup } from 'xstate';
 
 // Compile-time tests: each marked line must be a type error, and everything else must compile.
@@ -17,6 +24,9 @@ const order = setup({
     emitting: fromPromise<string, number, { type: 'token' }>(async () => ''),
     listen: fromCallback<{ type: 'ping'; id: number }, { url: string }>(() => {}),
     count: fromTransition((count) => count, { count: 0 }),
+    total: fromRequest<{ type: 'total'; tax: number } & Reply<number>>(),
+    untyped: fromRequest<number>(),
+    result: fromOutput<string>(),
     any: charge as AnyActorLogic,
   },
 }).createMachine({});
@@ -24,12 +34,20 @@ const plain = createMachine({});
 const ignoresInput = fromPromise(async () => ({ state: 'paid' as const }));
 declare const implementations: Implementations<typeof order>;
 
+declare const provided: NonNullable<Fakes['order']>;
+order.provide(provided);
+setup({ actors: { charge: provided.actors!.charge! } });
+
 type Fakes = Provided<{ order: typeof order; plain: typeof plain }>;
 
 export function fakes(): readonly unknown[] {
   const actors: NonNullable<NonNullable<Fakes['order']>['actors']>[] = [
     { charge, child, retried: charge, any: child },
     { any: charge },
+    { total: fromPromise(async ({ input }) => input.event.tax), untyped: fromPromise(async () => 1) },
+    { untyped: fromRequest<number>(), result: fromPromise(async ({ input }) => String(input.to)) },
+    // @ts-expect-error: the reply is a number.
+    { total: fromPromise(async () => '') },
     { charge: ignoresInput, retried: withRetry(ignoresInput) },
     { charge: fromPromise(async ({ input }) => ({ state: input.cents > 0 ? 'paid' : 'declined' })) },
     { charge: fromPromise(() => Promise.reject(new Error('down'))) },
