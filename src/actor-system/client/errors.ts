@@ -53,15 +53,29 @@ export interface DataIssue {
   readonly message: string;
 }
 
-/** The call was rejected because its input or event does not match the machine's `schemas`. It had no effect. */
+/** The call was rejected because its input or event does not match the machine's `schemas`. This call had no effect. */
 export class InvalidDataError extends SynodError {
   readonly #issues: readonly DataIssue[];
 
-  constructor(actor: string, what: 'event' | 'input', issues: readonly DataIssue[]) {
+  /** @param listed The types in `events`, if the type of the event is not among them. */
+  constructor(
+    actor: string,
+    what: 'event' | 'input',
+    issues: readonly DataIssue[],
+    listed?: readonly string[],
+  ) {
     const paths = new Set(issues.map(({ path }) => formatPath([what, ...path])));
+    const problem = listed
+      ? `the event's type is not listed in the schemas, which list ${listed.join(', ') || 'none'}`
+      : `the schemas reject ${[...paths].join(', ')}`;
+    // The caller checks the value before the actor's shard could recognize a repetition.
+    const earlier =
+      what === 'input'
+        ? 'An earlier call may have started the actor'
+        : 'If the call has an idempotency key, keep it: an earlier call with that key may have taken effect';
     super(
       'SYNOD_INVALID_DATA',
-      `${actor} did not receive the ${what}, because its schemas reject ${[...paths].join(', ')}. Correct the ${what}, or the schemas`,
+      `This call was not sent to ${actor}, because ${problem}. Correct the ${what}, or the schemas. ${earlier}`,
     );
     this.#issues = issues;
   }

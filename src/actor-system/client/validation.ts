@@ -1,5 +1,6 @@
 import { types } from 'node:util';
 import type { EventObject } from 'xstate';
+import { isPlainObject } from '../../../machines/actor-system/executor/module/config.ts';
 import {
   BadSchemasError,
   type MachineSchemas,
@@ -25,34 +26,38 @@ export function parse(
   what: 'event' | 'input',
   value: unknown,
 ): unknown {
-  const accepted = (result: StandardResult): unknown => {
+  const accepted = (result: StandardResult, listed?: string[]): unknown => {
     if (!result.issues) return result.value;
     throw new InvalidDataError(
       describeActor(key),
       what,
       Array.from(result.issues.slice(0, ISSUES.countMax), issueOf),
+      listed,
     );
   };
   if (what === 'input') return input ? accepted(validate(input, value, `schemas.${key[0]}.input`)) : value;
   if (events === undefined) return value;
   const { type } = value as EventObject;
   if (!Object.hasOwn(events, type))
-    return accepted({ issues: [{ path: ['type'], message: `is not listed in schemas.${key[0]}.events` }] });
+    return accepted(
+      { issues: [{ path: ['type'], message: `is not listed in schemas.${key[0]}.events` }] },
+      Object.keys(events),
+    );
   const name = `schemas.${key[0]}.events.${type}`;
   const parsed = accepted(validateEvent(events[type]!, value as EventObject, name));
-  if (typeof parsed !== 'object' || parsed === null)
-    throw new BadSchemasError(`${name} must return an object`);
-  return (parsed as EventObject).type === type ? parsed : { ...parsed, type };
+  if (!isPlainObject(parsed)) throw new BadSchemasError(`${name} must return a plain object`);
+  return parsed.type === type ? parsed : { ...parsed, type };
 }
 
 /** A strict schema may forbid `type`, and another may require it. Standard Schema cannot tell which, so try both. */
 function validateEvent(schema: StandardSchema, event: EventObject, name: string): StandardResult {
+  // Some libraries return the object that they are given, which could be an instance of a class.
+  const whole = validate(schema, { ...event }, name);
+  if (!whole.issues) return whole;
   const { type: _, ...fields } = event;
   const bare = validate(schema, fields, name);
-  if (!bare.issues) return bare;
-  const whole = validate(schema, event, name);
-  const needsType = bare.issues.some((issue) => issueOf(issue).path[0] === 'type');
-  return !whole.issues || needsType ? whole : bare;
+  const needsType = bare.issues?.some((issue) => issueOf(issue).path[0] === 'type');
+  return needsType ? whole : bare;
 }
 
 function validate(schema: StandardSchema, value: unknown, name: string): StandardResult {
@@ -64,9 +69,8 @@ function validate(schema: StandardSchema, value: unknown, name: string): Standar
   }
   if (!types.isPromise(result)) return result;
   result.catch(() => {});
-  // Zod also returns a promise if a refinement or a transform throws.
   throw new BadSchemasError(
-    `${name} has returned a promise, but must be synchronous. Remove its async checks, and let none of its callbacks throw`,
+    `${name} has returned a promise, but must be synchronous. Remove its async checks. Zod also returns a promise if a transform or a refinement throws, so make those report an issue instead`,
   );
 }
 

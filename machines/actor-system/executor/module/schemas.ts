@@ -64,16 +64,11 @@ export class BadSchemasError extends SynodError {
 
 export const SCHEMAS_RULE: Rule = {
   expected: '`{ input, events }`, with a Standard Schema for the input and for each type of event',
-  accepts(value) {
-    if (!isTable(value)) return false;
-    const { input, events = {}, ...others } = value;
-    const hasEvents = isTable(events) && Object.values(events).every(isSchema);
-    return hasEvents && (input === undefined || isSchema(input)) && Object.keys(others).length === 0;
-  },
+  accepts: (value) => faultsOf(value).length === 0,
 };
 
 /** A schema of ArkType is a function, and one of Valibot is a plain object. */
-function isSchema(value: unknown): boolean {
+function isSchema(value: unknown): value is StandardSchema {
   return typeof Object(value)['~standard']?.validate === 'function';
 }
 
@@ -81,21 +76,47 @@ function isTable(value: unknown): value is Readonly<Record<string, unknown>> {
   return (isPlainObject(value) || types.isModuleNamespaceObject(value)) && !isSchema(value);
 }
 
-/** Returns the entries of the `schemas` export that name a machine and have the right form. */
+/** Returns the paths of the parts of an entry that have the wrong form. The empty path is the whole entry. */
+function faultsOf(entry: unknown): string[] {
+  if (!isTable(entry)) return [''];
+  return Object.entries(entry).flatMap(([key, value]) => {
+    if (key === 'input' && (value === undefined || isSchema(value))) return [];
+    if (key === 'events' && value === undefined) return [];
+    if (key !== 'events' || !isTable(value)) return `.${key}`;
+    return Object.keys(value).flatMap((type) => (isSchema(value[type]) ? [] : `.events.${type}`));
+  });
+}
+
+/** Accepts a listed type of event whose schema has the wrong form, so that a mistake does not block the type. */
+const UNCHECKED: StandardSchema = { '~standard': { validate: (value) => ({ value }) } };
+
+/** Returns the valid parts of an entry. A faulty entry without any valid schema may be unrelated, and has none. */
+function validPartsOf(entry: unknown): MachineSchemas | undefined {
+  if (faultsOf(entry).length === 0) return entry as MachineSchemas;
+  const { input, events } = isTable(entry) ? entry : ({} as Record<string, unknown>);
+  const listed = isTable(events) ? Object.entries(events) : undefined;
+  if (!isSchema(input) && !listed?.some(([, schema]) => isSchema(schema))) return undefined;
+  const schemas = listed?.map(([type, schema]) => [type, isSchema(schema) ? schema : UNCHECKED]);
+  return { ...(isSchema(input) && { input }), ...(schemas && { events: Object.fromEntries(schemas) }) };
+}
+
+/** Returns the valid parts of the entries of the `schemas` export that name a machine. */
 export function schemasOf({ machines, schemas }: SchemaCode): SchemaTable {
-  const entries = Object.entries(isTable(schemas) ? schemas : {});
-  return new Map(
-    entries.filter(([name, value]) => machines.has(name) && SCHEMAS_RULE.accepts(value)),
-  ) as never;
+  const table = new Map<string, MachineSchemas>();
+  for (const [name, entry] of Object.entries(isTable(schemas) ? schemas : {})) {
+    const parts = machines.has(name) && validPartsOf(entry);
+    if (parts) table.set(name, parts);
+  }
+  return table;
 }
 
 /** Returns a warning if a part of the `schemas` export is ignored. It is no error, because the export may be unrelated. */
-export function checkSchemas(code: SchemaCode): BadSchemasError[] {
-  const { schemas } = code;
+export function checkSchemas({ machines, schemas }: SchemaCode): BadSchemasError[] {
   if (schemas === undefined || isMachine(schemas)) return [];
-  const used = schemasOf(code);
   const ignored = isTable(schemas)
-    ? Object.keys(schemas).flatMap((name) => (used.has(name) ? [] : `schemas.${name}`))
+    ? Object.entries(schemas).flatMap(([name, entry]) =>
+        (machines.has(name) ? faultsOf(entry) : ['']).map((path) => `schemas.${name}${path}`),
+      )
     : ['schemas'];
   if (ignored.length === 0) return [];
   const problem = `Synod ignores the export ${ignored[0]}${ignored.length > 1 ? ` and ${ignored.length - 1} more` : ''}`;

@@ -10,6 +10,7 @@ import { createTestSystem } from 'synod/testing';
 import * as v from 'valibot';
 import { type AnyActorRef, createActor, createMachine, sendTo, setup } from 'xstate';
 import { z } from 'zod';
+import { releaseOf } from '../../../../src/actor-system/backends/postgres/release.ts';
 import { moduleBeside } from '../../../files.ts';
 import { orders } from './application.ts';
 import * as machines from './machines.ts';
@@ -125,12 +126,76 @@ describe('schemas', () => {
       zod: z.object({}).transform(fail),
       valibot: v.pipe(v.object({}), v.transform(fail)),
       text: z.object({}).transform(String),
+      array: z.object({}).transform(() => []),
     };
     await using system = await createTestSystem({ machines: { order, schemas: { order: { events } } } });
     const actor = await system.start('order', START);
     for (const type of Object.keys(events))
       expect(await errorOf(actor.send({ type }))).to.include({ code: 'SYNOD_BAD_SCHEMAS' });
     expect((await errorOf(actor.send({ type: 'slow' }))).message).to.match(/events\.slow .* synchronous/);
+    expect((await errorOf(actor.send({ type: 'zod' }))).message).to.match(/Zod .* transform .* throws/);
+  });
+
+  it('do not replace a valid event with the fallback of a schema that requires `type`', async () => {
+    const pay = z.object({ type: z.literal('pay'), card }).catch({ type: 'pay', card: 'fallback' });
+    await using system = await createTestSystem({
+      machines: { order, schemas: { order: { events: { pay } } } },
+    });
+    expect(await (await system.start('order', START)).request(PAY)).to.equal('42');
+  });
+
+  it('name the listed types, but not the unlisted one', async () => {
+    await using system = await createTestSystem({ machines });
+    const { message } = await errorOf((await system.start('order', START)).send({ type: 'secret' }));
+    expect(message)
+      .to.match(/not listed .* pay, stamp, forward, slow/)
+      .and.not.include('secret');
+  });
+
+  it('say that an earlier call may have taken effect when they reject a repetition', async () => {
+    await using system = await createTestSystem({ machines: { order } });
+    const start = () => system.start('order', { id: 'o', input: {} });
+    const actor = await start();
+    const send = () => actor.send(BAD, { idempotencyKey: 'k' });
+    await send();
+    await system.deploy({ machines });
+    expect((await errorOf(send())).message).to.match(/^This call was not sent .* key may have taken effect/);
+    expect((await errorOf(start())).message).to.include('An earlier call may have started the actor');
+  });
+
+  const pay = z.object({ card });
+  for (const [fault, entry] of [
+    ['events.cancel', { events: { pay, cancel: undefined } }],
+    ['events.cancel', { events: { pay, cancel: true } }],
+    ['inputs', { inputs: pay, events: { pay, cancel: z.object({}) } }],
+    ['input', { input: {}, events: { pay, cancel: z.object({}) } }],
+  ] as const)
+    it(`stay in force beside a mistake in \`${fault}\`, which the warning names`, async () => {
+      const warnings: string[] = [];
+      await using system = await createTestSystem({
+        machines: { order, schemas: { order: entry } },
+        onWarning: ({ message }) => warnings.push(message),
+      });
+      const actor = await system.start('order', START);
+      expect(await pathsOf(actor.send(BAD))).to.deep.equal([['card']]);
+      await actor.send({ type: 'cancel' });
+      expect(warnings.join()).to.include(`ignores the export schemas.order.${fault}. `);
+    });
+
+  it('count in the id of a PostgreSQL release by their presence', () => {
+    const idOf = (entry?: object) =>
+      releaseOf({ machines: { order }, provide: undefined, schemas: new Map(entry && [['order', entry]]) })
+        .id;
+    const entries = [
+      undefined,
+      { input: pay },
+      { events: {} },
+      { events: { pay } },
+      { input: pay, events: { pay } },
+    ];
+    expect(new Set(entries.map(idOf)).size).to.equal(entries.length);
+    expect(idOf({ events: { a: pay, b: pay } })).to.equal(idOf({ events: { b: pay, a: pay } }));
+    expect(idOf({})).to.equal(idOf());
   });
 
   it('only warn of an unrelated export', async () => {
