@@ -42,7 +42,7 @@ export function fromSteps<
 >(
   run: (steps: Steps<Input, Event, Services>) => Output | PromiseLike<Output>,
   options?: FromStepsOptions,
-): StepsLogic<Input, Event, Output, Services> {
+): StepsLogic<Input, unknown extends Event ? AnyEventObject : Event, Output, Services> {
   checkOption(required(callback), run, 'run');
   checkOptions(OPTIONS, options);
   const { version } = options ?? {};
