@@ -26,10 +26,10 @@ const signUp = fromSteps(async (steps: Steps<{ email: string }, Event, Services>
   await request('untyped', actorOf('stock', '1'), { type: 'anything', value: 1 });
   // @ts-expect-error The amount is missing.
   await send('add', target, { type: 'add' });
-  const question = await receive('question', { type: 'ask' });
-  await reply('answer', question, 'yes');
+  const asked = await receive('request', { type: 'ask' });
+  await reply('reply', asked, 'yes');
   // @ts-expect-error The reply is a string.
-  await reply('answer', question, 1);
+  await reply('reply', asked, 1);
   return { isSent, total: code + count + added };
 });
 
@@ -49,7 +49,7 @@ const system = await createTestSystem({
 const actor = await system.start('signUp', { id: '1', input: { email: 'a' } });
 // @ts-expect-error The input is wrong.
 await system.start('signUp', { id: '2', input: { email: 1 } });
-export const answer: string = await actor.request({ type: 'ask' });
+export const replied: string = await actor.request({ type: 'ask' });
 export const total: number = (await actor.output()).total;
 await actor.waitFor((snapshot) => snapshot.matches('confirmation'));
 await system.count({ machine: 'signUp', matches: 'confirmation' });

@@ -6,15 +6,16 @@ import { actorOf, referenceOf } from '../addressing.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
 import { replyWithError } from '../responses.ts';
 import type { RetryProgress } from '../retry/with-retry.ts';
+import { type Difference, differenceOf } from './changes.ts';
 import { ADVANCE, isWait, labelOf, type StepsDefinition } from './definition.ts';
-import { TooManyStepsError, UnrepeatableStepError } from './errors.ts';
+import { TooManyStepsError } from './errors.ts';
 import { type Call, type Environment, Execution } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import { PLAIN_HOST } from './plain-host.ts';
-import { type Difference, differenceOf, judge } from './recovery.ts';
+import { recover } from './recovery.ts';
 import { BadStepError } from './scope.ts';
 import { DUE, type DueEvent, StepChildren } from './step-children.ts';
-import { keyOf, StepLog } from './step-log.ts';
+import { StepLog } from './step-log.ts';
 import type { Steps, StepsContext, StoredStep } from './types.ts';
 
 /** Each load runs through all steps, and each snapshot walks them. */
@@ -200,65 +201,26 @@ export class Run {
   }
 
   *#recover(): Generator<void, void> {
-    const log = this.#log;
     // After a failure that was not the function's, `retry({ skip: true })` has ended these children without a result.
     for (const [id, child] of Object.entries(this.#children.listed)) {
       const { status, hasResult } = child.getSnapshot();
       if (status === 'done' && !hasResult) this.#end(id, { status });
     }
-    yield* this.#execution.catchUp();
-    const { retry } = this.#host;
-    if (retry !== undefined && this.#execution.end?.status === 'error' && this.#undoFailure(retry.isSkipping))
-      yield* this.#restart();
-    if (log.size > 0) yield* this.#adapt();
-    this.#execution.inserted ??= new Set();
+    yield* recover(this.#execution, {
+      self: this.#scope.self,
+      host: this.#host,
+      environment: this.#environment,
+      log: this.#log,
+      restart: (inserted) => {
+        this.#execution = this.#newExecution(inserted);
+        return this.#execution;
+      },
+      refuse: (error) => {
+        this.#isOver = this.#host.refuse(error);
+        throw error;
+      },
+    });
     yield* this.#continue();
-  }
-
-  *#restart(inserted?: ReadonlySet<string>): Generator<void, void> {
-    this.#execution = this.#newExecution(inserted);
-    yield* this.#execution.catchUp();
-  }
-
-  /** Withdraws the results that have made the function throw. Returns false if there are none. */
-  #undoFailure(isSkipping: boolean): boolean {
-    const { failures, handled, last, end } = this.#execution;
-    const endedAt = this.#nowMs;
-    for (const step of failures)
-      this.#log.end(keyOf(step), {
-        status: isSkipping && step.kind !== 'receive' ? 'done' : 'aborted',
-        endedAt,
-      });
-    if (failures.length > 0) return true;
-    if (isSkipping && last?.kind === 'receive' && last.output !== undefined) {
-      this.#host.deadLetter(this.#scope.self, last.output as EventObject, 'threw');
-      this.#log.end(keyOf(last), { status: 'aborted', endedAt });
-      return true;
-    }
-    return handled !== undefined && this.#refuse(new UnrepeatableStepError(...handled, end!.error));
-  }
-
-  /** Compares the function with its stored steps, which other code may have written. */
-  *#adapt(): Generator<void, void> {
-    const log = this.#log;
-    const difference = differenceOf(this.#execution, log);
-    const { missing, added } = difference;
-    if (missing.length > 0) {
-      const verdict = yield* judge(difference, this.#environment, log);
-      if (typeof verdict === 'string') this.#host.noteChange(verdict, added.length > 0);
-      else this.#refuse(verdict);
-    } else {
-      for (const { step } of added) this.#host.noteChange(`runs the new ${step.kind} '${step.name}'`, false);
-    }
-    if (added.length > 0)
-      yield* this.#restart(new Set(missing.length > 0 ? added.map(({ key }) => key) : []));
-    for (const step of added.length > 0 ? differenceOf(this.#execution, log).missing : missing)
-      log.set(keyOf(step), { ...step, isDetached: true });
-  }
-
-  #refuse(error: SynodError): never {
-    this.#isOver = this.#host.refuse(error);
-    throw error;
   }
 
   *#continue(): Generator<void, void> {
@@ -326,7 +288,7 @@ export class Run {
       this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
     if (this.#fatal !== undefined) this.#fail(this.#fatal.error);
     if (end?.status === 'error') {
-      // Failing rolls the actor's step back, so a result is stored first. An event fails at once, as in a statechart.
+      // Failing rolls the actor's step back, so a result is stored first. An event fails immediately, as in a statechart.
       if (this.#children.has(FAILURE)) return;
       if (this.#cause !== 'result') this.#fail(end.error);
       this.#children.schedule(FAILURE, this.#nowMs);

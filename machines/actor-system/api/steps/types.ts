@@ -9,7 +9,7 @@ import type { RetryOptions } from '../retry/policy.ts';
 
 /** The option of every method of {@link Steps}. */
 export interface NameOptions {
-  /** Tells apart the steps of one name that run concurrently, such as one for each item of a list. */
+  /** Distinguishes the steps of one name that run concurrently, such as one for each item of a list. */
   readonly id?: string | number | undefined;
 }
 

@@ -5,7 +5,7 @@ import { fromSteps, type StepContext } from '../../../../machines/actor-system/i
 import { CrashRun } from '../../../../src/tools/testing/crash-run.ts';
 import type { TestSystem } from '../../../../src/tools/testing/index.ts';
 import { isLong } from '../../../long.ts';
-import { EVENT_TYPES, interpret, model, performerOf, pick, programOf, type Sight } from './programs.ts';
+import { EVENT_TYPES, interpret, model, type Observation, performerOf, pick, programOf } from './programs.ts';
 
 const FIRST_SEED = Number(process.env.SYNOD_SEED ?? 1);
 const SEEDS = Number(process.env.SYNOD_RUNS ?? (isLong ? 5000 : 250));
@@ -21,11 +21,11 @@ async function check(seed: number): Promise<{ executions: number; hasCrashed: bo
   const random = seededRandom(seed);
   const program = programOf(random);
   /** One trace for each time that the function has run from its start. */
-  const traces: Sight[][] = [];
-  const starts: (Sight & { key: string })[] = [];
+  const traces: Observation[][] = [];
+  const starts: (Observation & { key: string })[] = [];
   const repeated: string[] = [];
   let running: (() => void)[] = [];
-  const attempt = (call: Sight, { idempotencyKey: key }: StepContext) =>
+  const attempt = (call: Observation, { idempotencyKey: key }: StepContext) =>
     new Promise((resolve, reject) => {
       if (
         traces.flat().some(({ label, result }) => label === call.label && result && result.value !== 'lost')
@@ -58,7 +58,7 @@ async function check(seed: number): Promise<{ executions: number; hasCrashed: bo
     output: ({ context }) => context.output,
   });
   const sent: { type: string; number: number }[] = [];
-  let actual!: { output: unknown; labels: string[]; trace: Sight[] };
+  let actual!: { output: unknown; labels: string[]; trace: Observation[] };
 
   const test = async (system: TestSystem): Promise<void> => {
     const notes = await system.start('sink', { id: '1' });

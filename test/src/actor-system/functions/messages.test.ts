@@ -110,12 +110,12 @@ describe('`receive`', () => {
 describe('the messages of a durable function', () => {
   it('take effect exactly once, whenever it crashes', async () => {
     const run = fromSteps(async ({ start, send, request, output, receive, reply }) => {
-      const question = await receive('question', { type: 'ask' });
+      const asked = await receive('request', { type: 'ask' });
       const child = await start('open', 'counter', { id: 'c' });
       await send('add', child, { type: 'add' });
       const count = await request('add again', child, { type: 'add' });
       await send('close', child, { type: 'close' });
-      await reply('answer', question, [count, await output('total', child)]);
+      await reply('reply', asked, [count, await output('total', child)]);
     });
     await testCrashes({ machines: { run, counter } }, async (system) => {
       const actor = await system.start('run', { id: '1' });
@@ -125,7 +125,7 @@ describe('the messages of a durable function', () => {
 
   it('reject a request with an error', async () => {
     const { actor } = await started(async ({ receive, replyWithError }) => {
-      await replyWithError('refuse', await receive('question', { type: 'ask' }), new Error('sold out'));
+      await replyWithError('refuse', await receive('request', { type: 'ask' }), new Error('sold out'));
       await receive('end', { type: 'end' });
     });
     expect((await errorOf(actor.request({ type: 'ask' }))).message).to.contain('sold out');
@@ -158,7 +158,7 @@ describe('the messages of a durable function', () => {
   it('cannot be sent with the imported functions, which would repeat', async () => {
     const { actor, output } = await started(
       async ({ receive, actorOf, self }) => {
-        const event = await receive('question', { type: 'ask' });
+        const event = await receive('request', { type: 'ask' });
         return [
           () => reply(event, 1),
           () => startActor(self as never, 'counter', { id: 'c' }),

@@ -25,7 +25,7 @@ async function openWaiting(dataDir: string) {
 }
 
 describe('operating durable functions', () => {
-  it('checks a deploy without running a step, and says where a new step hides the answer', async () => {
+  it('checks a deploy without running a step, and says where a new step hides the replied', async () => {
     using workplace = new Workplace();
     const [data, config] = [join(workplace.path, 'data'), join(workplace.path, 'config.json')];
     await (await openWaiting(data)).close();

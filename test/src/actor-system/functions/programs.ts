@@ -52,7 +52,7 @@ export function programOf(random: Random, depth = 0): Program {
 }
 
 /** A call of the function, or a result that it has received. `state` depends on all earlier results and their order. */
-export interface Sight {
+export interface Observation {
   readonly label: string;
   readonly state: number;
   readonly result?: { readonly isError: boolean; readonly value: unknown };
@@ -61,12 +61,12 @@ export interface Sight {
 /** Performs a leaf of a program. */
 export type Perform = (
   leaf: Extract<Program, { name: string }>,
-  call: Sight,
+  call: Observation,
   signal?: AbortSignal,
 ) => Promise<unknown>;
 
 /** Runs a program as nested async helpers that share a variable, and appends what happens to `trace`. */
-export async function interpret(program: Program, perform: Perform, trace: Sight[]): Promise<unknown> {
+export async function interpret(program: Program, perform: Perform, trace: Observation[]): Promise<unknown> {
   let state = 1;
   const counts = new Map<string, number>();
   const run = async (part: Program, signal?: AbortSignal): Promise<unknown> => {
@@ -138,7 +138,7 @@ export async function interpret(program: Program, perform: Perform, trace: Sight
 /** Returns how a program uses the methods of a durable function. */
 export function performerOf(
   steps: Steps,
-  attempt: (call: Sight, context: never) => Promise<unknown>,
+  attempt: (call: Observation, context: never) => Promise<unknown>,
 ): Perform {
   return ({ kind, name, size }, call, signal) => {
     if (kind === 'sleep') return steps.sleep(name, size * 400, { signal });
@@ -157,10 +157,10 @@ export function performerOf(
 /** Runs a program without faults, with the results in the order of a trace. Returns its own trace and output. */
 export async function model(
   program: Program,
-  results: readonly Sight[],
-): Promise<{ trace: Sight[]; output: unknown }> {
+  results: readonly Observation[],
+): Promise<{ trace: Observation[]; output: unknown }> {
   const pending = new Map<string, { resolve(value: unknown): void; reject(error: unknown): void }>();
-  const trace: Sight[] = [];
+  const trace: Observation[] = [];
   let output: unknown;
   const perform: Perform = (_, { label }, signal) =>
     new Promise((resolve, reject) => {

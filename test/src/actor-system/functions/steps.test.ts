@@ -246,12 +246,12 @@ describe('the steps of a durable function', () => {
         try {
           return await step('call', call, { retryIf: () => false });
         } catch (error) {
-          await sleep('as told', (error as { waitMs: number }).waitMs);
+          await sleep('delay', (error as { waitMs: number }).waitMs);
         }
       }
     });
     await system.advance(1999);
-    expect([await value(), calls]).to.deep.equal(['as told', 2]);
+    expect([await value(), calls]).to.deep.equal(['delay', 2]);
     expect(await output()).to.equal(3);
   });
 

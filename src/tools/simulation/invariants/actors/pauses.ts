@@ -34,7 +34,7 @@ export interface Run {
 }
 
 /** What was observed of one actor between its start and its deletion. */
-export interface Life {
+export interface Incarnation {
   readonly id: string;
   readonly mayThrow: boolean;
   /** Indexed by id. */
@@ -54,19 +54,19 @@ export interface Life {
 }
 
 interface Observed {
-  readonly life: Life;
+  readonly incarnation: Incarnation;
   readonly history: Pick<History, 'mayHaveRestartedInvocationsBy'>;
   /** A process that has lost the actor may run its code until it notices, but can commit nothing. */
   readonly mayHaveStaleOwner: boolean;
 }
 
-const isPausedAt = ({ pauses }: Life, ms: number): boolean =>
+const isPausedAt = ({ pauses }: Incarnation, ms: number): boolean =>
   pauses.some(({ fromMs, untilMs }) => fromMs < ms && ms < untilMs);
 
 const eventsIn = (log: readonly ClerkStep[]): number[] => log.flatMap(({ id, isEnd }) => (isEnd ? [] : id));
 
 /** Returns the bounds of the time at which the input of a step became due. */
-function dueOf({ sent, runs, log }: Life, { id, isEnd, run }: ClerkStep): readonly [number, number] {
+function dueOf({ sent, runs, log }: Incarnation, { id, isEnd, run }: ClerkStep): readonly [number, number] {
   const { calledMs, acceptedMs, ms, endThrows } = sent[id]!;
   if (!isEnd) return [calledMs, acceptedMs];
   const dueMs = run === undefined ? log!.find((step) => step.id === id)!.atMs + ms : runs[run]!.endMs;
@@ -75,12 +75,12 @@ function dueOf({ sent, runs, log }: Life, { id, isEnd, run }: ClerkStep): readon
 
 const pausedActorsRunNothing: ActorInvariant<Observed> = {
   name: 'A paused actor runs nothing',
-  *violations({ life, mayHaveStaleOwner }) {
-    const { id, log = [], runs, stepsMs } = life;
+  *violations({ incarnation, mayHaveStaleOwner }) {
+    const { id, log = [], runs, stepsMs } = incarnation;
     for (const ms of mayHaveStaleOwner ? log.map(({ atMs }) => atMs) : stepsMs)
-      if (isPausedAt(life, ms)) yield `${id} took a step at ${ms} ms`;
+      if (isPausedAt(incarnation, ms)) yield `${id} took a step at ${ms} ms`;
     for (const [index, { startMs }] of runs.entries())
-      if (isPausedAt(life, startMs) && (!mayHaveStaleOwner || log.some(({ run }) => run === index)))
+      if (isPausedAt(incarnation, startMs) && (!mayHaveStaleOwner || log.some(({ run }) => run === index)))
         yield `${id} started a promise at ${startMs} ms`;
   },
 };
@@ -88,7 +88,7 @@ const pausedActorsRunNothing: ActorInvariant<Observed> = {
 /** A pause may overtake the events of an actor that waits for a restart. A bulk pause comes from another client. */
 const pausesKeepTheirPlace: ActorInvariant<Observed> = {
   name: 'A pause follows the earlier calls',
-  *violations({ life: { id, reads, mayThrow } }) {
+  *violations({ incarnation: { id, reads, mayThrow } }) {
     for (const { pause, atMs, log } of reads) {
       const next = (eventsIn(log).at(-1) ?? -1) + 1;
       const mayOvertake = mayThrow || pause.isBulk;
@@ -100,23 +100,25 @@ const pausesKeepTheirPlace: ActorInvariant<Observed> = {
 
 const heldInputsKeepTheirOrder: ActorInvariant<Observed> = {
   name: 'Held inputs are processed once and in order',
-  *violations({ life }) {
-    const { id, log, sent } = life;
+  *violations({ incarnation }) {
+    const { id, log, sent } = incarnation;
     if (log === undefined) return;
     const expected = sent.flatMap(({ id, type }) => (type === 'throw' ? [] : id));
     if (String(eventsIn(log)) !== String(expected)) yield `${id} has processed the events ${eventsIn(log)}`;
     for (const [index, step] of log.entries()) {
-      const [dueMs] = dueOf(life, step);
-      const overtaken = log.slice(index + 1).find((later) => dueOf(life, later)[1] + TRANSIT_MS < dueMs);
-      if (overtaken !== undefined && isPausedAt(life, dueMs))
-        yield `${id} has processed ${JSON.stringify(step)}, due at ${dueMs} ms, before ${JSON.stringify(overtaken)}, due at ${dueOf(life, overtaken)[1]} ms`;
+      const [dueMs] = dueOf(incarnation, step);
+      const overtaken = log
+        .slice(index + 1)
+        .find((later) => dueOf(incarnation, later)[1] + TRANSIT_MS < dueMs);
+      if (overtaken !== undefined && isPausedAt(incarnation, dueMs))
+        yield `${id} has processed ${JSON.stringify(step)}, due at ${dueMs} ms, before ${JSON.stringify(overtaken)}, due at ${dueOf(incarnation, overtaken)[1]} ms`;
     }
   },
 };
 
 const pausesRepeatNoPromise: ActorInvariant<Observed> = {
   name: 'A pause repeats no promise',
-  *violations({ life: { id, runs, sent, mayThrow }, history }) {
+  *violations({ incarnation: { id, runs, sent, mayThrow }, history }) {
     for (const [index, run] of runs.entries()) {
       const again = runs.slice(index + 1).find(({ id, attempt }) => id === run.id && attempt === run.attempt);
       if (again === undefined || sent[run.id]!.endThrows) continue;
@@ -134,10 +136,10 @@ export const PAUSE_INVARIANTS: readonly ActorInvariant<Observed>[] = [
 ];
 
 /** A lost wake-up, a lost result, or a permit that a paused actor keeps, leaves a job unfinished. */
-export const resumedActorsFinish: ActorInvariant<readonly Life[]> = {
+export const resumedActorsFinish: ActorInvariant<readonly Incarnation[]> = {
   name: 'A resumed actor finishes its work',
-  *violations(lives) {
-    for (const { id, sent, idleAfter } of lives)
+  *violations(incarnations) {
+    for (const { id, sent, idleAfter } of incarnations)
       if (idleAfter < sent.length - 1)
         yield `${id} has not been idle since event ${idleAfter} of ${sent.length}`;
   },
@@ -152,15 +154,20 @@ export const pausesAreListed: ActorInvariant<{ id: string; isPaused: boolean; fo
 };
 
 /** Counts the situations that the invariants are about. */
-export function countPauses(lives: readonly Life[]): Record<string, number> {
-  const count = <Item>(itemsOf: (life: Life) => readonly Item[], test: (item: Item, life: Life) => unknown) =>
-    lives.flatMap((life) => itemsOf(life).filter((item) => test(item, life))).length;
+export function countPauses(incarnations: readonly Incarnation[]): Record<string, number> {
+  const count = <Item>(
+    itemsOf: (incarnation: Incarnation) => readonly Item[],
+    test: (item: Item, incarnation: Incarnation) => unknown,
+  ) =>
+    incarnations.flatMap((incarnation) => itemsOf(incarnation).filter((item) => test(item, incarnation)))
+      .length;
   const held = (test: (step: ClerkStep, sent: Sent) => unknown) =>
     count(
       ({ log = [] }) => log,
-      (step, life) => isPausedAt(life, dueOf(life, step)[0]) && test(step, life.sent[step.id]!),
+      (step, incarnation) =>
+        isPausedAt(incarnation, dueOf(incarnation, step)[0]) && test(step, incarnation.sent[step.id]!),
     );
-  const pauses = lives.flatMap(({ pauses }) => pauses);
+  const pauses = incarnations.flatMap(({ pauses }) => pauses);
   return {
     heldEvents: held(({ isEnd }) => !isEnd),
     heldDelays: held(({ isEnd }, { type }) => isEnd && type === 'delay'),
@@ -168,10 +175,10 @@ export function countPauses(lives: readonly Life[]): Record<string, number> {
     heldAttempts: held(({ isEnd }, { type }) => isEnd && type === 'attempt'),
     heldFailures: count(
       ({ sent }) => sent,
-      ({ type, calledMs }, life) => type === 'throw' && isPausedAt(life, calledMs),
+      ({ type, calledMs }, incarnation) => type === 'throw' && isPausedAt(incarnation, calledMs),
     ),
-    pausedReads: lives.flatMap(({ reads }) => reads).length,
-    pausedDeletions: lives.filter(({ isDeleted, pause }) => isDeleted && pause).length,
+    pausedReads: incarnations.flatMap(({ reads }) => reads).length,
+    pausedDeletions: incarnations.filter(({ isDeleted, pause }) => isDeleted && pause).length,
     bulkPauses: pauses.filter(({ isBulk }) => isBulk).length,
     earlyResumptions: pauses.filter(({ fromMs, untilMs }) => untilMs < fromMs).length,
   };

@@ -18,7 +18,7 @@ export interface ClerkStep {
 export interface ClerkInput {
   readonly run: string;
   /** Differs between the actors that have had one id. */
-  readonly life: number;
+  readonly incarnation: number;
 }
 
 export interface ClerkContext extends ClerkInput {
@@ -29,5 +29,5 @@ export interface ClerkContext extends ClerkInput {
 export interface ClerkEnvironment {
   /** Receives the context after each step, including those that a crash undoes. Throws if the step is to fail. */
   noteStep(context: ClerkContext): void;
-  work(life: number, chore: Chore, attempt: number, signal: AbortSignal): Promise<number>;
+  work(incarnation: number, chore: Chore, attempt: number, signal: AbortSignal): Promise<number>;
 }

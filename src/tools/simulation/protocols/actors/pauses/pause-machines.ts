@@ -18,8 +18,8 @@ function step(context: ClerkContext, id: number, jobs: ClerkContext['jobs'], end
 }
 
 const work = (job: Job) =>
-  fromPromise<number, ClerkContext>(({ input: { run, life, jobs }, self, signal }) =>
-    environmentsOf(run).clerks().work(life, jobs[job]!, attemptOf(self), signal),
+  fromPromise<number, ClerkContext>(({ input: { run, incarnation, jobs }, self, signal }) =>
+    environmentsOf(run).clerks().work(incarnation, jobs[job]!, attemptOf(self), signal),
   );
 
 function regionOf(job: Job) {

@@ -4,7 +4,7 @@ import type { Actors } from '../../../../../actor-system/references/actors.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   countPauses,
-  type Life,
+  type Incarnation,
   PAUSE_INVARIANTS,
   pausesAreListed,
   type Run,
@@ -33,10 +33,10 @@ const CALLS = ['send', 'send', 'send', 'send', 'ask', 'pause', 'pause', 'resume'
 
 /** Pauses and resumes actors that have events, delays and promises. One process makes all calls to an actor. */
 export class PauseWorkload extends OptionalWorkload<PauseClient> implements ClerkEnvironment {
-  readonly #lives: Life[] = [];
+  readonly #incarnations: Incarnation[] = [];
 
   get counts(): Readonly<Record<string, number>> {
-    return countPauses(this.#lives);
+    return countPauses(this.#incarnations);
   }
 
   async run(processes: readonly ActorClient[]): Promise<void> {
@@ -46,33 +46,39 @@ export class PauseWorkload extends OptionalWorkload<PauseClient> implements Cler
 
   /** The first clerk stays paused until the second check, which follows the restart of all nodes. */
   async check(patienceMs: number): Promise<void> {
-    const living = this.#lives.filter(({ isDeleted }) => !isDeleted);
-    for (const life of living) await this.#checkListing(life);
-    if (patienceMs === 0) for (const life of living) await this.#resume(this.client, life);
+    const living = this.#incarnations.filter(({ isDeleted }) => !isDeleted);
+    for (const incarnation of living) await this.#checkListing(incarnation);
+    if (patienceMs === 0) for (const incarnation of living) await this.#resume(this.client, incarnation);
     const resumed = living.filter(({ pause }) => pause === undefined);
     // A read loads the actor, which would hide a lost wake-up.
     await this.eventually(PATIENCE_MS, async () => assertInvariants([resumedActorsFinish], resumed));
-    for (const life of resumed)
-      life.log = (await this.client.get('clerk', life.id).getSnapshot(NO_TIMEOUT)).context.log;
+    for (const incarnation of resumed)
+      incarnation.log = (await this.client.get('clerk', incarnation.id).getSnapshot(NO_TIMEOUT)).context.log;
     const { history, settings, failovers } = this.world;
     const mayHaveStaleOwner = settings.mode === 'postgres' || settings.partitioned || failovers > 0;
-    for (const life of this.#lives) assertInvariants(PAUSE_INVARIANTS, { life, history, mayHaveStaleOwner });
+    for (const incarnation of this.#incarnations)
+      assertInvariants(PAUSE_INVARIANTS, { incarnation, history, mayHaveStaleOwner });
   }
 
-  noteStep({ life: index, log, jobs }: ClerkContext): void {
-    const life = this.#lives[index]!;
+  noteStep({ incarnation: index, log, jobs }: ClerkContext): void {
+    const incarnation = this.#incarnations[index]!;
     const { id, isEnd } = log.at(-1)!;
-    const sent = life.sent[id]!;
-    life.stepsMs.push(this.clock.now());
+    const sent = incarnation.sent[id]!;
+    incarnation.stepsMs.push(this.clock.now());
     if (sent.type === 'throw' || (isEnd && sent.endThrows && sent.failures++ === 0))
       throw new Error(`planned failure of ${id}`);
     if (Object.values(jobs).every((job) => job === undefined))
-      life.idleAfter = Math.max(life.idleAfter, log.findLast(({ isEnd }) => !isEnd)!.id);
+      incarnation.idleAfter = Math.max(incarnation.idleAfter, log.findLast(({ isEnd }) => !isEnd)!.id);
   }
 
-  async work(life: number, { type, id, ms }: Chore, attempt: number, signal: AbortSignal): Promise<number> {
+  async work(
+    incarnation: number,
+    { type, id, ms }: Chore,
+    attempt: number,
+    signal: AbortSignal,
+  ): Promise<number> {
     const run: Run = { id, attempt, startMs: this.clock.now(), endMs: NEVER, faults: this.#faults };
-    const index = this.#lives[life]!.runs.push(run) - 1;
+    const index = this.#incarnations[incarnation]!.runs.push(run) - 1;
     await pause(this.clock, type === 'attempt' ? ms / 3 : ms);
     if (!signal.aborted) run.endMs = this.clock.now();
     if (type === 'attempt' && attempt <= ms % 3) throw new Error('unavailable');
@@ -91,35 +97,44 @@ export class PauseWorkload extends OptionalWorkload<PauseClient> implements Cler
       calls.push(world.violations.watch(call.then(() => {})));
       return call;
     };
-    let life = await this.#start(client, actor.id);
+    let incarnation = await this.#start(client, actor.id);
     for (let left = CALLS_MAX; left > 0 && !this.isStopped; left--) {
       const kind = random.next() < 0.03 ? 'delete' : pick(random, CALLS);
       if (kind === 'delete') {
-        life.isDeleted = true;
+        incarnation.isDeleted = true;
         const deleted = track(actor.delete(NO_TIMEOUT));
         if (random.next() < 0.5) await deleted;
-        life = await this.#start(client, actor.id);
+        incarnation = await this.#start(client, actor.id);
       } else if (kind === 'ask') {
-        const asked = this.#send(client, life, 'ask').catch(ignoring('SYNOD_ACTOR_ENDED', 'SYNOD_CLOSED'));
+        const asked = this.#send(client, incarnation, 'ask').catch(
+          ignoring('SYNOD_ACTOR_ENDED', 'SYNOD_CLOSED'),
+        );
         void world.violations.watch(asked);
       } else if (kind === 'list') {
         await Promise.all(calls);
-        if (random.next() < 0.5) await this.#checkListing(life);
-        else await (life.pause ? this.#resume(client, life, true) : this.#pause(client, life, true));
-      } else if (kind === 'send') track(this.#send(client, life, kind));
-      else if (kind === 'read') track(this.#read(client, life));
-      else track(kind === 'pause' ? this.#pause(client, life) : this.#resume(client, life));
+        if (random.next() < 0.5) await this.#checkListing(incarnation);
+        else
+          await (incarnation.pause
+            ? this.#resume(client, incarnation, true)
+            : this.#pause(client, incarnation, true));
+      } else if (kind === 'send') track(this.#send(client, incarnation, kind));
+      else if (kind === 'read') track(this.#read(client, incarnation));
+      else track(kind === 'pause' ? this.#pause(client, incarnation) : this.#resume(client, incarnation));
       if (random.next() < 0.5) continue;
       if (random.next() < 0.5) await Promise.all(calls);
       await pause(clock, random.integer(0, world.settings.partitioned ? 500 : 150));
     }
-    await Promise.all([...calls, this.#pause(client, life), this.#send(client, life, 'send', 'delay')]);
-    if (index > 0) await this.#resume(client, life);
+    await Promise.all([
+      ...calls,
+      this.#pause(client, incarnation),
+      this.#send(client, incarnation, 'send', 'delay'),
+    ]);
+    if (index > 0) await this.#resume(client, incarnation);
   }
 
-  async #start(client: PauseClient, id: string): Promise<Life> {
+  async #start(client: PauseClient, id: string): Promise<Incarnation> {
     const mayThrow = this.random.next() < 0.4;
-    const life: Life = {
+    const incarnation: Incarnation = {
       id,
       mayThrow,
       sent: [],
@@ -129,55 +144,64 @@ export class PauseWorkload extends OptionalWorkload<PauseClient> implements Cler
       stepsMs: [],
       idleAfter: -1,
     };
-    const input = { run: this.runName, life: this.#lives.push(life) - 1 };
+    const input = { run: this.runName, incarnation: this.#incarnations.push(incarnation) - 1 };
     await client.start('clerk', { id, input, ...NO_TIMEOUT });
-    return life;
+    return incarnation;
   }
 
-  async #send(client: PauseClient, life: Life, kind: 'send' | 'ask', given?: Chore['type']): Promise<void> {
+  async #send(
+    client: PauseClient,
+    incarnation: Incarnation,
+    kind: 'send' | 'ask',
+    given?: Chore['type'],
+  ): Promise<void> {
     const { random, clock } = this;
-    const throws = life.sent.filter(({ type, endThrows }) => type === 'throw' || endThrows).length;
-    const isFaulty = life.mayThrow && throws < THROWS_MAX && random.next() < 0.2;
+    const throws = incarnation.sent.filter(({ type, endThrows }) => type === 'throw' || endThrows).length;
+    const isFaulty = incarnation.mayThrow && throws < THROWS_MAX && random.next() < 0.2;
     const type =
       given ?? (isFaulty && kind === 'send' && random.next() < 0.5 ? 'throw' : pick(random, TYPES));
-    const chore = { type, id: life.sent.length, ms: random.integer(0, JOB_MS_MAX) } as const;
+    const chore = { type, id: incarnation.sent.length, ms: random.integer(0, JOB_MS_MAX) } as const;
     const sent = { ...chore, endThrows: isFaulty, failures: 0, calledMs: clock.now(), acceptedMs: NEVER };
-    life.sent.push(sent);
-    await client.get('clerk', life.id)[kind](chore, NO_TIMEOUT);
+    incarnation.sent.push(sent);
+    await client.get('clerk', incarnation.id)[kind](chore, NO_TIMEOUT);
     sent.acceptedMs = clock.now();
     // The event is durable, and so are the results that reached the only copy of the shard before it.
-    if (this.world.settings.mode === 'durable' && life.pause && life.pause.fromMs < sent.calledMs)
-      for (const run of life.runs)
+    if (
+      this.world.settings.mode === 'durable' &&
+      incarnation.pause &&
+      incarnation.pause.fromMs < sent.calledMs
+    )
+      for (const run of incarnation.runs)
         run.isStored ||= run.faults === this.#faults && run.endMs + TRANSIT_MS < sent.calledMs;
   }
 
-  async #pause(client: PauseClient, life: Life, isBulk = false): Promise<void> {
-    if (life.pause === undefined) {
-      life.pause = { firstHeld: life.sent.length, fromMs: NEVER, untilMs: NEVER, isBulk };
-      life.pauses.push(life.pause);
+  async #pause(client: PauseClient, incarnation: Incarnation, isBulk = false): Promise<void> {
+    if (incarnation.pause === undefined) {
+      incarnation.pause = { firstHeld: incarnation.sent.length, fromMs: NEVER, untilMs: NEVER, isBulk };
+      incarnation.pauses.push(incarnation.pause);
     }
-    const period = life.pause;
-    if (isBulk) await this.client.pause({ machine: 'clerk', idPrefix: life.id }, NO_TIMEOUT);
-    else await client.get('clerk', life.id).pause(NO_TIMEOUT);
+    const period = incarnation.pause;
+    if (isBulk) await this.client.pause({ machine: 'clerk', idPrefix: incarnation.id }, NO_TIMEOUT);
+    else await client.get('clerk', incarnation.id).pause(NO_TIMEOUT);
     period.fromMs = Math.min(period.fromMs, this.clock.now());
   }
 
-  async #resume(client: PauseClient, life: Life, isBulk = false): Promise<void> {
-    if (life.pause !== undefined) life.pause.untilMs = this.clock.now();
-    life.pause = undefined;
-    if (isBulk) await this.client.resume({ machine: 'clerk', idPrefix: life.id }, NO_TIMEOUT);
-    else await client.get('clerk', life.id).resume(NO_TIMEOUT);
+  async #resume(client: PauseClient, incarnation: Incarnation, isBulk = false): Promise<void> {
+    if (incarnation.pause !== undefined) incarnation.pause.untilMs = this.clock.now();
+    incarnation.pause = undefined;
+    if (isBulk) await this.client.resume({ machine: 'clerk', idPrefix: incarnation.id }, NO_TIMEOUT);
+    else await client.get('clerk', incarnation.id).resume(NO_TIMEOUT);
   }
 
-  async #read(client: PauseClient, life: Life): Promise<void> {
-    const { pause } = life;
-    const actor = client.get('clerk', life.id);
+  async #read(client: PauseClient, incarnation: Incarnation): Promise<void> {
+    const { pause } = incarnation;
+    const actor = client.get('clerk', incarnation.id);
     const snapshot = await actor.getSnapshot(NO_TIMEOUT).catch(ignoring('SYNOD_NO_SUCH_ACTOR'));
-    if (pause !== undefined && !life.isDeleted)
-      life.reads.push({ pause, atMs: this.clock.now(), log: snapshot!.context.log });
+    if (pause !== undefined && !incarnation.isDeleted)
+      incarnation.reads.push({ pause, atMs: this.clock.now(), log: snapshot!.context.log });
   }
 
-  async #checkListing({ id, pause }: Life): Promise<void> {
+  async #checkListing({ id, pause }: Incarnation): Promise<void> {
     const { client } = this;
     const described = await client.get('clerk', id).describe(NO_TIMEOUT);
     const listed = await collect(client.list({ machine: 'clerk', idPrefix: id, isPaused: true }, NO_TIMEOUT));
