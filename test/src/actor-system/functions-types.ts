@@ -38,7 +38,9 @@ export const provide: Provide<typeof machines> = () => ({ signUp: { services: { 
 // @ts-expect-error The service has another result.
 export const wrong: Provide<typeof machines> = () => ({ signUp: { services: { mail: async () => 1 } } });
 
-export const parent = setup({ actors: { signUp } }).createMachine({
+export const parent = setup({
+  actors: { signUp, deaf: fromSteps((_: Steps<void, never>) => 1) },
+}).createMachine({
   invoke: { src: 'signUp', input: { email: 'a' }, onDone: { guard: ({ event }) => event.output.isSent } },
 });
 

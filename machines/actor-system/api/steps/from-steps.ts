@@ -17,6 +17,13 @@ import type { FromStepsOptions, Steps, StepsContext, StepsImplementations, Steps
 
 const OPTIONS = optionsOf<FromStepsOptions>({ version: text });
 
+/** XState accepts no logic whose event is `never`. */
+type Accepted<Event> = unknown extends Event
+  ? AnyEventObject
+  : [Event] extends [never]
+    ? { type: never }
+    : Event;
+
 /**
  * Creates actor logic from an async function whose progress is stored. Export it from the machines module, or invoke it
  * from a state. `snapshot.value` is the name of its oldest unfinished step, and its result is the actor's output.
@@ -42,7 +49,7 @@ export function fromSteps<
 >(
   run: (steps: Steps<Input, Event, Services>) => Output | PromiseLike<Output>,
   options?: FromStepsOptions,
-): StepsLogic<Input, unknown extends Event ? AnyEventObject : Event, Output, Services> {
+): StepsLogic<Input, Accepted<Event>, Output, Services> {
   checkOption(required(callback), run, 'run');
   checkOptions(OPTIONS, options);
   const { version } = options ?? {};
