@@ -49,7 +49,7 @@ export function parse(
   return parsed.type === type ? parsed : { ...parsed, type };
 }
 
-/** A strict schema may forbid `type`, and another may require it. Standard Schema cannot tell which, so try both. */
+/** A strict schema may forbid `type`, and another may require it. Standard Schema does not expose which, so try both. */
 function validateEvent(schema: StandardSchema, event: EventObject, name: string): StandardResult {
   // Some libraries return the object that they are given, which could be an instance of a class.
   const whole = validate(schema, { ...event }, name);

@@ -19,14 +19,19 @@ export interface Difference {
   readonly thrown: { readonly error?: unknown } | undefined;
 }
 
-export function differenceOf({ seen, waiting, end }: Execution, log: StepLog): Difference {
+export function differenceOf(execution: Execution, log: StepLog): Difference {
+  const { seen, end } = execution;
   return {
     missing: log.steps.filter(
       (step) => !step.isDetached && step.status !== 'aborted' && !seen.has(keyOf(step)),
     ),
-    added: [...waiting.values()].filter(({ key }) => log.get(key) === undefined),
+    added: addedBy(execution, log),
     thrown: end?.status === 'error' ? end : undefined,
   };
+}
+
+function addedBy({ waiting }: Execution, log: StepLog): Call[] {
+  return [...waiting.values()].filter(({ key }) => log.get(key) === undefined);
 }
 
 /**
@@ -82,7 +87,7 @@ function* probe(
   let meetsWait = false;
   yield* execution.catchUp();
   for (let left = PROBED_STEPS_MAX; left > 0 && execution.end === undefined; left--) {
-    const added = [...execution.waiting.values()].filter(({ key }) => log.get(key) === undefined);
+    const added = addedBy(execution, log);
     if (added.length === 0) break;
     meetsWait ||= added.some(({ step }) => isWait(step.kind));
     for (const call of added) call.settle({ status: 'done', output });

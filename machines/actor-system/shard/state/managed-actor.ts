@@ -43,7 +43,7 @@ export class ManagedActor {
   events = 0;
   stops = 0;
   controls = 0;
-  /** Whether the current activation was told to start no attempts, and whether it has responded. */
+  /** Whether the current activation was instructed to start no attempts, and whether it has responded. */
   executorPause: 'requested' | 'confirmed' | undefined;
   /** The sequence number of the last entry that changed the record. */
   processed = 0;
