@@ -101,7 +101,7 @@ export type {
 export { type MachineActors, type OpenActorsOptions, openActors } from './actor-system/open-actors.ts';
 export { IndexNotReadyError } from './actor-system/operating/searches.ts';
 export type * from './actor-system/operating/types.ts';
-export type { ActorReference } from './actor-system/references/actor-reference.ts';
+export type { ActorReference, DeleteOptions } from './actor-system/references/actor-reference.ts';
 export type { EventsOptions, StreamedEvent, StreamedFrom } from './actor-system/references/event-types.ts';
 export { fromReference } from './actor-system/references/from-reference.ts';
 export type { ActorSystem } from './actor-system/system/actor-system.ts';

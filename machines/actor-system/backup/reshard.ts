@@ -5,12 +5,11 @@ import { actorKeyIn, readDueKey } from '../data/actor-record.ts';
 import type { StoredRecord } from '../data/backup-pages.ts';
 import { KEPT_TABLES } from '../data/backup-tables.ts';
 import { readOffsetFloor } from '../data/event-log.ts';
-import { KEY_RECORD, keyWrites } from '../data/key-record.ts';
+import { KEY_RECORD, keyWrites, placementOf } from '../data/key-record.ts';
 import { fitsJournal, put, readTable, readValue, TABLES } from '../data/records.ts';
 import { entryWrite, readEntry } from '../data/stored-entry.ts';
 import { type ActorKey, keyOf } from '../messages/addresses.ts';
-import type { Notice } from '../messages/dead-letters.ts';
-import { NOTICE } from '../messages/dead-letters.ts';
+import { actorOfNotice, isDeadLetter, NOTICE, type Notice } from '../messages/dead-letters.ts';
 import { OPERATION } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { SUMMARY } from '../messages/summary.ts';
@@ -73,7 +72,8 @@ export class Reshard {
         this.#addEntry(value);
       } else if (treatment === 'key') {
         const record = readValue(value, KEY_RECORD)!;
-        this.#targetOf(keyOf(record)).writes.push(...keyWrites(String(key[1]), record));
+        const { writes } = this.#targets[placementOf(record) % this.#targets.length]!;
+        writes.push(...keyWrites(String(key[1]), record));
       } else {
         const actor = treatment === 'due' ? readDueKey(key).key : actorKeyIn(key);
         if (!this.#fits(actor)) continue;
@@ -142,12 +142,10 @@ export class Reshard {
       const lastReported = readValue<number>(source.get([TABLES.reported])) ?? 0;
       for (const [number, notice] of readTable(source, [TABLES.notice], NOTICE))
         if (Number(number) > lastReported) unreported.push(notice);
-        else if (notice.kind === 'deadLetter') reported.push(notice);
+        else if (isDeadLetter(notice)) reported.push(notice);
     }
     const append = (notice: Notice): void => {
-      const { writes, last } = this.#targetOf(
-        notice.kind === 'deadLetter' ? keyOf(notice.operation) : notice.actor,
-      );
+      const { writes, last } = this.#targetOf(actorOfNotice(notice));
       writes.push(put([TABLES.notice, ++last.notice], notice, NOTICE));
     };
     // A shard that has too many notices drops the first ones, which should be the oldest.

@@ -1,6 +1,8 @@
 import type { JournalKey, JournalWrite } from '../../../actors/storage/journal.ts';
+import { keyOf } from '../messages/addresses.ts';
 import { REPLY, type Reply } from '../messages/client-messages.ts';
 import { type Format, PLAIN, tupleOf } from '../messages/format.ts';
+import { placeAmong } from '../messages/placement.ts';
 import type { EventOperation } from '../operations/event/definition.ts';
 import type { KeyedOperation, Milestone } from '../operations/keyed/definition.ts';
 import { digestOf, hashOf } from './event-digest.ts';
@@ -14,6 +16,8 @@ export interface KeyRecord extends Pick<KeyedOperation, 'machine' | 'id' | 'dige
   readonly sinceMs: number;
   /** The outcome that the call has waited for, once it is known. */
   readonly reply?: Reply | undefined;
+  /** Set only if the actor was erased. It replaces the machine and the id. See {@link placementOf}. */
+  readonly placement?: number | undefined;
 }
 
 export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
@@ -24,7 +28,20 @@ export const KEY_RECORD: Format<KeyRecord> = tupleOf<KeyRecord>({
   acceptedMs: PLAIN,
   sinceMs: PLAIN,
   reply: REPLY,
+  placement: PLAIN,
 });
+
+/** Returns the number whose remainder selects the shard of a key, however many shards there are. */
+export function placementOf(record: KeyRecord): number {
+  return record.placement ?? placeAmong(keyOf(record), 2 ** 32);
+}
+
+/** Returns a record that only keeps its key from being used again. */
+export function erasedKey(record: KeyRecord): KeyRecord {
+  const { acceptedMs, sinceMs } = record;
+  const placement = placementOf(record);
+  return { machine: '', id: '', digest: '', awaits: 'acceptance', acceptedMs, sinceMs, placement };
+}
 
 /**
  * Returns the operation that delivers an event at most once for an idempotency key.

@@ -4,6 +4,8 @@ import { type Format, PLAIN, tupleOf } from './format.ts';
 /** Identifies an actor by the name of its machine and its id. */
 export type ActorKey = readonly [machine: string, id: string];
 
+export type ActorPredicate = (actor: ActorKey) => boolean;
+
 /**
  * Identifies a version of an actor's state by its incarnation and the number of steps since it was started.
  */

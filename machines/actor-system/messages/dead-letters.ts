@@ -1,6 +1,7 @@
+import { pack } from '../../../actors/encoding/codec.ts';
 import type { EndOperation, EventOperation } from '../operations/event/definition.ts';
 import type { InputOperation } from '../operations/input/definition.ts';
-import type { ActorKey } from './addresses.ts';
+import { type ActorKey, keyOf } from './addresses.ts';
 import { type Format, PLAIN, variantsOf } from './format.ts';
 import { operationFormat } from './operations.ts';
 
@@ -56,3 +57,18 @@ export const NOTICE: Format<Notice> = variantsOf<Notice>({
   deadLetter: { operation: operationFormat(), reason: PLAIN, atMs: PLAIN, run: PLAIN },
   failed: { actor: PLAIN, error: PLAIN, restarts: PLAIN, run: PLAIN },
 });
+
+/** Takes the place of an erased notice, because the numbers of a log have no gaps. An earlier release reports it. */
+export const ERASED_NOTICE: DeadLetterNotice = {
+  kind: 'deadLetter',
+  operation: { kind: 'post', machine: '', id: '', data: pack({ type: 'synod.erased' }), path: [] },
+  reason: 'stopped',
+};
+
+export function isDeadLetter(notice: Notice): notice is DeadLetterNotice {
+  return notice.kind === 'deadLetter' && !(notice.reason === 'stopped' && notice.operation.machine === '');
+}
+
+export function actorOfNotice(notice: Notice): ActorKey {
+  return notice.kind === 'deadLetter' ? keyOf(notice.operation) : notice.actor;
+}

@@ -6,6 +6,7 @@ export const FEATURES = {
   /** The records of data format 8: patches, attributes, and the outcomes of idempotency keys. */
   format8: 8,
   pause: 9,
+  erase: 10,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -1,5 +1,6 @@
 import { disguised, undisguised } from '../legacy/disguise.ts';
 import type { Addressed, Definition, Role } from '../operations/definition.ts';
+import { ERASE } from '../operations/erase/definition.ts';
 import { END, type EndOperation, EVENT, type EventOperation } from '../operations/event/definition.ts';
 import { FROM_CHILD, type InputOperation, TIMER } from '../operations/input/definition.ts';
 import { KEYED } from '../operations/keyed/definition.ts';
@@ -36,6 +37,7 @@ export const DEFINITIONS = {
   pause: PAUSE,
   resume: PAUSE,
   stop: STOP,
+  erase: ERASE,
   unknown: UNKNOWN,
 } as const;
 

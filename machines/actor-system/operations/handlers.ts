@@ -1,4 +1,5 @@
 import type { Kind } from '../messages/operations.ts';
+import { erase } from './erase/handler.ts';
 import { event } from './event/handler.ts';
 import type { Handler } from './handler.ts';
 import { input } from './input/handler.ts';
@@ -33,5 +34,6 @@ export const HANDLERS: { readonly [Some in Kind]: Handler<Some> } = {
   pause,
   resume,
   stop,
+  erase,
   unknown,
 };

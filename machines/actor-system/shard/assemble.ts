@@ -16,12 +16,12 @@ import { Intake } from './delivery/intake.ts';
 import { Outbox } from './delivery/outbox.ts';
 import { Senders } from './delivery/senders.ts';
 import { isRejected, restoredOperationsIn, StoredOperations } from './delivery/stored-operations.ts';
-import { Background } from './deploys/background.ts';
 import { Deploys } from './deploys/deploys.ts';
 import { Reindex } from './deploys/reindex.ts';
 import { durable, IN_MEMORY } from './durability.ts';
 import { Balancer } from './executors/balancer.ts';
 import { type Defer, type ExecutorLink, Executors, type ExecutorsListener } from './executors/executors.ts';
+import { Erasures } from './lifecycle/erasures.ts';
 import { Monitor } from './lifecycle/monitor.ts';
 import { Runner } from './lifecycle/runner.ts';
 import { Limiter } from './limiter/limiter.ts';
@@ -43,6 +43,7 @@ import { Replies } from './responses/replies.ts';
 import { Streams } from './responses/streams.ts';
 import type { ShardSettings } from './settings.ts';
 import { ActorIndex } from './state/actor-index.ts';
+import { Background } from './state/background.ts';
 import { Directory } from './state/directory.ts';
 import { EventLogs } from './state/event-logs.ts';
 import { Histories } from './state/histories.ts';
@@ -211,6 +212,18 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     recordingFor,
   });
   const { loads } = activations;
+  const background = new Background({ directory, records, reads, transaction, clock });
+  const erasures: Erasures = new Erasures({
+    journal,
+    background,
+    markSent: () => outbox.mark(node),
+    eraseKeys: (isErased) => keys.erase(isErased, background),
+    eraseResponses(isErased) {
+      replies.erase(isErased);
+      notices.erase(isErased);
+    },
+    advance: (actor) => runner.advance(actor),
+  });
   const runner = new Runner({
     handlers: HANDLERS,
     directory,
@@ -219,6 +232,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     watchers,
     streams,
     notices,
+    erasures,
     monitor,
     clock,
     durability,
@@ -228,7 +242,6 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     stranded.noteRemoved(key);
     suspects?.set(key, undefined);
   };
-  const background = new Background({ directory, records, reads, transaction, clock });
   const reindex = new Reindex({
     background,
     directory,
@@ -443,6 +456,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     index,
     histories,
     logs,
+    erasures,
     repair,
     replies,
     notices,
@@ -475,6 +489,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     crashes,
     deploys,
     reindex,
+    erasures,
     intake,
     senders,
     outbox,

@@ -130,6 +130,7 @@ export class Shard {
       balancer?.advance();
       wakeUps.wake();
       deploys.advance();
+      this.#parts.erasures.advance();
       repair.advance(this.#isInMemory);
     }
     activations.advanceThrottled(this.#advance);

@@ -16,7 +16,11 @@ import { BadSchemasError, type SchemaTable } from '../../../machines/actor-syste
 import { activeTrace } from '../../../machines/actor-system/executor/monitoring/tracing/open-telemetry.ts';
 import { type ActorKey, type ChildPath, keyOf } from '../../../machines/actor-system/messages/addresses.ts';
 import { type Reply, SYSTEM_NAME } from '../../../machines/actor-system/messages/client-messages.ts';
-import type { DeadLetterReason, Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
+import {
+  type DeadLetterReason,
+  isDeadLetter,
+  type Notice,
+} from '../../../machines/actor-system/messages/dead-letters.ts';
 import type { EventCursor } from '../../../machines/actor-system/messages/emitted-events.ts';
 import {
   isForMachine,
@@ -350,7 +354,7 @@ export class ActorClient implements Outgoing {
       const { actor, error, restarts } = notice;
       const [machine, id] = actor;
       this.#onActorFailed({ machine, id }, this.unpack(error), restarts);
-    } else if (this.#onDeadLetter !== undefined) {
+    } else if (this.#onDeadLetter !== undefined && isDeadLetter(notice)) {
       const { operation, reason } = notice;
       this.#onDeadLetter(
         { machine: operation.machine, id: operation.id },

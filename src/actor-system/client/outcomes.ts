@@ -15,6 +15,7 @@ import {
 const NAMES: Partial<Record<Operation['kind'], string>> = {
   start: 'the start of',
   stop: 'the stop of',
+  erase: 'the erasure of',
   retry: 'the retry of',
   pause: 'the pause of',
   resume: 'the resumption of',

@@ -62,6 +62,7 @@ const LISTEN_OPTIONS = optionsOf<ListenOptions>({ resync: callback });
 const REQUEST_RULES = { ...WAIT_RULES, idempotencyKey: IDEMPOTENCY_KEY_RULE };
 const REQUEST_OPTIONS = optionsOf<ActorRequestOptions>(REQUEST_RULES);
 const SEND_OPTIONS = optionsOf<SendOptions>({ ...REQUEST_RULES, transaction: TRANSACTION_RULE });
+const DELETE_OPTIONS = optionsOf<DeleteOptions>({ ...WAIT_RULES, transaction: TRANSACTION_RULE });
 const NO_KEY: Rule = {
   expected: 'no key, because `ask` keeps no snapshot for a repeated call (use `send` or `request`)',
   accepts: () => false,
@@ -89,6 +90,9 @@ export type ReadStale = (
   actor: ActorKey,
   options: Pick<SnapshotOptions, 'timeoutMs' | 'node'>,
 ) => Promise<Reply>;
+
+/** Options for `delete` and `erase`. */
+export interface DeleteOptions extends WaitOptions, Pick<SendOptions, 'transaction'> {}
 
 /** The reason why a subscription receives no more snapshots. */
 type End =
@@ -393,18 +397,32 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * started again.
    *
    * An actor that is paused, or waiting for a supervised restart, is deleted immediately, and its queued events
-   * become dead letters.
+   * become dead letters. Dead letters and the replies of idempotency keys outlive the actor: see {@link erase}.
    *
-   * @throws NoSuchActorError if the actor does not exist, for example because it was already deleted.
+   * @throws NoSuchActorError if the actor does not exist, unless `transaction` is set.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be deleted.
    */
-  async delete(options?: WaitOptions): Promise<void> {
-    const operation: Operation = { kind: 'stop', machine: this.machine, id: this.id };
-    this.#client.accepted(operation, await this.#client.submit(operation, limitsOf(options)));
+  delete(options?: DeleteOptions): Promise<void> {
+    return this.#remove('stop', options);
+  }
+
+  /**
+   * Deletes the actor like {@link delete}, if it exists, and erases its dead letters, failures and stored replies. Its
+   * idempotency keys keep only their hashes, so a repeated `send` still has no effect. Resolves when no record holds the
+   * actor's data, or with `transaction` when the operation is written. It is always safe to repeat.
+   *
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot erase actors.
+   * @throws TimeoutError if there is no response within `timeoutMs`. An erasure that has begun still completes.
+   *
+   * @example
+   * await system.get('customer', 'c-1').erase();
+   */
+  erase(options?: DeleteOptions): Promise<void> {
+    return this.#remove('erase', options);
   }
 
   /** An alias of {@link delete}. Unlike `stop` in XState, it deletes the actor's data. */
-  override stop(options?: WaitOptions): Promise<void> {
+  override stop(options?: DeleteOptions): Promise<void> {
     return this.delete(options);
   }
 
@@ -473,6 +491,14 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
 
   get #name(): string {
     return describeActor(this.#key);
+  }
+
+  async #remove(kind: 'stop' | 'erase', options: DeleteOptions | undefined): Promise<void> {
+    const operation: Operation = { kind, machine: this.machine, id: this.id };
+    const limits = limitsOf(options, DELETE_OPTIONS);
+    if (options?.transaction !== undefined)
+      await this.#client.writeIn(options.transaction, operation, limits.signal);
+    else this.#client.accepted(operation, await this.#client.submit(operation, limits));
   }
 
   #operationOf(kind: 'send' | 'ask', event: unknown): EventOperation {

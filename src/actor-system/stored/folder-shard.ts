@@ -6,7 +6,7 @@ import { summaryOfStored } from '../../../machines/actor-system/data/stored-snap
 import { mailboxDepthInFormat4 } from '../../../machines/actor-system/legacy/format-4.ts';
 import { type ActorKey, keyOf, uniqueName } from '../../../machines/actor-system/messages/addresses.ts';
 import type { Notice } from '../../../machines/actor-system/messages/dead-letters.ts';
-import { NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';
+import { isDeadLetter, NOTICE } from '../../../machines/actor-system/messages/dead-letters.ts';
 import type {
   ActorPage,
   DeadLetterPage,
@@ -201,6 +201,6 @@ export class FolderShard implements InquiredShard {
       }
       notices.push(readValue(bytes, NOTICE)!);
     }
-    return { deadLetters: notices.filter((notice) => notice.kind === 'deadLetter'), next };
+    return { deadLetters: notices.filter(isDeadLetter), next };
   }
 }

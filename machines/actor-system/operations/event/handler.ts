@@ -52,7 +52,7 @@ export function rejectEvent(
   const state = actor.stops === 0 ? actor.state : undefined;
   if (state === 'done') return intake.reject(actor, operation, 'ended');
   if (waiting !== undefined && (state === 'failed' || state === 'unreadable'))
-    return intake.reply(waiting, { kind: 'failed', error: record?.error ?? actor.result });
+    return intake.reply(waiting, actor, { kind: 'failed', error: record?.error ?? actor.result });
   if (state === 'failed') return intake.reject(actor, operation, 'failed');
 
   const head = mailbox.at(0);

@@ -37,7 +37,7 @@ export const resume: Handler<'resume'> = {
     if (actor?.exists !== true) return 'noActor';
     // Only `retry` makes a failed actor run again, so this call must not succeed.
     if (actor.state === 'failed')
-      return intake.reply(caller!, { kind: 'failed', error: actor.record!.error });
+      return intake.reply(caller!, actor, { kind: 'failed', error: actor.record!.error });
     return actor.isPaused || actor.controls > 0 ? intake.enqueue(actor, operation, caller) : null;
   },
 

@@ -11,7 +11,7 @@ export const read: Handler<'read'> = {
     const reply = isBehindOthers || actor.isUnparking ? undefined : runner.read(actor);
     return reply === undefined
       ? intake.enqueue(actor, operation, caller)
-      : intake.reply(caller!, reply, true);
+      : intake.reply(caller!, actor, reply, true);
   },
 
   process() {},

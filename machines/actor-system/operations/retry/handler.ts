@@ -12,7 +12,7 @@ export const retry: Handler<'retry'> = {
     if (actor?.exists !== true) return 'noActor';
     if (actor.staysPaused) return 'notFailed';
     const state = actor.stops === 0 ? actor.state : undefined;
-    if (state === 'unreadable') return intake.reply(caller!, { kind: 'failed', error: actor.result });
+    if (state === 'unreadable') return intake.reply(caller!, actor, { kind: 'failed', error: actor.result });
     if (state === 'backingOff' && actor.record!.restartMs - clock.timeMs() > RESTART_WAIT_MS_MAX)
       return 'restarting';
     return intake.enqueue(actor, operation, caller);

@@ -1,3 +1,4 @@
+import { keyOf } from '../../messages/addresses.ts';
 import type { Handler } from '../handler.ts';
 
 export const stop: Handler<'stop'> = {
@@ -5,14 +6,18 @@ export const stop: Handler<'stop'> = {
   needs: { actor: true, inbox: 'always' },
   isPostponable: false,
 
-  accept: (operation, actor, { caller }, { intake, durability }) =>
-    actor?.exists
+  accept(operation, actor, { caller }, { intake, directory, durability, fitsKey }) {
+    const key = keyOf(operation);
+    if (operation.erases)
+      return fitsKey(key) ? intake.enqueue(actor ?? directory.create(key), operation, caller) : 'tooLong';
+    return actor?.exists
       ? intake.enqueue(actor, operation, durability.waitsForStep ? caller : undefined)
-      : 'noActor',
+      : 'noActor';
+  },
 
-  /** The entry stays at the head of the mailbox until the actor is absent. */
-  process(_, actor, { runner }) {
-    if (actor.state === 'absent') runner.complete(actor, null);
-    else runner.change(actor, 'stop');
+  /** The entry stays at the head of the mailbox until its work is done, so that the work continues after a crash. */
+  process({ erases }, actor, { runner, erasures }) {
+    if (actor.state !== 'absent') runner.change(actor, 'stop');
+    else if (!erases || erasures.isDone(actor)) runner.complete(actor, null);
   },
 };

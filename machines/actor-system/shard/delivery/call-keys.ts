@@ -1,7 +1,8 @@
 import type { Queue } from '../../../shared/queue.ts';
-import { isPending, type KeyRecord } from '../../data/key-record.ts';
+import { erasedKey, isPending, type KeyRecord } from '../../data/key-record.ts';
 import {
   type ActorKey,
+  type ActorPredicate,
   type Caller,
   type KeyAddress,
   keyOf,
@@ -15,9 +16,12 @@ import { type EndOperation, type EventOperation, isReopening } from '../../opera
 import type { KeyedOperation } from '../../operations/keyed/definition.ts';
 import type { Notices } from '../responses/notices.ts';
 import { type Replies, replyOf } from '../responses/replies.ts';
+import type { Background, Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
 import { type KeyStore, type KeyTime, keyTimesIn } from '../storage/key-records.ts';
 import { Sweeper, type SweeperOptions } from '../storage/sweeper.ts';
+
+const KEYS_PER_PAGE = 512;
 
 interface CallKeysOptions extends SweeperOptions {
   readonly keyRecords: KeyStore;
@@ -68,6 +72,7 @@ export class CallKeys {
       if (isRepeated) return 'keyExpired';
       return this.#options.keyRecords.isFull ? 'keysFull' : undefined;
     }
+    if (record.placement !== undefined) return awaits === 'response' ? 'stopped' : 'accepted';
     if (record.digest !== digest) {
       if (caller === undefined) this.#options.notices.deadLetter(eventOf(operation), 'conflict');
       return 'conflict';
@@ -105,6 +110,25 @@ export class CallKeys {
     this.#endWait(hash, record, reply);
   }
 
+  /**
+   * Reduces the keys of deleted actors to their hashes. It reads all keys, because an index by actor would cost every
+   * call a write. A key that still awaits its outcome belongs to the next actor with that id.
+   */
+  *erase(isErased: ActorPredicate, background: Background): Work {
+    const { keyRecords } = this.#options;
+    for (let from = ''; ; yield* background.nextTurn()) {
+      const { records, next } = yield* background.read(
+        () => keyRecords.page(from, KEYS_PER_PAGE),
+        KEYS_PER_PAGE,
+      );
+      for (const [hash, record] of records)
+        if (isErased(keyOf(record)) && !isPending(record))
+          keyRecords.set(hash, erasedKey(record), record.sinceMs);
+      if (next === undefined) return;
+      from = next;
+    }
+  }
+
   #reopen(address: KeyAddress, record: KeyRecord | undefined, { machine, id }: Operation): void {
     const { keyRecords, outgoing } = this.#options;
     if (record?.acceptedMs === address.acceptedMs && record.reply?.kind === 'failed')
@@ -113,11 +137,12 @@ export class CallKeys {
     else outgoing.push({ kind: 'unwatch', machine, id, watcher: { machine, id, path: keyPath(address) } });
   }
 
-  #resultOf(hash: string, { awaits, reply }: KeyRecord, caller: Caller | undefined): Result {
+  #resultOf(hash: string, record: KeyRecord, caller: Caller | undefined): Result {
     const { replies } = this.#options;
+    const { awaits, reply } = record;
     if (awaits === 'acceptance' || caller === undefined) return 'accepted';
     if (reply === undefined) replies.awaitResponse(caller, responderOf(hash));
-    else replies.resolve(caller, reply, true);
+    else replies.resolve(caller, keyOf(record), reply, true);
     return 'pending';
   }
 
@@ -150,7 +175,7 @@ export class CallKeys {
   #endWait(hash: string, record: KeyRecord, reply: Reply): void {
     const { directory, replies, outgoing } = this.#options;
     for (const caller of replies.callersOf(uniqueName(responderOf(hash))))
-      replies.resolve(caller, reply, true);
+      replies.resolve(caller, keyOf(record), reply, true);
     // A retry finds the keys to reopen among the watchers.
     if (record.awaits !== 'response' || reply?.kind === 'failed') return;
     const watcher = watcherOf(hash, record);

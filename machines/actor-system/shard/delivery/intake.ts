@@ -218,8 +218,8 @@ export class Intake {
     return mayBeOverdue ? loadMs : undefined;
   }
 
-  reply(caller: Caller, reply: Reply, isRepeatable = false): Result {
-    this.#options.replies.resolve(caller, reply, isRepeatable);
+  reply(caller: Caller, actor: ManagedActor, reply: Reply, isRepeatable = false): Result {
+    this.#options.replies.resolve(caller, actor.key, reply, isRepeatable);
     return 'pending';
   }
 

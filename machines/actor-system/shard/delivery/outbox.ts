@@ -72,6 +72,13 @@ export class Outbox {
     return this.#destinations.get(node)!.operations.length === 0;
   }
 
+  /** Returns a function that checks whether a shard has acknowledged all operations so far. */
+  mark(node: string): () => boolean {
+    const destination = this.#destinations.get(node)!;
+    const last = destination.acknowledged + destination.operations.length;
+    return () => destination.acknowledged >= last;
+  }
+
   acknowledge(node: string, { run, upTo }: Forwarded): void {
     const destination = this.#destinations.get(node);
     if (destination === undefined || run !== this.#options.origin) return;

@@ -6,13 +6,13 @@ import type { Loads } from '../activations/loads.ts';
 import type { Durability } from '../durability.ts';
 import type { ExecutorLink } from '../executors/executors.ts';
 import type { Runner } from '../lifecycle/runner.ts';
+import type { Background, Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { MachineRecords } from '../storage/machine-records.ts';
 import type { Transaction } from '../storage/transaction.ts';
 import type { StrandedActors } from '../supervision/stranded-actors.ts';
-import type { Background, Work } from './background.ts';
 import type { Reindex } from './reindex.ts';
 
 /** This limit is lower than the one for wake-ups, so that due timers go first. */

@@ -7,13 +7,13 @@ import { type Term, unindexedTermOf } from '../../messages/terms.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Probation } from '../probation/probation.ts';
+import type { Background, Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
 import { holdersOf } from '../state/index-search.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import { type MachineRecords, searchStateOf } from '../storage/machine-records.ts';
 import type { Reads } from '../storage/reads.ts';
-import type { Background, Work } from './background.ts';
 
 /** The number of actors between two records of the progress. */
 const ACTORS_PER_PAGE = 256;

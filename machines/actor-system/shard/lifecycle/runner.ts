@@ -23,6 +23,7 @@ import { type LifecycleAction, type LifecycleEvent, stepLifecycle } from '../sta
 import type { Directory } from '../state/directory.ts';
 import type { Entry } from '../state/mailbox-entries.ts';
 import type { ManagedActor } from '../state/managed-actor.ts';
+import type { Erasures } from './erasures.ts';
 import type { Monitor } from './monitor.ts';
 
 type DiscardReason = Exclude<DeadLetterReason, 'threw' | 'full' | 'rejected' | 'conflict'>;
@@ -46,6 +47,7 @@ export interface RunnerOptions {
   readonly watchers: Watchers;
   readonly streams: Streams;
   readonly notices: Notices;
+  readonly erasures: Erasures;
   readonly monitor: Monitor;
   readonly clock: ShardClock;
   readonly durability: Durability;
@@ -172,7 +174,7 @@ export class Runner {
     if (actor.state === 'evicted' && !staysEvicted) this.change(actor, isStop(head) ? 'stop' : 'load');
     while (actor.mailbox.length > 0 && this.#handle(actor, nextEntryOf(actor)));
     if (actor.state === 'loading' || actor.state === 'running') activations.dispatch(actor);
-    else if (actor.state === 'absent' && !durability.evicts) directory.forget(actor);
+    else if (actor.state === 'absent' && actor.stops === 0 && !durability.evicts) directory.forget(actor);
     else mailboxes.park(actor);
   }
 
@@ -270,7 +272,7 @@ export class Runner {
         watchers.announceRemoval(actor);
         streams.publish(actor.name, { kind: 'stopped' });
         monitor.noteStopped(actor);
-        directory.erase(actor);
+        directory.remove(actor);
         return;
       default:
         action satisfies never;

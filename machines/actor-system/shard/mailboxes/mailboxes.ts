@@ -89,7 +89,7 @@ export class Mailboxes {
     const isRepeatable = isReadOnly(operation) && entry.retry === undefined;
     this.confirm(entry.sequence);
     entries.delete(entry);
-    if (entry.caller !== undefined) replies.resolve(entry.caller, reply, isRepeatable);
+    if (entry.caller !== undefined) replies.resolve(entry.caller, keyOf(operation), reply, isRepeatable);
     if (!isRepeatable) transaction.require();
   }
 
@@ -103,7 +103,7 @@ export class Mailboxes {
   acknowledge(entry: Entry): void {
     const { replies, transaction } = this.#options;
     if (entry.caller === undefined) return;
-    replies.resolve(entry.caller, null);
+    replies.resolve(entry.caller, keyOf(entry.operation), null);
     entry.caller = undefined;
     this.update(entry);
     transaction.require();

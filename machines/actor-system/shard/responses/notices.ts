@@ -3,9 +3,16 @@ import { Queue } from '../../../shared/queue.ts';
 import { NoticesDroppedError } from '../../api/errors.ts';
 import { isResponse } from '../../api/responses.ts';
 import { put, readTable, readValue, remove, TABLES, type Writes } from '../../data/records.ts';
+import type { ActorPredicate } from '../../messages/addresses.ts';
 import { type NewNotices, type NoticePage, SYSTEM } from '../../messages/client-messages.ts';
-import type { DeadLetterReason } from '../../messages/dead-letters.ts';
-import { NOTICE, type Notice } from '../../messages/dead-letters.ts';
+import {
+  actorOfNotice,
+  type DeadLetterReason,
+  ERASED_NOTICE,
+  isDeadLetter,
+  NOTICE,
+  type Notice,
+} from '../../messages/dead-letters.ts';
 import type { DeadLetterPage } from '../../messages/inquiries.ts';
 import { Totals } from '../../messages/measurements.ts';
 import { bytesOf, detached, isEvent, isInput, type Operation } from '../../messages/operations.ts';
@@ -33,6 +40,8 @@ export class Notices {
   #sent: number;
   /** Exceeds the runs of all stored notices. Undefined if the journal cannot go back in time. */
   readonly #run: number | undefined;
+  /** The numbers of the stored notices that have been erased since the last commit. */
+  readonly #erased: number[] = [];
   #isDropping = false;
   /** The number of dead letters since the shard started. */
   deadLetters = 0;
@@ -88,6 +97,18 @@ export class Notices {
     this.#transaction.require();
   }
 
+  /** Erases the notices of some actors, whether or not they were reported. */
+  erase(isErased: ActorPredicate): void {
+    for (let index = 0; index < this.#notices.length; index++) {
+      const notice = this.#notices.at(index)!;
+      if (!isErased(actorOfNotice(notice))) continue;
+      const { run } = notice;
+      this.#notices.set(index, run === undefined ? ERASED_NOTICE : { ...ERASED_NOTICE, run });
+      this.#bytes += sizeOf(ERASED_NOTICE) - sizeOf(notice);
+      if (this.#first + index <= this.#stored.last) this.#erased.push(this.#first + index);
+    }
+  }
+
   /**
    * Returns the position in this log of a client that has read up to `after` in the given run. If the database has
    * gone back in time since then, later runs have reused some of these numbers for notices that the client lacks.
@@ -128,7 +149,7 @@ export class Notices {
     const { first, notices, last } = this.#pageFrom(from);
     const next = first + notices.length;
     return {
-      deadLetters: notices.filter((notice) => notice.kind === 'deadLetter'),
+      deadLetters: notices.filter(isDeadLetter),
       next: next > last ? undefined : next,
     };
   }
@@ -154,11 +175,13 @@ export class Notices {
 
   collect(writes: Writes): void {
     const { first, last, reported } = this.#stored;
-    if (last === this.#last && reported === this.#reported) return;
+    if (last === this.#last && reported === this.#reported && this.#erased.length === 0) return;
+    const write = (number: number): unknown =>
+      writes?.push(put([TABLES.notice, number], this.#notices.at(number - this.#first)!, NOTICE));
+    for (const number of this.#erased.splice(0)) if (number >= this.#first) write(number);
     for (let number = first; number < this.#first && number <= last; number++)
       writes?.push(remove([TABLES.notice, number]));
-    for (let number = Math.max(last + 1, this.#first); number <= this.#last; number++)
-      writes?.push(put([TABLES.notice, number], this.#notices.at(number - this.#first)!, NOTICE));
+    for (let number = Math.max(last + 1, this.#first); number <= this.#last; number++) write(number);
     writes?.push(put([TABLES.reported], this.#reported));
     this.#stored = { first: this.#first, last: this.#last, reported: this.#reported };
   }

@@ -6,7 +6,7 @@ import { responseOf } from '../../api/responses.ts';
 import { remove, type Writes } from '../../data/records.ts';
 import type { SnapshotLog } from '../../data/snapshot-log.ts';
 import type { Caller } from '../../messages/addresses.ts';
-import { type ActorKey, keyOf, uniqueName } from '../../messages/addresses.ts';
+import { type ActorKey, type ActorPredicate, keyOf, uniqueName } from '../../messages/addresses.ts';
 import {
   bytesOfReply,
   NUMBERED_REPLY,
@@ -21,6 +21,7 @@ import { ReplyChannel } from './reply-channel.ts';
 import {
   canRefer,
   FORGOTTEN,
+  hasData,
   readReplies,
   replyKey,
   replyWrite,
@@ -144,10 +145,11 @@ export class Replies {
    * Stores a reply and queues it for sending. `isRepeatable` means that the client retries the operation if a
    * crash loses the reply, so a large reply need not be persisted.
    */
-  resolve(caller: Caller, reply: Reply, isRepeatable = false): void {
+  resolve(caller: Caller, from: ActorKey, reply: Reply, isRepeatable = false): void {
     const isWritten = !isRepeatable || bytesOfReply(reply) <= STORED_READ_BYTES_MAX;
     const source = isWritten ? (reply as { readonly source?: Source } | null)?.source : undefined;
-    const retained = { caller, reply, atMs: this.#clock.timeMs(), source, isStored: false };
+    const actor = hasData(reply) ? from : undefined;
+    const retained = { caller, reply, actor, atMs: this.#clock.timeMs(), source, isStored: false };
     this.#pending.delete(caller);
     if (isWritten) this.#unwritten.add(retained);
     this.#retain(retained);
@@ -179,7 +181,7 @@ export class Replies {
     const responder = this.#byCaller.get(caller)?.responder;
     if (responder === undefined || uniqueName(responder) !== uniqueName(keyOf(operation))) return;
     this.#transaction.require();
-    this.resolve(caller, replyOf(operation));
+    this.resolve(caller, responder, replyOf(operation));
   }
 
   /** Resends a reply, unless the operation is still pending. */
@@ -202,10 +204,15 @@ export class Replies {
     this.#retained.delete(retained);
     this.#byCaller.delete(caller);
     this.#count(retained.reply, -1);
-    this.#unwritten.delete(retained);
-    if (retained.isStored) this.#discarded.push(caller);
-    if (retained.source !== undefined) this.#dropSource(retained);
+    this.#unstore(retained);
     if (retained.responder !== undefined) this.#requests.delete(retained.responder, retained);
+  }
+
+  /** Deletes the records of the replies of some actors. Their callers still receive them, unless the shard restarts first. */
+  erase(isErased: ActorPredicate): void {
+    for (const retained of this.#retained)
+      if (retained.actor === undefined ? hasData(retained.reply) : isErased(retained.actor))
+        this.#unstore(retained);
   }
 
   countReferrers(actor: string): number {
@@ -274,6 +281,13 @@ export class Replies {
       if (this.#bytes <= BYTES_MAX && !isExpired) return;
       if (isExpired || responder === undefined) this.acknowledge(caller);
     }
+  }
+
+  #unstore(retained: RetainedReply): void {
+    this.#unwritten.delete(retained);
+    if (retained.isStored) this.#discarded.push(retained.caller);
+    retained.isStored = false;
+    if (retained.source !== undefined) this.#dropSource(retained);
   }
 
   #dropSource(retained: RetainedReply): void {

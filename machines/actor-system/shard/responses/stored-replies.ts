@@ -20,6 +20,8 @@ export interface Source {
 export interface StoredReply {
   readonly caller: Caller;
   readonly reply: Reply;
+  /** The actor whose data the reply holds, if any. Earlier releases did not store it. */
+  readonly actor?: ActorKey | undefined;
   atMs: number;
   source?: Source | undefined;
   /** The actor that has processed a request, and has yet to respond. Until then, `reply` is {@link FORGOTTEN}. */
@@ -30,12 +32,18 @@ export interface StoredReply {
  * With `key` and `version`, a record refers to a snapshot. With only `key`, it waits for the response of that actor. Its
  * reply is then `forgotten`, which is right for a release that ignores these fields.
  */
-interface ReplyRecord extends Pick<StoredReply, 'reply' | 'atMs'> {
+interface ReplyRecord extends Pick<StoredReply, 'reply' | 'atMs' | 'actor'> {
   readonly key?: ActorKey;
   readonly version?: number;
 }
 
-const REPLY_RECORD = tupleOf<ReplyRecord>({ reply: REPLY, atMs: PLAIN, key: PLAIN, version: PLAIN });
+const REPLY_RECORD = tupleOf<ReplyRecord>({
+  reply: REPLY,
+  atMs: PLAIN,
+  key: PLAIN,
+  version: PLAIN,
+  actor: PLAIN,
+});
 export const FORGOTTEN: Reply = { kind: 'forgotten' };
 
 /** Returns the reply to an `ask` or a read of an actor. */
@@ -53,6 +61,10 @@ export function snapshotReplyOf({
   return { kind: 'snapshot', snapshot, error, source: { key, version: log.version, log } };
 }
 
+export function hasData(reply: Reply): boolean {
+  return reply?.kind === 'snapshot' || reply?.kind === 'response' || reply?.error !== undefined;
+}
+
 export function replyKey({ session, operation }: Caller): JournalKey {
   return [TABLES.reply, session, operation];
 }
@@ -63,10 +75,10 @@ export function canRefer({ source }: StoredReply): boolean {
 }
 
 export function replyWrite(stored: StoredReply): JournalWrite {
-  const { caller, reply, atMs, source, responder } = stored;
+  const { caller, reply, actor, atMs, source, responder } = stored;
   const record = canRefer(stored)
     ? { reply: FORGOTTEN, atMs, key: source!.key, version: source!.version }
-    : { reply, atMs, ...(responder && { key: responder }) };
+    : { reply, atMs, ...(responder && { key: responder }), ...(actor && { actor }) };
   return putBriefly(replyKey(caller), record, REPLY_RECORD);
 }
 
@@ -84,13 +96,14 @@ export function readReplies(journal: JournalView): StoredReply[] {
     caller: { session: Number(session), operation: Number(operation) },
     ...readValue(bytes, REPLY_RECORD)!,
   }));
-  return stored.map(({ caller, reply, atMs, key, version }): StoredReply => {
-    if (version === undefined) return { caller, reply, atMs, responder: key };
+  return stored.map(({ caller, reply, actor, atMs, key, version }): StoredReply => {
+    if (version === undefined) return { caller, reply, actor, atMs, responder: key };
     const snapshot = snapshotOf(key!, version);
     if (snapshot === undefined) return { caller, reply, atMs };
     return {
       caller,
       reply: { kind: 'snapshot', snapshot, error: undefined },
+      actor: key,
       atMs,
       source: { key: key!, version },
     };

@@ -215,7 +215,7 @@ export class Directory {
   }
 
   /** Deletes all that is stored about an actor, except for its mailbox. */
-  erase(actor: ManagedActor): void {
+  remove(actor: ManagedActor): void {
     this.#options.histories.clear(actor);
     this.#options.logs.clear(actor);
     this.#options.index.remove(actor);

@@ -20,6 +20,11 @@ export interface KeyTime {
   readonly needsRecord: boolean;
 }
 
+interface KeyPage {
+  readonly records: Iterable<readonly [hash: string, record: KeyRecord]>;
+  readonly next?: string;
+}
+
 interface KeyRecordsOptions {
   readonly journal: ShardJournal;
   readonly records: ActorRecords;
@@ -31,6 +36,8 @@ interface KeyRecordsOptions {
 export interface KeyStore {
   readonly isFull: boolean;
   get(hash: string): KeyRecord | undefined;
+  /** Returns some keys from a hash on, and the hash of the next page. It may lack the keys that are not durable. */
+  page(from: string, countMax: number): KeyPage;
   /** Makes the read of {@link get}. See `Reads`. */
   probe(hash: string): void;
   /** Returns whether a key may have changed since the journal was last written. */
@@ -48,6 +55,7 @@ export function keysInMemory(): KeyStore {
       return bytes >= IN_MEMORY.bytesMax;
     },
     get: (hash) => records.get(hash),
+    page: () => ({ records }),
     probe() {},
     isChanged: () => true,
     set(hash, record) {
@@ -80,6 +88,18 @@ export class KeyRecords implements KeyStore {
     const changed = this.#changeOf(hash);
     if (changed !== undefined) return changed ?? undefined;
     return readValue((journal.settled ?? journal).get([TABLES.key, hash]), KEY_RECORD);
+  }
+
+  page(from: string, countMax: number): KeyPage {
+    const records: [string, KeyRecord][] = [];
+    let count = 0;
+    for (const [key, bytes] of this.#options.journal.range([TABLES.key], [TABLES.key, from])) {
+      const hash = String(key[1]);
+      if (++count === countMax) return { records, next: hash };
+      const record = this.isChanged(hash) ? this.get(hash) : readValue(bytes, KEY_RECORD);
+      if (record !== undefined) records.push([hash, record]);
+    }
+    return { records };
   }
 
   probe(hash: string): void {

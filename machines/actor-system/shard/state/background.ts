@@ -1,8 +1,8 @@
 import type { ShardClock } from '../clock.ts';
-import type { Directory } from '../state/directory.ts';
 import type { ActorRecords } from '../storage/actor-records.ts';
 import type { Reads } from '../storage/reads.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import type { Directory } from './directory.ts';
 
 /** Background work that yields to wait for the shard's next turn. */
 export type Work<Result = void> = Generator<void, Result, void>;
