@@ -171,3 +171,4 @@ export {
   joinCluster,
   restoreBackup,
 } from './on-demand.ts';
+export { EncryptionError, type EncryptionOptions } from './support/keyring.ts';

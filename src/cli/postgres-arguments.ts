@@ -5,6 +5,7 @@ import {
   SHARDS_MAX,
 } from '../actor-system/backends/postgres/options.ts';
 import { UsageError } from '../support/exit-status.ts';
+import { checkedEncryption, type EncryptionOptions } from '../support/keyring.ts';
 import { integer } from './option-values.ts';
 
 export interface PostgresArguments {
@@ -42,7 +43,7 @@ export function postgresOptionsOf<Arguments extends PostgresArguments>(
     if (schema === undefined && shards === undefined) return undefined;
     throw new UsageError(`--${schema === undefined ? 'shards' : 'schema'} can only be used with --postgres`);
   }
-  const options = { connectionString, schema, shards };
+  const options = { connectionString, schema, shards, encryption: encryptionIn(env) };
   try {
     postgresSettings(options);
   } catch (error) {
@@ -51,4 +52,24 @@ export function postgresOptionsOf<Arguments extends PostgresArguments>(
     throw new UsageError(message.replace(/^postgres\.connectionString/, source).replace(/^postgres\./, '--'));
   }
   return options;
+}
+
+/**
+ * Returns the keys in the environment. They have no flag, because other users can see the arguments of a process.
+ * @throws UsageError if they are invalid. The message never includes a key.
+ */
+export function encryptionIn(
+  env: Readonly<Record<string, string | undefined>>,
+): EncryptionOptions | undefined {
+  if (!env.SYNOD_ENCRYPTION) return undefined;
+  try {
+    return checkedEncryption(JSON.parse(env.SYNOD_ENCRYPTION), '$SYNOD_ENCRYPTION');
+  } catch (error) {
+    // The message of a SyntaxError quotes the text.
+    throw new UsageError(
+      error instanceof SyntaxError
+        ? '$SYNOD_ENCRYPTION: expected JSON such as {"keys":{"k1":"BASE64"},"current":"k1"}'
+        : (error as Error).message,
+    );
+  }
 }

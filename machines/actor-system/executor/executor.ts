@@ -315,8 +315,8 @@ export class Executor implements WorkerProgram, ActivationHost {
       });
     }
     if (task.kind === 'index') {
-      const terms = this.adapt(number, () => storedTermsOf(task.key, task.snapshot, this.attributes, this));
-      this.report({ kind: 'indexed', activation: number, terms });
+      const values = this.adapt(number, () => storedTermsOf(task.key, task.snapshot, this.attributes, this));
+      this.report({ kind: 'indexed', activation: number, terms: undefined, ...values });
       return true;
     }
     const activation = this.#activations.get(number);

@@ -76,6 +76,7 @@ const STATE = tupleOf<State>({
   hasLosses: PLAIN,
   terms: PLAIN,
   hasPromises: PLAIN,
+  json: PLAIN,
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
@@ -111,7 +112,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       resumed: PAUSE,
       threw: FAILURE,
       failed: FAILURE,
-      indexed: { ...OF_ACTOR, terms: PLAIN },
+      indexed: { ...OF_ACTOR, terms: PLAIN, json: PLAIN },
       unreadable: { ...OF_ACTOR, error: PLAIN },
       arrived: { ...OF_ACTOR, incarnation: PLAIN, operation: operationFormat() },
       sent: SENT,

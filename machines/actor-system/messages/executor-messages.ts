@@ -229,6 +229,8 @@ export interface State {
   readonly hasLosses?: boolean;
   /** The actor's attributes, in the first state of an activation and whenever they have changed. */
   readonly terms?: readonly Term[] | undefined;
+  /** Accompanies `terms`. See `IndexedValues`. */
+  readonly json?: string | undefined;
   readonly hasPromises?: boolean | undefined;
 }
 
@@ -263,6 +265,7 @@ export interface IndexedReport extends ForActivation {
   readonly kind: 'indexed';
   /** Undefined if the snapshot does not fit the code. */
   readonly terms: readonly Term[] | undefined;
+  readonly json?: string | undefined;
 }
 
 export interface SentReport {

@@ -7,6 +7,7 @@ export const FEATURES = {
   format8: 8,
   pause: 9,
   erase: 10,
+  actorTable: 10,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -9,6 +9,15 @@ export type AttributeValue = string | number | boolean;
  */
 export type Term = string;
 
+/** The attributes of an actor: as sorted terms for the index, and as a JSON object for the table of actors. */
+export interface IndexedValues {
+  readonly terms: readonly Term[];
+  /** An executor of an earlier release omits it. */
+  readonly json?: string | undefined;
+}
+
+export const NO_ATTRIBUTES: IndexedValues = { terms: [], json: '{}' };
+
 /** The names of a machine's attributes are recorded up to these limits. A full list stands for any name. */
 const NAMES = { countMax: 64, lengthMax: 64 } as const;
 

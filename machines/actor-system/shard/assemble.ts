@@ -43,6 +43,7 @@ import { Replies } from './responses/replies.ts';
 import { Streams } from './responses/streams.ts';
 import type { ShardSettings } from './settings.ts';
 import { ActorIndex } from './state/actor-index.ts';
+import { ActorRows } from './state/actor-rows.ts';
 import { Background } from './state/background.ts';
 import { Directory } from './state/directory.ts';
 import { EventLogs } from './state/event-logs.ts';
@@ -115,7 +116,9 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     nonce,
     startMs: backend.startMs ?? timeMs(),
   });
-  const index = new ActorIndex(journal, transaction, timeMs);
+  const rows = new ActorRows(backend.actorTable, transaction);
+  if (backend.actorTable !== undefined) backend.actorTable.onChange = () => clock.requestTurn();
+  const index = new ActorIndex(journal, transaction, timeMs, rows);
   const repair = new IndexRepair({
     reads,
     records,
@@ -249,6 +252,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     probation,
     machines,
     records,
+    rows,
     reads,
     supports,
   });
@@ -454,6 +458,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     entries,
     directory,
     index,
+    rows,
     histories,
     logs,
     erasures,

@@ -24,6 +24,16 @@ export interface Inbox {
   mark(): () => boolean;
 }
 
+/** What a shard knows about a table with a row for each actor, which applications query. See `ActorRows`. */
+export interface ActorTable {
+  /** Undefined while the table is off. */
+  epoch: number | undefined;
+  /** Whether an earlier commit has completed the rows of the shard in this epoch. */
+  isFilled: boolean;
+  /** Set by the shard, and called when the epoch has changed. */
+  onChange?: () => void;
+}
+
 /** All that a shard knows about the backend that hosts it. */
 export interface ShardBackend {
   /** False if nothing survives a restart. The shard then neither writes to its journal nor evicts actors. */
@@ -65,6 +75,7 @@ export interface ShardBackend {
       }
     | undefined;
   readonly inbox?: Inbox;
+  readonly actorTable?: ActorTable;
   /**
    * Returns whether the operations of a machine must wait, because the shard may move to newer code that has this
    * machine. Only called if there is an inbox.

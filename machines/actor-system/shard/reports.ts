@@ -141,7 +141,7 @@ export class Reports {
       monitor.noteEvent(machineOf(actor.key));
       monitor.noteState(actor, type, before);
     }
-    if (state.terms !== undefined) this.#options.reindex.noteTerms(actor, state.terms);
+    if (state.terms !== undefined) this.#options.reindex.noteTerms(actor, state.terms, state.json);
     const isStep = kind !== 'loaded' || notifications.length > 0;
     if (isStep) record.steps += 1;
     if (published !== undefined && (isStep || published.patched.length > 0))

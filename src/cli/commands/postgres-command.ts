@@ -1,14 +1,41 @@
 import { Command, Option } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
-import { DEFAULT_SCHEMA, DEFAULT_SHARDS, SCHEMA_RULE } from '../../actor-system/backends/postgres/options.ts';
+import { disableActorTable } from '../../actor-system/backends/postgres/actor-table/switch.ts';
+import { reencryptSchema } from '../../actor-system/backends/postgres/encryption/reencrypt.ts';
+import {
+  DEFAULT_SCHEMA,
+  DEFAULT_SHARDS,
+  type PostgresSettings,
+  postgresSettings,
+  SCHEMA_RULE,
+} from '../../actor-system/backends/postgres/options.ts';
+import {
+  connectionFor,
+  findSchema,
+  noSchemaError,
+} from '../../actor-system/backends/postgres/sql/open-schema.ts';
 import { migrationSql, schemaSql } from '../../actor-system/backends/postgres/sql/schema.ts';
+import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import { USAGE_OUTPUT } from '../output/usage-errors.ts';
-import { type PostgresArguments, SCHEMA_OPTION, shardCount } from '../postgres-arguments.ts';
+import {
+  type PostgresArguments,
+  postgresOptionsOf,
+  SCHEMA_OPTION,
+  shardCount,
+  withPostgresOptions,
+} from '../postgres-arguments.ts';
 
-/** `synod postgres`: commands for teams that manage their database by hand. */
-export function postgresCommand(): Command {
+/** Changes a schema, and returns the lines to print. It stops when `report` throws. */
+type Maintenance = (
+  settings: PostgresSettings,
+  report: (part: number, activity: string) => void,
+) => Promise<string[]>;
+
+/** `synod postgres`: commands that manage the schema of an actor system. */
+export function postgresCommand(setExitStatus: (status: number) => void): Command {
   const postgres = new Command('postgres')
-    .description('Set up PostgreSQL for an actor system.')
+    .description('Set up and maintain PostgreSQL for an actor system.')
     .configureOutput(USAGE_OUTPUT)
     .exitOverride();
   postgres
@@ -30,5 +57,64 @@ export function postgresCommand(): Command {
         process.stdout.write(migrate ? migrationSql(schema) : schemaSql(schema, shards));
       },
     );
+  const add = (name: string, description: string, maintain: Maintenance): void =>
+    void withPostgresOptions(postgres.command(name).description(description))
+      .showHelpAfterError(`(run synod postgres ${name} --help for usage)`)
+      .action(async (given: PostgresArguments) => setExitStatus(await run(given, maintain)));
+  add(
+    'reencrypt',
+    'Encrypt all data with the current key of $SYNOD_ENCRYPTION, and retire the others. The system may keep running.',
+    reencrypt,
+  );
+  add(
+    'disable-actor-table',
+    'Make all processes stop maintaining the table `actors`, and empty it.',
+    disable,
+  );
   return postgres;
 }
+
+function run(given: PostgresArguments, maintain: Maintenance): Promise<number> {
+  const options = postgresOptionsOf(given, [], process.env);
+  if (options === undefined) throw new UsageError('specify --postgres, or set $SYNOD_POSTGRES_URL');
+  const withProgress = async (signal: AbortSignal): Promise<string[]> => {
+    using progress = new LoggedProgress();
+    return await maintain(postgresSettings(options), (part, activity) => {
+      signal.throwIfAborted();
+      progress.update(part, activity);
+    });
+  };
+  return interruptible(async (signal) => {
+    const lines = await withProgress(signal).catch((error: unknown) => {
+      if (signal.aborted) process.stderr.write('Interrupted. Run the command again to finish.\n');
+      throw error;
+    });
+    process.stdout.write(`${lines.join('\n')}\n`);
+    return EXIT_OK;
+  });
+}
+
+const reencrypt: Maintenance = async (settings, report) => {
+  const current = settings.encryption?.current;
+  if (current === undefined)
+    throw new UsageError(
+      'set $SYNOD_ENCRYPTION to all keys and the current one, as in {"keys":{"k1":"BASE64"},"current":"k1"}',
+    );
+  const count = await reencryptSchema(settings, report);
+  const others = Object.keys(settings.encryption!.keys).filter((name) => name !== current);
+  return [
+    `All data in the schema ${settings.schema} is encrypted with the key ${current} (values rewritten: ${count}). Plain records are rejected.`,
+    ...others.map(
+      (name) => `The key ${name} is no longer needed, except for backups that were made with it.`,
+    ),
+  ];
+};
+
+const disable: Maintenance = async (settings, report) => {
+  await using connection = connectionFor(settings);
+  if ((await findSchema(connection, settings)) === undefined) throw noSchemaError(settings);
+  await disableActorTable(connection, settings.schema, (count) =>
+    report(0, `deleting rows (${count} so far)`),
+  );
+  return [`The table ${settings.schema}.actors is empty, until a process starts with actorTable: true.`];
+};

@@ -10,6 +10,7 @@ import { memberList } from '../network-arguments.ts';
 import { integer } from '../option-values.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
 import {
+  encryptionIn,
   type PostgresArguments,
   postgresOptionsOf,
   shardCount,
@@ -90,6 +91,7 @@ async function toFolder(
   const restored = await restoreBackup({
     ...common,
     dataDir: data,
+    encryption: encryptionIn(process.env),
     ...(threads !== undefined && { threads }),
     ...(nodes !== undefined && { nodes }),
     ...(node !== undefined && { node }),

@@ -9,6 +9,7 @@ import { flushFolder, renameWithRetry } from '../../../actors/storage/folder/fil
 import { isError } from '../../../actors/support/realms.ts';
 import type { SnapshotChunk } from '../../../machines/replication/snapshots/snapshot.ts';
 import { BadBackupError, BadOptionError } from '../../errors.ts';
+import type { Keyring } from '../../support/keyring.ts';
 import type { ProtocolName } from '../protocols.ts';
 import { type Progress, throwIfAborted } from './progress.ts';
 
@@ -21,10 +22,12 @@ import { type Progress, throwIfAborted } from './progress.ts';
  * lagging node. For an actor system without replication, they are pages of the journals of its threads.
  *
  * Format 1 has the same layout. Format 2 may hold the records of data format 8, which the restore of an earlier release
- * would drop.
+ * would drop. Format 3 is written only for encrypted data. Each frame after its header is encrypted, and bound to the
+ * header and its position. The last of them is empty, so that missing frames are detected.
  */
 const SIGNATURE = /^synod backup (\d+)/;
-const FORMAT = 'synod backup 2\n';
+const signatureOf = (format: number): string => `synod backup ${format}\n`;
+const FORMATS = { plain: 2, encrypted: 3 };
 const LENGTH_BYTES = 4;
 const DIGEST_BYTES = 32;
 /** A chunk holds 1 MiB, or a single larger record of up to 16 MiB. */
@@ -49,6 +52,8 @@ export interface ThreadsHeader extends Pick<BackupDescription, 'time'> {
   /** The number of journals: one for each thread, or for each shard on PostgreSQL. */
   readonly threads: number;
   readonly backend?: 'postgres';
+  /** The name of the key, if the backup is encrypted. */
+  readonly key?: string | undefined;
 }
 
 export type BackupHeader = ClusterHeader | ThreadsHeader;
@@ -60,6 +65,12 @@ export interface ThreadPage {
 
 type Piece = SnapshotChunk | ThreadPage;
 
+export interface BackupSource {
+  readonly file: string;
+  readonly progress: Progress;
+  readonly keyring: Keyring;
+}
+
 /**
  * Writes a backup to a temporary file and then renames it, so that `path` never holds a partial backup.
  * Replaces an existing file.
@@ -69,6 +80,7 @@ export async function writeBackup(
   description: BackupHeader,
   pieces: AsyncIterable<Piece> | Iterable<Piece>,
   signal?: AbortSignal,
+  keyring?: Keyring,
 ): Promise<void> {
   const { draft, file } = await openDraft(path);
   try {
@@ -82,9 +94,14 @@ export async function writeBackup(
       await write(lengthOf(bytes));
       await write(bytes);
     };
-    await write(Buffer.from(FORMAT));
-    await writeFrame(Buffer.from(JSON.stringify(description)));
-    for await (const piece of pieces) await writeFrame(pack(piece));
+    const header = Buffer.from(JSON.stringify({ ...description, key: keyring?.current }));
+    await write(Buffer.from(signatureOf(keyring ? FORMATS.encrypted : FORMATS.plain)));
+    await writeFrame(header);
+    let position = 0;
+    const writePiece = (bytes: Uint8Array) =>
+      writeFrame(keyring?.encrypt(bytes, contextOf(header, position++)) ?? bytes);
+    for await (const piece of pieces) await writePiece(pack(piece));
+    if (keyring) await writePiece(new Uint8Array());
     await write(lengthOf(new Uint8Array()));
     await file.appendFile(hash.digest());
     await file.sync();
@@ -98,6 +115,10 @@ export async function writeBackup(
     await rm(draft, { force: true });
     throw fileError(path, error, 'write');
   }
+}
+
+function contextOf(header: Buffer, position: number): string {
+  return `backup ${position} ${header.toString('latin1')}`;
 }
 
 /** Creates the temporary file. Another backup to the same path, in any process, may be using the usual name. */
@@ -132,14 +153,32 @@ export async function checkBackup(
 
 /**
  * Yields the chunks of a backup in order.
- * @throws BadBackupError, possibly after some chunks have been yielded.
+ * @throws BadBackupError or EncryptionError, possibly after some chunks have been yielded.
  */
-export async function* piecesOf<Kind extends Piece>(path: string, progress: Progress): AsyncGenerator<Kind> {
-  let isFirst = true;
-  for await (const frame of framesOf(path, progress)) {
-    if (!isFirst) yield unpack(frame) as Kind;
-    isFirst = false;
+export async function* piecesOf<Kind extends Piece>({
+  file,
+  progress,
+  keyring,
+}: BackupSource): AsyncGenerator<Kind> {
+  let header: Buffer | undefined;
+  let isEncrypted = false;
+  let position = 0;
+  for await (const frame of framesOf(file, progress)) {
+    if (header === undefined) {
+      header = Buffer.from(frame);
+      isEncrypted = 'key' in JSON.parse(header.toString());
+      continue;
+    }
+    const bytes = keyring.decrypt(
+      frame,
+      contextOf(header, position++),
+      !isEncrypted,
+      () => `the backup ${file}`,
+    );
+    if (bytes.length === 0) return;
+    yield unpack(bytes) as Kind;
   }
+  if (isEncrypted) throw new BadBackupError(file, 'it is truncated');
 }
 
 async function* framesOf(
@@ -151,10 +190,11 @@ async function* framesOf(
   try {
     const { size } = await file.stat();
     const reader = new CheckedReader(path, file);
-    const [, format] = SIGNATURE.exec(Buffer.from(await reader.read(FORMAT.length)).toString()) ?? [];
+    const [, format] =
+      SIGNATURE.exec(Buffer.from(await reader.read(signatureOf(FORMATS.plain).length)).toString()) ?? [];
     if (format === undefined) throw new BadBackupError(path, 'it does not start with a backup header');
-    if (format !== '1' && format !== '2')
-      throw new BadBackupError(path, `it has format ${format}, but this version only reads formats 1 and 2`);
+    if (!['1', '2', '3'].includes(format))
+      throw new BadBackupError(path, `it has format ${format}, but this version only reads formats 1 to 3`);
     for (let readBytes = 0; ; ) {
       throwIfAborted(signal, 'restore');
       onProgress?.(readBytes / size);

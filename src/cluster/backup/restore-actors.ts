@@ -15,8 +15,7 @@ import {
   HEADER_KEY,
 } from '../../../machines/replication/state-records.ts';
 import { BadOptionError } from '../../errors.ts';
-import { type BackupHeader, piecesOf, type ThreadPage } from './backup-file.ts';
-import type { Progress } from './progress.ts';
+import { type BackupHeader, type BackupSource, piecesOf, type ThreadPage } from './backup-file.ts';
 
 type Pieces<Piece> = AsyncIterable<Piece> | Iterable<Piece>;
 
@@ -27,10 +26,8 @@ const REPLICATED: Layout = { shards: 1, run: 1 };
 const GENERATION = 1;
 
 /** A backup that has been verified. */
-export interface Source {
-  readonly file: string;
+export interface Source extends BackupSource {
   readonly header: BackupHeader;
-  readonly progress: Progress;
 }
 
 /**
@@ -38,13 +35,14 @@ export interface Source {
  * @param otherApplication Returns the error for data that does not belong to an actor system.
  */
 export function shardWritesOf(
-  { file, header, progress }: Source,
+  source: Source,
   shards: number,
   otherApplication?: (name: unknown) => Error,
 ): AsyncGenerator<ShardWrites> {
+  const { header } = source;
   return 'threads' in header
-    ? threadsToThreads(piecesOf(file, progress), header.threads, shards)
-    : replicaToThreads(piecesOf(file, progress), shards, otherApplication);
+    ? threadsToThreads(piecesOf(source), header.threads, shards)
+    : replicaToThreads(piecesOf(source), shards, otherApplication);
 }
 
 /** Yields the writes that restore the backup of a durable system to the journals of `threads` threads. */

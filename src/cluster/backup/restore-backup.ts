@@ -15,6 +15,7 @@ import type { JournalWrite } from '../../../actors/storage/journal.ts';
 import { BulkWriter } from '../../../actors/storage/lmdb/bulk-writer.ts';
 import {
   abortSignal,
+  anything,
   callback,
   checkOptions,
   oneOf,
@@ -33,6 +34,7 @@ import {
   SESSION,
 } from '../../../machines/replication/state-records.ts';
 import { BadOptionError } from '../../errors.ts';
+import { checkedEncryption, type EncryptionOptions, Keyring } from '../../support/keyring.ts';
 import { NODES_MAX } from '../cluster-options.ts';
 import { ANY_MEMBERS, type Members, namesOf } from '../network/network-options.ts';
 import { type LogBeginning, PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../protocols.ts';
@@ -62,6 +64,8 @@ export interface RestoreOptions {
   readonly members?: Members;
   /** The number of threads of an actor system without `replicate`. The backup must be of an actor system. */
   readonly threads?: number;
+  /** The keys of an encrypted backup of PostgreSQL. The data folder is not encrypted. */
+  readonly encryption?: EncryptionOptions | undefined;
   /** Aborts the restore, which then leaves nothing behind. */
   readonly signal?: AbortSignal;
   /** Called with the fraction that is done, from 0 to 1. */
@@ -86,6 +90,7 @@ const OPTIONS = required(
     node: whole(0),
     members: ANY_MEMBERS,
     threads: whole(1),
+    encryption: anything,
     signal: abortSignal,
     onProgress: callback,
   }),
@@ -115,7 +120,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   const all = members === undefined ? numbered(nodes) : namesOf(members);
   if (members !== undefined && !all.includes(String(node)))
     throw new BadOptionError('node', node, `one of members (${all})`);
-  const source = await openSource(options);
+  const source = await openSource(options, checkedEncryption(options.encryption, 'encryption'));
   const { header, digest } = source;
   const { time } = header;
   const description: BackupDescription =
@@ -147,10 +152,11 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
 /** Verifies a backup, which is the first phase of every restore. */
 export async function openSource(
   options: Progress & { readonly file: string },
+  encryption?: EncryptionOptions,
 ): Promise<Source & { readonly digest: string }> {
   const { file } = options;
   const checked = await checkBackup(file, phaseOf(options, 0, CHECK_PART));
-  return { ...checked, file, progress: phaseOf(options, CHECK_PART, 1) };
+  return { ...checked, file, keyring: new Keyring(encryption), progress: phaseOf(options, CHECK_PART, 1) };
 }
 
 /** Returns the default number of threads. The number of shards on PostgreSQL says nothing about this host. */
@@ -176,14 +182,15 @@ async function fillThreads(source: Source, journals: readonly BulkWriter[]): Pro
 }
 
 async function fillReplicas(
-  { file, header, progress }: Source,
+  source: Source,
   { anchor, journal }: LogBeginning,
   { journals, stores }: Writers,
 ): Promise<void> {
+  const { header } = source;
   const batches =
     'threads' in header
-      ? threadsToReplica(piecesOf(file, progress), header.threads, anchor)
-      : restoredWrites(piecesOf(file, progress), header.position, anchor);
+      ? threadsToReplica(piecesOf(source), header.threads, anchor)
+      : restoredWrites(piecesOf(source), header.position, anchor);
   for await (const writes of batches)
     if (writes.length > 0) for (const store of stores) await store.write(writes);
   if (journal.length > 0) for (const one of journals) await one.write(journal);

@@ -536,8 +536,8 @@ export class Activation implements InstanceOptions {
       fail(cause);
       return;
     }
-    const terms = this.#changedTerms?.(instance.snapshot);
-    if (terms !== undefined) state = { ...state, terms };
+    const attributes = this.#changedTerms?.(instance.snapshot);
+    if (attributes !== undefined) state = { ...state, ...attributes };
     if (this.#reportsPromises) state = { ...state, hasPromises: instance.hasRunningPromises };
     if (kind !== 'loaded') instance.endStep();
     this.retry = undefined;

@@ -1,7 +1,7 @@
 import type { AnyStateMachine } from 'xstate';
 import type { SavedMachine } from '../../data/saved-machine.ts';
 import { type ActorKey, machineOf } from '../../messages/addresses.ts';
-import type { Term } from '../../messages/terms.ts';
+import { type IndexedValues, NO_ATTRIBUTES } from '../../messages/terms.ts';
 import type { AttributeFunctions } from '../module/attributes.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
 
@@ -14,14 +14,15 @@ export function storedTermsOf(
   bytes: Uint8Array,
   attributes: AttributeFunctions,
   services: SnapshotServices,
-): readonly Term[] | undefined {
+): IndexedValues | undefined {
   try {
     const snapshots = new Snapshots(key, services);
     const { value, context, status, output } = snapshots.reconcile(snapshots.unpack(bytes)).saved
       .snapshot as SavedMachine;
     const machine: AnyStateMachine = services.code.machines.get(machineOf(key))!;
     return (
-      attributes.trackerOf(key)?.(machine.resolveState({ value, context, status, output } as never)) ?? []
+      attributes.trackerOf(key)?.(machine.resolveState({ value, context, status, output } as never)) ??
+      NO_ATTRIBUTES
     );
   } catch (error) {
     if (attributes.has(machineOf(key))) attributes.noteUnreadable(key, error);

@@ -8,8 +8,8 @@ import { type ActorKey, machineOf } from '../../messages/addresses.ts';
 import {
   type AttributeValue,
   hashOf,
+  type IndexedValues,
   isAttributeValue,
-  type Term,
   termOf,
   unindexedTermOf,
   withNames,
@@ -101,8 +101,8 @@ function checkAttributes(code: AttributeCode): BadAttributesError[] {
   ];
 }
 
-/** Returns the sorted terms of an actor's snapshot, or undefined if they are those of the previous call. Never throws. */
-export type TermTracker = (snapshot: AnyMachineSnapshot) => readonly Term[] | undefined;
+/** Returns the attributes of an actor's snapshot, or undefined if they are those of the previous call. Never throws. */
+export type TermTracker = (snapshot: AnyMachineSnapshot) => IndexedValues | undefined;
 
 type NamesListener = (machine: string, names: readonly string[]) => void;
 
@@ -151,9 +151,13 @@ export class AttributeFunctions {
       const computed = this.#compute(key, compute, snapshot);
       if (isDeepStrictEqual(computed, last)) return undefined;
       last = computed;
-      const terms = computed.values.map(([name, value]) => termOf(machine, name, value));
+      const terms = computed.values.flatMap(([name, values]) =>
+        Array.isArray(values)
+          ? values.map((value) => termOf(machine, name, value))
+          : termOf(machine, name, values),
+      );
       if (!computed.isComplete) terms.push(unindexedTermOf(machine));
-      return [...new Set(terms)].sort();
+      return { terms: [...new Set(terms)].sort(), json: JSON.stringify(Object.fromEntries(computed.values)) };
     };
   }
 
@@ -170,25 +174,29 @@ export class AttributeFunctions {
   #compute(key: ActorKey, compute: AttributeFunction, snapshot: AnyMachineSnapshot): Computed {
     const values: Computed['values'] = [];
     let isComplete = true;
+    let count = 0;
     try {
       const result = resultOf(compute, snapshot);
       this.#noteNames(machineOf(key), Object.keys(result));
       for (const [name, given] of Object.entries(result)) {
         const elements: readonly unknown[] = Array.isArray(given) ? given : [given];
-        if (values.length + elements.length > VALUES_MAX) {
+        if (count + elements.length > VALUES_MAX) {
           isComplete = false;
           const problem = `returned more than ${VALUES_MAX} values, so '${name}' is not indexed. Return fewer`;
           this.#warnOnce(key, 'count', problem);
           continue;
         }
+        const valid: AttributeValue[] = [];
         for (const value of elements) {
           if (value === undefined || value === null || Number.isNaN(value)) continue;
-          if (isAttributeValue(value)) values.push([name, value]);
+          if (isAttributeValue(value)) valid.push(value);
           else {
             const problem = `returned ${describeType(value)} for '${name}', which is not indexed`;
             this.#warnOnce(key, 'type', `${problem}. Convert it to a string, a number or a boolean`);
           }
         }
+        count += valid.length;
+        if (valid.length > 0) values.push([name, Array.isArray(given) ? valid : valid[0]!]);
       }
       return { values, isComplete };
     } catch (error) {
@@ -218,7 +226,7 @@ export class AttributeFunctions {
 }
 
 interface Computed {
-  readonly values: (readonly [name: string, value: AttributeValue])[];
+  readonly values: (readonly [name: string, values: AttributeValue | AttributeValue[]])[];
   /** False if a filter could match a value that is missing. */
   readonly isComplete: boolean;
 }

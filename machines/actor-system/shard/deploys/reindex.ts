@@ -3,10 +3,11 @@ import { TABLES } from '../../data/records.ts';
 import { type ActorKey, machineOf, uniqueName } from '../../messages/addresses.ts';
 import { type IndexedReport, type MachineSummary, NO_ENTRY } from '../../messages/executor-messages.ts';
 import type { SearchState } from '../../messages/inquiries.ts';
-import { type Term, unindexedTermOf } from '../../messages/terms.ts';
+import { type IndexedValues, NO_ATTRIBUTES, type Term, unindexedTermOf } from '../../messages/terms.ts';
 import type { ShardBackend } from '../backend.ts';
 import type { Executors } from '../executors/executors.ts';
 import type { Probation } from '../probation/probation.ts';
+import type { ActorRows } from '../state/actor-rows.ts';
 import type { Background, Work } from '../state/background.ts';
 import type { Directory } from '../state/directory.ts';
 import { holdersOf } from '../state/index-search.ts';
@@ -24,13 +25,13 @@ const TERMS_PER_COMMIT = 4096;
 /** After this many actors of a machine have ended their thread, the others count as unreadable without a try. */
 const CULPRITS_MAX = 3;
 
-/** The computation of one actor's terms from its stored snapshot. */
+/** The computation of one actor's attributes from its stored snapshot. */
 interface Job {
   readonly key: ActorKey;
   readonly incarnation: string;
   readonly snapshot: Uint8Array | undefined;
   /** Undefined unless an executor has computed them. */
-  terms: readonly Term[] | undefined;
+  values: IndexedValues | undefined;
 }
 
 interface ReindexOptions {
@@ -40,13 +41,15 @@ interface ReindexOptions {
   readonly probation: Probation | undefined;
   readonly machines: MachineRecords;
   readonly records: ActorRecords;
+  readonly rows: ActorRows;
   readonly reads: Reads;
   readonly supports: ShardBackend['supports'];
 }
 
 /**
  * Keeps the attributes in the index current. A loaded actor reports its own. When the function of a machine changes,
- * a pass in the background has executors compute those of all other actors, without loading them.
+ * a pass in the background has executors compute those of all other actors, without loading them. A similar pass
+ * fills the table of actors, because the index has only the hashes of attributes.
  */
 export class Reindex {
   readonly #options: ReindexOptions;
@@ -101,30 +104,36 @@ export class Reindex {
         while (!background.canFind(machine, ids, next)) yield;
         const key: ActorKey = [machine, ids[next]!];
         const { incarnation = '', snapshot } = directory.recordOf(key) ?? {};
-        jobs.push({ key, incarnation, snapshot: snapshot?.bytes, terms: snapshot ? undefined : [] });
+        jobs.push({
+          key,
+          incarnation,
+          snapshot: snapshot?.bytes,
+          values: snapshot ? undefined : NO_ATTRIBUTES,
+        });
         this.#send(jobs.at(-1)!);
         bytes += jobs.at(-1)!.snapshot?.byteLength ?? 0;
       }
       while ([...this.#sent.values()].some((job) => jobs.includes(job))) yield;
-      for (const [offset, { key, incarnation, terms }] of jobs.entries()) {
+      for (const [offset, { key, incarnation, values }] of jobs.entries()) {
         while (!background.canFind(machine, ids, first + offset)) yield;
         const record = directory.recordOf(key);
         if (record?.incarnation === incarnation && (record.error !== undefined || record.isPaused))
-          checked(key, terms !== undefined);
+          checked(key, values !== undefined);
       }
     }
   }
 
   /** Applies the terms that an actor has reported with its state. */
-  noteTerms({ key, name }: ManagedActor, terms: readonly Term[]): void {
+  noteTerms({ key, name, summary }: ManagedActor, terms: readonly Term[], json: string | undefined): void {
     this.#jobs.delete(name);
+    this.#options.rows.note(key, summary, json);
     if (this.#waitsForUpgrade(machineOf(key))) this.#hasIgnoredReports = true;
     else this.#options.directory.setTerms(key, terms);
   }
 
-  noteIndexed({ activation, terms }: IndexedReport): void {
+  noteIndexed({ activation, terms, json }: IndexedReport): void {
     const job = this.#sent.get(activation);
-    if (job !== undefined) job.terms = terms;
+    if (job !== undefined) job.values = terms && { terms, json };
     this.#sent.delete(activation);
   }
 
@@ -143,6 +152,10 @@ export class Reindex {
   /** Continues the background work. Called on every turn. */
   advance(): void {
     if (this.#work?.next().done) this.#work = undefined;
+    const epoch = this.#options.rows.unfilledEpoch;
+    if (epoch === undefined || this.#work !== undefined || !this.#hasBegun) return;
+    this.#work = this.#fill(epoch);
+    this.#work.next();
   }
 
   /** A shard of an earlier release would leave the records of terms behind. The pass that follows covers all actors. */
@@ -177,6 +190,21 @@ export class Reindex {
     }
   }
 
+  /** Writes the rows of the actors that exist now. All later changes write their own. */
+  *#fill(epoch: number): Work {
+    const { background, records, rows } = this.#options;
+    yield* background.untilDurable();
+    records.settle();
+    for (const machine of yield* background.read(() => records.machines(), 1))
+      for (let after: string | undefined; rows.unfilledEpoch === epoch; ) {
+        const ids: string[] = yield* background.ids(TABLES.actor, machine, after, ACTORS_PER_PAGE);
+        yield* this.#index(machine, ids, true);
+        if (ids.length < ACTORS_PER_PAGE) break;
+        after = ids.at(-1);
+      }
+    if (rows.unfilledEpoch === epoch) rows.noteFilled(epoch);
+  }
+
   /** Runs at every start, because a signature does not reveal a corrected migration, codec or imported function. */
   *#retryUnindexed(machine: string): Work {
     const { background, reads } = this.#options;
@@ -194,32 +222,39 @@ export class Reindex {
   }
 
   /** Returns when the terms of the actors are durable, so that a query finds them in the journal. */
-  *#index(machine: string, ids: readonly string[]): Work {
+  *#index(machine: string, ids: readonly string[], isForRows = false): Work {
     const { background } = this.#options;
     for (let next = 0; next < ids.length; ) {
       const first = next;
       for (let bytes = 0; next < ids.length && bytes < BATCH_BYTES_MAX; next++) {
         while (!background.canFind(machine, ids, next)) yield;
-        bytes += this.#begin([machine, ids[next]!]);
+        bytes += this.#begin([machine, ids[next]!], isForRows);
       }
       while (this.#sent.size > 0) yield;
       for (let position = first; position < next; yield* background.untilDurable())
         for (let terms = 0; position < next && terms < TERMS_PER_COMMIT; position++) {
           while (!background.canFind(machine, ids, position)) yield;
-          terms += this.#finish([machine, ids[position]!]);
+          terms += this.#finish([machine, ids[position]!], isForRows);
         }
     }
   }
 
   /** Creates the job of an actor that needs one, and returns the size of its snapshot. */
-  #begin(key: ActorKey): number {
+  #begin(key: ActorKey, isForRows: boolean): number {
     const { directory, machines } = this.#options;
-    const hasFunction = machines.attributesOf(machineOf(key))!.signature !== undefined;
-    if (hasFunction && !this.#hasIgnoredReports && directory.inMemory(key)?.state === 'running') return 0;
+    const hasFunction = machines.attributesOf(machineOf(key))?.signature !== undefined;
+    const hasReported =
+      hasFunction && !this.#hasIgnoredReports && directory.inMemory(key)?.state === 'running';
+    if (hasReported && !isForRows) return 0;
     const record = directory.recordOf(key);
     if (record === undefined) return 0;
     const snapshot = hasFunction ? record.snapshot?.bytes : undefined;
-    const job: Job = { key, incarnation: record.incarnation, snapshot, terms: snapshot ? undefined : [] };
+    const job: Job = {
+      key,
+      incarnation: record.incarnation,
+      snapshot,
+      values: snapshot ? undefined : NO_ATTRIBUTES,
+    };
     this.#jobs.set(uniqueName(key), job);
     this.#send(job);
     return snapshot?.byteLength ?? 0;
@@ -239,13 +274,16 @@ export class Reindex {
   }
 
   /** Stores the result of an actor's job, and returns the number of terms that this may have changed. */
-  #finish(key: ActorKey): number {
-    const { directory } = this.#options;
+  #finish(key: ActorKey, isForRows: boolean): number {
+    const { directory, rows } = this.#options;
     const job = this.#jobs.get(uniqueName(key));
     this.#jobs.delete(uniqueName(key));
     if (job === undefined || directory.recordOf(key)?.incarnation !== job.incarnation) return 0;
-    const earlier = directory.summaryOf(key)?.terms ?? [];
-    const terms = job.terms ?? [...new Set(earlier).add(unindexedTermOf(machineOf(key)))].sort();
+    const summary = directory.summaryOf(key);
+    if (summary !== undefined) rows.note(key, summary, job.values?.json);
+    const earlier = summary?.terms ?? [];
+    if (isForRows) return earlier.length;
+    const terms = job.values?.terms ?? [...new Set(earlier).add(unindexedTermOf(machineOf(key)))].sort();
     directory.setTerms(key, terms);
     return earlier.length + terms.length;
   }

@@ -10,7 +10,9 @@ import {
   type SummaryFilter,
   withTerms,
 } from '../../messages/summary.ts';
+import { NO_ATTRIBUTES } from '../../messages/terms.ts';
 import type { Transaction } from '../storage/transaction.ts';
+import type { ActorRows } from './actor-rows.ts';
 import {
   type Group,
   groupWrite,
@@ -44,12 +46,14 @@ export class ActorIndex {
   onRemoved: ((key: ActorKey) => void) | undefined;
   readonly #transaction: Transaction;
   readonly #timeMs: () => number;
+  readonly #rows: ActorRows | undefined;
   /** Includes every group that has members in memory or in the journal. */
   readonly #groups = new Map<string, Group>();
   readonly #changedGroups = new Set<Group>();
   readonly #changes = new Map<string, Change>();
 
-  constructor(journal: JournalView, transaction: Transaction, timeMs: () => number) {
+  constructor(journal: JournalView, transaction: Transaction, timeMs: () => number, rows?: ActorRows) {
+    this.#rows = rows;
     this.#transaction = transaction;
     this.#timeMs = timeMs;
     for (const [, stored] of readTable(journal, [TABLES.group], GROUP_COUNT))
@@ -93,6 +97,11 @@ export class ActorIndex {
       change.current = after;
       change.group = group;
     }
+    this.#rows?.note(
+      key,
+      after,
+      before === undefined && after !== undefined ? NO_ATTRIBUTES.json : undefined,
+    );
     this.#transaction.require();
     if (after?.status === 'done' || after?.status === 'error') this.onEnded?.(key, after);
   }

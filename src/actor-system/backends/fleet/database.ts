@@ -1,4 +1,5 @@
 import type { SynodError } from '../../../../actors/support/errors.ts';
+import type { TableChanges } from '../../../../machines/actor-system/data/actor-row.ts';
 
 /**
  * Receives the result of a request, or the error. After an error, the request may have taken effect, or may still take
@@ -20,6 +21,7 @@ export interface ShardCommit extends Fence {
   readonly records: ReadonlyMap<string, Uint8Array | undefined>;
   /** The ids of the inbox rows to delete. */
   readonly delivered: readonly number[];
+  readonly table?: TableChanges | undefined;
   /**
    * The number of larger commits that were given up at this fence. Each commit leads to a number of its own, so at most
    * one of them lands, and none is mistaken for another.
@@ -28,8 +30,8 @@ export interface ShardCommit extends Fence {
 }
 
 /** Returns the sequence number of a shard after a commit. A commit without writes only checks the fence. */
-export function sequenceAfter({ sequence, records, delivered, abandoned }: ShardCommit): number {
-  return records.size + delivered.length === 0 ? sequence : sequence + 1 + abandoned;
+export function sequenceAfter({ sequence, records, delivered, table, abandoned }: ShardCommit): number {
+  return records.size + delivered.length === 0 && table === undefined ? sequence : sequence + 1 + abandoned;
 }
 
 /** The first `countMax` records whose encoded keys are from `start` up to, but excluding, `end`. */
@@ -48,8 +50,11 @@ export interface LoadedRecord {
   readonly value: Uint8Array;
 }
 
-/** The records of each range of a {@link ShardLoad} in key order, or undefined if the fence has rejected it. */
-export type Loaded = readonly (readonly LoadedRecord[])[] | undefined;
+/** The records of each range of a {@link ShardLoad}, in key order. */
+export type LoadedRanges = readonly (readonly LoadedRecord[])[];
+
+/** Undefined if the fence has rejected the load, and an error if one of its records is damaged. */
+export type Loaded = LoadedRanges | SynodError | undefined;
 
 /** The code that a member runs. */
 export interface Release {
@@ -103,6 +108,10 @@ export interface ShardRow {
 export interface View {
   readonly members: readonly MemberRow[];
   readonly shards: readonly ShardRow[];
+  /** Null while the table of actors is off. */
+  readonly actorTable?: { readonly epoch: number; readonly filled: readonly number[] } | null;
+  /** Whether the schema has only encrypted data. */
+  readonly isEncrypted?: boolean;
   /** The database's time at some moment of the request, in milliseconds since 1970. */
   readonly timeMs?: number | undefined;
 }
@@ -117,7 +126,12 @@ export interface ExchangeRequest {
 
 /** An operation that the application has written in one of its own transactions. */
 export type InboxRow = { readonly id: number; readonly shard: number } & (
-  | { readonly kind: 'packed'; readonly operation: Uint8Array }
+  | {
+      readonly kind: 'packed';
+      readonly operation: Uint8Array;
+      /** Why the operation cannot be decrypted. */
+      readonly problem?: string | undefined;
+    }
   | {
       /** `unknown` is the start of a machine that no running release has. */
       readonly kind: 'send' | 'keyed' | 'start' | 'unknown';

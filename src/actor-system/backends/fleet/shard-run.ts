@@ -3,9 +3,10 @@ import { HostedNode, type HostedNodeOptions } from '../../../../actors/hosts/hos
 import type { WorkerChannel } from '../../../../actors/hosts/hosted/worker-channels.ts';
 import { shardProgram } from '../../../../machines/actor-system/backends/shard-program.ts';
 import { fitsJournal } from '../../../../machines/actor-system/data/records.ts';
-import type { ShardBackend } from '../../../../machines/actor-system/shard/backend.ts';
+import type { ActorTable, ShardBackend } from '../../../../machines/actor-system/shard/backend.ts';
 import type { TrialLocks } from '../../../../machines/actor-system/shard/probation/trial-locks.ts';
 import type { ShardSettings } from '../../../../machines/actor-system/shard/settings.ts';
+import type { View } from './database.ts';
 import { type ConvertRows, ShardInbox } from './exchange/inbox.ts';
 import type { ShardJournal } from './journal/shard-journal.ts';
 
@@ -31,6 +32,7 @@ export class ShardRun {
   readonly inbox: ShardInbox;
   readonly locks: TrialLocks;
   readonly node: HostedNode;
+  readonly #actorTable: ActorTable = { epoch: undefined, isFilled: false };
   isHandingOver = false;
 
   constructor({
@@ -61,8 +63,17 @@ export class ShardRun {
         noun: 'shard',
         probation,
         inbox: this.inbox,
+        actorTable: this.#actorTable,
         leavesToSuccessor,
       });
     this.node = new HostedNode({ ...options, name: String(this.shard), program, workers: channel.workers });
+  }
+
+  noteActorTable(viewed: View['actorTable']): void {
+    const table = this.#actorTable;
+    table.isFilled = viewed?.filled.includes(this.shard) === true;
+    if (table.epoch === viewed?.epoch) return;
+    table.epoch = viewed?.epoch;
+    table.onChange?.();
   }
 }

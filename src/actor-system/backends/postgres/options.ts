@@ -1,7 +1,8 @@
 import { BadOptionError } from '../../../../actors/support/errors.ts';
-import { checkOption, milliseconds, type Rule, whole } from '../../../../actors/support/options.ts';
+import { checkOption, flag, milliseconds, type Rule, whole } from '../../../../actors/support/options.ts';
 import { isObject, isObjectLiteral } from '../../../../actors/support/realms.ts';
 import { nearestName } from '../../../../actors/support/wording.ts';
+import { checkedEncryption, type EncryptionOptions } from '../../../support/keyring.ts';
 
 /** Where and how an actor system uses PostgreSQL. All other options go to the `Client` of `pg`. */
 export interface PostgresOptions {
@@ -16,6 +17,10 @@ export interface PostgresOptions {
   readonly shards?: number | undefined;
   /** How long the actors of a process that has died wait for their takeover. Defaults to 6,000. */
   readonly leaseMs?: number | undefined;
+  /** Encrypts contexts, events, results, replies and errors before they reach the database. */
+  readonly encryption?: EncryptionOptions | undefined;
+  /** Makes all processes maintain the table `actors` of the schema, until `synod postgres disable-actor-table` is run. */
+  readonly actorTable?: boolean | undefined;
   /** A function is called for each new connection. */
   readonly password?: string | (() => string | Promise<string>) | undefined;
   readonly [option: string]: unknown;
@@ -32,6 +37,8 @@ export interface PostgresSettings {
   readonly schema: string;
   readonly shards: number | undefined;
   readonly leaseMs: number;
+  readonly encryption?: EncryptionOptions | undefined;
+  readonly actorTable?: boolean | undefined;
   /** The options of `pg`. Except for `password`, they are plain data. */
   readonly client: Omit<PostgresOptions, 'schema' | 'shards' | 'leaseMs'>;
 }
@@ -47,7 +54,7 @@ export const SCHEMA_RULE: Rule = {
   accepts: (value) => typeof value === 'string' && /^(?!pg_)[a-z_][a-z0-9_-]{0,62}$/.test(value),
 };
 
-const OWN_OPTIONS = ['connectionString', 'schema', 'shards', 'leaseMs'];
+const OWN_OPTIONS = ['connectionString', 'schema', 'shards', 'leaseMs', 'encryption', 'actorTable'];
 const CONNECTION_STRING = /^(postgres(ql)?:\/\/|socket:|\/)/;
 /** A password with an unescaped separator would be read as a host or a database, whose names appear in errors. */
 const MISPLACED_PASSWORD = /^\w+:\/\/[^/?#]*[/?#][^=]*@/;
@@ -59,12 +66,20 @@ const MISPLACED_PASSWORD = /^\w+:\/\/[^/?#]*[/?#][^=]*@/;
 export function postgresSettings(target: unknown): PostgresSettings {
   const hasOptions = isObject(target) && isObjectLiteral(target) && Object.keys(target).length > 0;
   const options = (hasOptions ? target : { connectionString: target }) as PostgresOptions;
-  const { schema = DEFAULT_SCHEMA, shards, leaseMs = DEFAULT_LEASE_MS, ...others } = options;
+  const {
+    schema = DEFAULT_SCHEMA,
+    shards,
+    leaseMs = DEFAULT_LEASE_MS,
+    encryption,
+    actorTable,
+    ...others
+  } = options;
   // The `options` of a pool have a password that is not enumerable.
   const client = withVisibleKey('password' in options ? { ...others, password: options.password } : others);
   checkOption(SCHEMA_RULE, schema, 'postgres.schema');
   checkOption(SHARDS_RULE, shards, 'postgres.shards');
   checkOption(milliseconds(100, 3_600_000), leaseMs, 'postgres.leaseMs');
+  checkOption(flag, actorTable, 'postgres.actorTable');
   if ('connectionString' in client)
     checkConnectionString(client.connectionString, hasOptions ? 'postgres.connectionString' : 'postgres');
   for (const [name, value] of Object.entries(client)) {
@@ -77,7 +92,14 @@ export function postgresSettings(target: unknown): PostgresSettings {
         'expected plain data, because the connections belong to another thread',
       );
   }
-  return { schema, shards, leaseMs, client };
+  return {
+    schema,
+    shards,
+    leaseMs,
+    encryption: checkedEncryption(encryption, 'postgres.encryption'),
+    actorTable,
+    client,
+  };
 }
 
 /**

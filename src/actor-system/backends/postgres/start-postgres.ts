@@ -55,13 +55,17 @@ async function openMember<Module>(
   { host, system }: Omit<BackendOptions, 'shards'>,
   actors: MemberActors | undefined,
 ): Promise<PostgresActorSystem<Module>> {
-  const { schema, leaseMs, client } = settings;
+  const { schema, leaseMs, encryption, client } = settings;
   const runsActors = actors !== undefined;
   const shards = await openSchema(settings, runsActors);
   const id = freshId();
   const bridge =
     typeof client.password === 'function' ? servePassword(client.password as () => string) : undefined;
-  const connection = { schema, client: withVisibleKey(bridge ? { ...client, password: undefined } : client) };
+  const connection = {
+    schema,
+    encryption,
+    client: withVisibleKey(bridge ? { ...client, password: undefined } : client),
+  };
   const machines = runsActors ? [...(system.schemas?.keys() ?? [])] : [];
   const schemaBridge = machines.length > 0 ? { channel: `synod schemas ${id}`, machines } : undefined;
   let validator: Validator | undefined;

@@ -51,6 +51,7 @@ export interface Validator {
 export function operationOf(row: InboxRow, validator?: Validator): Operation {
   const labels: Labels = {};
   try {
+    if (row.kind === 'packed' && row.problem !== undefined) throw new Error(row.problem);
     const operation =
       row.kind === 'packed' ? unpacked(row.operation, labels) : parsed(row, labels, validator);
     checkOption(ACTOR_ID, operation.id, 'id');

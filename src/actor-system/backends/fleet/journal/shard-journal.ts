@@ -6,8 +6,19 @@ import type {
   JournalWrite,
   OnDemand,
 } from '../../../../../actors/storage/journal.ts';
+import {
+  mergedChanges,
+  type TableChanges,
+  tableChangesIn,
+} from '../../../../../machines/actor-system/data/actor-row.ts';
 import { Queue } from '../../../../../machines/shared/queue.ts';
-import { type Fence, type Loaded, type ShardCommit, type ShardLoad, sequenceAfter } from '../database.ts';
+import {
+  type Fence,
+  type LoadedRanges,
+  type ShardCommit,
+  type ShardLoad,
+  sequenceAfter,
+} from '../database.ts';
 import { inboxIdOf } from '../exchange/inbox.ts';
 import { RecordCache, rangesOf } from './record-cache.ts';
 
@@ -94,6 +105,7 @@ export class ShardJournal implements Journal, OnDemand {
   takeBatch(bytesMax: number): Batch {
     const records = new Map<string, Uint8Array | undefined>();
     const delivered: number[] = [];
+    const tables: TableChanges[] = [];
     const transactions: Transaction[] = [];
     let bytes = 0;
     while (this.#queued.length > 0 && bytes < bytesMax) {
@@ -102,12 +114,15 @@ export class ShardJournal implements Journal, OnDemand {
       for (const write of transaction.writes) {
         if (!('key' in write)) throw new TypeError('a shard makes no bulk writes');
         const id = inboxIdOf(write.key);
-        if (id === undefined) records.set(encodeKey(write.key), write.value);
-        else delivered.push(id);
+        const changes = tableChangesIn(write.key, write.value);
+        if (id !== undefined) delivered.push(id);
+        else if (changes !== undefined) tables.push(changes);
+        else records.set(encodeKey(write.key), write.value);
         bytes += WRITE_BYTES + (write.value?.byteLength ?? 0);
       }
     }
-    return { ...this.#fence, records, delivered, abandoned: this.#abandoned, bytes, transactions };
+    const table = mergedChanges(tables);
+    return { ...this.#fence, records, delivered, table, abandoned: this.#abandoned, bytes, transactions };
   }
 
   /** Queues the transactions of a batch again. If it lands nevertheless, the fence rejects all later requests. */
@@ -129,7 +144,7 @@ export class ShardJournal implements Journal, OnDemand {
     for (const { durable } of batch.transactions) durable();
   }
 
-  noteLoaded(loaded: NonNullable<Loaded>): void {
+  noteLoaded(loaded: LoadedRanges): void {
     const { ranges, done } = this.#load!;
     this.#load = undefined;
     this.#cache = new RecordCache(ranges, loaded);

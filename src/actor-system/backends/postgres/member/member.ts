@@ -100,6 +100,10 @@ export class Member implements LeaseHolder {
         this.stop(shard);
         this.#lease.refresh();
       },
+      damaged: (shard, error) => {
+        this.#emit(warn(new ShardFailedError(shard, error)));
+        this.stop(shard);
+      },
       wake,
     });
     this.#exchange = new Exchange({
@@ -230,6 +234,9 @@ export class Member implements LeaseHolder {
     if (fitness.isFit !== isFit) this.#lease.refresh();
     this.#view = view;
     this.#commonLevel = commonLevelOf(view);
+    // An earlier release would not maintain the rows. It cannot join while the table is on.
+    const actorTable = this.#commonLevel >= FEATURES.actorTable ? view.actorTable : undefined;
+    for (const run of this.#runs.values()) run.noteActorTable(actorTable);
     for (const { id: other } of hasChanged || this.#lease.hasEnded ? view.members : [])
       if (other !== id) this.#exchange.send(other, { kind: 'changed' });
     if (!this.#checkProblem() && this.#problem !== undefined) this.#announceProblem();

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../../../actors/core/world.ts';
-import type { SynodError } from '../../../../../actors/support/errors.ts';
+import { isSynodError, type SynodError } from '../../../../../actors/support/errors.ts';
 import type { Database, Fence, Loaded } from '../../fleet/database.ts';
 import { type Batch, ShardJournal } from '../../fleet/journal/shard-journal.ts';
 import { Lane } from '../../fleet/lane.ts';
@@ -28,6 +28,8 @@ export interface SharedCommitsListener {
   committed(fence: Fence, hasWritten: boolean): void;
   /** Called when the database has rejected the fence of an open journal. */
   fenced(shard: number): void;
+  /** Called when a load of an open journal has met a record that cannot be read. */
+  damaged(shard: number, error: SynodError): void;
   /** Called when a journal has a request to send. */
   wake(): void;
 }
@@ -185,6 +187,7 @@ export class SharedCommits {
         if (!this.#open.has(journal)) continue;
         if (this.#rejected.get(journal)?.kind === 'load') this.#rejected.delete(journal);
         if (loaded === undefined) this.#listener.fenced(journal.fence.shard);
+        else if (isSynodError(loaded)) this.#listener.damaged(journal.fence.shard, loaded);
         else journal.noteLoaded(loaded);
       }
     };

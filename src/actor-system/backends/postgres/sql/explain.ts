@@ -1,6 +1,7 @@
+import { KEY_ERROR } from '../encryption/schema.ts';
 import { PostgresError, STATEMENT_TIMEOUT } from '../errors.ts';
 
-type Code = `SYNOD_POSTGRES_${string}`;
+type Code = `SYNOD_${string}`;
 
 const UNAVAILABLE = 'SYNOD_POSTGRES_UNAVAILABLE';
 const UNREACHABLE = 'Check that the server is running, and that this host can reach it';
@@ -46,6 +47,7 @@ const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string
     "Look for a transaction that locks Synod's tables, or a synchronous standby that is down",
   ],
   '57014': TIMEOUT,
+  [KEY_ERROR]: ['SYNOD_ENCRYPTION_KEY', 'See docs/postgres-encryption.md'],
 };
 
 /** Neither `pg` nor PgBouncer uses an SQLSTATE for these. */

@@ -1,4 +1,6 @@
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
+import { enableActorTable } from '../actor-table/switch.ts';
+import { neededKeys } from '../encryption/needed-keys.ts';
 import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
 import { Connection } from './connection.ts';
@@ -27,10 +29,17 @@ export async function openSchema(settings: PostgresSettings, runsActors: boolean
   const found = await findSchema(connection, settings);
   if (!runsActors) {
     if (found === undefined) throw noSchemaError(settings);
+    if ((await neededKeys(connection, settings)) === undefined && settings.encryption?.current !== undefined)
+      throw new PostgresError(
+        'SYNOD_POSTGRES_SCHEMA',
+        `encryption needs version 4 of the schema ${settings.schema}. Upgrade Synod in the processes that run the actors`,
+      );
     return found;
   }
   const shards = found ?? (await createSchema(connection, settings));
   await migrateSchema(connection, settings);
+  await neededKeys(connection, settings);
+  if (settings.actorTable) await enableActorTable(connection, settings.schema);
   return shards;
 }
 

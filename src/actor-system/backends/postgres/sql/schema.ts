@@ -1,14 +1,18 @@
+import { actorRoutines, actorTables, writeActors } from '../actor-table/schema.ts';
+import { keyRoutines, keyTables } from '../encryption/schema.ts';
+
 /*
  * The tables and routines of the schema. They are stored data: a change needs a new version and a migration.
  * Version 2 has those of version 1, and only says that the records may have data format 8. Version 3 adds idempotency
- * keys. It changes no table and drops no routine, so its migration keeps all privileges and blocks no transaction.
+ * keys. Version 4 adds encryption, the table of actors and the view of processes. No version changes a table or drops a
+ * routine, so a migration keeps all privileges, blocks no transaction, and lets running processes continue.
  *
  * Every write is a call of a procedure that commits by itself. The server therefore never waits for a client while it
  * holds a lock, not even for the last message of the extended protocol. Nothing relies on the state of a session, which
  * a pooler would not keep.
  */
 
-export const SCHEMA_VERSION = 3;
+export const SCHEMA_VERSION = 4;
 
 /** The size limit of the JSON that `send` and `start` accept. Its packed form then fits into a record. */
 const JSON_BYTES_MAX = 4 * 1024 * 1024;
@@ -45,19 +49,54 @@ export function schemaSql(schema: string, shards: number): string {
 -- Unlike IF NOT EXISTS, this needs no privilege on the database if the schema exists.
 DO $$ BEGIN IF to_regnamespace('${name}') IS NULL THEN CREATE SCHEMA ${name}; END IF; END $$;
 
-${[tables(name, shards), forApplications(name), forMembers(name), sinceVersion3(name)].join('\n')}`;
+${[tables(name, shards), forApplications(name), forMembers(name), additions(name)].join('\n')}`;
 }
 
 /** Returns the SQL that migrates a schema of an earlier version. It does nothing otherwise. */
 export function migrationSql(schema: string): string {
   const name = quoted(schema);
   return `-- Migrates Synod's schema to version ${SCHEMA_VERSION}.
-DO $migration$ BEGIN
+DO $migration$ DECLARE command text; BEGIN
 UPDATE ${name}.settings SET version = ${SCHEMA_VERSION} WHERE version < ${SCHEMA_VERSION};
 IF NOT FOUND THEN RETURN; END IF;
 
-${sinceVersion3(name)}END $migration$;
+${additions(name)}
+${inheritPrivileges(name)}
+END $migration$;
 `;
+}
+
+/** Returns what the first version lacks, or has in another form. */
+function additions(s: string): string {
+  return [
+    memberDetails(s),
+    keyTables(s),
+    actorTables(s),
+    keyRoutines(s, begin(s, true)),
+    actorRoutines(s),
+    replaceable(s),
+  ].join('\n');
+}
+
+/** Gives the objects that a migration has created the owner and the privileges of the existing ones. */
+function inheritPrivileges(s: string): string {
+  const created = (catalog: string): string =>
+    `o.xmin = (SELECT xmin FROM ${s}.settings) AND o.${catalog}namespace = '${s}'::regnamespace`;
+  return `FOR command IN
+  WITH objects AS (
+    SELECT 'TABLE ' || o.oid::regclass AS name, m.relowner AS owner, m.relacl AS acl FROM pg_class o, pg_class m
+    WHERE ${created('rel')} AND o.relkind IN ('r', 'v') AND m.oid = '${s}.records'::regclass
+    UNION ALL
+    SELECT 'ROUTINE ' || o.oid::regprocedure, m.proowner, m.proacl FROM pg_proc o, pg_proc m
+    WHERE ${created('pro')} AND o.proname NOT IN ('renew', 'exchange', 'send') AND m.oid = '${s}.configure'::regproc
+  )
+  SELECT format('ALTER %s OWNER TO %s', name, owner::regrole) FROM objects WHERE owner <> quote_ident(current_user)::regrole
+  UNION ALL
+  SELECT format('GRANT %s ON %s TO %s', privilege_type, name, CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END)
+  FROM objects, aclexplode(acl) WHERE grantee <> owner
+LOOP
+  EXECUTE command;
+END LOOP;`;
 }
 
 function tables(s: string, shards: number): string {
@@ -112,6 +151,18 @@ CREATE TABLE ${s}.inbox (
   json_text text,
   PRIMARY KEY (shard, id)
 ) WITH (vacuum_truncate = false);
+`;
+}
+
+function memberDetails(s: string): string {
+  return `-- Where each member runs, and the keys that it has. The name '' stands for no current key.
+CREATE TABLE ${s}.member_details (id text PRIMARY KEY, host text, pid integer, verifiers jsonb, current_key text);
+
+-- For applications: the processes that have a lease. One without a release runs no actors.
+CREATE VIEW ${s}.processes AS
+SELECT m.id, d.host, d.pid, m.release, array(SELECT shard FROM ${s}.shards WHERE owner = m.id ORDER BY shard) AS shards,
+  m.is_leaving, m.expires_at AS lease_expires_at
+FROM ${s}.members m LEFT JOIN ${s}.member_details d USING (id) WHERE m.expires_at > clock_timestamp();
 `;
 }
 
@@ -175,8 +226,6 @@ function begin(s: string, isDurable: boolean): string {
 }
 
 function forMembers(s: string): string {
-  // Rows are found with subqueries. A join would scan a whole table that was nearly empty when it was last analyzed.
-  const inboxRow = `(SELECT ctid FROM ${s}.inbox i WHERE i.shard = d.shard AND i.id = d.id)`;
   return `-- The remaining routines are for Synod itself.
 
 CREATE FUNCTION ${s}.configure(is_durable boolean) RETURNS void LANGUAGE plpgsql AS $$
@@ -190,15 +239,72 @@ BEGIN
     END, true);
 END $$;
 
-CREATE PROCEDURE ${s}.renew(
+-- Returns the records of each range under its number from 1, and a row with the number -1 - shard for a broken fence.
+CREATE FUNCTION ${s}.read(
+  fence_shards integer[], fence_tokens text[], fence_sequences bigint[],
+  range_shards integer[], range_starts bytea[], range_ends bytea[], range_limits integer[]
+) RETURNS TABLE (number integer, key bytea, value bytea) LANGUAGE plpgsql STABLE
+${SETTINGS.map(([name, value]) => `SET ${name} = '${value}'`).join(' ')} AS $$
+BEGIN
+  RETURN QUERY
+  SELECT -1 - f.shard, NULL::bytea, NULL::bytea
+  FROM unnest(fence_shards, fence_tokens, fence_sequences) f (shard, token, sequence)
+  WHERE NOT EXISTS (SELECT FROM ${s}.shards s WHERE s.shard = f.shard AND s.token = f.token AND s.sequence = f.sequence)
+  UNION ALL
+  SELECT q.n::integer, r.key, r.value
+  FROM unnest(range_shards, range_starts, range_ends, range_limits) WITH ORDINALITY q (shard, low, high, count_max, n),
+  LATERAL (
+    SELECT r.key, r.value FROM ${s}.records r WHERE r.shard = q.shard AND r.key >= q.low AND r.key < q.high
+    ORDER BY r.key LIMIT q.count_max
+  ) r;
+END $$;
+`;
+}
+
+function replaceable(s: string): string {
+  // Rows are found with subqueries. A join would scan a whole table that was nearly empty when it was last analyzed.
+  const inboxRow = `(SELECT ctid FROM ${s}.inbox i WHERE i.shard = d.shard AND i.id = d.id)`;
+  return `-- For applications: sends an event, unless the actor has accepted one with this key. NULL is no key.
+CREATE OR REPLACE FUNCTION ${s}.send(machine text, id text, event jsonb, idempotency_key text) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  IF idempotency_key IS NULL THEN
+    PERFORM ${s}.send(machine, id, event);
+  ELSIF jsonb_typeof(event -> 'type') IS DISTINCT FROM 'string' THEN
+    RAISE invalid_parameter_value USING MESSAGE = 'event: expected an object with a "type" (SYNOD_BAD_OPTION)';
+  ELSIF octet_length(convert_to(idempotency_key, 'UTF8')) NOT BETWEEN 1 AND 512 THEN
+    RAISE invalid_parameter_value USING MESSAGE =
+      'idempotency_key: expected a string of 1 to 512 bytes in UTF-8 (SYNOD_BAD_OPTION)';
+  ELSE
+    PERFORM ${s}.enqueue('keyed', machine, id, jsonb_build_array(idempotency_key, event)::text);
+  END IF;
+END $$;
+
+-- The argument result holds the details of the member as JSON. An earlier release passes NULL.
+CREATE OR REPLACE PROCEDURE ${s}.renew(
   shard_count integer, member_id text, release_id text, machine_names text[], is_joining boolean, leaving boolean,
   lease_ms float8,
   surrendered_tokens text[], claimed_shards integer[], claimed_runs bigint[], claimed_tokens text[], INOUT result text
 ) LANGUAGE plpgsql AS $$
+DECLARE
+  details jsonb := result;
+  has_lease boolean;
 BEGIN
   ${begin(s, true)}
   IF shard_count <> (SELECT count(*) FROM ${s}.shards) THEN
     RAISE invalid_schema_definition USING MESSAGE = format('the schema no longer has %s shards', shard_count);
+  END IF;
+  has_lease := lease_ms = 0 OR EXISTS (SELECT FROM ${s}.members WHERE id = member_id AND expires_at > clock_timestamp());
+  IF details IS NULL AND NOT has_lease THEN
+    PERFORM ${s}.use_key('{}', '');
+    IF release_id IS NOT NULL AND (SELECT epoch FROM ${s}.actor_table) IS NOT NULL THEN
+      RAISE invalid_schema_definition USING MESSAGE = 'this release of Synod cannot maintain the table of actors. Upgrade it';
+    END IF;
+  ELSIF details IS NOT NULL AND lease_ms > 0
+    AND NOT (has_lease AND EXISTS (SELECT FROM ${s}.member_details WHERE id = member_id)) THEN
+    PERFORM ${s}.use_key(details -> 'verifiers', details ->> 'current');
+    INSERT INTO ${s}.member_details
+    VALUES (member_id, details ->> 'host', (details -> 'pid')::integer, details -> 'verifiers', details ->> 'current')
+    ON CONFLICT DO NOTHING;
   END IF;
   IF release_id IS NOT NULL AND NOT EXISTS (SELECT FROM ${s}.members WHERE id = member_id) THEN
     INSERT INTO ${s}.releases SELECT release_id, coalesce(max(rank), 0) + 1, machine_names FROM ${s}.releases
@@ -231,9 +337,13 @@ BEGIN
   IF FOUND THEN
     DELETE FROM ${s}.parcels WHERE (receiver, id) IN (
       SELECT receiver, id FROM ${s}.parcels WHERE receiver NOT IN (SELECT id FROM ${s}.members) FOR UPDATE SKIP LOCKED);
+    DELETE FROM ${s}.member_details WHERE id IN (
+      SELECT id FROM ${s}.member_details WHERE id NOT IN (SELECT id FROM ${s}.members) FOR UPDATE SKIP LOCKED);
   END IF;
 
   result := json_build_object(
+    'isEncrypted', (SELECT bool_and(name <> '') FROM ${s}.keys) IS TRUE,
+    'actorTable', (SELECT json_build_object('epoch', epoch, 'filled', filled_shards) FROM ${s}.actor_table WHERE epoch IS NOT NULL),
     'members', (
       SELECT coalesce(json_agg(json_build_object(
         'id', m.id, 'release', m.release, 'rank', r.rank, 'isLeaving', m.is_leaving) ORDER BY m.id), '[]')
@@ -246,13 +356,15 @@ BEGIN
 END $$;
 
 -- A commit that has landed before passes the fence and is written again, so that the call waits for the standbys.
-CREATE PROCEDURE ${s}.write(
+CREATE OR REPLACE PROCEDURE ${s}.write(
   fence_shards integer[], fence_tokens text[], sequences_before bigint[], sequences_after bigint[],
   put_shards integer[], put_keys bytea[], put_values bytea[], deleted_shards integer[], deleted_keys bytea[],
-  delivered_shards integer[], delivered_ids bigint[], INOUT accepted integer[]
+  delivered_shards integer[], delivered_ids bigint[],
+  table_epoch bigint, row_shards integer[], actor_rows bytea[], done_shards integer[], INOUT accepted integer[]
 ) LANGUAGE plpgsql AS $$
 DECLARE
   without_rows integer[] := '{}';
+  filled integer;
 BEGIN
   ${begin(s, true)}
   -- A crash can undo an asynchronous commit of the application after a shard has read its rows.
@@ -291,55 +403,19 @@ BEGIN
       SELECT ${inboxRow}
       FROM unnest(delivered_shards, delivered_ids) d (shard, id) WHERE d.shard = ANY (accepted)));
   END IF;
+  ${writeActors(s)}
   COMMIT;
 END $$;
 
--- Returns the records of each range under its number from 1, and a row with the number -1 - shard for a broken fence.
-CREATE FUNCTION ${s}.read(
-  fence_shards integer[], fence_tokens text[], fence_sequences bigint[],
-  range_shards integer[], range_starts bytea[], range_ends bytea[], range_limits integer[]
-) RETURNS TABLE (number integer, key bytea, value bytea) LANGUAGE plpgsql STABLE
-${SETTINGS.map(([name, value]) => `SET ${name} = '${value}'`).join(' ')} AS $$
-BEGIN
-  RETURN QUERY
-  SELECT -1 - f.shard, NULL::bytea, NULL::bytea
-  FROM unnest(fence_shards, fence_tokens, fence_sequences) f (shard, token, sequence)
-  WHERE NOT EXISTS (SELECT FROM ${s}.shards s WHERE s.shard = f.shard AND s.token = f.token AND s.sequence = f.sequence)
-  UNION ALL
-  SELECT q.n::integer, r.key, r.value
-  FROM unnest(range_shards, range_starts, range_ends, range_limits) WITH ORDINALITY q (shard, low, high, count_max, n),
-  LATERAL (
-    SELECT r.key, r.value FROM ${s}.records r WHERE r.shard = q.shard AND r.key >= q.low AND r.key < q.high
-    ORDER BY r.key LIMIT q.count_max
-  ) r;
-END $$;
-`;
-}
-
-function sinceVersion3(s: string): string {
-  return `-- For applications: sends an event, unless the actor has accepted one with this key. NULL is no key.
-CREATE FUNCTION ${s}.send(machine text, id text, event jsonb, idempotency_key text) RETURNS void LANGUAGE plpgsql AS $$
-BEGIN
-  IF idempotency_key IS NULL THEN
-    PERFORM ${s}.send(machine, id, event);
-  ELSIF jsonb_typeof(event -> 'type') IS DISTINCT FROM 'string' THEN
-    RAISE invalid_parameter_value USING MESSAGE = 'event: expected an object with a "type" (SYNOD_BAD_OPTION)';
-  ELSIF octet_length(convert_to(idempotency_key, 'UTF8')) NOT BETWEEN 1 AND 512 THEN
-    RAISE invalid_parameter_value USING MESSAGE =
-      'idempotency_key: expected a string of 1 to 512 bytes in UTF-8 (SYNOD_BAD_OPTION)';
-  ELSE
-    PERFORM ${s}.enqueue('keyed', machine, id, jsonb_build_array(idempotency_key, event)::text);
-  END IF;
-END $$;
-
--- Each received parcel is preceded by its length. The notification only wakes a receiver. A process that knows
--- idempotency keys passes any text as inbox_rows. For an earlier one, each inbox ends before its first row with a key.
+-- Each received parcel is preceded by its length. The notification only wakes a receiver. The argument inbox_rows
+-- says which kinds of rows the process knows. For an earlier release, each inbox ends before its first row of another.
 CREATE OR REPLACE PROCEDURE ${s}.exchange(
   member_id text, receivers text[], payloads bytea[], inbox_shards integer[],
   INOUT received bytea, INOUT has_more boolean, INOUT inbox_rows text
 ) LANGUAGE plpgsql AS $$
 DECLARE
-  knows_keys boolean := inbox_rows IS NOT NULL;
+  unknown_kinds text[] :=
+    CASE WHEN inbox_rows IS NULL THEN '{keyed,delete}' WHEN inbox_rows = 'knows keys' THEN '{delete}' ELSE '{}' END;
 BEGIN
   inbox_rows := NULL;
   ${begin(s, false)}
@@ -374,14 +450,14 @@ BEGIN
         ELSE kind
       END AS kind
       FROM (
-        SELECT *, sum(size) OVER earlier - size AS size_before, bool_or(kind = 'keyed') OVER earlier AS needs_keys
+        SELECT *, sum(size) OVER earlier - size AS size_before, bool_or(kind = ANY (unknown_kinds)) OVER earlier AS is_withheld
         FROM unnest(inbox_shards) wanted, LATERAL (
           SELECT *, coalesce(length(operation), octet_length(json_text), 0) AS size
           FROM ${s}.inbox WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
         ) i
         WINDOW earlier AS (PARTITION BY shard ORDER BY id)
       ) i
-      WHERE size_before < ${INBOX.bytesMax} AND (knows_keys OR needs_keys IS NOT TRUE)
+      WHERE size_before < ${INBOX.bytesMax} AND is_withheld IS NOT TRUE
     ) i
     -- Once the member's lease has been removed, even its own machines would look unknown.
     HAVING EXISTS (SELECT FROM ${s}.members WHERE id = member_id);

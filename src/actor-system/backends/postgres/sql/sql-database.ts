@@ -1,5 +1,7 @@
+import { hostname } from 'node:os';
 import type { Client } from 'pg';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import { Keyring } from '../../../../support/keyring.ts';
 import {
   type Database,
   type Exchanged,
@@ -15,6 +17,7 @@ import {
   sequenceAfter,
   type View,
 } from '../../fleet/database.ts';
+import { encodeRow } from '../actor-table/encode-row.ts';
 import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import { Connection } from './connection.ts';
@@ -35,13 +38,23 @@ export class SqlDatabase implements Database {
   isListening = false;
   readonly #schema: string;
   readonly #shards: number;
+  /** Describes the process to the procedure `renew`. */
+  readonly #details: string;
   readonly #renewals: Connection;
   readonly #journals: Connection;
   readonly #exchanges: Connection;
   #reads = 0;
   #listener: { readonly member: string; readonly wake: () => void } | undefined;
 
-  constructor({ schema, shards, leaseMs, client }: PostgresSettings & { readonly shards: number }) {
+  constructor({
+    schema,
+    shards,
+    leaseMs,
+    encryption,
+    client,
+  }: PostgresSettings & { readonly shards: number }) {
+    const { verifiers, current = '' } = new Keyring(encryption);
+    this.#details = JSON.stringify({ host: hostname(), pid: process.pid, verifiers, current });
     this.#shards = shards;
     this.#schema = quoted(schema);
     // A renewal that gets no response must leave time for another. With the default lease, it outwaits a lock.
@@ -64,7 +77,7 @@ export class SqlDatabase implements Database {
       ...[this.#shards, member, release?.id, release?.machines, isJoining, isLeaving, leaseMs],
       ...columnsOf(surrendered, 'token'),
       ...columnsOf(claims, 'shard', 'run', 'token'),
-      null,
+      this.#details,
     ];
     const renew = async (): Promise<View> => {
       const [time] = renewal.readsClock ? await this.#renewals.query<{ ms: number }>(READ_CLOCK) : [];
@@ -91,6 +104,7 @@ export class SqlDatabase implements Database {
       ...[puts.shards, byteaArray(puts.keys), byteaArray(puts.values)],
       ...[deletes.shards, byteaArray(deletes.keys)],
       ...columnsOf(deliveries, 'shard', 'id'),
+      ...tableArguments(commits),
       null,
     ];
     const called = this.#run<{ accepted: number[] }>(this.#journals, 'CALL', 'write', values);
@@ -154,7 +168,7 @@ export class SqlDatabase implements Database {
       null,
       null,
       // Earlier versions of the schema return this value if no inbox is read.
-      inboxes.length === 0 ? null : 'knows keys',
+      inboxes.length === 0 ? null : 'knows deletions',
     ];
     const exchange = async (): Promise<Exchanged> => {
       if (inboxes.includes(0) && ++this.#reads % READS_PER_SWEEP === 0)
@@ -229,6 +243,19 @@ function settle<Rows, Result>(
 
 function columnsOf<Row>(rows: readonly Row[], ...names: readonly (keyof Row)[]): unknown[][] {
   return names.map((name) => rows.map((row) => row[name]));
+}
+
+/** Returns the arguments of `write` for the table of actors. Only the changes of the latest epoch can still matter. */
+function tableArguments(commits: readonly ShardCommit[]): unknown[] {
+  const epoch = Math.max(...commits.map(({ table }) => table?.epoch ?? 0));
+  if (epoch === 0) return [null, null, null, null];
+  const current = commits.filter(({ table }) => table?.epoch === epoch);
+  return [
+    epoch,
+    current.flatMap(({ shard, table }) => table!.rows.map(() => shard)),
+    byteaArray(current.flatMap(({ table }) => table!.rows.map(encodeRow))),
+    current.flatMap(({ shard, table }) => (table!.isFilled ? shard : [])),
+  ];
 }
 
 function parcelsIn(received: Buffer): Uint8Array[] {

@@ -10,6 +10,7 @@ import { PROGRESS } from '../../../../../machines/actor-system/shard/state/index
 import { type ThreadPage, writeBackup } from '../../../../cluster/backup/backup-file.ts';
 import { checkTarget } from '../../../../cluster/backup/backup-target.ts';
 import { type Progress, throwIfAborted } from '../../../../cluster/backup/progress.ts';
+import { Keyring } from '../../../../support/keyring.ts';
 import type { ActorBackup } from '../../../system/back-up.ts';
 import { storedOperationOf } from '../../fleet/exchange/inbox.ts';
 import type { Validator } from '../../fleet/exchange/inbox-rows.ts';
@@ -33,8 +34,11 @@ export async function backUpSchema(
   const time = new Date(timeMs()).toISOString();
   try {
     await using snapshot = await Snapshot.open(settings, options);
+    const current = settings.encryption?.current ?? snapshot.keyName;
+    const keyring =
+      current === undefined ? undefined : new Keyring({ keys: settings.encryption!.keys, current });
     const header = { threads: snapshot.shards, time, backend: 'postgres' } as const;
-    await writeBackup(file, header, pagesOf(snapshot, options, validator), options.signal);
+    await writeBackup(file, header, pagesOf(snapshot, options, validator), options.signal, keyring);
     return { time };
   } catch (error) {
     throwIfAborted(options.signal, 'backup');

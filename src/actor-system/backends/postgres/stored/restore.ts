@@ -14,6 +14,8 @@ import { PAGE } from '../../../../../machines/actor-system/data/backup-pages.ts'
 import { throwIfAborted } from '../../../../cluster/backup/progress.ts';
 import { shardWritesOf } from '../../../../cluster/backup/restore-actors.ts';
 import { openSource, type RestoreOptions } from '../../../../cluster/backup/restore-backup.ts';
+import { Keyring } from '../../../../support/keyring.ts';
+import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings, type PostgresTarget, postgresSettings } from '../options.ts';
 import { byteaArray } from '../sql/bytea-array.ts';
@@ -48,7 +50,8 @@ const OPTIONS = optionsOf<RestorePostgresOptions>({
 export async function restoreSchema(options: RestorePostgresOptions): Promise<RestoredPostgresBackup> {
   checkOptions(OPTIONS, options);
   const settings = postgresSettings(options.postgres);
-  const source = await openSource(options);
+  const source = await openSource(options, settings.encryption);
+  const cipher = new SchemaCipher(settings.encryption);
   const { header } = source;
   await using transaction = new Transaction(settings, 'ISOLATION LEVEL READ COMMITTED', options);
   try {
@@ -58,7 +61,7 @@ export async function restoreSchema(options: RestorePostgresOptions): Promise<Re
       'backend' in header ? header.threads : DEFAULT_SHARDS,
     );
     for await (const writes of shardWritesOf(source, shards, notActorsError))
-      await insert(transaction, writes);
+      await insert(transaction, cipher, writes);
     await transaction.commit().catch(explainCommit);
     return { time: header.time, shards };
   } catch (error) {
@@ -90,17 +93,22 @@ async function prepare(
   };
   // The first check keeps the lock from pausing a running system.
   await assertEmpty();
+  await migrateSchema(transaction, settings);
+  // A process that joins takes its locks in the same order.
+  const { verifiers, current = '' } = new Keyring(settings.encryption);
+  await transaction.query(`SELECT ${schema}.use_key($1, $2)`, [JSON.stringify(verifiers), current]);
   await transaction.query(`LOCK ${schema}.shards IN EXCLUSIVE MODE`);
   await assertEmpty();
-  await migrateSchema(transaction, settings);
   return count;
 }
 
-async function insert(transaction: Transaction, writes: ShardWrites): Promise<void> {
+async function insert(transaction: Transaction, cipher: SchemaCipher, writes: ShardWrites): Promise<void> {
   const rows = writes.flatMap((ofShard, shard) =>
-    ofShard.flatMap((write) =>
-      'key' in write && write.value ? { shard, key: encodeKey(write.key), value: write.value } : [],
-    ),
+    ofShard.flatMap((write) => {
+      if (!('key' in write && write.value)) return [];
+      const key = encodeKey(write.key);
+      return { shard, key, value: cipher.encryptRecord(shard, key, write.value) };
+    }),
   );
   for (let end = 0; end < rows.length; ) {
     const start = end;

@@ -1,29 +1,44 @@
 import { boundsBelow, keyOf } from '../../../../../actors/encoding/key-bytes.ts';
 import type { JournalKey } from '../../../../../actors/storage/journal.ts';
-import { PAGE, type StoredRecord } from '../../../../../machines/actor-system/data/backup-pages.ts';
+import type { StoredRecord } from '../../../../../machines/actor-system/data/backup-pages.ts';
 import type { InboxRow } from '../../fleet/database.ts';
+import { neededKeys } from '../encryption/needed-keys.ts';
+import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import type { PostgresSettings } from '../options.ts';
+import { pagesOf } from '../sql/maintenance.ts';
 import { findSchema, noSchemaError } from '../sql/open-schema.ts';
 import { Transaction, type TransactionLimits } from './transaction.ts';
 
 /** Reads a schema as it was at one moment, page by page. It blocks no member, and also works on a standby. */
 export class Snapshot implements AsyncDisposable {
   readonly shards: number;
+  /** A key that the data needs, if any. */
+  readonly keyName: string | undefined;
   readonly #transaction: Transaction;
+  readonly #cipher: SchemaCipher;
 
-  private constructor(transaction: Transaction, shards: number) {
+  private constructor(
+    transaction: Transaction,
+    shards: number,
+    cipher: SchemaCipher,
+    keys: readonly string[],
+  ) {
+    this.#cipher = cipher;
+    cipher.acceptsPlain = keys.includes('');
+    this.keyName = keys.find((name) => name !== '');
     this.#transaction = transaction;
     this.shards = shards;
   }
 
-  /** @throws PostgresError if the database cannot be read, or the schema holds no actor system. */
+  /** @throws PostgresError if the database cannot be read, a key is missing, or the schema holds no actor system. */
   static async open(settings: PostgresSettings, limits: TransactionLimits): Promise<Snapshot> {
     const transaction = new Transaction(settings, 'ISOLATION LEVEL REPEATABLE READ, READ ONLY', limits);
     try {
       const shards = await findSchema(transaction, settings);
       if (shards === undefined) throw noSchemaError(settings);
       await transaction.configure();
-      return new Snapshot(transaction, shards);
+      const keys = (await neededKeys(transaction, settings)) ?? [''];
+      return new Snapshot(transaction, shards, new SchemaCipher(settings.encryption), keys);
     } catch (error) {
       await transaction[Symbol.asyncDispose]();
       throw error;
@@ -35,8 +50,17 @@ export class Snapshot implements AsyncDisposable {
     const { start, end } = boundsBelow(prefix);
     const select = `SELECT key AS position, value, length(value) AS size FROM ${this.#transaction.schema}.records
       WHERE key > $1 AND key < $2 AND shard = $3`;
-    for await (const rows of this.#pages<{ position: Buffer; value: Buffer }>(select, start, end, shard))
-      yield rows.map(({ position, value }) => [keyOf(position), value]);
+    for await (const rows of pagesOf<{ position: Buffer; value: Buffer }>(
+      this.#transaction,
+      select,
+      start,
+      end,
+      shard,
+    ))
+      yield rows.map(({ position, value }) => [
+        keyOf(position),
+        this.#cipher.decryptRecord(shard, position.toString('latin1'), value),
+      ]);
   }
 
   /** Yields the inbox of a shard, oldest first. The system may be stopped, so any release can know a machine. */
@@ -50,28 +74,11 @@ export class Snapshot implements AsyncDisposable {
           ELSE kind
         END AS kind
       FROM ${schema}.inbox WHERE id > $1 AND shard = $2`;
-    yield* this.#pages<InboxRow & { position: unknown }>(select, 0, shard);
+    for await (const rows of pagesOf<InboxRow & { position: unknown }>(this.#transaction, select, 0, shard))
+      yield rows.map((row) => this.#cipher.decryptRow(row));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#transaction[Symbol.asyncDispose]();
-  }
-
-  /** @param select Returns the rows whose `position` follows `$1`, each with its `size`. */
-  async *#pages<Row extends { readonly position: unknown }>(
-    select: string,
-    start: unknown,
-    ...values: unknown[]
-  ): AsyncGenerator<Row[]> {
-    const text = `SELECT * FROM (
-        SELECT *, sum(size) OVER (ORDER BY position) - size AS size_before
-        FROM (${select} ORDER BY position LIMIT ${PAGE.countMax}) candidates
-      ) candidates WHERE size_before < ${PAGE.bytesMax} ORDER BY position`;
-    for (let after = start; ; ) {
-      const rows = await this.#transaction.query<Row>(text, [after, ...values]);
-      if (rows.length === 0) return;
-      after = rows.at(-1)!.position;
-      yield rows;
-    }
   }
 }

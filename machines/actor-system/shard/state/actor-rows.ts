@@ -1,0 +1,57 @@
+import { type ActorRow, addRow, tableWrite } from '../../data/actor-row.ts';
+import type { Writes } from '../../data/records.ts';
+import { type ActorKey, namesOf } from '../../messages/addresses.ts';
+import { actorStatusOf, type Summary } from '../../messages/summary.ts';
+import type { ActorTable } from '../backend.ts';
+import type { Transaction } from '../storage/transaction.ts';
+
+/** Mirrors the index of a shard in the backend's table of actors, in the same commits, while that table is on. */
+export class ActorRows {
+  readonly #table: ActorTable | undefined;
+  readonly #transaction: Transaction;
+  readonly #rows = new Map<string, ActorRow>();
+  /** The last epoch in which this run has written the rows of all actors, and whether a commit has said so. */
+  #filled: { readonly epoch: number; isCollected: boolean } | undefined;
+
+  constructor(table: ActorTable | undefined, transaction: Transaction) {
+    this.#table = table;
+    this.#transaction = transaction;
+  }
+
+  /** The table's epoch, if some actors may lack their rows in it. */
+  get unfilledEpoch(): number | undefined {
+    const { epoch, isFilled } = this.#table ?? {};
+    return isFilled || epoch === this.#filled?.epoch ? undefined : epoch;
+  }
+
+  /**
+   * @param summary Undefined for an actor that was deleted.
+   * @param attributes See {@link ActorRow.attributes}.
+   */
+  note(key: ActorKey, summary: Summary | undefined, attributes?: string): void {
+    if (this.#table?.epoch === undefined) return;
+    const { status, state, enteredAt } = summary ?? {};
+    addRow(this.#rows, {
+      ...namesOf(key),
+      status: status && actorStatusOf(status),
+      state,
+      enteredAt,
+      attributes,
+    });
+  }
+
+  noteFilled(epoch: number): void {
+    this.#filled = { epoch, isCollected: false };
+    this.#transaction.require();
+  }
+
+  collect(writes: Writes): void {
+    const filled = this.#filled?.isCollected === false ? this.#filled : undefined;
+    if (this.#rows.size === 0 && filled === undefined) return;
+    const { epoch } = this.#table!;
+    if (epoch !== undefined)
+      writes?.push(tableWrite({ epoch, isFilled: filled?.epoch === epoch, rows: [...this.#rows.values()] }));
+    if (filled !== undefined) filled.isCollected = true;
+    this.#rows.clear();
+  }
+}

@@ -1,0 +1,12 @@
+import type { ActorRow } from '../../../../../machines/actor-system/data/actor-row.ts';
+
+/** `jsonb` rejects U+0000 and unpaired surrogates, which `JSON.stringify` escapes. The first case skips a backslash. */
+const ESCAPES = /\\(?:\\|u0000|ud[89a-f][\da-f]{2})/g;
+
+/** Encodes a row for the function `put_actors`. */
+export function encodeRow({ machine, id, status, enteredAt, state, attributes }: ActorRow): Buffer {
+  const fields = [JSON.stringify(machine), JSON.stringify(id)];
+  if (status !== undefined) fields.push(`"${status}"`, String(enteredAt), state || 'null');
+  if (attributes !== undefined) fields.push(attributes);
+  return Buffer.from(`[${fields.join()}]`.replace(ESCAPES, (found) => (found === '\\\\' ? found : '\ufffd')));
+}

@@ -1,0 +1,88 @@
+import { createHash } from 'node:crypto';
+import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
+import { prefixOf } from '../../../../support/keyring.ts';
+import type { PostgresSettings } from '../options.ts';
+import { byteaArray } from '../sql/bytea-array.ts';
+import { awaitWriters, pagesOf } from '../sql/maintenance.ts';
+import { connectionFor, openSchema } from '../sql/open-schema.ts';
+import { quoted } from '../sql/schema.ts';
+import { SchemaCipher } from './schema-cipher.ts';
+
+/** The tables with encrypted values that last, each with the columns of its position and its value. */
+const TABLES = [
+  { table: 'records', position: 'key', value: 'value', start: Buffer.of() },
+  { table: 'inbox', position: 'id', value: 'operation', start: 0 },
+] as const;
+
+/** A row whose `value` is null needs no work. */
+type Row = { readonly position: Buffer | string; readonly value: Buffer | null };
+
+/**
+ * Encrypts all data of a schema with the current key, while its system keeps running. Returns the number of values
+ * that it has rewritten. It can be repeated at any time.
+ * @param settings Must have a current key.
+ * @param report Called with the fraction that is done, and the current activity. It may throw to stop the work.
+ * @throws PostgresError if a process still writes with another key.
+ * @throws EncryptionError if a record cannot be decrypted.
+ */
+export async function reencryptSchema(
+  settings: PostgresSettings,
+  report: (part: number, activity: string) => void,
+): Promise<number> {
+  const cipher = new SchemaCipher(settings.encryption);
+  const { current, verifiers } = cipher.keyring;
+  const shards = await openSchema(settings, false);
+  const s = quoted(settings.schema);
+  const prefix = prefixOf(current!);
+  const hasOtherKey = (value: string): string =>
+    `substring(${value} FOR ${prefix.length}) <> '\\x${prefix.toString('hex')}'`;
+  await using connection = connectionFor(settings);
+  await connection.query(`CALL ${s}.retire_keys($1, $2)`, [JSON.stringify(verifiers), current]);
+  // Otherwise, a plain record that someone else has inserted would become authentic.
+  cipher.acceptsPlain = (await connection.query(`SELECT FROM ${s}.keys WHERE name = ''`)).length > 0;
+  for (const table of ['inbox', 'records'])
+    await awaitWriters(connection, `${s}.${table}`, (pids) =>
+      report(0, `waiting for the transactions of the server processes ${pids.join(', ')}`),
+    );
+  let count = 0;
+  for (let shard = 0; shard < shards; shard++)
+    for (const { table, position, value, start } of TABLES) {
+      const select = `SELECT ${position} AS position, CASE WHEN ${hasOtherKey(value)} THEN ${value} END AS value,
+          coalesce(length(${value}), 0) AS size
+        FROM ${s}.${table} WHERE ${position} > $1 AND shard = $2`;
+      for await (const page of pagesOf<Row>(connection, select, start, shard)) {
+        report(shard / shards, `re-encrypting (${count} values so far)`);
+        const rows = page.filter((row) => row.value !== null);
+        if (rows.length === 0) continue;
+        const positions = rows.map((row) => row.position);
+        const replacements = byteaArray(rows.map((row) => replacementOf(cipher, shard, row)));
+        const hashes = byteaArray(rows.map((row) => createHash('sha256').update(row.value!).digest()));
+        const keys = table === 'records' ? [byteaArray(positions), null] : [null, positions];
+        await connection.query(
+          `CALL ${s}.rewrite($1, $2, $3, $4, $5)`,
+          [shard, ...keys, hashes, replacements],
+          transitMs(replacements.length),
+        );
+        count += rows.length;
+      }
+    }
+  // The senders of parcels repeat them.
+  await connection.query(`DELETE FROM ${s}.parcels WHERE ${hasOtherKey('payload')}`);
+  await connection.query(`DELETE FROM ${s}.keys WHERE is_retiring`);
+  return count;
+}
+
+function replacementOf(cipher: SchemaCipher, shard: number, { position, value }: Row): Uint8Array {
+  if (typeof position === 'string') {
+    const { operation, problem } = cipher.decryptRow({
+      id: 0,
+      shard,
+      kind: 'packed',
+      operation: value!,
+      problem: undefined,
+    });
+    return problem === undefined ? cipher.encryptOperation(operation) : operation;
+  }
+  const key = position.toString('latin1');
+  return cipher.encryptRecord(shard, key, cipher.decryptRecord(shard, key, value!));
+}

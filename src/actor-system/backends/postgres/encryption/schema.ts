@@ -1,0 +1,95 @@
+/*
+ * The part of the schema that knows which keys its data needs. The database receives only their names and verifiers.
+ * A process is admitted only if it has all these keys, and a key is added only if all processes have it, so no process
+ * meets a value that it cannot decrypt. Plain data counts as encrypted with the key ''.
+ */
+
+/** The SQLSTATE of the errors of these routines. */
+export const KEY_ERROR = 'P0S01';
+
+export function keyTables(s: string): string {
+  return `-- The keys that the data needs. The name '' stands for plain data beside them.
+CREATE TABLE ${s}.keys (name text PRIMARY KEY, verifier text, is_retiring boolean NOT NULL DEFAULT false);
+`;
+}
+
+export function keyRoutines(s: string, begin: string): string {
+  const raise = (message: string, ...values: string[]): string =>
+    `RAISE USING ERRCODE = '${KEY_ERROR}', MESSAGE = format(${[`'${message}'`, ...values].join(', ')});`;
+  // The details of a process that runs an earlier release are missing.
+  const other = (condition: string): string => `SELECT
+      CASE WHEN d.id IS NULL THEN 'a process with an earlier release' ELSE format('the process %s on %s', d.pid, d.host) END
+    INTO other FROM ${s}.members m LEFT JOIN ${s}.member_details d USING (id)
+    WHERE m.expires_at > clock_timestamp() AND ${condition} LIMIT 1;`;
+  return `CREATE OR REPLACE FUNCTION ${s}.check_keys(verifiers jsonb) RETURNS void LANGUAGE plpgsql STABLE AS $$
+DECLARE
+  needed record;
+BEGIN
+  FOR needed IN SELECT * FROM ${s}.keys WHERE name <> '' LOOP
+    IF verifiers ->> needed.name IS NULL THEN
+      ${raise('the data is encrypted with the key "%s", which is missing. Add it to `encryption.keys`', 'needed.name')}
+    ELSIF verifiers ->> needed.name <> needed.verifier THEN
+      ${raise('the key "%s" differs from the one that has encrypted the data. Correct it, and give a new key a new name', 'needed.name')}
+    END IF;
+  END LOOP;
+END $$;
+
+-- Prepares for writes with a key. The lock keeps other processes from being admitted until the transaction ends.
+CREATE OR REPLACE FUNCTION ${s}.use_key(verifiers jsonb, key_name text) RETURNS void LANGUAGE plpgsql AS $$
+DECLARE
+  other text;
+BEGIN
+  LOCK ${s}.keys IN EXCLUSIVE MODE;
+  PERFORM ${s}.check_keys(verifiers);
+  IF EXISTS (SELECT FROM ${s}.keys WHERE name = key_name AND NOT is_retiring) THEN
+    RETURN;
+  ELSIF EXISTS (SELECT FROM ${s}.keys WHERE key_name IN ('', name)) THEN
+    SELECT name INTO other FROM ${s}.keys WHERE name <> '' AND NOT is_retiring;
+    ${raise('the data has been, or is being, re-encrypted with the key "%s". Set `encryption.current` to it', 'other')}
+  ELSIF key_name <> '' THEN
+    ${other('d.verifiers ->> key_name IS DISTINCT FROM use_key.verifiers ->> key_name')}
+    IF FOUND THEN
+      ${raise('the key "%s" cannot be current yet, because %s lacks it or has another key of that name. First deploy the key to every process and client', 'key_name', 'other')}
+    END IF;
+    INSERT INTO ${s}.keys SELECT '' WHERE NOT EXISTS (SELECT FROM ${s}.keys) AND (
+      EXISTS (SELECT FROM ${s}.members) OR EXISTS (SELECT FROM ${s}.records) OR EXISTS (SELECT FROM ${s}.inbox));
+    INSERT INTO ${s}.keys VALUES (key_name, verifiers ->> key_name);
+  END IF;
+END $$;
+
+-- Ensures that nothing is written with another key from now on.
+CREATE OR REPLACE PROCEDURE ${s}.retire_keys(verifiers jsonb, kept text) LANGUAGE plpgsql AS $$
+DECLARE
+  other text;
+BEGIN
+  ${begin}
+  PERFORM ${s}.use_key(verifiers, kept);
+  ${other('d.current_key IS DISTINCT FROM kept')}
+  IF FOUND THEN
+    ${raise('the key "%s" is not current in %s. First deploy it as `encryption.current` to every process and client', 'kept', 'other')}
+  END IF;
+  UPDATE ${s}.keys SET is_retiring = true WHERE name <> kept;
+  COMMIT;
+END $$;
+
+-- Replaces the records or inbox rows whose values still have these hashes. A commit of the shard would fail to delete a
+-- row that is being replaced, so the two take turns.
+CREATE OR REPLACE PROCEDURE ${s}.rewrite(
+  shard_number integer, record_keys bytea[], inbox_ids bigint[], hashes bytea[], replacements bytea[]
+) LANGUAGE plpgsql AS $$
+DECLARE
+  item record;
+BEGIN
+  ${begin}
+  PERFORM FROM ${s}.shards WHERE shard = shard_number FOR UPDATE;
+  FOR item IN SELECT * FROM unnest(record_keys, inbox_ids, hashes, replacements) i (key, id, hash, value) LOOP
+    IF item.id IS NULL THEN
+      UPDATE ${s}.records SET value = item.value WHERE shard = shard_number AND key = item.key AND sha256(value) = item.hash;
+    ELSE
+      UPDATE ${s}.inbox SET operation = item.value WHERE shard = shard_number AND id = item.id AND sha256(operation) = item.hash;
+    END IF;
+  END LOOP;
+  COMMIT;
+END $$;
+`;
+}
