@@ -74,6 +74,7 @@ export type {
 export * from './actor-system/client/errors.ts';
 export type {
   ActorRequestOptions,
+  ApplicationTransaction,
   SendOptions,
   SnapshotObserver,
   SnapshotOptions,

@@ -44,7 +44,7 @@ import { ShardConnection, type ShardConnectionOptions } from './shard-connection
 import { reviveSnapshot, UNKNOWN_SNAPSHOT } from './snapshots.ts';
 import type { Machines } from './stand-ins.ts';
 import type { ActorObserver } from './subscriptions.ts';
-import type { SqlTransaction, WriteInTransaction } from './types.ts';
+import type { ApplicationTransaction, WriteInTransaction } from './types.ts';
 import { parse } from './validation.ts';
 
 const INPUT: PackOptions = { pathOf: (path) => ['input', ...path] };
@@ -265,7 +265,11 @@ export class ActorClient implements Outgoing {
   }
 
   /** Writes an operation in a transaction of the application, instead of submitting it. */
-  async writeIn(transaction: SqlTransaction, operation: Operation, signal?: AbortSignal): Promise<void> {
+  async writeIn(
+    transaction: ApplicationTransaction,
+    operation: Operation,
+    signal?: AbortSignal,
+  ): Promise<void> {
     if (this.#writeInTransaction === undefined)
       throw new SynodError(
         'SYNOD_UNSUPPORTED',

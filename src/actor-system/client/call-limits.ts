@@ -8,6 +8,7 @@ import {
   type Rules,
 } from '../../../actors/support/options.ts';
 import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
+import { type OrmTransaction, ormOf } from './orms.ts';
 import type { WaitOptions } from './types.ts';
 
 export const CALL_MS = 10_000;
@@ -37,10 +38,16 @@ export const WAIT_RULES: Rules<WaitOptions> = {
   signal: abortSignal,
 };
 export const TRANSACTION_RULE: Rule = {
-  expected: 'a database client with `query(text, values)`',
-  accepts: (value) => typeof Object(value).query === 'function',
+  expected:
+    'a transaction of Drizzle, Kysely, Knex, Prisma or postgres.js, or a database client with `query(text, values)`',
+  accepts: (value) => typeof Object(value).query === 'function' || ormOf(value) !== undefined,
   checkInside(transaction: object): void {
     if ('totalCount' in transaction && 'idleCount' in transaction) throw poolError();
+    const orm = ormOf(transaction);
+    if (orm?.isTransaction(transaction as OrmTransaction) === false)
+      throw transactionError(
+        `received a ${orm.name} client that is not a transaction, so a rollback would not undo the call. Pass the \`tx\` of \`${orm.usage}\``,
+      );
   },
 };
 export const IDEMPOTENCY_KEY_RULE: Rule = { ...ACTOR_ID, isRequired: false };
@@ -58,7 +65,12 @@ export function limitsOf(options: WaitOptions | undefined, rule: Rule = WAIT_OPT
 
 /** Returns the error for a `transaction` that is a pool or wraps one. */
 export function poolError(): BadOptionError {
-  const message =
-    'transaction: received a pool, which runs each query on any of its connections, so a rollback would not undo the call. Pass the client that has run BEGIN, such as the result of `pool.connect()`';
-  return new BadOptionError('transaction', undefined, '', message);
+  return transactionError(
+    'received a pool, which runs each query on any of its connections, so a rollback would not undo the call. Pass the client that has run BEGIN, such as the result of `pool.connect()`',
+  );
+}
+
+/** Returns the error for an invalid `transaction`. */
+export function transactionError(problem: string): BadOptionError {
+  return new BadOptionError('transaction', undefined, '', `transaction: ${problem}`);
 }

@@ -7,6 +7,7 @@ import type {
   SnapshotFrom,
 } from 'xstate';
 import type { Operation } from '../../../machines/actor-system/messages/operations.ts';
+import type { OrmTransaction } from './orms.ts';
 
 /** The names under which a module exports machines. */
 export type MachineName<Module> = {
@@ -30,7 +31,7 @@ export type StartOptions<Machine extends AnyStateMachine> = {
   /** Rejects the call with `GivenUpError` when aborted. The actor may still be started. */
   readonly signal?: AbortSignal;
   /** On PostgreSQL, starts the actor only if this transaction commits. See {@link SendOptions.transaction}. */
-  readonly transaction?: SqlTransaction;
+  readonly transaction?: ApplicationTransaction;
 } & (undefined extends InputFrom<Machine>
   ? { readonly input?: InputFrom<Machine> }
   : { readonly input: InputFrom<Machine> });
@@ -52,8 +53,11 @@ export interface SqlTransaction {
   query(text: string, values: unknown[]): PromiseLike<unknown>;
 }
 
+/** An open transaction of the application: a database client, or the transaction of an ORM. */
+export type ApplicationTransaction = SqlTransaction | OrmTransaction;
+
 /** Writes an operation so that it takes effect if, and only if, the transaction commits. */
-export type WriteInTransaction = (transaction: SqlTransaction, operation: Operation) => Promise<void>;
+export type WriteInTransaction = (transaction: ApplicationTransaction, operation: Operation) => Promise<void>;
 
 /** Options for `request`. */
 export interface ActorRequestOptions extends WaitOptions {
@@ -71,7 +75,7 @@ export interface SendOptions extends ActorRequestOptions {
    * transaction commits, and never otherwise. The call resolves once the event is written, and has no timeout of its
    * own. An event that cannot be delivered becomes a dead letter.
    */
-  readonly transaction?: SqlTransaction;
+  readonly transaction?: ApplicationTransaction;
 }
 
 /** Options for `getSnapshot`. */

@@ -3,8 +3,9 @@ import { freshId } from '../../../../../actors/platform/real-time.ts';
 import { keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
 import { OPERATION } from '../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../machines/actor-system/messages/placement.ts';
-import { poolError } from '../../../client/call-limits.ts';
-import type { SqlTransaction, WriteInTransaction } from '../../../client/types.ts';
+import { poolError, transactionError } from '../../../client/call-limits.ts';
+import { type Orm, type OrmTransaction, ormOf } from '../../../client/orms.ts';
+import type { ApplicationTransaction, SqlTransaction, WriteInTransaction } from '../../../client/types.ts';
 import { PostgresError } from '../errors.ts';
 import { explain, hasRemedy, sqlStateOf } from './explain.ts';
 import { quoted } from './schema.ts';
@@ -12,9 +13,17 @@ import { quoted } from './schema.ts';
 const NOT_NULL_VIOLATION = '23502';
 const INVALID_TEXT_REPRESENTATION = '22P02';
 
+/** A statement with `$n` parameters, whose values are strings and numbers. */
+interface Statement {
+  /** Returns the text. It must evaluate the expression `offset`, which is zero or raises an error. */
+  textOf(offset: string): string;
+  readonly values: (string | number)[];
+}
+
 const SET_MARK = `SELECT set_config('synod.mark', $1, $2 = 'transaction')`;
 /** Zero if the connection has the mark, and otherwise an error. Wrappers return rows in any form, but pass errors on. */
-const CHECK_MARK = `(CASE WHEN current_setting('synod.mark', true) = $3 THEN '0' ELSE 'Synod: no open transaction' END)::integer`;
+const checkMark = (mark: string): string =>
+  `(CASE WHEN current_setting('synod.mark', true) = ${mark} THEN '0' ELSE 'Synod: no open transaction' END)::integer`;
 
 /** Returns the function that adds an operation to the inbox of its shard, through a client of the application. */
 export function inboxWriter(schema: string): WriteInTransaction {
@@ -31,18 +40,61 @@ export function inboxWriter(schema: string): WriteInTransaction {
     const packed = Buffer.from(pack(OPERATION.encode(operation)).buffer).toString('base64');
     const values = [placeAmong(keyOf(operation), 2 ** 32), packed];
     try {
-      if (isClientOfPg(transaction)) await transaction.query(textOf('0'), values);
-      else await insertOnOneConnection(transaction, textOf(CHECK_MARK), values);
+      await insert(transaction, { textOf, values });
     } catch (error) {
-      if (isKeyed && sqlStateOf(error) === NOT_NULL_VIOLATION)
+      const cause = serverErrorOf(error);
+      if (isKeyed && sqlStateOf(cause) === NOT_NULL_VIOLATION)
         throw new PostgresError(
           'SYNOD_POSTGRES_SCHEMA',
           `an idempotency key needs version 3 of the schema ${schema}. Upgrade Synod in the processes that run the actors`,
         );
       // The application may repeat its transaction after other errors, such as a serialization failure.
-      throw hasRemedy(error) ? explain(error, 'the transaction') : error;
+      throw hasRemedy(cause) ? explain(cause, 'the transaction') : error;
     }
   };
+}
+
+function insert(transaction: ApplicationTransaction, statement: Statement): PromiseLike<unknown> {
+  const orm = ormOf(transaction);
+  if (orm !== undefined) return insertThroughOrm(orm, transaction as OrmTransaction, statement);
+  const client = transaction as SqlTransaction;
+  if (!isClientOfPg(client)) return insertOnOneConnection(client, statement);
+  return client.query(statement.textOf('0'), statement.values);
+}
+
+/** Returns the server's error, with its SQLSTATE as `code`. Drizzle and Prisma wrap it in errors of their own. */
+function serverErrorOf(error: unknown): unknown {
+  const { cause, meta } = Object(error);
+  const ofPrisma = meta?.driverAdapterError?.cause;
+  if (ofPrisma) return { code: ofPrisma.originalCode, message: ofPrisma.originalMessage };
+  return [error, cause].find(sqlStateOf);
+}
+
+function isMarkMissing(error: unknown): boolean {
+  return sqlStateOf(serverErrorOf(error)) === INVALID_TEXT_REPRESENTATION;
+}
+
+/**
+ * Inserts through the transaction of an ORM. Some libraries still run statements after its end, and the server would
+ * commit each immediately. The insert then fails, because outside a transaction a local mark ends with its statement.
+ */
+async function insertThroughOrm(
+  orm: Orm,
+  transaction: OrmTransaction,
+  { textOf, values }: Statement,
+): Promise<unknown> {
+  if (orm.rejectsAfterEnd) return orm.query(transaction, textOf('0'), values);
+  // Both are issued together, so that no `COMMIT` comes between them. If the first had parameters, postgres.js 3 would
+  // put the second into the queue of the transaction, which nothing reads after its end.
+  return Promise.all([
+    orm.query(transaction, `SELECT set_config('synod.mark', 'transaction', true)`, []),
+    orm.query(transaction, textOf(checkMark(`'transaction'`)), values),
+  ]).catch((error) => {
+    if (!isMarkMissing(error)) throw error;
+    throw transactionError(
+      `the ${orm.name} transaction has already ended. Await the call inside \`${orm.usage}\``,
+    );
+  });
 }
 
 function isClientOfPg(transaction: SqlTransaction): boolean {
@@ -59,9 +111,9 @@ function isClientOfPg(transaction: SqlTransaction): boolean {
  */
 async function insertOnOneConnection(
   transaction: SqlTransaction,
-  text: string,
-  values: unknown[],
+  { textOf, values }: Statement,
 ): Promise<void> {
+  const text = textOf(checkMark(`$${values.length + 1}`));
   for (const scope of ['transaction', 'session']) {
     // `pg` reports an error before its connection is ready, and warns if two statements then wait.
     if (scope === 'session') await transaction.query('SELECT 1', []);
@@ -71,8 +123,7 @@ async function insertOnOneConnection(
       transaction.query(text, [...values, mark]),
     ]);
     if (inserted.status === 'fulfilled') return;
-    const { reason } = inserted;
-    if (![reason, reason?.cause].map(sqlStateOf).includes(INVALID_TEXT_REPRESENTATION)) throw reason;
+    if (!isMarkMissing(inserted.reason)) throw inserted.reason;
   }
   throw poolError();
 }

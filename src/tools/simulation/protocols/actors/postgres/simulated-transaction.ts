@@ -41,5 +41,8 @@ export class SimulatedTransaction implements SqlTransaction {
 }
 
 export const writeInTransaction: WriteInTransaction = async (transaction, operation) => {
-  await transaction.query('INSERT', [keyOf(operation), pack(OPERATION.encode(operation))]);
+  await (transaction as SqlTransaction).query('INSERT', [
+    keyOf(operation),
+    pack(OPERATION.encode(operation)),
+  ]);
 };
