@@ -90,7 +90,7 @@ async function openMember<Module>(
     shards,
     runsActors,
     backUp,
-    writeInTransaction: inboxWriter(schema),
+    writeInTransaction: inboxWriter(schema, encryption),
     onClient(client: Validator): void {
       validator = client;
     },

@@ -1,11 +1,13 @@
 import { pack } from '../../../../../actors/encoding/codec.ts';
 import { freshId } from '../../../../../actors/platform/real-time.ts';
 import { keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
-import { OPERATION } from '../../../../../machines/actor-system/messages/operations.ts';
+import { type Kind, OPERATION } from '../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../machines/actor-system/messages/placement.ts';
+import type { EncryptionOptions } from '../../../../support/keyring.ts';
 import { poolError, transactionError } from '../../../client/call-limits.ts';
 import { type Orm, type OrmTransaction, ormOf } from '../../../client/orms.ts';
 import type { ApplicationTransaction, SqlTransaction, WriteInTransaction } from '../../../client/types.ts';
+import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import { PostgresError } from '../errors.ts';
 import { explain, hasRemedy, sqlStateOf } from './explain.ts';
 import { quoted } from './schema.ts';
@@ -25,28 +27,34 @@ const SET_MARK = `SELECT set_config('synod.mark', $1, $2 = 'transaction')`;
 const checkMark = (mark: string): string =>
   `(CASE WHEN current_setting('synod.mark', true) = ${mark} THEN '0' ELSE 'Synod: no open transaction' END)::integer`;
 
+/** The operations that earlier schemas lack. The `kind` of their rows keeps them from the processes of earlier releases. */
+const DELETION = { kind: "'delete'", version: 4, what: 'a deletion in a transaction' };
+const LATER_KINDS: Partial<Record<Kind, typeof DELETION>> = {
+  keyed: { kind: "'keyed'", version: 3, what: 'an idempotency key' },
+  stop: DELETION,
+  erase: DELETION,
+};
+
 /** Returns the function that adds an operation to the inbox of its shard, through a client of the application. */
-export function inboxWriter(schema: string): WriteInTransaction {
-  // A restore may have changed the number of shards since this process has started.
-  const plainText = (offset: string): string => `INSERT INTO ${quoted(schema)}.inbox (shard, operation)
-    VALUES (${offset} + $1::bigint % (SELECT shards FROM ${quoted(schema)}.settings), decode($2, 'base64'))`;
-  // Before version 3, the shards would drop the operation. The row then gets no shard, which is an error.
-  const keyedText = (offset: string): string => `INSERT INTO ${quoted(schema)}.inbox (shard, operation, kind)
-    VALUES (${offset} + $1::bigint % (SELECT shards FROM ${quoted(schema)}.settings WHERE version >= 3), decode($2, 'base64'), 'keyed')`;
+export function inboxWriter(schema: string, encryption?: EncryptionOptions): WriteInTransaction {
+  const cipher = new SchemaCipher(encryption);
   return async (transaction, operation) => {
-    const isKeyed = operation.kind === 'keyed';
-    const textOf = isKeyed ? keyedText : plainText;
+    const { kind = 'NULL', version = 1, what } = LATER_KINDS[operation.kind] ?? {};
+    // A restore may have changed the number of shards since this process has started. If the schema is too old, the row
+    // gets no shard, which is an error.
+    const textOf = (offset: string): string => `INSERT INTO ${quoted(schema)}.inbox (shard, operation, kind)
+      VALUES (${offset} + $1::bigint % (SELECT shards FROM ${quoted(schema)}.settings WHERE version >= ${version}), decode($2, 'base64'), ${kind})`;
     // Every client can pass a number and a string.
-    const packed = Buffer.from(pack(OPERATION.encode(operation)).buffer).toString('base64');
+    const packed = Buffer.from(cipher.encryptOperation(pack(OPERATION.encode(operation)))).toString('base64');
     const values = [placeAmong(keyOf(operation), 2 ** 32), packed];
     try {
       await insert(transaction, { textOf, values });
     } catch (error) {
       const cause = serverErrorOf(error);
-      if (isKeyed && sqlStateOf(cause) === NOT_NULL_VIOLATION)
+      if (what !== undefined && sqlStateOf(cause) === NOT_NULL_VIOLATION)
         throw new PostgresError(
           'SYNOD_POSTGRES_SCHEMA',
-          `an idempotency key needs version 3 of the schema ${schema}. Upgrade Synod in the processes that run the actors`,
+          `${what} needs version ${version} of the schema ${schema}. Upgrade Synod in the processes that run the actors`,
         );
       // The application may repeat its transaction after other errors, such as a serialization failure.
       throw hasRemedy(cause) ? explain(cause, 'the transaction') : error;
