@@ -32,15 +32,15 @@ export class Workplace implements Disposable {
   }
 
   /** Runs the CLI and waits for it to exit. */
-  run(args: readonly string[], input = ''): Promise<Ended> {
-    return ended(this.start(args, input));
+  run(args: readonly string[], input = '', env?: NodeJS.ProcessEnv): Promise<Ended> {
+    return ended(this.start(args, input, env));
   }
 
   /** Starts the CLI. If `input` is omitted, its standard input stays open. */
-  start(args: readonly string[], input?: string): ChildProcess {
+  start(args: readonly string[], input?: string, env?: NodeJS.ProcessEnv): ChildProcess {
     const child = spawn(process.execPath, [...MAIN, ...args], {
       cwd: ROOT,
-      env: { ...process.env, TMPDIR: this.#temporary, NO_COLOR: '1' },
+      env: { ...process.env, TMPDIR: this.#temporary, NO_COLOR: '1', ...env },
       stdio: ['pipe', 'pipe', 'pipe'],
     });
     if (input !== undefined) child.stdin?.end(input);

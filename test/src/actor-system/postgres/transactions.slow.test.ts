@@ -179,6 +179,28 @@ describe("operations in the application's transactions", () => {
     expect(await entriesOf(large!.id)).to.deep.equal(numbers(3));
   });
 
+  for (const method of ['delete', 'erase'] as const)
+    it(`${method} an actor after its earlier events at the commit, and not at a rollback`, async () => {
+      const ledger = await system.start('ledger', { id: method, ...PATIENT });
+      await ledger.send({ type: 'add', value: 1 }, { idempotencyKey: 'first', ...PATIENT });
+      await using transaction = await begin();
+      await ledger[method]({ transaction });
+      await transaction.query('ROLLBACK; BEGIN');
+      expect(await entriesOf(method)).to.deep.equal([1]);
+      await ledger.send({ type: 'add', value: 2 }, { transaction });
+      await ledger[method]({ transaction });
+      await system.get('ledger', 'never started')[method]({ transaction });
+      await system.start('ledger', { id: method, transaction });
+      await ledger.send({ type: 'add', value: 3 }, { transaction });
+      await transaction.query('COMMIT');
+      expect(await entriesOf(method)).to.deep.equal([3]);
+      // Only an erased key has lost the digest of its event.
+      const repeated = ledger.send({ type: 'add', value: 4 }, { idempotencyKey: 'first', ...PATIENT });
+      if (method === 'erase') await repeated;
+      else expect(await codeOf(repeated)).to.equal('SYNOD_IDEMPOTENCY_CONFLICT');
+      expect(await entriesOf(method)).to.deep.equal([3]);
+    });
+
   it('make the last actor of a transaction visible, even if it exceeds one read of the inbox', async () => {
     await server().query(
       `SELECT ${schema}.start('ledger', 'bulk ' || n) FROM generate_series(1, ${300 * SHARDS}) n`,

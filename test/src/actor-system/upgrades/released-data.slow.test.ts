@@ -18,14 +18,15 @@ interface Metadata {
 const TITLES = {
   durable: 'a durable data folder left by a killed process at commit bbbca7f',
   raft: 'a raft data folder left by a killed process at commit bbbca7f',
-  postgres: 'a PostgreSQL schema of version 1 with the actors of that durable folder',
+  'postgres-1': 'a PostgreSQL schema of version 1 with the actors of that durable folder',
+  'postgres-3': 'a PostgreSQL schema to which commit 23aa630a has restored that durable folder',
 };
 
 const fixtureOf = (file: string) => new URL(`test/src/actor-system/upgrades/released-data/${file}`, ROOT);
 
 for (const [name, title] of Object.entries(TITLES)) {
   describe(title, () => {
-    const server = name === 'postgres' ? usePostgres() : undefined;
+    const server = name.startsWith('postgres') ? usePostgres() : undefined;
     const newPath = temporaryPaths();
     const reports: string[] = [];
     let dataDir = '';
@@ -35,7 +36,7 @@ for (const [name, title] of Object.entries(TITLES)) {
     before(async () => {
       dataDir = newPath();
       oldKeys = unpackFolder<Metadata>(fixtureOf(name === 'raft' ? 'raft.br' : 'durable.br'), dataDir).keys;
-      await server?.().query(readFileSync(fixtureOf('postgres-1.sql'), 'utf8'));
+      await server?.().query(readFileSync(fixtureOf(`${name}.sql`), 'utf8'));
     });
 
     async function open(): Promise<void> {

@@ -6,7 +6,7 @@ const ESCAPES = /\\(?:\\|u0000|ud[89a-f][\da-f]{2})/g;
 /** Encodes a row for the function `put_actors`. */
 export function encodeRow({ machine, id, status, enteredAt, state, attributes }: ActorRow): Buffer {
   const fields = [JSON.stringify(machine), JSON.stringify(id)];
-  if (status !== undefined) fields.push(`"${status}"`, String(enteredAt), state || 'null');
+  if (status !== undefined) fields.push(`"${status}"`, `${enteredAt}\t`, `${state || 'null'}\n`);
   if (attributes !== undefined) fields.push(attributes);
   return Buffer.from(`[${fields.join()}]`.replace(ESCAPES, (found) => (found === '\\\\' ? found : '\ufffd')));
 }

@@ -30,8 +30,9 @@ ALTER TABLE ${s}.actor_table REPLICA IDENTITY FULL;
 
 export function actorRoutines(s: string): string {
   return `-- Each row is JSON in UTF-8, because a parameter of the type text could fail to convert. A row without a status deletes
--- its actor, and one without attributes keeps them. A row that is rejected loses its attributes, then its value.
-CREATE OR REPLACE FUNCTION ${s}.put_actors(changes bytea[], omitted integer) RETURNS void LANGUAGE plpgsql AS $$
+-- its actor, and one without attributes keeps them. A row that is rejected loses its attributes, which follow a line
+-- feed, and then its value, which follows a tab.
+CREATE OR REPLACE FUNCTION ${s}.put_actors(changes bytea[], attempt integer) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   WITH given AS MATERIALIZED (
     SELECT convert_from(c, 'UTF8')::jsonb AS r FROM unnest(changes) c
@@ -40,8 +41,7 @@ BEGIN
       SELECT (SELECT ctid FROM ${s}.actors WHERE machine = r ->> 0 AND id = r ->> 1) FROM given WHERE r -> 2 IS NULL))
   )
   INSERT INTO ${s}.actors AS a (machine, id, status, value, attributes, entered_at)
-  SELECT r ->> 0, r ->> 1, r ->> 2, CASE WHEN omitted < 2 THEN nullif(r -> 4, 'null') END,
-    CASE WHEN omitted < 1 THEN r -> 5 ELSE 'null' END, to_timestamp((r -> 3)::float8 / 1000)
+  SELECT r ->> 0, r ->> 1, r ->> 2, nullif(r -> 4, 'null'), r -> 5, to_timestamp((r -> 3)::float8 / 1000)
   FROM given WHERE r -> 2 IS NOT NULL
   ON CONFLICT (machine, id) DO UPDATE
   SET status = excluded.status, value = excluded.value, entered_at = excluded.entered_at,
@@ -52,8 +52,10 @@ EXCEPTION WHEN ${VALUE_ERRORS} THEN
   IF cardinality(changes) > 1 THEN
     PERFORM ${s}.put_actors(changes[:cardinality(changes) / 2], 0);
     PERFORM ${s}.put_actors(changes[cardinality(changes) / 2 + 1:], 0);
-  ELSIF omitted < 2 THEN
-    PERFORM ${s}.put_actors(changes, omitted + 1);
+  ELSIF attempt = 0 THEN
+    PERFORM ${s}.put_actors(ARRAY[substring(changes[1] FOR position(decode('0a', 'hex') IN changes[1])) || ',null]'::bytea], 1);
+  ELSIF attempt = 1 THEN
+    PERFORM ${s}.put_actors(ARRAY[substring(changes[1] FOR position(decode('09', 'hex') IN changes[1])) || ',null,null]'::bytea], 2);
   END IF;
 END $$;
 `;

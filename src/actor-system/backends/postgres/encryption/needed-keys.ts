@@ -1,22 +1,46 @@
 import { Keyring } from '../../../../support/keyring.ts';
+import { PostgresError } from '../errors.ts';
 import type { PostgresSettings } from '../options.ts';
 import type { Connection } from '../sql/connection.ts';
 import { quoted } from '../sql/schema.ts';
 
+type Queries = Pick<Connection, 'query'>;
+
+async function knowsKeys(connection: Queries, schema: string): Promise<boolean> {
+  return (await connection.query(`SELECT FROM ${quoted(schema)}.settings WHERE version >= 4`)).length > 0;
+}
+
 /**
- * Returns the names of the keys that the data of a schema needs, where '' stands for plain data. Returns undefined if the
- * schema has an earlier version, without encryption.
+ * Returns the names of the keys that the data of a schema needs, where '' stands for plain data. It only reads.
  * @throws PostgresError if one of the keys is missing or wrong.
  */
 export async function neededKeys(
-  connection: Pick<Connection, 'query'>,
+  connection: Queries,
   { schema, encryption }: PostgresSettings,
-): Promise<string[] | undefined> {
+): Promise<string[]> {
+  if (!(await knowsKeys(connection, schema))) return [''];
   const s = quoted(schema);
-  if ((await connection.query(`SELECT FROM ${s}.settings WHERE version >= 4`)).length === 0) return undefined;
   await connection.query(`SELECT ${s}.check_keys($1)`, [JSON.stringify(new Keyring(encryption).verifiers)]);
   const rows = await connection.query<{ name: string }>(
     `SELECT name FROM ${s}.keys ORDER BY is_retiring, name`,
   );
   return rows.length === 0 ? [''] : rows.map(({ name }) => name);
+}
+
+/** Returns the statement that prepares for writes with the current key. Names and verifiers need no escaping. */
+export function useKeySql({ schema, encryption }: PostgresSettings): string {
+  const { verifiers, current = '' } = new Keyring(encryption);
+  return `SELECT ${quoted(schema)}.use_key('${JSON.stringify(verifiers)}', '${current}')`;
+}
+
+/** @throws PostgresError if a process with these keys could not join now. */
+export async function assertKeysFit(connection: Queries, settings: PostgresSettings): Promise<void> {
+  const { schema, encryption } = settings;
+  if (await knowsKeys(connection, schema))
+    await connection.query(`BEGIN ISOLATION LEVEL READ COMMITTED; ${useKeySql(settings)}; ROLLBACK`);
+  else if (encryption?.current !== undefined)
+    throw new PostgresError(
+      'SYNOD_POSTGRES_SCHEMA',
+      `encryption needs version 4 of the schema ${schema}. Upgrade Synod in the processes that run the actors`,
+    );
 }

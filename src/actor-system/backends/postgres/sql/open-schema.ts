@@ -1,6 +1,6 @@
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
 import { enableActorTable } from '../actor-table/switch.ts';
-import { neededKeys } from '../encryption/needed-keys.ts';
+import { assertKeysFit } from '../encryption/needed-keys.ts';
 import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
 import { Connection } from './connection.ts';
@@ -20,26 +20,18 @@ export function connectionFor({ client }: PostgresSettings): Connection {
 /**
  * Checks that a process can run on the schema, and returns its number of shards.
  * @param runsActors Whether to create the schema if it is missing, and to migrate it if it has an earlier version.
- * @throws PostgresError if the database or the schema cannot be used.
+ * @throws PostgresError if the database, the schema or the keys cannot be used.
  * @throws BadOptionError if the schema has another number of shards than the settings.
  */
 export async function openSchema(settings: PostgresSettings, runsActors: boolean): Promise<number> {
   await using connection = connectionFor(settings);
   await assertWritable(connection);
   const found = await findSchema(connection, settings);
-  if (!runsActors) {
-    if (found === undefined) throw noSchemaError(settings);
-    if ((await neededKeys(connection, settings)) === undefined && settings.encryption?.current !== undefined)
-      throw new PostgresError(
-        'SYNOD_POSTGRES_SCHEMA',
-        `encryption needs version 4 of the schema ${settings.schema}. Upgrade Synod in the processes that run the actors`,
-      );
-    return found;
-  }
+  if (found === undefined && !runsActors) throw noSchemaError(settings);
   const shards = found ?? (await createSchema(connection, settings));
-  await migrateSchema(connection, settings);
-  await neededKeys(connection, settings);
-  if (settings.actorTable) await enableActorTable(connection, settings.schema);
+  if (runsActors) await migrateSchema(connection, settings);
+  await assertKeysFit(connection, settings);
+  if (runsActors && settings.actorTable) await enableActorTable(connection, settings.schema);
   return shards;
 }
 

@@ -80,15 +80,15 @@ function additions(s: string): string {
 
 /** Gives the objects that a migration has created the owner and the privileges of the existing ones. */
 function inheritPrivileges(s: string): string {
-  const created = (catalog: string): string =>
-    `o.xmin = (SELECT xmin FROM ${s}.settings) AND o.${catalog}namespace = '${s}'::regnamespace`;
   return `FOR command IN
   WITH objects AS (
     SELECT 'TABLE ' || o.oid::regclass AS name, m.relowner AS owner, m.relacl AS acl FROM pg_class o, pg_class m
-    WHERE ${created('rel')} AND o.relkind IN ('r', 'v') AND m.oid = '${s}.records'::regclass
+    WHERE m.oid = '${s}.records'::regclass AND o.relnamespace = m.relnamespace
+      AND o.relname IN ('member_details', 'processes', 'keys', 'actors', 'actor_table')
     UNION ALL
     SELECT 'ROUTINE ' || o.oid::regprocedure, m.proowner, m.proacl FROM pg_proc o, pg_proc m
-    WHERE ${created('pro')} AND o.proname NOT IN ('renew', 'exchange', 'send') AND m.oid = '${s}.configure'::regproc
+    WHERE m.oid = '${s}.configure'::regproc AND o.pronamespace = m.pronamespace
+      AND o.proname IN ('check_keys', 'use_key', 'retire_keys', 'rewrite', 'put_actors', 'write')
   )
   SELECT format('ALTER %s OWNER TO %s', name, owner::regrole) FROM objects WHERE owner <> quote_ident(current_user)::regrole
   UNION ALL

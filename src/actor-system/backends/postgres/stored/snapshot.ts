@@ -37,7 +37,7 @@ export class Snapshot implements AsyncDisposable {
       const shards = await findSchema(transaction, settings);
       if (shards === undefined) throw noSchemaError(settings);
       await transaction.configure();
-      const keys = (await neededKeys(transaction, settings)) ?? [''];
+      const keys = await neededKeys(transaction, settings);
       return new Snapshot(transaction, shards, new SchemaCipher(settings.encryption), keys);
     } catch (error) {
       await transaction[Symbol.asyncDispose]();

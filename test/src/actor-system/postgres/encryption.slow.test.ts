@@ -1,0 +1,246 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { inspect } from 'node:util';
+import { expect } from 'chai';
+import { createActorSystem, type EncryptionOptions, restoreBackup } from 'synod';
+import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
+import { usePostgres } from '../../../postgres-server.ts';
+import { Workplace } from '../../cli/synod-process.ts';
+import { codeOf, PATIENT, rejectionOf, temporaryPaths, until, untilBalanced } from '../harness.ts';
+import { Deployment, idsByShard, MACHINES, type Machines, type System } from './deployment.ts';
+
+const [k1, k2] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64')) as [string, string];
+const FIRST = { keys: { k1 }, current: 'k1' };
+const SECRET = 'Quirina Zwackelmann';
+
+describe('encryption on PostgreSQL', () => {
+  const server = usePostgres();
+  const newPath = temporaryPaths();
+  let deployment: Deployment;
+  beforeEach(() => {
+    deployment = new Deployment(server());
+  });
+  afterEach(() => deployment[Symbol.asyncDispose]());
+
+  const using = (encryption: EncryptionOptions | undefined) => ({
+    postgres: { ...deployment.postgres, encryption },
+  });
+  const sql = async (text: string, values?: unknown[]) =>
+    (await server().query(text.replaceAll('synod.', `${deployment.schema}.`), values)).rows;
+  const dump = async () =>
+    (await server().run('pg_dump', '--schema', deployment.schema, server().url)).replaceAll(
+      /^\\.*restrict.*$/gm,
+      '',
+    );
+  const hasSecret = async () => (await dump()).includes(Buffer.from(SECRET).toString('hex'));
+  const entriesOf = async (system: Pick<System, 'get'>, id: string) =>
+    (await system.get('ledger', id).getSnapshot(PATIENT)).context.entries;
+  const keyOf = (id: string) => Buffer.from(encodeKey(['actor', 'ledger', id]), 'latin1');
+
+  async function add(system: System, id: string, value: unknown = SECRET): Promise<void> {
+    await (await system.start('ledger', { id, ...PATIENT })).ask({ type: 'add', value }, PATIENT);
+  }
+
+  async function synod(encryption: unknown, ...words: string[]) {
+    using workplace = new Workplace();
+    const source = words.includes('--data')
+      ? []
+      : ['--postgres', server().url, '--schema', deployment.schema];
+    const text = typeof encryption === 'string' ? encryption : JSON.stringify(encryption);
+    return await workplace.run([...words, ...source], '', { SYNOD_ENCRYPTION: text });
+  }
+
+  it('is turned on and rotated in two rolling deploys each, under load, and loses nothing', async () => {
+    const ids = idsByShard('ledger');
+    const systems = [await deployment.open(), await deployment.open()];
+    await Promise.all([...ids, 'idle'].map((id) => add(systems[0]!, id)));
+    let count = 0;
+    /** Sends to every shard while `work` runs, directly and in transactions. */
+    async function underLoad<Result>(system: System, work: Promise<Result>): Promise<Result> {
+      let isDone = false;
+      const done = work.finally(() => (isDone = true));
+      done.catch(() => {});
+      await using transaction = await server().connect();
+      for (; !isDone; count += 2) {
+        await Promise.all(ids.map((id) => add(system, id, count)));
+        for (const id of ids)
+          await system.get('ledger', id).send({ type: 'add', value: count + 1 }, { transaction });
+      }
+      return await done;
+    }
+    async function deploy(encryption: EncryptionOptions): Promise<void> {
+      for (const index of [0, 1]) {
+        const replaced = systems[index]!.close().then(() => deployment.open(using(encryption)));
+        systems[index] = await underLoad(systems[1 - index]!, replaced);
+      }
+    }
+    const reencrypt = (encryption: EncryptionOptions) =>
+      underLoad(systems[0]!, synod(encryption, 'postgres', 'reencrypt'));
+
+    await deploy({ keys: { k1 } });
+    expect((await reencrypt(FIRST)).stderr).to.contain(`"k1" is not current in the process ${process.pid}`);
+    await deploy(FIRST);
+    expect(await hasSecret()).to.equal(true);
+    expect((await reencrypt(FIRST)).stdout).to.match(
+      /^All data in the schema \w+ is encrypted with the key k1 /,
+    );
+    expect(await hasSecret()).to.equal(false);
+    await deploy({ keys: { k1, k2 }, current: 'k1' });
+    const second = { keys: { k1, k2 }, current: 'k2' };
+    await deploy(second);
+    expect(await codeOf(deployment.connect(using({ keys: { k2 }, current: 'k2' })))).to.equal(
+      'SYNOD_ENCRYPTION_KEY',
+    );
+    expect((await reencrypt(second)).stdout).to.contain('The key k1 is no longer needed');
+    await deploy({ keys: { k2 }, current: 'k2' });
+
+    await until(async () => (await sql('SELECT FROM synod.inbox')).length === 0);
+    for (const id of ids)
+      expect((await entriesOf(systems[0]!, id)).slice(1).sort((a, b) => Number(a) - Number(b))).to.deep.equal(
+        [...Array(count).keys()],
+      );
+    expect(await entriesOf(systems[0]!, 'idle')).to.deep.equal([SECRET]);
+    expect(deployment.warningCodes).to.deep.equal([]);
+  });
+
+  it('stops a start with a missing or wrong key, names it without showing it, and changes nothing', async () => {
+    const system = await deployment.open(using(FIRST));
+    await add(system, 'a');
+    await system.close();
+    const before = await dump();
+    const cases = [
+      [undefined, '"k1", which is missing'],
+      [{ keys: { k2 }, current: 'k2' }, '"k1", which is missing'],
+      [{ keys: { k1: k2 }, current: 'k1' }, 'the key "k1" differs'],
+      [{ keys: { k1 } }, 'Set `encryption.current`'],
+    ] as const;
+    for (const [encryption, text] of cases) {
+      const postgres = { ...using(encryption).postgres, actorTable: true };
+      for (const error of [
+        await rejectionOf(deployment.open({ postgres })),
+        await rejectionOf(deployment.connect({ postgres })),
+      ]) {
+        expect(error)
+          .to.include({ code: 'SYNOD_ENCRYPTION_KEY' })
+          .and.have.property('message')
+          .that.contains(text);
+        expect(inspect(error, { showHidden: true, depth: 9 }))
+          .not.to.contain(k1)
+          .and.not.to.contain(k2);
+      }
+    }
+    expect(await dump()).to.equal(before);
+    const { stderr } = await synod(`{"keys":{"k1":${k1}}}`, 'actors', 'list');
+    expect(stderr).to.contain('$SYNOD_ENCRYPTION: expected JSON').and.not.to.contain(k1.slice(0, 8));
+  });
+
+  it('rejects a current key that a running client lacks, or has with other bytes', async () => {
+    await deployment.open(using({ keys: { k1 } }));
+    for (const encryption of [undefined, { keys: { k1: k2 } }]) {
+      await using _client = await deployment.connect(using(encryption));
+      const { message } = await rejectionOf(deployment.open(using(FIRST)));
+      expect(message).to.contain(`"k1" cannot be current yet, because the process ${process.pid}`);
+    }
+    expect(await sql('SELECT FROM synod.keys')).to.deep.equal([]);
+  });
+
+  const DAMAGES: Record<string, (plain: Buffer, other: Buffer, own: Buffer) => Buffer> = {
+    altered: (_plain, _other, own) => own.fill(own.at(-20)! ^ 1, own.length - 20, own.length - 19),
+    'swapped with another': (_plain, other) => other,
+    'replaced by a plain one': (plain) => plain,
+  };
+  for (const [damage, replace] of Object.entries(DAMAGES))
+    it(`detects a record that was ${damage}, keeps it, and serves the other shards`, async () => {
+      const [id, other] = idsByShard('ledger') as [string, string];
+      const stored = async (of: string) =>
+        (await sql('SELECT value FROM synod.records WHERE key = $1', [keyOf(of)]))[0]!.value;
+      const plainSystem = await deployment.open();
+      await Promise.all([add(plainSystem, id), add(plainSystem, other)]);
+      await plainSystem.close();
+      const plain = await stored(id);
+      expect((await synod(FIRST, 'postgres', 'reencrypt')).status).to.equal(0);
+      const damaged = replace(plain, await stored(other), await stored(id));
+      await sql('UPDATE synod.records SET value = $2 WHERE key = $1', [keyOf(id), damaged]);
+      const system = await deployment.open(using(FIRST));
+      void entriesOf(system, id).catch(() => {});
+      await until(() => deployment.warningCodes.includes('SYNOD_SHARD_FAILED'));
+      expect(deployment.warnings[0]!.message).to.contain(`the record ["actor","ledger","${id}"] of shard 0`);
+      expect(await entriesOf(system, other)).to.deep.equal([SECRET]);
+      expect(await codeOf(system.backUp(newPath(), PATIENT))).to.equal('SYNOD_DECRYPTION_FAILED');
+      await system.close();
+      expect((await synod({ keys: { k1, k2 }, current: 'k2' }, 'postgres', 'reencrypt')).status).not.to.equal(
+        0,
+      );
+      expect(await stored(id)).to.deep.equal(damaged);
+    });
+
+  it('accepts rows from the SQL functions, and turns a plain or altered operation into a dead letter', async () => {
+    const problems: unknown[] = [];
+    const onDeadLetter = (_: unknown, event: object) => void problems.push(Object(event).problem);
+    const system = await deployment.open({ ...using(FIRST), onDeadLetter });
+    await untilBalanced(system, 1);
+    await system.start('ledger', { id: 'a', ...PATIENT });
+    await using transaction = await server().connect();
+    await transaction.query('BEGIN');
+    await system.get('ledger', 'a').send({ type: 'add', value: 'altered' }, { transaction });
+    await transaction.query(
+      `UPDATE synod.inbox SET operation = operation || '\\x00'::bytea;
+      INSERT INTO synod.inbox (shard, operation) SELECT shard, '\\x90' FROM synod.inbox;
+      SELECT synod.send('ledger', 'a', '{"type": "add", "value": "${SECRET}"}'); COMMIT`.replaceAll(
+        'synod.',
+        `${deployment.schema}.`,
+      ),
+    );
+    await system.get('ledger', 'a').waitFor(({ context }) => context.entries.length > 0, PATIENT);
+    await until(() => problems.length === 2);
+    expect(problems.join()).to.match(/the row cannot be decrypted.*the row is not encrypted/);
+    expect(await entriesOf(system, 'a')).to.deep.equal([SECRET]);
+    expect(await dump()).not.to.contain(SECRET);
+    expect(await hasSecret()).to.equal(false);
+  });
+
+  it('re-encrypts the operations of a transaction that is still open when the command starts', async () => {
+    const system = await deployment.open(using(FIRST));
+    await add(system, 'a', 1);
+    await using transaction = await server().connect();
+    await transaction.query('BEGIN');
+    await system.get('ledger', 'a').send({ type: 'add', value: 2 }, { transaction });
+    await system.close();
+    const command = synod({ keys: { k1, k2 }, current: 'k2' }, 'postgres', 'reencrypt');
+    await until(
+      async () =>
+        (await sql(`SELECT FROM pg_stat_activity WHERE query LIKE 'SELECT virtualtransaction%'`)).length > 0,
+    );
+    await transaction.query('COMMIT');
+    expect((await command).status).to.equal(0);
+    const next = await deployment.open(using({ keys: { k2 }, current: 'k2' }));
+    await next.get('ledger', 'a').waitFor(({ context }) => context.entries.includes(2), PATIENT);
+  });
+
+  it('keeps a backup encrypted, and restores it only with its key, to a schema or a folder', async () => {
+    const [file, dataDir] = [newPath(), newPath()];
+    await add(await deployment.open(using(FIRST)), 'a');
+    expect((await synod('', 'backup', file)).stderr).to.contain('"k1", which is missing');
+    expect((await synod({ keys: { k1 } }, 'backup', file)).status).to.equal(0);
+    expect(readFileSync(file, 'latin1'))
+      .to.match(/^synod backup 3\n/)
+      .and.not.to.contain(SECRET);
+    await deployment[Symbol.asyncDispose]();
+    deployment = new Deployment(server());
+    for (const [encryption, text] of [
+      [undefined, 'needs the key "k1"'],
+      [{ keys: { k1: k2 } }, 'the key "k1" is wrong'],
+    ] as const) {
+      expect((await rejectionOf(restoreBackup({ file, ...using(encryption) }))).message).to.contain(text);
+      expect((await rejectionOf(restoreBackup({ file, dataDir, encryption }))).message).to.contain(text);
+    }
+    expect(existsSync(dataDir)).to.equal(false);
+    await restoreBackup({ file, ...using({ keys: { k1, k2 }, current: 'k2' }) });
+    expect(await hasSecret()).to.equal(false);
+    expect(await entriesOf(await deployment.open(using({ keys: { k2 }, current: 'k2' })), 'a')).to.deep.equal(
+      [SECRET],
+    );
+    expect((await synod(FIRST, 'restore', file, '--data', dataDir, '--threads', '1')).status).to.equal(0);
+    await using local = await createActorSystem<Machines>({ machines: MACHINES, dataDir });
+    expect(await entriesOf(local, 'a')).to.deep.equal([SECRET]);
+  });
+});

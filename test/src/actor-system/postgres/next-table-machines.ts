@@ -1,0 +1,4 @@
+import { accountOf, asOwner } from '../operating/search-machines.ts';
+
+export const account = accountOf();
+export const attributes = { account: asOwner };
