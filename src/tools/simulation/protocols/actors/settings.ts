@@ -96,6 +96,8 @@ export interface ActorExperimentSettings extends Limits {
   readonly notifications: boolean;
   /** Whether the members and their clients keep running during a restore. */
   readonly liveRestores: boolean;
+  /** Whether an operator turns the table of actors on and off during the faults. */
+  readonly actorTable: boolean;
 }
 
 export function isReplicated(mode: ActorExperimentSettings['mode']): boolean {
@@ -134,6 +136,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   leaseMs: milliseconds(100, 5000),
   notifications: flag,
   liveRestores: flag,
+  actorTable: flag,
 });
 
 /**
@@ -175,6 +178,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     leaseMs: later.integer(300, 700),
     notifications: later.next() < 0.8,
     liveRestores: false,
+    actorTable: false,
   };
 }
 

@@ -2,7 +2,6 @@ import type { Clock, Random } from '../../../../../../actors/core/world.ts';
 import {
   type Exchanged,
   type ExchangeRequest,
-  type InboxRow,
   type Renewal,
   type ShardCommit,
   type ShardRow,
@@ -38,6 +37,8 @@ export interface ServerOptions {
   readonly random: Random;
   /** Called when a member has acquired a shard, with the row as it was before. */
   readonly acquired: (shard: number, before: ShardRow) => void;
+  /** Called after each commit of a shard that writes. */
+  readonly committed?: ((shard: number) => void) | undefined;
 }
 
 /** A PostgreSQL server with a synchronous standby. The transactions of members are visible before they are durable. */
@@ -95,6 +96,7 @@ export class SimulatedServer {
       if (!this.tables.write(commit)) fenced.push(commit.shard);
       else if (sequenceAfter(commit) > commit.sequence) {
         hasWritten = true;
+        this.#options.committed?.(commit.shard);
         if (!isFirst) this.counts.repeatedCommits += 1;
       }
     }
@@ -123,10 +125,10 @@ export class SimulatedServer {
   }
 
   /** Commits a transaction of the application, together with all earlier ones. Returns false during an outage. */
-  commitInbox(rows: readonly InboxRow[]): boolean {
+  transact(change: (tables: Tables) => void): boolean {
     if (this.isDown) return false;
     this.#acknowledge(this.#unflushed.length);
-    this.tables.insert(rows);
+    change(this.tables);
     this.#durable = this.tables.copy();
     return true;
   }

@@ -32,7 +32,7 @@ export class SimulatedTransaction implements SqlTransaction {
 
   /** Returns whether the transaction has committed. */
   commit(): boolean {
-    return this.#server.commitInbox(this.#rows);
+    return this.#server.transact((tables) => tables.insert(this.#rows));
   }
 
   #placeOf(key: ActorKey): Pick<InboxRow, 'id' | 'shard'> {

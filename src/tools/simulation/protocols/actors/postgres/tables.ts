@@ -1,5 +1,10 @@
 import { SortedRecord, SortedRecords } from '../../../../../../actors/storage/sorted-records.ts';
 import {
+  type ActorRow,
+  addRow,
+  type TableChanges,
+} from '../../../../../../machines/actor-system/data/actor-row.ts';
+import {
   type Fence,
   type InboxRow,
   type Loaded,
@@ -27,6 +32,9 @@ export class Tables {
   records: SortedRecords[];
   /** In the order of their ids. */
   inbox: readonly InboxRow[] = [];
+  actorTable: NonNullable<View['actorTable']> | null = null;
+  /** The rows of each shard's actors, by their unique names. */
+  actors: ReadonlyMap<string, ActorRow>[] = [];
 
   constructor(shards: number) {
     this.shards = Array.from({ length: shards }, () => ({ owner: null, token: null, run: 0, sequence: 0 }));
@@ -40,6 +48,8 @@ export class Tables {
     copied.shards = [...this.shards];
     copied.records = this.records.map((records) => records.copy());
     copied.inbox = this.inbox;
+    copied.actorTable = this.actorTable;
+    copied.actors = [...this.actors];
     return copied;
   }
 
@@ -69,6 +79,7 @@ export class Tables {
         return { id, release, rank: releases.get(release!)?.rank ?? null, isLeaving };
       }),
       shards: [...shards],
+      actorTable: this.actorTable,
     };
   }
 
@@ -80,7 +91,7 @@ export class Tables {
 
   /** Returns whether the fence has accepted the commit. */
   write(commit: ShardCommit): boolean {
-    const { shard, records, delivered } = commit;
+    const { shard, records, delivered, table } = commit;
     const sequence = sequenceAfter(commit);
     if (!this.holds(commit, sequence)) return false;
     if (sequence === commit.sequence) return true;
@@ -92,6 +103,7 @@ export class Tables {
       else this.records[shard]!.put(new SortedRecord(key, value));
     if (delivered.length > 0)
       this.inbox = this.inbox.filter((row) => row.shard !== shard || !delivered.includes(row.id));
+    if (table !== undefined) this.#putActors(shard, table);
     return true;
   }
 
@@ -121,5 +133,13 @@ export class Tables {
       .filter((row) => row.shard === shard)
       .slice(0, countMax)
       .map((row) => (row.kind === 'start' && !isKnown(row.machine) ? { ...row, kind: 'unknown' } : row));
+  }
+
+  #putActors(shard: number, { epoch, rows, isFilled }: TableChanges): void {
+    if (epoch !== this.actorTable?.epoch) return;
+    const changed = new Map(this.actors[shard]);
+    for (const row of rows) addRow(changed, row);
+    this.actors[shard] = new Map([...changed].filter(([, { status }]) => status !== undefined));
+    if (isFilled) this.actorTable = { epoch, filled: [...new Set(this.actorTable.filled).add(shard)] };
   }
 }

@@ -11,6 +11,7 @@ import { PostgresBackend } from '../../../../../actor-system/backends/postgres/p
 import { Actors } from '../../../../../actor-system/references/actors.ts';
 import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
 import { CallScope } from '../../../../../cluster/call-scope.ts';
+import { tableAgreesWithActors, tableBecomesComplete } from '../../../invariants/actors/actor-table.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
 import {
   checkWarning,
@@ -36,6 +37,7 @@ const ABSENCE_MS_MAX = 300;
 /** After young members have died, or a member could not commit, shards stay where they are for a number of leases. */
 const BALANCE = { pollMs: 20, patienceMs: 8000, leases: 20 };
 const CONNECT_MS_MAX = 1000;
+const TABLE = { switchMsMax: 600, onProbability: 0.75 };
 
 /** One incarnation of a node. */
 interface SimulatedMember {
@@ -114,6 +116,11 @@ export class PostgresWorld extends ActorWorld {
       clock: this.host.clock,
       random: this.#random,
       acquired: (shard, before) => this.#noteAcquired(shard, before),
+      committed: (shard) => {
+        const { tables } = this.server;
+        if (settings.actorTable)
+          this.violations.runCheck(() => assertInvariants([tableAgreesWithActors], { tables, shard }));
+      },
     });
     const backUp = (): Promise<never> => Promise.reject(new TypeError('a simulation writes no files'));
     this.group = new PostgresBackend(
@@ -140,6 +147,7 @@ export class PostgresWorld extends ActorWorld {
     await this.openOwner();
     await this.recovered();
     this.#phase = 'faulty';
+    if (this.settings.actorTable) this.#switchTable();
   }
 
   async backUp(): Promise<Backup> {
@@ -208,6 +216,7 @@ export class PostgresWorld extends ActorWorld {
     this.network.heal();
     this.server.flushMsMax = 1;
     this.server.downUntilMs = 0;
+    if (this.settings.actorTable) this.#switchTable();
   }
 
   /** @throws Violation unless the running members soon share all shards evenly. */
@@ -218,7 +227,9 @@ export class PostgresWorld extends ActorWorld {
     for (const untilMs = clock.now() + patienceMs; ; await pause(clock, BALANCE.pollMs)) {
       const members = this.nodes.map((node) => this.#members.get(node)!.id);
       const ownership = { members, tables: this.server.durable };
-      const violation = violationIn(() => assertInvariants([shardsEndUpBalanced], ownership));
+      const violation = violationIn(() =>
+        assertInvariants<typeof ownership>([shardsEndUpBalanced, tableBecomesComplete], ownership),
+      );
       if (violation === undefined) break;
       if (clock.now() > untilMs) throw violation;
     }
@@ -253,6 +264,16 @@ export class PostgresWorld extends ActorWorld {
 
   protected async closeOwner(): Promise<void> {
     ActorSystem.actorsOf(this.#owner!).close();
+  }
+
+  /** Turns the table of actors on or off at random, and leaves it on after the faults. */
+  #switchTable(): void {
+    const isOn = this.#phase === 'healed' || this.#random.next() < TABLE.onProbability;
+    this.server.transact((tables) => {
+      tables.actorTable = isOn ? (tables.actorTable ?? { epoch: this.host.timeMs, filled: [] }) : null;
+      if (!isOn) tables.actors = [];
+    });
+    this.later(this.#random.next() * TABLE.switchMsMax, () => this.#switchTable());
   }
 
   #clientOn(node: string): string | undefined {

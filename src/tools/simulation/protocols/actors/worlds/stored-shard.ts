@@ -118,7 +118,7 @@ function replicatedIn(store: JournalView): JournalView {
 }
 
 /** Opening a `MemoryJournal` would take the disk away from its node. */
-function viewOf(records: SortedRecords): JournalView {
+export function viewOf(records: SortedRecords): JournalView {
   return {
     get: (key) => records.get(encodeKey(key)),
     *range(prefix, from): IterableIterator<readonly [JournalKey, Uint8Array]> {
