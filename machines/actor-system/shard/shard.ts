@@ -13,6 +13,7 @@ import type { Report } from '../messages/executor-messages.ts';
 import { OPERATION, type Operation } from '../messages/operations.ts';
 import { placeActor } from '../messages/placement.ts';
 import { assemble, type ShardOptions } from './assemble.ts';
+import { rejectedOperation } from './delivery/stored-operations.ts';
 import { Drain } from './executors/drain.ts';
 import type { ExecutorLink } from './executors/executors.ts';
 import type { ManagedActor } from './state/managed-actor.ts';
@@ -323,9 +324,17 @@ export class Shard {
       case 'sentMany':
         for (const sent of unpackReports(report.frame).reports) this.#handleReport(sent, link);
         return;
-      case 'unsent':
-        notices.deadLetter(report.operation, report.reason ?? 'rejected');
+      case 'unsent': {
+        const { operation, reason = 'rejected' } = report;
+        // The receiver's shard must keep the dead letter, because an erasure searches no other shard.
+        if (
+          operation.kind !== 'post' ||
+          placeActor(keyOf(operation), this.#options.nodes) === this.#options.node
+        )
+          notices.deadLetter(operation, reason);
+        else watchers.send(rejectedOperation(operation.machine, operation.id, operation.data));
         return;
+      }
       case 'arrived':
         intake.acceptInput(report.operation, report.activation, report.incarnation);
         return;

@@ -3,6 +3,7 @@ import { callerAt, keyAddressAt } from '../../messages/addresses.ts';
 import type { Result } from '../../messages/client-messages.ts';
 import { isEvent } from '../../messages/operations.ts';
 import type { IntakeParts } from '../../shard/delivery/intake.ts';
+import { isRejected } from '../../shard/delivery/stored-operations.ts';
 import type { ManagedActor } from '../../shard/state/managed-actor.ts';
 import type { Handler } from '../handler.ts';
 import type { EndOperation, EventOperation } from './definition.ts';
@@ -11,12 +12,13 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
   needs: { actor: true, inbox: 'ifMissing', key: ({ path }) => keyAddressAt(path)?.hash },
   isPostponable: true,
 
-  /** A response to a caller or to an idempotency key ends here. */
-  intercept(operation, { caller }, { replies, keys }) {
+  /** A response to a caller or to an idempotency key ends here, and so does an event that could not be sent. */
+  intercept(operation, { caller }, { replies, keys, runner }) {
     if (caller !== undefined) return undefined;
     const [requester, address] = [callerAt(operation.path), keyAddressAt(operation.path)];
     if (requester !== undefined) replies.respond(requester, operation);
     else if (address !== undefined) keys.settle(address, operation);
+    else if (isRejected(operation)) runner.reject(undefined, operation, 'rejected');
     else return undefined;
     return null;
   },

@@ -126,12 +126,16 @@ export class Runner {
   }
 
   /** Records a dead letter for an operation that will not be processed, and notifies its requester. */
-  reject(actor: ManagedActor | undefined, operation: Operation, reason: DiscardReason | 'full'): void {
+  reject(
+    actor: ManagedActor | undefined,
+    operation: Operation,
+    reason: DiscardReason | 'full' | 'rejected',
+  ): void {
     const { directory, notices, watchers } = this.#options;
     if (reason === 'failed' && isEvent(operation)) holdResponse(directory, actor!, detached(operation));
     notices.deadLetter(operation, reason);
     const error = reason === 'failed' ? actor!.record!.error : undefined;
-    if (reason !== 'full') watchers.rejectRequest(operation, reason, error);
+    if (reason !== 'full' && reason !== 'rejected') watchers.rejectRequest(operation, reason, error);
   }
 
   /**
