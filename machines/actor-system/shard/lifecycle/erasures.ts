@@ -9,7 +9,7 @@ const ACTORS_PER_PASS = 256;
 const REMOVALS_PER_COMMIT = 256;
 
 /** A deletion removes a long log over several commits, and misses the records that an earlier release has orphaned. */
-const SWEPT_TABLES = [TABLES.emitted, TABLES.history, TABLES.snapshot];
+const SWEPT_TABLES = [TABLES.emitted, TABLES.discarded, TABLES.history, TABLES.snapshot];
 
 interface ErasuresOptions {
   readonly journal: JournalView;
