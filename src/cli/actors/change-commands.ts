@@ -96,6 +96,17 @@ export function addChangeCommands(group: CommandGroup): void {
       apply: (operator, actor) => operator.stop(actor),
     }),
   );
+
+  const erase = new Command('erase')
+    .description('Delete one actor or all that match a filter, with their dead letters and stored replies.')
+    .arguments('[machine] [id]');
+  addSubcommand<ChangeArguments>(group, withSelection(erase), (options, operands) =>
+    workOf(options, operands, {
+      outcome: 'erased',
+      question: (actors) => `Permanently erase ${actors}, including dead letters and stored replies?`,
+      apply: (operator, actor) => operator.erase(actor),
+    }),
+  );
 }
 
 function withSelection(command: Command): Command {

@@ -71,6 +71,10 @@ export class HttpOperator implements Operator, Disposable {
     await this.#json('stop', request);
   }
 
+  async erase(request: ActorName): Promise<void> {
+    await this.#json('erase', request);
+  }
+
   [Symbol.dispose](): void {
     this.#agent.destroy();
   }

@@ -180,11 +180,11 @@ export class LocalOperator implements Operator {
   }
 
   pause(request: ActorName): Promise<void> {
-    return this.#pauseOrResume('pause', request);
+    return this.#change('pause', request);
   }
 
   resume(request: ActorName): Promise<void> {
-    return this.#pauseOrResume('resume', request);
+    return this.#change('resume', request);
   }
 
   async stop(request: ActorName): Promise<void> {
@@ -194,7 +194,11 @@ export class LocalOperator implements Operator {
     await call(client, { kind: 'stop', machine: request.machine, id: request.id });
   }
 
-  async #pauseOrResume(kind: 'pause' | 'resume', request: ActorName): Promise<void> {
+  erase(request: ActorName): Promise<void> {
+    return this.#change('erase', request);
+  }
+
+  async #change(kind: 'pause' | 'resume' | 'erase', request: ActorName): Promise<void> {
     const client = this.#client;
     const key = keyOf(ACTOR, request);
     await call(client, { kind, machine: request.machine, id: request.id }).catch(this.#explain(key));

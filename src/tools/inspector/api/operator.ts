@@ -86,4 +86,6 @@ export interface Operator {
   resume(request: ActorName): Promise<void>;
   /** Rejects if the actor does not exist, so that a mistyped id does not look like a success. */
   stop(request: ActorName): Promise<void>;
+  /** Accepts any machine and id, because dead letters and idempotency keys outlive both. */
+  erase(request: ActorName): Promise<void>;
 }

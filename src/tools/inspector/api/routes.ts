@@ -48,6 +48,7 @@ export class ApiRoutes {
       ['resume', ['POST', operator.resume.bind(operator)]],
       ['resume-all', ['POST', (request, signal) => pauseOrResumeAll(actors, 'resume', request, signal)]],
       ['stop', ['POST', operator.stop.bind(operator)]],
+      ['erase', ['POST', operator.erase.bind(operator)]],
     ]);
   }
 

@@ -129,6 +129,23 @@ describe('synod actors --url', () => {
     expect([declined.status, interrupted.status, await total('c-')]).to.deep.equal([1, 130, 2]);
   });
 
+  it('erases matching actors after a confirmation, and a deleted actor by its id', async () => {
+    const [deleted] = await start('erase-1', 'erase-2', 'erase-3');
+    await deleted!.delete();
+    await deleted!.send({ type: 'file' }).catch(() => {});
+    const declined = await run('erase --id-prefix erase-', { answer: async () => '\n' });
+    expect(declined.stderr).to.include(
+      'Permanently erase 2 actors, including dead letters and stored replies? [y/N] ',
+    );
+    expect(await total('erase-')).to.equal(2);
+    expect((await run('erase --id-prefix erase- --yes')).stdout).to.equal('2 erased, 0 failed\n');
+    expect(await total('erase-')).to.equal(0);
+    const deadLetters = async () => (await run('dead-letters --machine note --id erase-1 --json')).stdout;
+    expect(await deadLetters()).to.include('noActor');
+    expect((await run('erase note erase-1')).stdout).to.equal('note erase-1: erased\n');
+    expect(await deadLetters()).to.equal('');
+  });
+
   it('changes only the actors that were confirmed and still match', async () => {
     const [moved] = await start('s-1', 's-2');
     const answer = async () => {

@@ -6,6 +6,7 @@ import type { ActorSystem } from '../../../../src/actor-system/system/actor-syst
 import { type TemporaryFolder, temporaryFolder } from '../../../../src/support/temporary-folder.ts';
 import { type InspectorServer, openInspector } from '../../../../src/tools/inspector/index.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
+import { all } from '../../actor-system/operating/systems.ts';
 import { openPage, startBrowser } from './browser.ts';
 import { MARKUP } from './console-machines.ts';
 
@@ -294,6 +295,7 @@ describe('the actor console, on a restarted system', () => {
       route.fulfill({ json: { hasConsole: true, isReadOnly: true } }),
     );
     await button(page, 'Delete').waitFor({ state: 'detached' });
+    expect(await button(page, 'Erase').count()).to.equal(0);
     await page.unroute('**/features');
   });
 
@@ -313,6 +315,26 @@ describe('the actor console, on a restarted system', () => {
     await confirm(page, 'Delete');
     await button(page, 'error 1').waitFor();
     expect((await system.count({ idPrefix: 'broken-1' })).total).to.equal(0);
+  });
+
+  it('erases an actor, and one that has only dead letters, after a confirmation', async () => {
+    const name = { machine: 'subscription', id: 'broken-1' } as const;
+    const deadLetters = async () => (await all(system.deadLetters(name))).length;
+    await go(name);
+    await shows(page, 'does not exist');
+    await button(page, 'Erase').click();
+    await button(page, 'Cancel').click();
+    expect([await button(page, 'Delete').count(), (await deadLetters()) > 0]).to.deep.equal([0, true]);
+    await confirm(page, 'Erase');
+    await page.locator('.actor-bar').waitFor({ state: 'detached' });
+    expect(await deadLetters()).to.equal(0);
+
+    await system.start(name.machine, { id: name.id } as never);
+    await go(name);
+    await button(page, 'Delete').waitFor();
+    await confirm(page, 'Erase');
+    await page.locator('.actor-bar').waitFor({ state: 'detached' });
+    expect((await system.count({ idPrefix: name.id })).total).to.equal(0);
   });
 
   it('pauses an actor, marks and lists it, stores an event for it, and resumes it', async () => {

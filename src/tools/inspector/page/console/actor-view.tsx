@@ -58,9 +58,13 @@ export function ActorView({ machine, id, charts }: ActorName & { readonly charts
               valueBytesMax={VALUE_BYTES[level]}
             />
           ) : null}
-          {canChange ? (
-            <Repairs repairs={['Delete']} actor={actor} valueBytesMax={VALUE_BYTES[level]} />
-          ) : null}
+          {features.value.isReadOnly ? null : (
+            <Repairs
+              repairs={['Delete', 'Erase']}
+              actor={actor ?? { machine, id }}
+              valueBytesMax={VALUE_BYTES[level]}
+            />
+          )}
         </div>
         <Failure failure={failure} />
         {actor && (

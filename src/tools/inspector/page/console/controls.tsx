@@ -1,7 +1,7 @@
 /* The controls that change an actor. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
-import type { JsonDescription, SendResult } from '../../api/operator.ts';
+import type { ActorName, JsonDescription, SendResult } from '../../api/operator.ts';
 import { timerText } from '../../drawing/timer-text.ts';
 import { changeRoute } from '../route.ts';
 import { post, readOnce } from './api.ts';
@@ -15,13 +15,15 @@ const REPAIRS = {
   Pause: 'The actor stores its events, but processes none and fires no timer until it is resumed.',
   Resume: 'The actor processes its stored events and its overdue timers.',
   Delete: 'The actor, its state and its history are deleted. This cannot be undone.',
+  Erase: 'The actor, its state, history, dead letters and stored replies are erased. This cannot be undone.',
 } as const;
 type Repair = keyof typeof REPAIRS;
 
 const FAILURE_CHANGED = 'The failure has changed since this dialog opened. Cancel, and review the actor.';
 
 interface RepairsProps {
-  readonly actor: JsonDescription;
+  /** An actor that does not exist has only its name. */
+  readonly actor: ActorName & Partial<JsonDescription>;
   /** The size limit with which `actor` was read. */
   readonly valueBytesMax: number | undefined;
 }
@@ -57,7 +59,8 @@ export function Repairs({
     Skip: actor.failedEvent !== undefined,
     Pause: actor.status === 'active' && !actor.isPaused,
     Resume: actor.isPaused,
-    Delete: true,
+    Delete: actor.status !== undefined,
+    Erase: true,
   };
   return (
     <div class="repairs">
@@ -101,16 +104,17 @@ function Confirmation({
   // Another caller can resume the actor while the dialog is open, and it can then fail on another event.
   const [skipped] = useState(repair === 'Skip' ? actor.failedEvent : undefined);
   const timer = skipped && timerText(skipped.type);
-  const hasChanged = ({ failedEvent }: JsonDescription) =>
+  const hasChanged = ({ failedEvent }: Partial<JsonDescription>) =>
     JSON.stringify(failedEvent) !== JSON.stringify(skipped);
   const change = async () => {
     if (skipped && hasChanged(await readOnce<JsonDescription>('show', { machine, id, valueBytesMax })))
       throw new Error(FAILURE_CHANGED);
     if (repair === 'Delete') await post('stop', { machine, id });
-    else if (repair === 'Pause' || repair === 'Resume') await post(repair.toLowerCase(), { machine, id });
-    else await post('retry', { machine, id, skip: repair === 'Skip' });
+    else if (repair === 'Retry' || repair === 'Skip')
+      await post('retry', { machine, id, skip: repair === 'Skip' });
+    else await post(repair.toLowerCase(), { machine, id });
     // The user may have closed the dialog and moved on to another actor.
-    if (repair === 'Delete' && dialog.current?.open) changeRoute({ id: undefined });
+    if ((repair === 'Delete' || repair === 'Erase') && dialog.current?.open) changeRoute({ id: undefined });
     dialog.current?.close();
     return '';
   };

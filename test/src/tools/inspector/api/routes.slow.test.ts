@@ -77,6 +77,18 @@ describe('the HTTP API', () => {
     expect([await statusOf('throw', throwing), await statusOf('a', set(2))]).to.deep.equal([409, 200]);
   });
 
+  it('erases an actor, and the dead letters of an actor that does not exist', async () => {
+    const [name, query] = [{ machine: 'note', id: 'erased' }, 'machine=note&id=erased'];
+    const actor = await system.start('note', { id: name.id });
+    expect([(await call('erase', name)).status, (await call(`show?${query}`)).status]).to.deep.equal([
+      200, 404,
+    ]);
+    await actor.send({ type: 'set', value: 1 }).catch(() => {});
+    expect((await call(`dead-letters?${query}`)).lines).to.have.length(1);
+    expect((await call('erase', name)).status).to.equal(200);
+    expect((await call(`dead-letters?${query}`)).lines).to.deep.equal([]);
+  });
+
   it('truncates a context at valueBytesMax', async () => {
     await (await system.start('note', { id: 'large' })).ask({ type: 'set', value: 'a'.repeat(100_000) });
     const { context } = (await call('show?machine=note&id=large&valueBytesMax=100')).body;
@@ -155,6 +167,7 @@ describe('the HTTP API', () => {
       ['pause', name, 404, 'SYNOD_NO_SUCH_ACTOR'],
       ['resume', { ...name, skip: true }, 400, 'SYNOD_BAD_OPTION skip:'],
       ['pause-all', {}, 400, 'SYNOD_BAD_OPTION filter:'],
+      ['erase', { machine: 'note' }, 400, 'SYNOD_BAD_OPTION id:'],
       ['stop', '{', 400, 'SYNOD_BAD_REQUEST'],
       ['stop', ' '.repeat(1024 * 1024 + 1), 413, 'SYNOD_BAD_REQUEST'],
       ['stop', undefined, 405, 'SYNOD_BAD_REQUEST'],
@@ -188,7 +201,17 @@ describe('the HTTP API', () => {
 
   it("rejects all changes with readOnly, including the page's orders", async () => {
     await using readOnly = await openInspector(system, { readOnly: true });
-    for (const name of ['send', 'retry', 'retry-all', 'pause', 'pause-all', 'resume', 'resume-all', 'stop']) {
+    for (const name of [
+      'send',
+      'retry',
+      'retry-all',
+      'pause',
+      'pause-all',
+      'resume',
+      'resume-all',
+      'stop',
+      'erase',
+    ]) {
       const { status, body } = await call(`${readOnly.url}api/${name}`, {});
       expect([status, body.error.code]).to.deep.equal([403, 'SYNOD_READ_ONLY']);
     }
