@@ -117,7 +117,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     expect((await actor.getSnapshot(PATIENT)).context).to.deep.equal(conversationOf(count));
   });
 
-  it('is not enough for a pause while a process without that feature has a lease', async () => {
+  it('is not enough for a pause or an erasure while a process without those features has a lease', async () => {
     await server().query(`
       INSERT INTO synod.releases VALUES ('0123456789ab.8', 1, '{conversation}');
       INSERT INTO synod.members VALUES ('earlier', '0123456789ab.8', false, 'infinity')`);
@@ -125,6 +125,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     await using system = await createActorSystem<Machines>(options);
     const actor = await system.start('conversation', { id: 'a', ...PATIENT });
     expect((await rejectionOf(system.pause({}, PATIENT))).code).to.equal('SYNOD_UNSUPPORTED');
+    expect((await rejectionOf(actor.erase(PATIENT))).code).to.equal('SYNOD_UNSUPPORTED');
     await server().query(`DELETE FROM synod.members WHERE id = 'earlier'`);
     await until(() =>
       actor.pause(PATIENT).then(

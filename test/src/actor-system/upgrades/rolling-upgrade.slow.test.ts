@@ -26,9 +26,9 @@ const MODULE = moduleBeside('./large-actor-machines', import.meta.url).href;
 
 /**
  * Opens a system in virtual time. When they start, the nodes in `earlier` act like a release with data format 7, and those
- * in `withoutPause` announce the features of the release after it.
+ * in `levels` announce an earlier level of features.
  */
-async function open(protocol: ProtocolName, earlier: Set<string>, withoutPause = new Set<string>()) {
+async function open(protocol: ProtocolName, earlier: Set<string>, levels = new Map<string, number>()) {
   let leader: { readonly isUpgraded: () => boolean; readonly journal: JournalView };
   const instrument: Instrument = (opened) => {
     const isEarlier = earlier.has(opened.node);
@@ -38,7 +38,7 @@ async function open(protocol: ProtocolName, earlier: Set<string>, withoutPause =
       leader = { isUpgraded: () => isUpgraded(FEATURES.format8) === true, journal: context.journal };
       return options.program(context, isUpgraded);
     };
-    const journalVersion = withoutPause.has(opened.node) ? FEATURES.format8 : options.journalVersion;
+    const journalVersion = levels.get(opened.node) ?? options.journalVersion;
     Reflect.set(opened.inputs, ROLE, { ...options, program, journalVersion });
     if (isEarlier)
       for (const action of ['askVersions', 'reportVersion']) replaceAction(opened, ROLE, action, () => []);
@@ -96,6 +96,7 @@ async function open(protocol: ProtocolName, earlier: Set<string>, withoutPause =
           .catch(({ code }) => code),
       );
     },
+    erase: () => run(actor.erase().catch(({ code }) => code)),
     async upgrade(node: number): Promise<void> {
       await run(cluster.crash(node));
       earlier.delete(String(node));
@@ -139,7 +140,7 @@ for (const protocol of PROTOCOL_NAMES)
     });
 
     it('rejects a pause while a member lacks that feature, also after a rollback and while that member is down', async () => {
-      const withoutPause = new Set(['2']);
+      const withoutPause = new Map([['2', FEATURES.format8]]);
       await using world = await open(protocol, new Set(), withoutPause);
       expect([await world.isUpgraded(), await world.pause()]).to.deep.equal([true, 'SYNOD_UNSUPPORTED']);
       withoutPause.clear();
@@ -148,11 +149,21 @@ for (const protocol of PROTOCOL_NAMES)
       const { leader } = await world.run(world.cluster.status());
       await world.run(world.cluster.crash(leader!));
       expect(await world.pause()).to.equal(undefined);
-      withoutPause.add(String(leader));
+      withoutPause.set(String(leader), FEATURES.format8);
       await world.run(world.cluster.restart(leader!));
       expect(await world.pause()).to.equal('SYNOD_UNSUPPORTED');
       await world.run(world.cluster.crash(leader!));
       expect([await world.isUpgraded(), await world.pause()]).to.deep.equal([true, 'SYNOD_UNSUPPORTED']);
+    });
+
+    it('rejects an erasure, and keeps the actor, while a member lacks that feature', async () => {
+      const levels = new Map([['2', FEATURES.pause]]);
+      await using world = await open(protocol, new Set(), levels);
+      expect([await world.pause(), await world.erase()]).to.deep.equal([undefined, 'SYNOD_UNSUPPORTED']);
+      levels.clear();
+      await world.upgrade(2);
+      expect([await world.isUpgraded(), await world.erase()]).to.deep.equal([true, undefined]);
+      expect(await world.pause()).to.equal('SYNOD_NO_SUCH_ACTOR');
     });
 
     if (protocol === 'raft')
