@@ -15,6 +15,7 @@ import { AddressingWorkload } from './addressing/addressing-workload.ts';
 import { ChainWorkload } from './chains/chain-workload.ts';
 import { DeployWorkload } from './deploys/deploy-workload.ts';
 import { Rollout } from './deploys/rollout.ts';
+import { ErasureWorkload } from './erasures/erasure-workload.ts';
 import { FleetWorkload } from './fleet/fleet-workload.ts';
 import { GrowthWorkload } from './growth/growth-workload.ts';
 import { KeyWorkload } from './keys/key-workload.ts';
@@ -95,6 +96,7 @@ const OPTIONAL = {
   keys: KeyWorkload,
   schedules: ScheduleWorkload,
   pauses: PauseWorkload,
+  erasures: ErasureWorkload,
   streams: StreamWorkload,
   search: SearchWorkload,
   probes: ProbeWorkload,
@@ -114,6 +116,7 @@ const CHECKED_WITH_HISTORY = [
   'keys',
   'schedules',
   'pauses',
+  'erasures',
   'streams',
 ] as const;
 /** These workloads are checked each time the system is idle. */
@@ -280,7 +283,7 @@ export class ActorExperiment extends WatchedSystem<ActorWorld> implements System
     await this.#workload.startActors(this.#owner);
     for (const sender of this.#senders) this.#startSender(sender);
     this.#lateSender = this.violations.watch(this.#connectLate());
-    for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules'] as const)
+    for (const name of ['addressing', 'retries', 'operator', 'chains', 'schedules', 'erasures'] as const)
       if (settings[name]) this.#runInBackground(this.#add(name).run());
     if (settings.streams) this.#runInBackground(this.#add('streams').run([...clients.values()]));
     for (const name of ['growth', 'keys', 'pauses'] as const)

@@ -76,6 +76,8 @@ export interface ActorExperimentSettings extends Limits {
   readonly schedules: boolean;
   /** Whether actors are paused and resumed. No seed draws this workload, and it runs alone. */
   readonly pauses: boolean;
+  /** Whether actors are erased. No seed draws this workload, and it replaces the drawn ones. */
+  readonly erasures: boolean;
   /** Whether actors stream events to readers. No seed draws this workload, and it runs alone. */
   readonly streams: boolean;
   /** Whether calls are repeated with idempotency keys. Like `growth`, it runs alone, and works with `restores`. */
@@ -128,6 +130,7 @@ export const ACTOR_EXPERIMENT_RULE: Rule = optionsOf<ActorExperimentSettings>({
   keys: flag,
   schedules: flag,
   pauses: flag,
+  erasures: flag,
   streams: flag,
   search: flag,
   fleet: flag,
@@ -170,6 +173,7 @@ function drawSettings(random: Random, later: Random): ActorExperimentSettings {
     keys: false,
     schedules: false,
     pauses: false,
+    erasures: false,
     streams: false,
     search: false,
     fleet: false,
@@ -231,7 +235,8 @@ export function settingsOf(seed: number, given: Partial<ActorExperimentSettings>
     isRequested ?? (drawn.partitioned && !given.restores && isReplicated(given.mode ?? drawn.mode));
   const adapt = partitioned ? partitionedFrom : given.mode === 'postgres' ? postgresFrom : undefined;
   const settings = { ...(adapt?.(drawn, random) ?? drawn), ...given, partitioned };
-  if (settings.streams || settings.schedules) return { ...settings, ...NO_WORKLOADS, growth: false };
+  if (settings.streams || settings.schedules || settings.erasures)
+    return { ...settings, ...NO_WORKLOADS, growth: false };
   if (settings.pauses)
     return { ...settings, ...NO_WORKLOADS, ...PREDICTABLE, backOffMs: settings.backOffMs, growth: false };
   if (settings.keys)

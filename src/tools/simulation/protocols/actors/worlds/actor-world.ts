@@ -63,6 +63,7 @@ function machinesUrlOf({
   keys,
   schedules,
   pauses,
+  erasures,
   streams,
   chains,
   restores,
@@ -71,7 +72,7 @@ function machinesUrlOf({
   if (streams) return STREAM_MACHINES_URL;
   if (schedules) return SCHEDULE_MACHINES_URL;
   if (pauses) return PAUSE_MACHINES_URL;
-  if (keys) return KEY_MACHINES_URL;
+  if (keys || erasures) return KEY_MACHINES_URL;
   if (growth) return GROWTH_MACHINES_URL;
   return chains || restores ? RECOVERY_MACHINES_URL : MACHINES_URL;
 }
