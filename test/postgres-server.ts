@@ -131,7 +131,7 @@ export class PostgresServer implements AsyncDisposable {
 
   /** Runs one of PostgreSQL's programs, such as `pg_dump`, and returns its output. */
   async run(program: string, ...args: string[]): Promise<string> {
-    const options = { ...USER, cwd: this.#folder };
+    const options = { ...USER, cwd: this.#folder, maxBuffer: 2 ** 28 };
     return (await promisify(execFile)(join(BIN!, program), args, options)).stdout;
   }
 

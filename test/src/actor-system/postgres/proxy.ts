@@ -7,6 +7,7 @@ export class TcpProxy implements Disposable {
   target: number;
   /** While this is set, all data is dropped. */
   isSilent = false;
+  #recorded: Buffer[][] | undefined;
   readonly #sockets = new Set<Socket>();
   readonly #forwarding = new Set<Socket>();
   readonly #server = createServer({ noDelay: true }, (client) => {
@@ -29,6 +30,12 @@ export class TcpProxy implements Disposable {
     return `postgres://postgres@127.0.0.1:${(this.#server.address() as AddressInfo).port}/postgres`;
   }
 
+  /** Returns an array that receives the data of each later connection, for each direction. */
+  record(): Buffer[][] {
+    this.#recorded = [];
+    return this.#recorded;
+  }
+
   /** Stops forwarding on the open connections, without telling either end. */
   cutSilently(): void {
     this.#forwarding.clear();
@@ -42,6 +49,8 @@ export class TcpProxy implements Disposable {
   #forward(from: Socket, to: Socket): void {
     this.#sockets.add(from);
     this.#forwarding.add(from);
+    const chunks: Buffer[] = [];
+    if (this.#recorded?.push(chunks)) from.on('data', (data) => chunks.push(data));
     from.on('data', (data) => this.#forwarding.has(from) && !this.isSilent && to.write(data));
     from.on('error', () => {});
     from.on('close', () => {

@@ -40,7 +40,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     }
     expect(await version()).to.equal(1);
     await restoreBackup({ file, postgres: postgres() });
-    expect(await version()).to.equal(3);
+    expect(await version()).to.equal(4);
   });
 
   it('succeeds in a process that waits for the migration of another, at any isolation level', async () => {
@@ -63,7 +63,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     expect(code).to.equal('SYNOD_POSTGRES_PRIVILEGE');
     expect(message).to.contain('synod postgres schema --migrate');
     await server().query(migrationSql('synod'));
-    expect(await version()).to.equal(3);
+    expect(await version()).to.equal(4);
     await open();
   });
 
@@ -101,7 +101,7 @@ describe('the upgrade of a PostgreSQL schema of version 1', () => {
     // A short lease makes the process notice the other's exit sooner.
     const options = { machines, postgres: { ...postgres(), leaseMs: 6000 }, onWarning() {} };
     await using system = await createActorSystem<Machines>(options);
-    expect(await version()).to.equal(3);
+    expect(await version()).to.equal(4);
     const actor = await system.start('conversation', { id: 'a', ...PATIENT });
     let count = 0;
     const hasNewRecords = async (): Promise<boolean> => {

@@ -72,17 +72,20 @@ export const INBOX_INVARIANTS: readonly ActorInvariant<InboxEvidence>[] = [
   committedStartsAreVisible,
 ];
 
-/** A member cannot know of a release that has joined since its last view. */
+/** A member cannot know of a release that has joined since its last view, and stands in for newcomers that it distrusts. */
 export const shardsMoveToTheLatestRelease: ActorInvariant<{
   readonly renewal: Renewal;
   readonly view: View | undefined;
+  readonly distrusted: readonly string[];
 }> = {
   name: 'Shards move only to the latest release',
-  *violations({ renewal: { member, claims }, view }) {
+  *violations({ renewal: { member, claims }, view, distrusted }) {
     for (const { shard } of claims) {
       if (view!.shards[shard]!.owner === member) continue;
       const own = view!.members.find(({ id }) => id === member)!;
-      const later = view!.members.find(({ rank, isLeaving }) => !isLeaving && (rank ?? 0) > (own.rank ?? 0));
+      const later = view!.members.find(
+        ({ id, rank, isLeaving }) => !isLeaving && !distrusted.includes(id) && (rank ?? 0) > (own.rank ?? 0),
+      );
       if (later !== undefined)
         yield `${member} with ${own.release} claimed shard ${shard}, although ${later.id} runs ${later.release}`;
     }

@@ -3,6 +3,7 @@ import { pause, type Random } from '../../../../../../actors/core/world.ts';
 import { derivedRandom } from '../../../../../../actors/hosts/simulated/seed.ts';
 import { SYSTEM_NAME } from '../../../../../../machines/actor-system/messages/client-messages.ts';
 import type { ShardRow, View } from '../../../../../actor-system/backends/fleet/database.ts';
+import { Newcomers } from '../../../../../actor-system/backends/fleet/leases/newcomers.ts';
 import { releaseIdOf } from '../../../../../actor-system/backends/fleet/leases/plan.ts';
 import { MEMBER } from '../../../../../actor-system/backends/fleet/link-messages.ts';
 import { memberProgram } from '../../../../../actor-system/backends/postgres/member/member-program.ts';
@@ -285,6 +286,8 @@ export class PostgresWorld extends ActorWorld {
     const { settings, server, network, violations } = this;
     const { shards, leaseMs, threads, notifications } = settings;
     const id = this.#clientOn(node) ?? `member-${++this.#lastMember}`;
+    const newcomers = new Newcomers(id, leaseMs, context.clock);
+    let distrusted: string[] | undefined;
     const database = new SimulatedDatabase({
       node,
       server,
@@ -294,9 +297,15 @@ export class PostgresWorld extends ActorWorld {
       worldClock: this.host.clock,
       nodeClock: context.clock,
       timeMs: () => this.host.timeMs,
-      viewed: (view) => this.#noteView(view),
+      viewed: (view) => {
+        newcomers.note(view, distrusted === undefined);
+        distrusted = view.members.map((member) => member.id).filter((other) => newcomers.isUnproven(other));
+        this.#noteView(view);
+      },
       renewing: (renewal, view) =>
-        violations.runCheck(() => assertInvariants([shardsMoveToTheLatestRelease], { renewal, view })),
+        violations.runCheck(() =>
+          assertInvariants([shardsMoveToTheLatestRelease], { renewal, view, distrusted: distrusted ?? [] }),
+        ),
     });
     this.#members.set(node, { id, database });
     const actors = this.nodes.includes(node)
