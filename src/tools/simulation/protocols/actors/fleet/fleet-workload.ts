@@ -1,8 +1,12 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import { placeAmong } from '../../../../../../machines/actor-system/messages/placement.ts';
 import type { Actors } from '../../../../../actor-system/references/actors.ts';
-import { FLEET_INVARIANTS, type FleetEvidence, KILLS_MAX } from '../../../invariants/actors/fleet.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
+import {
+  FLEET_INVARIANTS,
+  type FleetEvidence,
+  KILLS_MAX,
+} from '../../../invariants/actors/postgres/fleet.ts';
 import { pick } from '../../../pick.ts';
 import { until } from '../../experiment-defaults.ts';
 import { NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';

@@ -1,6 +1,6 @@
 import { pause } from '../../../../../../actors/core/world.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
-import { type AppTransaction, INBOX_INVARIANTS } from '../../../invariants/actors/postgres.ts';
+import { type AppTransaction, INBOX_INVARIANTS } from '../../../invariants/actors/postgres/database.ts';
 import { pick } from '../../../pick.ts';
 import { ignoring, NO_TIMEOUT, OptionalWorkload } from '../optional-workload.ts';
 import type { ActorClient } from '../recorder/sender.ts';

@@ -12,13 +12,16 @@ import { PostgresBackend } from '../../../../../actor-system/backends/postgres/p
 import { Actors } from '../../../../../actor-system/references/actors.ts';
 import { ActorSystem } from '../../../../../actor-system/system/actor-system.ts';
 import { CallScope } from '../../../../../cluster/call-scope.ts';
-import { tableAgreesWithActors, tableBecomesComplete } from '../../../invariants/actors/actor-table.ts';
 import { assertInvariants } from '../../../invariants/actors/invariant.ts';
+import {
+  tableAgreesWithActors,
+  tableBecomesComplete,
+} from '../../../invariants/actors/postgres/actor-table.ts';
 import {
   checkWarning,
   shardsEndUpBalanced,
   shardsMoveToTheLatestRelease,
-} from '../../../invariants/actors/postgres.ts';
+} from '../../../invariants/actors/postgres/database.ts';
 import { pick, takeRandom } from '../../../pick.ts';
 import type { SystemOptions } from '../../../system.ts';
 import { violationIn } from '../../../violation.ts';

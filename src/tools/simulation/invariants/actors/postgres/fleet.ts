@@ -1,4 +1,4 @@
-import type { ActorInvariant } from './invariant.ts';
+import type { ActorInvariant } from '../invariant.ts';
 
 /** The most processes that one event, load or promise may kill in a simulated run. */
 export const KILLS_MAX = 12;

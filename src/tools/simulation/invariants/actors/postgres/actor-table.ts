@@ -1,14 +1,14 @@
-import { readValue, TABLES } from '../../../../../machines/actor-system/data/records.ts';
-import { uniqueName } from '../../../../../machines/actor-system/messages/addresses.ts';
-import { actorStatusOf, SUMMARY } from '../../../../../machines/actor-system/messages/summary.ts';
+import { readValue, TABLES } from '../../../../../../machines/actor-system/data/records.ts';
+import { uniqueName } from '../../../../../../machines/actor-system/messages/addresses.ts';
+import { actorStatusOf, SUMMARY } from '../../../../../../machines/actor-system/messages/summary.ts';
 import {
   type AttributeValue,
   termOf,
   unindexedTermOf,
-} from '../../../../../machines/actor-system/messages/terms.ts';
-import type { Tables } from '../../protocols/actors/postgres/tables.ts';
-import { viewOf } from '../../protocols/actors/worlds/stored-shard.ts';
-import type { ActorInvariant } from './invariant.ts';
+} from '../../../../../../machines/actor-system/messages/terms.ts';
+import type { Tables } from '../../../protocols/actors/postgres/tables.ts';
+import { viewOf } from '../../../protocols/actors/worlds/stored-shard.ts';
+import type { ActorInvariant } from '../invariant.ts';
 
 /** Holds after every commit. Other invariants compare the index with the actors themselves. */
 export const tableAgreesWithActors: ActorInvariant<{ readonly tables: Tables; readonly shard: number }> = {

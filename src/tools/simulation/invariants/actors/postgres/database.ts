@@ -1,8 +1,8 @@
-import type { Renewal, View } from '../../../../actor-system/backends/fleet/database.ts';
-import type { Tables } from '../../protocols/actors/postgres/tables.ts';
-import { callError, type DeadLetter } from '../../protocols/actors/recorder/history.ts';
-import { Violation } from '../../violation.ts';
-import type { ActorInvariant } from './invariant.ts';
+import type { Renewal, View } from '../../../../../actor-system/backends/fleet/database.ts';
+import type { Tables } from '../../../protocols/actors/postgres/tables.ts';
+import { callError, type DeadLetter } from '../../../protocols/actors/recorder/history.ts';
+import { Violation } from '../../../violation.ts';
+import type { ActorInvariant } from '../invariant.ts';
 
 /** A transaction of the application. Its moments are positions in the order of the history. */
 export interface AppTransaction {
