@@ -1,3 +1,5 @@
+import type { AnyTransitionDefinition, InspectedMicrostepEvent } from 'xstate';
+
 // XState's inspectors read two private members of inspection events, so the events that Synod creates have them too.
 
 /** Links an inspected actor to the actor that spawned it. */
@@ -25,4 +27,8 @@ export interface TakenTransitions {
 
 export function takenTransitions(transitions: TakenTransitions['_transitions']): TakenTransitions {
   return { _transitions: transitions };
+}
+
+export function transitionsOf({ _transitions }: InspectedMicrostepEvent): readonly AnyTransitionDefinition[] {
+  return _transitions;
 }

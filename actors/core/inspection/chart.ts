@@ -57,9 +57,13 @@ export function chartOf({ root }: AnyStateMachine): Chart {
   return stateOf(root);
 }
 
+/** Returns the transitions of a state in the order of {@link ChartState.transitions}. */
+export function transitionsFrom(node: AnyStateNode): AnyTransitionDefinition[] {
+  return [...(node.always ?? []), ...[...node.transitions.values()].flat()];
+}
+
 function stateOf(node: AnyStateNode): ChartState {
   const [initial] = node.type === 'compound' ? (node.initial?.target ?? []) : [];
-  const transitions = [...(node.always ?? []), ...[...node.transitions.values()].flat()];
   return {
     id: node.id,
     key: node.key,
@@ -70,7 +74,7 @@ function stateOf(node: AnyStateNode): ChartState {
     entry: actionsOf(node.entry),
     exit: actionsOf(node.exit),
     invoke: node.invoke.map((_, index) => invokedName(node, index)),
-    transitions: transitions.map((transition) => transitionOf(node, transition)),
+    transitions: transitionsFrom(node).map((transition) => transitionOf(node, transition)),
     states: Object.values<AnyStateNode>(node.states).map(stateOf),
   };
 }

@@ -5,6 +5,7 @@ import { JOURNAL_KINDS, type JournalKind } from '../../storage/memory.ts';
 import {
   callback,
   flag,
+  object,
   oneOf,
   optionsOf,
   type Rule,
@@ -47,6 +48,8 @@ export interface SimulatedHostOptions extends HostOptions {
   readonly onTurn?: (node: string) => void;
   /** Called whenever an event is scheduled, so that a caller can run the host on demand. */
   readonly onSchedule?: () => void;
+  /** More options for the program, which are not cloned. A test passes its own objects this way. */
+  readonly sharedOptions?: object;
   /** Creates the program of a node's worker, instead of importing the worker's module. */
   readonly loadWorker?: (
     reference: WorkerReference,
@@ -84,6 +87,7 @@ export const SIMULATED_HOST_RULES = required(
     onLife: callback,
     onTurn: callback,
     onSchedule: callback,
+    sharedOptions: object,
     loadWorker: callback,
   }),
 );

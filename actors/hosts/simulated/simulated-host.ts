@@ -559,7 +559,9 @@ export class SimulatedHost implements Host {
       for (const incarnation of starting) {
         const { name, node, journal, store, random, clock, alarm } = incarnation;
         // Clone the options, as happens when they are sent to a node's thread.
-        const options = structuredClone(reference.options);
+        const cloned = structuredClone(reference.options);
+        const { sharedOptions } = this.#options;
+        const options = sharedOptions ? { ...(cloned as object), ...sharedOptions } : cloned;
         const { memory } = this.#table.of(name);
         const inject = node.inject.bind(node);
         const timeMs = () => this.timeMs;

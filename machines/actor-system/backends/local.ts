@@ -4,10 +4,10 @@ import { TrialLocks } from '../shard/probation/trial-locks.ts';
 import { type ActorSettings, actorSettings, type ShardSettings } from '../shard/settings.ts';
 import { executorOf, shardProgram } from './shard-program.ts';
 
-/** Options for the program that runs on each thread of an actor system. They must be plain data. */
+/** Options for the program that runs on each thread of an actor system. For a real thread, they must be plain data. */
 export interface ActorSystemProgramOptions
   extends ActorSettings,
-    Pick<ShardSettings, 'resultsWaitMs' | 'checksReads' | 'inspection'> {
+    Pick<ShardSettings, 'resultsWaitMs' | 'transit' | 'checksReads' | 'inspection'> {
   /** The URL of the module that exports the machines. */
   readonly machines: string;
   /** The argument for the module's `provide` function, from `packConfig`. */
@@ -22,9 +22,18 @@ export function actorSystemProgram(options: ActorSystemProgramOptions): ProgramR
 }
 
 export const program: LoadProgram = async (context, options) => {
-  const { machines, config, isDurable, trialMemory, resultsWaitMs, checksReads, inspection, ...overrides } =
-    options as ActorSystemProgramOptions;
-  const settings = { ...actorSettings(overrides), resultsWaitMs, checksReads, inspection };
+  const {
+    machines,
+    config,
+    isDurable,
+    trialMemory,
+    resultsWaitMs,
+    transit,
+    checksReads,
+    inspection,
+    ...overrides
+  } = options as ActorSystemProgramOptions;
+  const settings = { ...actorSettings(overrides), resultsWaitMs, transit, checksReads, inspection };
   if (context.startWorker === undefined) throw new TypeError('the host cannot start workers');
   const workers = [await context.startWorker(executorOf(machines, { ...settings, isDurable }, config))];
   const locks = trialMemory && new TrialLocks(trialMemory, context.nodes.indexOf(context.node));

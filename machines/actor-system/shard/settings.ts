@@ -10,6 +10,15 @@ import {
   withDefaults,
 } from '../../../actors/support/options.ts';
 import type { InspectionChannel } from '../messages/inspection-channel.ts';
+import type { Operation } from '../messages/operations.ts';
+
+/** Lets a race test delay the operations between actors. */
+export interface Transit {
+  /** Called when a shard starts. `route` passes it an operation that was held. */
+  connect(route: (operation: Operation) => void): void;
+  /** Returns whether the test has taken over an operation. */
+  holds(operation: Operation): boolean;
+}
 
 /** The restart policy for an actor whose machine throws. */
 export interface Supervision {
@@ -84,6 +93,7 @@ export interface ResolvedSettings extends Required<ActorSettings> {
 export interface ShardSettings extends ResolvedSettings {
   /** How long a commit waits for the results of its operations. A test system, whose calls take no time, sets 0. */
   readonly resultsWaitMs?: number | undefined;
+  readonly transit?: Transit | undefined;
   /** Turns on the `ReadCheck`, as simulations do. */
   readonly checksReads?: boolean | undefined;
   /** The number of partitions to spread over the executors of all members. By default, the leader runs all actors. */

@@ -65,6 +65,8 @@ export class Shard {
     });
     // Not the last entry, because the operations that a restore has left in transit have already added some.
     this.#committed = this.#parts.executors.durable;
+    const { clock, outgoing } = this.#parts;
+    options.settings.transit?.connect((operation) => clock.defer(() => outgoing.push(operation)));
   }
 
   /** Whether the shard accepts and starts new work. */
@@ -254,9 +256,10 @@ export class Shard {
 
   #route(): void {
     const { intake, outbox, outgoing } = this.#parts;
-    const { node, nodes } = this.#options;
+    const { node, nodes, settings } = this.#options;
     while (outgoing.length > 0) {
       const operation = outgoing.shift()!;
+      if (settings.transit?.holds(operation)) continue;
       const destination = placeActor(keyOf(operation), nodes);
       // An operation that must wait for records is stored in the outbox, because the step that sent it commits now.
       const isDirect =

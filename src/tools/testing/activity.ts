@@ -157,7 +157,8 @@ function isRunning(child: AnyActorRef): boolean {
   return child.getSnapshot().status === 'active' && !isStopped(child) && !saysIdle(child);
 }
 
-function nameOf(child: AnyActorRef): string {
+/** Returns the name by which the user knows an invocation or a step. */
+export function nameOf(child: AnyActorRef): string {
   const { src, id } = child;
   const isStep = functionOf(logicOf(parentOf(child)!)) !== undefined;
   return typeof src === 'string' && !src.startsWith('xstate.') && !isStep ? src : id;

@@ -1,6 +1,7 @@
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { type Deed, isEffect } from './activity.ts';
 import type { CrashPoint, Entry, RunRecord } from './crash-run.ts';
+import { describeMs } from './repeated-test.ts';
 
 /** The number of entries that an account shows before the crash, and after it. */
 const ENTRIES_MAX = 20;
@@ -15,13 +16,6 @@ const VERBS: Readonly<Record<Deed['kind'], string>> = {
   lostChild: 'lost the child',
   function: 'ran from the start of its function',
 };
-const UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-  ['s', 1000],
-] as const;
-
 /** Describes a run that failed although it had no crash. */
 export function accountWithoutCrash(run: RunRecord): string {
   return [
@@ -75,9 +69,7 @@ function timelineOf({ entries }: RunRecord): string[] {
 }
 
 function describeEntry(entry: Entry): string {
-  const [unit, unitMs] = UNITS.find(([, ms]) => entry.atMs >= ms) ?? ['ms', 1];
-  const time = `${Number((entry.atMs / unitMs).toFixed(2))} ${unit}`;
-  return `  ${time.padStart(9)}  ${entry.kind === 'crash' ? '--- crash and restart ---' : describeDeed(entry)}`;
+  return `  ${describeMs(entry.atMs).padStart(9)}  ${entry.kind === 'crash' ? '--- crash and restart ---' : describeDeed(entry)}`;
 }
 
 function repetitionsOf(run: RunRecord, baseline: RunRecord): string[] {

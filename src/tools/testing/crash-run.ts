@@ -1,9 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { TraceRecord } from '../../../actors/core/inspection/trace.ts';
-import { realClock } from '../../../actors/platform/real-time.ts';
 import { emitFailureWarning } from '../../actor-system/client/actor-client.ts';
-import { TimeoutError } from '../../errors.ts';
 import { type Deed, isEffect } from './activity.ts';
+import { type AnyTest, within } from './repeated-test.ts';
 import { replayFunctions } from './replay-functions.ts';
 import type { Task } from './task.ts';
 import { TestWorld } from './test-world.ts';
@@ -29,8 +28,6 @@ export interface RunRecord {
   readonly hasRealWork: boolean;
   readonly failure: { readonly error: unknown } | undefined;
 }
-
-export type AnyTest = (system: never) => unknown;
 
 /** Runs a test on a new system, and crashes the system at one of its crash points. */
 export class CrashRun {
@@ -68,7 +65,7 @@ export class CrashRun {
     this.#stopTracing = world.host.trace((record) => this.#noteRecord(record));
     let failure: RunRecord['failure'];
     try {
-      await within(runMsMax, async () => {
+      await within(runMsMax, 'a crash has lost', async () => {
         await test(system as never);
         await this.#recovered;
         if (this.#crashPoint === undefined)
@@ -157,16 +154,4 @@ export class CrashRun {
     // The test may fail first, and then nothing awaits the recovery.
     this.#recovered.catch(() => {});
   }
-}
-
-/** Limits the real duration of a run, because a crash can lose an event that the test is waiting for. */
-async function within(runMsMax: number, run: () => Promise<void>): Promise<void> {
-  if (runMsMax === Number.POSITIVE_INFINITY) return run();
-  const advice =
-    'the test may be waiting for an emitted event or a snapshot that a crash has lost. If the test is just slow, increase runMsMax';
-  let cancel = (): void => {};
-  const timeout = new Promise<never>((_, reject) => {
-    cancel = realClock.after(runMsMax, () => reject(new TimeoutError('the run', runMsMax, advice)));
-  });
-  await Promise.race([run(), timeout]).finally(cancel);
 }

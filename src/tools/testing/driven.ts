@@ -2,20 +2,30 @@ import { types } from 'node:util';
 import { ActorReference } from '../../actor-system/references/actor-reference.ts';
 import { NodeGroup } from '../../cluster/node-group.ts';
 
-/** Runs the host for a call on `target`, and returns a promise with the outcome of that call. */
-export type Drive = <Result>(promise: Promise<Result>, target: object) => Promise<Result>;
+/** Makes the calls of a test. */
+export interface Caller {
+  /** Calls a method of `target`. */
+  invoke(target: object, name: string, method: (...values: unknown[]) => unknown, values: unknown[]): unknown;
+  /** Runs the host for a call on `target`, and returns a promise with the outcome of that call. */
+  drive<Result>(promise: Promise<Result>, target: object, name: string): Promise<Result>;
+}
 
 /**
- * Returns a view of an object that passes the promises of its methods to `drive`. References, clusters and
- * async iterators that the object returns are wrapped in the same way. `extras` adds or replaces members.
+ * Returns a view of an object whose methods go through `caller`. References, clusters and async iterators that the
+ * object returns are wrapped in the same way. `extras` adds or replaces members.
  */
-export function driven<Target extends object>(target: Target, drive: Drive, extras: object = {}): Target {
-  const wrap = (value: unknown): unknown => {
+export function driven<Target extends object>(target: Target, caller: Caller, extras: object = {}): Target {
+  const wrap = (value: unknown, name: string): unknown => {
     if (value === target) return view;
-    if (types.isPromise(value)) return drive(value.then(wrap), target);
+    if (types.isPromise(value))
+      return caller.drive(
+        value.then((result) => wrap(result, name)),
+        target,
+        name,
+      );
     const hasCalls =
       value instanceof ActorReference || value instanceof NodeGroup || types.isGeneratorObject(value);
-    return hasCalls ? driven(value as object, drive) : value;
+    return hasCalls ? driven(value as object, caller) : value;
   };
   const view: Target = new Proxy(target, {
     has: (_, key) => key in extras || key in target,
@@ -25,10 +35,10 @@ export function driven<Target extends object>(target: Target, drive: Drive, extr
         return Reflect.get(target, key);
       if (Object.hasOwn(extras, key)) return Reflect.get(extras, key);
       const member: unknown = Reflect.get(target, key);
-      if (typeof member !== 'function') return wrap(member);
+      const name = String(key);
+      if (typeof member !== 'function') return wrap(member, name);
       if (key === 'constructor') return member;
-      const method = member as (...values: unknown[]) => unknown;
-      return (...values: unknown[]) => wrap(method.apply(target, values));
+      return (...values: unknown[]) => wrap(caller.invoke(target, name, member as never, values), name);
     },
   });
   return view;

@@ -15,6 +15,16 @@ const EVENTS_MAX = 100_000;
  */
 export type CallKind = 'request' | 'advance' | 'restart';
 
+/** Holds back the inputs of actors, and releases them in an order of its choice. */
+export interface Holder {
+  /** Whether any input is held. Virtual time then moves even if no call is awaited. */
+  readonly isHolding: boolean;
+  /** Releases one input, and returns false if none is due. */
+  releaseNext(): boolean;
+  /** Called when nothing more can happen unless the test acts. */
+  noteRest(): void;
+}
+
 interface Call {
   readonly kind: CallKind;
   /** Whether virtual time may move for this call. */
@@ -30,8 +40,9 @@ interface Call {
  * 1. runs the events that are due now,
  * 2. waits for the real work that machine code has started, if a call is awaited or has completed,
  * 3. settles the calls that have completed,
- * 4. waits for other real work, if a call is awaited,
- * 5. moves virtual time, if a call is awaited.
+ * 4. releases an input that a race test has held back,
+ * 5. waits for other real work, if a call is awaited,
+ * 6. moves virtual time, if a call is awaited.
  *
  * With nothing to do, it holds no timer, and so does not keep the process alive.
  */
@@ -39,6 +50,7 @@ export class Driver {
   readonly #host: SimulatedHost;
   readonly #realWork: RealWork;
   readonly #recoveryMs: number;
+  readonly #holder: Holder | undefined;
   readonly #calls = new Map<Call, PendingCall<unknown>>();
   #isRunning = false;
   /** Whether a call or machine code has made progress since time began to move. */
@@ -46,7 +58,8 @@ export class Driver {
   #failure: { readonly error: unknown } | undefined;
 
   /** @param recoveryMs How long heartbeats and polls alone may take to make progress, as in an election. */
-  constructor(host: SimulatedHost, realWork: RealWork, recoveryMs: number) {
+  constructor(host: SimulatedHost, realWork: RealWork, recoveryMs: number, holder: Holder | undefined) {
+    this.#holder = holder;
     this.#host = host;
     this.#realWork = realWork;
     this.#recoveryMs = recoveryMs;
@@ -115,8 +128,10 @@ export class Driver {
         }
         if (this.#settleCalls('request') || this.#settleCalls('restart')) continue;
         const awaited = [...this.#calls.keys()].filter(({ isAwaited }) => isAwaited);
-        if (awaited.length === 0) break;
-        if (this.#realWork.isPending(awaited.some(({ kind }) => kind !== 'request'))) {
+        if (awaited.every(({ kind }) => kind !== 'restart') && this.#holder?.releaseNext()) continue;
+        const isHolding = this.#holder?.isHolding === true;
+        if (awaited.length === 0 && !isHolding) break;
+        if (!isHolding && this.#realWork.isPending(awaited.some(({ kind }) => kind !== 'request'))) {
           await this.#realWork.poll();
         } else if (!this.#settleCalls('advance')) {
           await this.#moveTime();
@@ -124,6 +139,7 @@ export class Driver {
           if (!this.#hasChanged && !this.#isDue) break;
         }
       }
+      this.#holder?.noteRest();
     } catch (error) {
       this.fail(error);
     }
@@ -134,7 +150,7 @@ export class Driver {
     const isNeeded = [...this.#calls.keys()].some(
       ({ isAwaited, settle }) => isAwaited || settle !== undefined,
     );
-    return isNeeded && this.#realWork.isBusy();
+    return (isNeeded || this.#holder !== undefined) && this.#realWork.isBusy();
   }
 
   get #isDue(): boolean {

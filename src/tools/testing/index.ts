@@ -1,11 +1,19 @@
 /**
- * The `synod/testing` entry point. Runs actors in the thread of a test, on virtual time, and crashes them on
- * request.
+ * The `synod/testing` entry point. Runs actors in the thread of a test, on virtual time, and searches for the
+ * crashes and races that break them.
  *
  * @packageDocumentation
  */
 export { createTestSystem } from './create-test-system.ts';
-export { CrashTestFailedError, CrashTestIncompleteError } from './errors.ts';
+export {
+  CrashTestFailedError,
+  CrashTestIncompleteError,
+  DeadlockError,
+  RaceFoundError,
+  UnrepeatableTestError,
+} from './errors.ts';
+export { testRaces } from './races/test-races.ts';
+export type { RaceOptions, RaceTestResult, Snapshots, UncoveredTransition } from './races/types.ts';
 export { type CrashOptions, type CrashTestResult, testCrashes } from './test-crashes.ts';
 export type {
   ReplicatedTestSystem,

@@ -12,9 +12,10 @@ import {
 import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
 import { accountOfCrash, accountWithoutCrash } from './crash-account.ts';
 import { damageOf } from './crash-damage.ts';
-import { type AnyTest, CrashRun, type RunRecord } from './crash-run.ts';
+import { CrashRun, type RunRecord } from './crash-run.ts';
 import { CrashTestFailedError, CrashTestIncompleteError } from './errors.ts';
 import { TEST_RULES } from './options.ts';
+import { type AnyTest, type PerRun, RESET, RUN_MS_MAX } from './repeated-test.ts';
 import type {
   AnyTestOptions,
   ReplicatedTestSystem,
@@ -48,16 +49,9 @@ export interface CrashTestResult {
   readonly crashes: number;
 }
 
-/** Options, or a function that returns new options for each run. */
-type PerRun<Options> = Options | (() => Options | Promise<Options>);
-
 const RUNS_MAX = 1000;
-const RUN_MS_MAX = 10_000;
 /** The second run without a crash shows whether the test can be repeated. */
 const RUNS_WITHOUT_CRASH = 2;
-const RESET =
-  'Reset the state of your fakes at the start of the test, or pass the options as a function that creates them, ' +
-  'and do not let the test depend on random values or the real time';
 
 const OPTIONS = required(
   optionsOf<AnyTestOptions & CrashOptions>({

@@ -1,5 +1,5 @@
 import type { WorkerContext, WorkerProgram, WorkerReference } from '../../../actors/core/worker.ts';
-import { Executor, type ExecutorSettings } from '../../../machines/actor-system/executor/executor.ts';
+import type { Executor, ExecutorSettings } from '../../../machines/actor-system/executor/executor.ts';
 import type { Activity } from './activity.ts';
 import type { Deployment } from './deployment.ts';
 
@@ -9,6 +9,7 @@ export interface TestExecutorsOptions {
   /** Calls machine code. */
   run<Result>(code: () => Result): Result;
   warn(warning: Error): void;
+  create(...values: ConstructorParameters<typeof Executor>): Executor;
 }
 
 /** The executors of a test system, which run the test's own objects instead of importing a module. */
@@ -23,12 +24,12 @@ export class TestExecutors {
   }
 
   async load(reference: WorkerReference, context: WorkerContext, node: string): Promise<WorkerProgram> {
-    const { deployment, activity, run, warn } = this.#options;
+    const { deployment, activity, run, warn, create } = this.#options;
     await this.#stopped;
     const { code, close } = await deployment.provide();
     for (const [name, machine] of code.machines) activity.observe(name, machine);
     const scoped: WorkerContext = { ...context, runAs: (_owner, _step, step) => run(step) };
-    const executor = new Executor(scoped, code, reference.options as ExecutorSettings);
+    const executor = create(scoped, code, reference.options as ExecutorSettings);
     const stop = async (): Promise<void> => {
       executor.stop();
       await close();

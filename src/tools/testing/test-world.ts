@@ -4,7 +4,8 @@ import { SimulatedHost } from '../../../actors/hosts/simulated/simulated-host.ts
 import { checkOption, checkOptions, milliseconds, required } from '../../../actors/support/options.ts';
 import { actorSystemProgram } from '../../../machines/actor-system/backends/local.ts';
 import { replicatedSystem } from '../../../machines/actor-system/backends/replicated.ts';
-import { actorSettings } from '../../../machines/actor-system/shard/settings.ts';
+import { Executor } from '../../../machines/actor-system/executor/executor.ts';
+import { actorSettings, type Transit } from '../../../machines/actor-system/shard/settings.ts';
 import { LocalBackend } from '../../actor-system/backends/local/local-backend.ts';
 import { openReplicated } from '../../actor-system/backends/replicated/replicated-backend.ts';
 import { settingsInProcess } from '../../actor-system/backends/replicated/start-replicated.ts';
@@ -18,12 +19,12 @@ import { TimeoutError } from '../../errors.ts';
 import { Activity, type Deed, isEffect } from './activity.ts';
 import { DelayLoops } from './delay-loops.ts';
 import { Deployment, versionOf } from './deployment.ts';
-import { type Drive, driven } from './driven.ts';
-import { Driver } from './driver.ts';
+import { type Caller, driven } from './driven.ts';
+import { Driver, type Holder } from './driver.ts';
 import { openScope, runIn, type Scope } from './machine-scope.ts';
 import { CODE_OPTIONS } from './options.ts';
 import { RealWork } from './real-work.ts';
-import { TestExecutors } from './test-executors.ts';
+import { TestExecutors, type TestExecutorsOptions } from './test-executors.ts';
 import type { AnyTestOptions, TestCode } from './types.ts';
 
 const START_MS = Date.UTC(2030, 0, 1);
@@ -31,6 +32,15 @@ const REAL_WAIT_MS = 3000;
 const ELECTION_MS_MAX = 10_000;
 const CLIENT_ID = 'test';
 const DURATION = required(milliseconds(0));
+
+/** The points at which a race test takes control of the order. */
+export interface Interference {
+  readonly holder: Holder;
+  readonly transit: Transit;
+  readonly createExecutor: TestExecutorsOptions['create'];
+  /** Returns the caller for a client of a system. The system's own client has the number 0. */
+  callerOf(system: object, client: number, plain: Caller): Caller;
+}
 
 /** A simulated host, the actor system on it, and the means by which a test controls them. */
 export class TestWorld {
@@ -40,6 +50,7 @@ export class TestWorld {
   /** Called when a node has crashed because of the host's `interruptAt`. */
   onInterrupted: (() => void) | undefined;
   readonly #options: AnyTestOptions;
+  readonly #interference: Interference | undefined;
   readonly #deployment: Deployment;
   readonly #activity: Activity;
   readonly #executors: TestExecutors;
@@ -52,12 +63,14 @@ export class TestWorld {
   #originMs = 0;
   /** Resolves when all requested restarts have finished. */
   #restarted: Promise<unknown> = Promise.resolve();
+  #clients = 0;
   #closeScope: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
-  constructor(options: AnyTestOptions) {
+  constructor(options: AnyTestOptions, interference?: Interference) {
     const { seed = 1, threads = 1, realWaitMs = REAL_WAIT_MS, replicate } = options;
     this.#options = options;
+    this.#interference = interference;
     this.#deployment = new Deployment(versionOf(options));
     const realWork = new RealWork(realWaitMs, () => this.#activity.hasRunningChildren());
     this.#realWork = realWork;
@@ -73,16 +86,15 @@ export class TestWorld {
     this.#executors = new TestExecutors({
       deployment: this.#deployment,
       activity: this.#activity,
-      run: (code) => {
-        this.#driver.noteChange();
-        return runIn(this.#scope, code);
-      },
+      run: (code) => this.runMachineCode(code),
       warn: onWarning,
+      create: interference?.createExecutor ?? ((...values) => new Executor(...values)),
     });
     const nodes = Array.from({ length: replicate?.nodes ?? threads }, (_, node) => String(node));
     this.host = new SimulatedHost({
       nodes,
       program: programOf(options, nodes),
+      ...(interference && { sharedOptions: { transit: interference.transit } }),
       seed,
       // Messages and flushes take no time, so that a delay ends exactly when a test expects it to.
       network: { latencyMsMin: 0, latencyMsMax: 0 },
@@ -91,7 +103,12 @@ export class TestWorld {
       onSchedule: () => this.#driver.wake(),
       onLife: (event) => event.event === 'crash' && this.#executors.stop(event.node),
     });
-    this.#driver = new Driver(this.host, realWork, replicate === undefined ? 0 : ELECTION_MS_MAX);
+    this.#driver = new Driver(
+      this.host,
+      realWork,
+      replicate === undefined ? 0 : ELECTION_MS_MAX,
+      interference?.holder,
+    );
     const onNodeEnded = (_node: number, error: Error | undefined) =>
       error === undefined ? this.onInterrupted?.() : this.#driver.fail(error);
     const events = { onWarning, onNodeEnded };
@@ -109,6 +126,10 @@ export class TestWorld {
   /** Whether virtual time has ever stood still for real timers or I/O. */
   get hasRealWork(): boolean {
     return this.#realWork.hasWaited;
+  }
+
+  get isClosed(): boolean {
+    return this.#closing !== undefined;
   }
 
   now(): number {
@@ -130,18 +151,17 @@ export class TestWorld {
     this.#originMs = this.host.clock.now();
     // The start took virtual time, which a test should not have to account for.
     this.host.timeMs = startMs;
-    const drive: Drive = (promise, target) =>
-      this.#driver.call(promise.catch((error: unknown) => Promise.reject(this.#explain(error, target))));
-    const view: object = driven(system, drive, {
-      now: () => this.now(),
-      advance: (ms: number) => this.#advance(ms),
-      crash: (node?: number) =>
-        node === undefined ? this.crash() : this.#driver.call(this.#group.crash(node)),
-      deploy: (code: TestCode<unknown>) => this.#deploy(code).then(() => view),
-      close: () => this.close(),
-      [Symbol.asyncDispose]: () => this.close(),
-    });
-    return view;
+    return this.#viewOf(system);
+  }
+
+  runMachineCode<Result>(code: () => Result): Result {
+    this.noteChange();
+    return runIn(this.#scope, code);
+  }
+
+  /** See {@link Driver.noteChange}. */
+  noteChange(): void {
+    this.#driver.noteChange();
   }
 
   /** Crashes all nodes and restarts them. Calls `whileDown` in between. */
@@ -183,7 +203,7 @@ export class TestWorld {
     return system;
   }
 
-  async #advance(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     checkOption(DURATION, ms, 'ms');
     await this.#driver.call(
       this.#calls.run('advancing time', () => pause(this.host.clock, ms)),
@@ -191,11 +211,32 @@ export class TestWorld {
     );
   }
 
+  /** Returns the test system for a new client. */
+  #viewOf(system: object): object {
+    const plain: Caller = {
+      invoke: (target, _name, method, values) => method.apply(target, values),
+      drive: (promise, target) =>
+        this.#driver.call(promise.catch((error: unknown) => Promise.reject(this.#explain(error, target)))),
+    };
+    const caller = this.#interference?.callerOf(system, this.#clients++, plain) ?? plain;
+    const view: object = driven(system, caller, {
+      now: () => this.now(),
+      advance: (ms: number) => this.advance(ms),
+      crash: (node?: number) =>
+        node === undefined ? this.crash() : this.#driver.call(this.#group.crash(node)),
+      deploy: (code: TestCode<unknown>) => this.#deploy(code).then(() => view),
+      client: () => this.#viewOf(system),
+      close: () => this.close(),
+      [Symbol.asyncDispose]: () => this.close(),
+    });
+    return view;
+  }
+
   async #deploy(code: TestCode<unknown>): Promise<void> {
     checkOptions(CODE_OPTIONS, code);
     const version = versionOf(code);
     // Unlike a crash, a deploy lets the actors finish their work first.
-    await this.#advance(0);
+    await this.advance(0);
     await this.#driver.call(
       this.#calls.run('deploying', () => this.#restart(() => this.#deployment.change(version))),
       'restart',

@@ -71,6 +71,14 @@ export interface TestControls {
    * await order.waitFor((snapshot) => snapshot.matches('paid'));
    */
   crash(): Promise<void>;
+  /**
+   * Returns the same system as another caller, such as a second process. In `testRaces`, its calls can overtake those
+   * of the other callers.
+   *
+   * @example
+   * await Promise.all([order.send({ type: 'pay' }), system.client().get('order', order.id).send({ type: 'cancel' })]);
+   */
+  client(): this;
 }
 
 /** A durable actor system that runs in the thread of a test, on virtual time. */

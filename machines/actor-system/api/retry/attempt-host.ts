@@ -1,9 +1,17 @@
-import type { AnyActorRef, EventObject } from 'xstate';
+import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import type { Cancel } from '../../../../actors/core/world.ts';
 import type { Limits } from '../../messages/quota-messages.ts';
 
 /** The type of the event that carries the result of an attempt to its actor. It is stored in mailboxes. */
 export const ATTEMPT_ENDED = 'synod.retry.ended';
+
+/** The function that was passed to `fromPromise`. */
+export type PromiseCreator = (
+  args: Pick<AnyActorScope, 'self' | 'system' | 'emit'> & {
+    readonly input: unknown;
+    readonly signal: AbortSignal;
+  },
+) => unknown;
 
 /** Traces one attempt. */
 export interface AttemptTrace {
@@ -39,6 +47,8 @@ export interface AttemptHost {
   /** Returns whether the result of the actor's current attempt is stored, but has not been delivered. */
   hasResult?(actor: AnyActorRef): boolean;
   traceAttempt?(actor: AnyActorRef, attempt: number): AttemptTrace | undefined;
+  /** Replaces the code of each attempt. Race tests set this to delay it. */
+  wrap?(create: PromiseCreator): PromiseCreator;
 }
 
 /** The type of the action that inspectors see when an attempt starts. */

@@ -6,16 +6,14 @@ import type { Outcome } from '../../messages/child-events.ts';
 import { AttemptTimeoutError } from '../errors.ts';
 import { idempotencyKey } from '../gated-machine.ts';
 import { describeThrown } from '../thrown.ts';
-import { ATTEMPT_ENDED, ATTEMPT_STARTED, type AttemptHost, type AttemptTrace } from './attempt-host.ts';
+import {
+  ATTEMPT_ENDED,
+  ATTEMPT_STARTED,
+  type AttemptHost,
+  type AttemptTrace,
+  type PromiseCreator,
+} from './attempt-host.ts';
 import type { RetryPolicy } from './policy.ts';
-
-/** The function that was passed to `fromPromise`. */
-export type PromiseCreator = (
-  args: Pick<AnyActorScope, 'self' | 'system' | 'emit'> & {
-    readonly input: unknown;
-    readonly signal: AbortSignal;
-  },
-) => unknown;
 
 /**
  * Describes the error of a failed attempt. The error itself may be large or impossible to store, which must
@@ -145,7 +143,8 @@ export class Attempt {
         controller.abort(error);
         this.#fail(error);
       });
-    new Promise((resolve) => resolve(create({ input, self, system, emit, signal: controller.signal }))).then(
+    const run = host.wrap?.(create) ?? create;
+    new Promise((resolve) => resolve(run({ input, self, system, emit, signal: controller.signal }))).then(
       (output) => this.#end() && this.#post({ kind: 'done', output }),
       (error) => this.#end() && this.#fail(error),
     );

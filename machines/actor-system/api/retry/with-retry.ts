@@ -10,8 +10,8 @@ import type {
 import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { scheduleTimer } from '../../../../actors/xstate/actors.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
-import { Attempt, type AttemptEnded, type AttemptError, type PromiseCreator } from './attempt.ts';
-import { ATTEMPT_ENDED, type AttemptHost } from './attempt-host.ts';
+import { Attempt, type AttemptEnded, type AttemptError } from './attempt.ts';
+import { ATTEMPT_ENDED, type AttemptHost, type PromiseCreator } from './attempt-host.ts';
 import { PlainHost } from './plain-host.ts';
 import { backOffAfter, type RetryOptions, type RetryPolicy, retryPolicy } from './policy.ts';
 

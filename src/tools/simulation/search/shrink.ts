@@ -1,5 +1,5 @@
+import { minimize } from '../../../support/delta-debugging.ts';
 import type { RecordedStrike } from '../../../traces/experiment-record.ts';
-import { minimize } from '../delta-debugging.ts';
 import type { FaultName } from '../faults/index.ts';
 import type { Failure } from '../swarm/examine.ts';
 import type { WholeSchedule } from './mutation.ts';

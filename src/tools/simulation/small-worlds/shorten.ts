@@ -1,4 +1,4 @@
-import { minimize } from '../delta-debugging.ts';
+import { minimize } from '../../../support/delta-debugging.ts';
 import type { Violation } from '../violation.ts';
 import { isViolation, type SmallWorld } from './small-world.ts';
 import type { WorldEvent } from './world-events.ts';

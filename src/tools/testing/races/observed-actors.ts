@@ -1,0 +1,155 @@
+import type {
+  AnyActorRef,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyTransitionDefinition,
+  EventObject,
+} from 'xstate';
+import { scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
+import { inspectAsHost } from '../../../../actors/xstate/host.ts';
+import { transitionsOf } from '../../../../actors/xstate/inspection.ts';
+import { waitingAddressOf } from '../../../../machines/actor-system/api/responses.ts';
+import type { UserData } from '../../../../machines/actor-system/data/user-data.ts';
+import { isPromise } from '../../../../machines/actor-system/executor/definitions/logic-kinds.ts';
+import { descendantsOf, hasEnded } from '../../../../machines/actor-system/executor/instance/children.ts';
+import type { Report } from '../../../../machines/actor-system/messages/executor-messages.ts';
+import type { Coverage } from './coverage.ts';
+
+/** One step of an actor. */
+export interface Change {
+  readonly machine: string;
+  readonly id: string;
+  /** Undefined if the actor has just started. */
+  readonly before: AnyMachineSnapshot | undefined;
+  readonly snapshot: AnyMachineSnapshot;
+  /** The event that the root machine has processed, if any. */
+  readonly event: EventObject | undefined;
+  /** The transitions that the root machine and its children have taken. */
+  readonly transitions: readonly AnyTransitionDefinition[];
+}
+
+/** What is known about the step that an actor is taking. */
+interface OpenStep {
+  readonly machine: string;
+  event?: EventObject | undefined;
+  readonly transitions: AnyTransitionDefinition[];
+}
+
+interface Observed {
+  readonly machine: string;
+  readonly id: string;
+  readonly snapshot: AnyMachineSnapshot;
+  /** The actors whose replies or outputs it awaits. Empty if a promise or a delay may end its wait. */
+  readonly blockers: readonly string[];
+}
+
+interface ObservedActorsOptions {
+  readonly coverage: Coverage;
+  onChange(change: Change): void;
+  onFailure(actor: string, error: unknown): void;
+}
+
+/** Keeps the latest state of each actor of a run, also while the actor is not in memory. */
+export class ObservedActors {
+  machines: ReadonlyMap<string, AnyStateMachine> = new Map();
+  readonly #options: ObservedActorsOptions;
+  readonly #actors = new Map<string, Observed>();
+  readonly #roots = new WeakMap<AnyActorRef, OpenStep>();
+
+  constructor(options: ObservedActorsOptions) {
+    this.#options = options;
+  }
+
+  /** The argument of an invariant. */
+  get snapshots(): Record<string, Record<string, AnyMachineSnapshot>> {
+    const actors = [...this.#actors.values()];
+    const snapshotsOf = (name: string) =>
+      Object.fromEntries(
+        actors.flatMap(({ machine, id, snapshot }) => (machine === name ? [[id, snapshot]] : [])),
+      );
+    return Object.fromEntries([...this.machines.keys()].map((name) => [name, snapshotsOf(name)]));
+  }
+
+  noteMachines(machines: ReadonlyMap<string, AnyStateMachine>): void {
+    this.machines = machines;
+    for (const [name, machine] of machines) this.#options.coverage.add(name, machine);
+  }
+
+  observe(machine: string, root: AnyActorRef): void {
+    const current: OpenStep = { machine, transitions: [] };
+    this.#roots.set(root, current);
+    inspectAsHost(root, (inspected) => {
+      if (inspected.type === '@xstate.snapshot' && inspected.actorRef === root)
+        current.event = inspected.event;
+      if (inspected.type !== '@xstate.microstep') return;
+      for (const transition of transitionsOf(inspected)) {
+        const name =
+          inspected.actorRef === root ? machine : this.#nameOfChild(machine, transition.source.machine);
+        this.#options.coverage.take(name, transition);
+        current.transitions.push(transition);
+      }
+    });
+  }
+
+  /** @param root The actor that the report is about, unless it has failed before it was created. */
+  noteReport(report: Report, root: AnyActorRef | undefined, data: UserData): void {
+    const current = root && this.#roots.get(root);
+    const actor = current === undefined ? 'an actor' : `${current.machine}/${root!.id}`;
+    const { kind } = report;
+    if (kind === 'threw' || kind === 'failed' || kind === 'unreadable') {
+      const failed = this.#actors.get(actor);
+      if (failed !== undefined) this.#actors.set(actor, { ...failed, blockers: [] });
+      this.#options.onFailure(actor, data.unpack(report.error, true));
+    } else if (kind === 'stopped') {
+      this.remove(actor);
+    } else if (root && current && (kind === 'stepped' || kind === 'fired' || kind === 'loaded')) {
+      const { machine, event } = current;
+      const transitions = current.transitions.splice(0);
+      const before = this.#actors.get(actor)?.snapshot;
+      const state = { machine, id: root.id, snapshot: root.getSnapshot() };
+      this.#actors.set(actor, { ...state, blockers: blockersOf(root) });
+      current.event = undefined;
+      if (kind !== 'loaded') this.#options.onChange({ ...state, before, event, transitions });
+    }
+  }
+
+  remove(actor: string): void {
+    this.#actors.delete(actor);
+  }
+
+  /**
+   * Returns a cycle of actors that wait for each other, unless any of them also waits for an actor that can still
+   * respond.
+   * @param busy The actors that have an input on its way, or have sent one.
+   */
+  findCycle(busy: ReadonlySet<string | undefined>): string[] | undefined {
+    const blocked = new Map(
+      [...this.#actors].filter(([actor, { blockers }]) => blockers.length > 0 && !busy.has(actor)),
+    );
+    for (let size = -1; size !== blocked.size; ) {
+      size = blocked.size;
+      for (const [actor, { blockers }] of blocked)
+        if (blockers.some((blocker) => !blocked.has(blocker))) blocked.delete(actor);
+    }
+    const path: string[] = [];
+    let [next] = blocked.keys();
+    if (next === undefined) return undefined;
+    for (; !path.includes(next); next = blocked.get(next)!.blockers[0]!) path.push(next);
+    return path.slice(path.indexOf(next));
+  }
+
+  #nameOfChild(parent: string, child: AnyStateMachine): string {
+    // `provide` copies a machine, but not its config.
+    const [name] = [...this.machines].find(([, { config }]) => config === child.config) ?? [];
+    return name ?? `${parent}/${child.id}`;
+  }
+}
+
+function blockersOf(root: AnyActorRef): string[] {
+  const running = hasEnded(root) ? [] : [...descendantsOf(root)].filter((child) => !hasEnded(child));
+  const isBusy =
+    running.some((child) => isPromise(child) || 'retry' in child.getSnapshot()) ||
+    scheduledEventsOf(root).some(({ delay }) => Number.isFinite(delay));
+  if (isBusy) return [];
+  return running.flatMap((child) => (waitingAddressOf(child) ? child.getSnapshot().target.join('/') : []));
+}

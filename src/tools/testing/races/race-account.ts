@@ -1,0 +1,172 @@
+import { inspect, isDeepStrictEqual } from 'node:util';
+import { REPLY_TO } from '../../../../machines/actor-system/api/responses.ts';
+import { functionOf } from '../../../../machines/actor-system/api/steps/definition.ts';
+import { describeMs } from '../repeated-test.ts';
+import type { Decision } from './decisions.ts';
+import { TEST } from './interceptor.ts';
+import type { Change } from './observed-actors.ts';
+import type { RaceRecord } from './race-run.ts';
+import type { HeldInput, Step } from './scheduler.ts';
+
+/** A longer account keeps only the lines near a marked one, and the last ones. */
+const LINES_MAX = 30;
+const CONTEXT_LINES = 3;
+const VALUE_LENGTH_MAX = 40;
+
+const OPERATIONS: Readonly<Record<string, string>> = {
+  '(start)': 'started',
+  '(read)': 'read',
+  '(stop)': 'deleted',
+  '(erase)': 'erased',
+  '(retry)': 'retried',
+  '(pause)': 'paused',
+  '(resume)': 'resumed',
+};
+
+/** The names that XState gives to inline actions. */
+const INLINE = new Set(['(anonymous)', 'actions', 'entry', 'exit']);
+
+interface Line {
+  /** Undefined if the input never arrived. */
+  readonly step: Step | undefined;
+  readonly input: HeldInput;
+  readonly text: string;
+  readonly isMarked: boolean;
+}
+
+/** Returns whether a decision concerns an input. */
+export function isMarked({ kind, key }: HeldInput, decisions: readonly Decision[]): boolean {
+  return kind === 'crash' || decisions.some(({ subject }) => subject === key);
+}
+
+/** Describes a run with one line for each step that matters, and marks the inputs that the decisions concern. */
+export function timelineOf(record: RaceRecord, decisions: readonly Decision[]): string[] {
+  const lines = linesOf(record, decisions);
+  const isShown = (index: number): boolean =>
+    lines.length <= LINES_MAX ||
+    index >= lines.length - 2 * CONTEXT_LINES ||
+    lines.slice(Math.max(0, index - CONTEXT_LINES), index + CONTEXT_LINES + 1).some((line) => line.isMarked);
+  return lines.flatMap(({ step, input, text, isMarked }, index) => {
+    if (!isShown(index)) return index === 0 || isShown(index - 1) ? ['      …'] : [];
+    const time = step === undefined ? 'later' : describeMs(step.atMs);
+    const note = isMarked && input.kind !== 'crash' ? latenessOf(index, lines, record) : '';
+    return `${isMarked ? '>' : ' '} ${String(index + 1).padStart(2)} ${time.padStart(8)}  ${text}${note}`;
+  });
+}
+
+/** Describes the arrival of an input. */
+export function describeInput({ kind, actor, from = 'an actor', label, data }: HeldInput): string {
+  switch (kind) {
+    case 'call':
+    case 'message':
+      return Object.hasOwn(OPERATIONS, label)
+        ? `${actor} is ${OPERATIONS[label]} by ${from}`
+        : `${actor} receives ${label}${briefly(data)} from ${from}`;
+    case 'effect':
+      return `${label}${briefly(data)} of ${actor} takes effect`;
+    case 'result':
+      return `${actor} receives the result${briefly(data)} of ${label}`;
+    case 'timer':
+      return `a delay of ${data} ends in ${actor}`;
+    case 'return':
+      return `${from} continues after ${label}${actor && ` on ${actor}`}`;
+    case 'crash':
+      return `the system crashes ${label === 'during' ? 'before that step is stored, ' : ''}and restarts`;
+  }
+}
+
+function linesOf({ steps, held }: RaceRecord, decisions: readonly Decision[]): Line[] {
+  const anchors = new Set(decisions.map(({ after }) => after));
+  const lines: Line[] = [];
+  for (const step of steps) {
+    const { input } = step;
+    const { kind, label, from, key, cause, actor, data } = input;
+    const line = { step, input, isMarked: isMarked(input, decisions) };
+    const isRoutine = kind === 'return' || label === '(read)' || (label === '(start)' && from === TEST);
+    if (isRoutine && !line.isMarked && !anchors.has(key)) continue;
+    const last = lines.at(-1);
+    const isPrompt = kind === 'result' && last !== undefined && last.step === cause && !line.isMarked;
+    // A result that follows its effect immediately needs no line of its own.
+    if (isPrompt) {
+      const returned = briefly(data) && ` and returns${briefly(data)}`;
+      const text = `${label}${briefly(last.input.data)} of ${actor} takes effect${returned}${outcomeOf(step)}`;
+      lines[lines.length - 1] = { ...last, text };
+    } else {
+      lines.push({ ...line, text: describeInput(input) + outcomeOf(step) });
+    }
+  }
+  const late = held.filter((input) => isMarked(input, decisions));
+  return [
+    ...lines,
+    ...late.map((input) => ({ step: undefined, input, text: describeInput(input), isMarked: true })),
+  ];
+}
+
+function latenessOf(index: number, lines: readonly Line[], { steps }: RaceRecord): string {
+  const { step, input } = lines[index]!;
+  const sent = steps.indexOf(input.cause!);
+  const first = lines.findIndex((line) => line.step === undefined || steps.indexOf(line.step) > sent);
+  const notes = [
+    step !== undefined && step.atMs > input.sentMs && `takes ${describeMs(step.atMs - input.sentMs)}`,
+    first < index && `overtaken by ${first + 1}${first < index - 1 ? `–${index}` : ''}`,
+  ].filter(Boolean);
+  return notes.length === 0 ? '' : ` (${notes.join(', ')})`;
+}
+
+function outcomeOf({ input, changes, actions }: Step): string {
+  const own = changes.filter(
+    ({ machine, id }) => input.kind !== 'crash' && `${machine}/${id}` === input.actor,
+  );
+  const isIgnored =
+    ['call', 'message', 'result', 'timer'].includes(input.kind) &&
+    !Object.hasOwn(OPERATIONS, input.label) &&
+    own.every(({ transitions, snapshot }) => transitions.length === 0 && isStatechartEvent(input, snapshot));
+  const parts = [
+    ...(own.length > 0 ? differencesOf({ ...own.at(-1)!, before: own[0]!.before }) : []),
+    ...actions.filter((name) => !INLINE.has(name)).map((name) => `runs ${name}`),
+    ...(isIgnored ? [input.kind === 'result' ? 'result ignored' : 'ignored'] : []),
+  ];
+  return parts.length === 0 ? '' : ` → ${parts.join(', ')}`;
+}
+
+/** Only a statechart ignores an event by taking no transition. The result of an attempt may just begin a back-off. */
+function isStatechartEvent({ kind }: HeldInput, { machine }: Change['snapshot']): boolean {
+  return (kind === 'call' || kind === 'message') && functionOf(machine) === undefined;
+}
+
+function differencesOf({ before, snapshot: { value, context, machine } }: Change): string[] {
+  const state = isDeepStrictEqual(value, before?.value) ? [] : statesIn(value);
+  // The context of a function is its log of steps.
+  if (before === undefined || functionOf(machine) !== undefined) return state;
+  const changed = Object.keys(context ?? {}).filter(
+    (name) => !isDeepStrictEqual(context[name], before.context?.[name]),
+  );
+  return [
+    ...state,
+    ...changed.map((name) => `${name}:${briefly(context[name]) || ` ${inspect(context[name])}`}`),
+  ];
+}
+
+function statesIn(value: string | object): string[] {
+  if (typeof value === 'string') return [value];
+  return Object.entries(value).flatMap(([name, inner]) => {
+    const states = statesIn(inner);
+    return states.length === 0 ? name : states.map((state) => `${name}.${state}`);
+  });
+}
+
+/** Returns a value with a leading space, or nothing if the value is empty. */
+function briefly(value: unknown): string {
+  const shown =
+    value instanceof Error ? `${value.name}: ${value.message}` : inspect(withoutAddress(value), { depth: 1 });
+  const text = shown.replace(/\s+/g, ' ');
+  if (value === undefined || text === '{}') return '';
+  return ` ${text.length > VALUE_LENGTH_MAX ? `${text.slice(0, VALUE_LENGTH_MAX - 1)}…` : text}`;
+}
+
+function withoutAddress(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutAddress);
+  if (typeof value !== 'object' || value === null || !(REPLY_TO in value)) return value;
+  const { [REPLY_TO]: _, ...event } = value;
+  return event;
+}

@@ -1,0 +1,227 @@
+/*
+ * How `testRaces` works. The `Interceptor` holds back everything that is on its way to an actor, a fake or the test. The
+ * `Scheduler` releases one such input at a time, and the system then runs until it rests. A `Strategy` chooses the
+ * order: at random in the search, or by a list of `Decision`s while a failing run is shrunk and replayed.
+ */
+import { createHash } from 'node:crypto';
+import type { Cancel } from '../../../../actors/core/world.ts';
+import type { Holder } from '../driver.ts';
+import type { TestWorld } from '../test-world.ts';
+import type { Change } from './observed-actors.ts';
+
+/** An input that has occurred this often belongs to a loop, which must not keep time and other inputs from proceeding. */
+const REPEATS_MAX = 50;
+
+/**
+ * The kinds of inputs, with their rank in the plain order. That order finishes all consequences of one call before
+ * the next call arrives, so it is the order in which a test is least likely to fail.
+ *
+ * - `message`: an operation from another actor.
+ * - `effect`: the code of a promise runs, as when a request reaches a service.
+ * - `result`: the outcome of that code reaches the actor.
+ * - `return`: a call of the test settles.
+ */
+const RANKS = { message: 0, effect: 0, result: 0, timer: 1, call: 2, return: 3, crash: 4 } as const;
+
+/** Something that is on its way. */
+export interface Input {
+  readonly kind: keyof typeof RANKS;
+  /** The receiving actor as `machine/id`, the owner of a promise or timer, or the target of a call that returns. */
+  readonly actor: string;
+  /** The sending actor or caller, if it is known. */
+  readonly from?: string | undefined;
+  /** The type of the event, or the name of the operation, promise or method. */
+  readonly label: string;
+  readonly data?: unknown;
+  /** The longest virtual time that the input may take. */
+  readonly maxMs: number;
+  /** Marks an input that only keeps its place behind earlier ones, such as a subscription. It is not a step. */
+  readonly isSilent?: boolean;
+  release(): void;
+}
+
+export interface HeldInput extends Input {
+  /** Identifies the input in other runs of the test. */
+  readonly key: string;
+  readonly sentMs: number;
+  /** The shortest virtual time that the input may take. */
+  readonly minMs: number;
+  /** The step during which the input was sent. */
+  readonly cause: Step | undefined;
+  /** Whether the plain order would have released the input earlier. */
+  isOvertaken: boolean;
+}
+
+/** The release of one input, and what followed from it. */
+export interface Step {
+  readonly input: HeldInput;
+  readonly atMs: number;
+  readonly changes: Change[];
+  /** The names of the actions that ran. */
+  readonly actions: string[];
+}
+
+/** `during`: after an action has run, and before its step is stored. */
+export type CrashMoment = 'during' | 'after';
+
+export interface Strategy {
+  /** Returns how long after it was sent an input may be released. Called repeatedly while the input is held. */
+  delayOf(input: HeldInput): number;
+  /** Returns the input to release. The candidates are in the plain order. */
+  choose(candidates: readonly HeldInput[]): HeldInput;
+  crashes(moment: CrashMoment, step: Step): boolean;
+}
+
+interface SchedulerOptions {
+  readonly strategy: Strategy;
+  readonly world: () => TestWorld;
+  readonly onRest: () => void;
+}
+
+/** Releases inputs in the order of a strategy, within the orders and delays that production allows. */
+export class Scheduler implements Holder {
+  readonly steps: Step[] = [];
+  /** In the order in which they were sent. */
+  readonly held = new Set<HeldInput>();
+  readonly #options: SchedulerOptions;
+  readonly #counts = new Map<string, number>();
+  readonly #aliases = new Map<string, string>();
+  /** The last step, while a crash may still follow it or interrupt it. */
+  #crashable: { readonly step: Step; isStored: boolean } | undefined;
+  #cancelWait: Cancel | undefined;
+  #isStopped = false;
+
+  constructor(options: SchedulerOptions) {
+    this.#options = options;
+  }
+
+  get isHolding(): boolean {
+    return this.held.size > 0;
+  }
+
+  /** Returns false if the input is not held. The caller must then deliver it. */
+  hold(input: Input): boolean {
+    if (this.#isStopped) return input.kind !== 'return';
+    if (input.isSilent && ![...this.held].some((earlier) => mustPrecede(earlier, input))) return false;
+    // A crash would not undo the sending of this input.
+    if (this.#crashable !== undefined && input.kind === 'message') this.#crashable.isStored = true;
+    this.held.add(this.#identify(input));
+    this.#options.world().noteChange();
+    return true;
+  }
+
+  releaseNext(): boolean {
+    if (this.#isStopped) return false;
+    if (this.#crashes('after')) return true;
+    const { strategy, world } = this.#options;
+    const heads = this.#heads();
+    const silent = heads.find(({ isSilent }) => isSilent);
+    if (silent !== undefined) return this.#release(silent);
+    const nowMs = world().elapsedMs;
+    const dueMsOf = (input: HeldInput): number =>
+      input.sentMs + Math.min(input.maxMs, Math.max(input.minMs, strategy.delayOf(input)));
+    const dueTimes = heads.map(dueMsOf);
+    const candidates = heads
+      .filter((_, index) => dueTimes[index]! <= nowMs)
+      .sort((one, other) => RANKS[one.kind] - RANKS[other.kind]);
+    this.#cancelWait?.();
+    if (candidates.length === 0) {
+      const waitMs = Math.min(...dueTimes) - nowMs;
+      if (heads.length > 0) this.#cancelWait = world().host.clock.after(waitMs, () => world().noteChange());
+      return false;
+    }
+    const input = strategy.choose(candidates);
+    for (const other of candidates.slice(0, candidates.indexOf(input))) other.isOvertaken = true;
+    this.#crashable = { step: this.#addStep(input), isStored: false };
+    return this.#release(input);
+  }
+
+  noteAction(name: string): void {
+    this.steps.at(-1)?.actions.push(name);
+    if (this.#crashable?.isStored === false) this.#crashes('during');
+  }
+
+  noteRest(): void {
+    this.#options.onRest();
+  }
+
+  /** Lets the test unwind, and delivers nothing else. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#crashable = undefined;
+    this.#cancelWait?.();
+    for (const input of this.held) if (input.kind === 'return') input.release();
+  }
+
+  #release(input: HeldInput): true {
+    this.held.delete(input);
+    input.release();
+    return true;
+  }
+
+  #addStep(input: HeldInput): Step {
+    const step = { input, atMs: this.#options.world().elapsedMs, changes: [], actions: [] };
+    this.steps.push(step);
+    return step;
+  }
+
+  #crashes(moment: CrashMoment): boolean {
+    const { strategy, world } = this.#options;
+    const isCrash = this.#crashable !== undefined && strategy.crashes(moment, this.#crashable.step);
+    if (isCrash || moment === 'after') this.#crashable = undefined;
+    if (!isCrash) return false;
+    this.#addStep(this.#identify({ kind: 'crash', actor: '', label: moment, maxMs: 0, release() {} }));
+    // The run may end before the restart does.
+    world()
+      .crash()
+      .catch(() => {});
+    return true;
+  }
+
+  /** Returns the inputs that need not wait for an earlier one. */
+  #heads(): HeldInput[] {
+    const heads: HeldInput[] = [];
+    const earlierByActor = new Map<string, HeldInput[]>();
+    for (const input of this.held) {
+      const earlier = earlierByActor.get(input.actor) ?? [];
+      if (!earlier.some((other) => mustPrecede(other, input))) heads.push(input);
+      earlier.push(input);
+      earlierByActor.set(input.actor, earlier);
+    }
+    return heads;
+  }
+
+  #identify(input: Input): HeldInput {
+    const { kind, actor, from = '', label, maxMs } = input;
+    const name = [kind, this.#aliasOf(actor), this.#aliasOf(from), label].join(' ');
+    const count = this.#count(name);
+    return {
+      ...input,
+      key: createHash('sha1').update(`${name} ${count}`).digest('hex').slice(0, 6),
+      sentMs: this.#options.world().elapsedMs,
+      minMs: Math.min(maxMs, Math.max(0, count - REPEATS_MAX)),
+      cause: this.steps.at(-1),
+      isOvertaken: false,
+    };
+  }
+
+  /** Numbers the actors of each machine, because a test may choose new ids in each run. */
+  #aliasOf(actor: string): string {
+    const [machine = ''] = actor.split('/');
+    if (!this.#aliases.has(actor)) this.#aliases.set(actor, `${machine}/${this.#count(machine)}`);
+    return this.#aliases.get(actor)!;
+  }
+
+  #count(name: string): number {
+    const count = (this.#counts.get(name) ?? 0) + 1;
+    this.#counts.set(name, count);
+    return count;
+  }
+}
+
+/** The orders that production keeps: those between one sender and one actor, and that of an actor's timers. */
+function mustPrecede(earlier: Input, later: Input): boolean {
+  if (earlier.actor !== later.actor || earlier.kind !== later.kind) return false;
+  if (earlier.kind === 'effect' || earlier.kind === 'result') return false;
+  return earlier.from === later.from || earlier.from === undefined || later.from === undefined;
+}

@@ -1,0 +1,71 @@
+import {
+  callback,
+  checkOption,
+  checkOptions,
+  milliseconds,
+  optionsOf,
+  required,
+  whole,
+} from '../../../../actors/support/options.ts';
+import { TEST_RULES } from '../options.ts';
+import type { AnyTest, PerRun } from '../repeated-test.ts';
+import type { TestSystem } from '../types.ts';
+import { REPLAY_RULE } from './decisions.ts';
+import type { AnyRaceOptions } from './race-run.ts';
+import { RaceSearch } from './race-search.ts';
+import type { RaceOptions, RaceTestResult } from './types.ts';
+
+const DAY_MS = 86_400_000;
+
+const ANY_TOPOLOGY = {
+  expected: 'no value, because testRaces already tries the orders of any number of threads and nodes',
+  accepts: () => false,
+};
+
+const OPTIONS = required(
+  optionsOf<AnyRaceOptions & { readonly threads?: never; readonly replicate?: never }>({
+    ...TEST_RULES,
+    threads: ANY_TOPOLOGY,
+    replicate: ANY_TOPOLOGY,
+    runs: whole(1),
+    delayMsMax: whole(0, DAY_MS),
+    crashesMax: whole(0),
+    invariant: callback,
+    replay: REPLAY_RULE,
+    runMsMax: milliseconds(1, Number.POSITIVE_INFINITY),
+  }),
+);
+
+/**
+ * Runs a test many times, each time on a new system and in another order that production can produce. It varies the
+ * order and the delays of calls from different callers, messages from different actors, promises and timers.
+ *
+ * @param options The options, or a function that returns them for each run.
+ * @param test Must reset the state of its fakes, unless `options` creates them for each run.
+ * @throws RaceFoundError at the first run in which the test or the invariant fails, an actor fails although there is no
+ * `onActorFailed`, or actors deadlock. The message shows the shrunk run and how to replay it, and `cause` is the failure.
+ * @throws UnrepeatableTestError if the same order first passes and then fails.
+ *
+ * @example
+ * await testRaces({ machines: { order }, provide: { order: { actors: { charge } } } }, async (system) => {
+ *   charges.clear();
+ *   const actor = await system.start('order', { id: 'o-1' });
+ *   await Promise.all([actor.send({ type: 'pay' }), system.client().get('order', 'o-1').send({ type: 'cancel' })]);
+ *   await system.advance(60_000);
+ *   assert.equal(charges.size, (await actor.getSnapshot()).matches('paid') ? 1 : 0);
+ * });
+ */
+export function testRaces<Module extends object>(
+  options: PerRun<RaceOptions<Module>>,
+  test: (system: TestSystem<Module>) => unknown,
+): Promise<RaceTestResult>;
+export async function testRaces(source: object, test: AnyTest): Promise<RaceTestResult> {
+  checkOption(required(callback), test, 'test');
+  const optionsOfRun = async (): Promise<AnyRaceOptions> => {
+    const options = typeof source === 'function' ? await source() : source;
+    checkOptions(OPTIONS, options);
+    return options;
+  };
+  using search = new RaceSearch(optionsOfRun, test);
+  return await search.search();
+}

@@ -1,0 +1,39 @@
+/* The parts that `testCrashes` and `testRaces` share. */
+import { realClock } from '../../../actors/platform/real-time.ts';
+import { TimeoutError } from '../../errors.ts';
+
+export type AnyTest = (system: never) => unknown;
+
+/** Options, or a function that returns new options for each run. */
+export type PerRun<Options> = Options | (() => Options | Promise<Options>);
+
+export const RUN_MS_MAX = 10_000;
+export const RESET: string =
+  'Reset the state of your fakes at the start of the test, or pass the options as a function that creates them, ' +
+  'and do not let the test depend on random values or the real time';
+
+const UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1000],
+] as const;
+
+/**
+ * Limits the real duration of a run, because the test may wait for something that never happens.
+ * @param why Completes the sentence "the test may be waiting for an emitted event or a snapshot that".
+ */
+export async function within(runMsMax: number, why: string, run: () => Promise<void>): Promise<void> {
+  if (runMsMax === Number.POSITIVE_INFINITY) return run();
+  const advice = `the test may be waiting for an emitted event or a snapshot that ${why}. If the test is just slow, increase runMsMax`;
+  let cancel = (): void => {};
+  const timeout = new Promise<never>((_, reject) => {
+    cancel = realClock.after(runMsMax, () => reject(new TimeoutError('the run', runMsMax, advice)));
+  });
+  await Promise.race([run(), timeout]).finally(cancel);
+}
+
+export function describeMs(durationMs: number): string {
+  const [unit, unitMs] = UNITS.find(([, ms]) => durationMs >= ms) ?? ['ms', 1];
+  return `${Number((durationMs / unitMs).toFixed(2))} ${unit}`;
+}
