@@ -1,7 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { BadOptionError, isSynodError } from '../../../actors/support/errors.ts';
 import { checkOption, type Rule } from '../../../actors/support/options.ts';
-import { isInvocationPath, keyOf, type Watcher } from '../messages/addresses.ts';
+import { type ActorKey, isInvocationPath, keyOf, type Watcher } from '../messages/addresses.ts';
 import { isEvent, type Operation } from '../messages/operations.ts';
 import type { EndOperation, EventOperation, NoResponse } from '../operations/event/definition.ts';
 import type { ReplyOf } from './reply-types.ts';
@@ -105,6 +105,12 @@ export function originOf(error: object): ErrorOrigin | undefined {
 /** Returns the only segment of a child's {@link invocationPath} if the child is waiting for a response. */
 export function waitingAddressOf(child: AnyActorRef): string | undefined {
   return child.getSnapshot()[WAITING_AT];
+}
+
+/** Returns the address and the target of an invocation from its stored snapshot, if it is waiting for a response. */
+export function storedWaitOf(snapshot: object): readonly [address: string, target: ActorKey] | undefined {
+  const { [WAITING_AT]: address, target } = snapshot as { [WAITING_AT]?: string; target?: ActorKey };
+  return address === undefined ? undefined : [address, target!];
 }
 
 export function isResponse(operation: Operation): boolean {

@@ -67,6 +67,8 @@ export interface PackedDescription {
   readonly mailboxDepth: number;
   /** The tickets of the attempts that are waiting for a permit. */
   readonly waiting?: readonly string[] | undefined;
+  /** Whether each waiting invocation waits for an output, by its address. A shard of an earlier release omits it. */
+  readonly waits?: readonly (readonly [address: string, isForOutput: boolean])[];
 }
 
 export interface DeadLetterPage {

@@ -1,4 +1,5 @@
 import type { StateValue } from 'xstate';
+import { storedWaitOf } from '../../../machines/actor-system/api/responses.ts';
 import type { RetryProgress } from '../../../machines/actor-system/api/retry/with-retry.ts';
 import type { StepsContext } from '../../../machines/actor-system/api/steps/types.ts';
 import {
@@ -19,6 +20,7 @@ import { actorStatusOf, stateValueOf } from '../../../machines/actor-system/mess
 import type {
   ActorDescription,
   ActorSummary,
+  AwaitedActor,
   DeadLetter,
   HistoryEntry,
   InvocationDescription,
@@ -68,6 +70,7 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
   const stored = snapshot && fromStored(data.unpack(snapshot, true));
   const saved = stored?.snapshot as SavedMachine | undefined;
   const isDone = summary.status === 'done';
+  const waits: Waits = new Map(packed.waits);
   const delays = saved && stored!.timers.length > 0 ? namedDelaysOf(saved) : undefined;
   return {
     ...summaryOf({ ...namesOf(key), ...summary }),
@@ -85,18 +88,29 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
         ...delays?.get(JSON.stringify([source, event.type])),
         ...(source.length > 0 && { child: source }),
       })),
-    invocations: isDone || saved === undefined ? [] : [...invocationsOf(stored!, packed.waiting ?? [])],
-    ...(saved?.isFunction && { steps: stepsOf(saved) }),
+    invocations:
+      isDone || saved === undefined ? [] : [...invocationsOf(stored!, packed.waiting ?? [], waits)],
+    ...(saved?.isFunction && { steps: stepsOf(saved, waits) }),
     mailboxDepth,
   };
 }
 
-function stepsOf({ context, children = {} }: SavedMachine): StepDescription[] {
+/** Whether each waiting invocation waits for an output, by its address. */
+type Waits = ReadonlyMap<string, boolean>;
+
+function waitsForOf(snapshot: object, waits: Waits): { waitsFor: AwaitedActor } | undefined {
+  const wait = storedWaitOf(snapshot);
+  if (wait === undefined) return undefined;
+  const [address, target] = wait;
+  const result = waits.get(address) ? 'output' : 'reply';
+  return { waitsFor: { ...namesOf(target), ...(waits.has(address) && { result }) } };
+}
+
+function stepsOf({ context, children = {} }: SavedMachine, waits: Waits): StepDescription[] {
   return (context as StepsContext).steps.map(({ child, order, idempotencyKey, ...step }) => {
-    if (step.kind !== 'step') return step;
-    const { retry } = (child === undefined ? {} : (children[child]?.snapshot ?? {})) as {
-      retry?: RetryProgress;
-    };
+    const snapshot = child === undefined ? {} : (children[child]?.snapshot ?? {});
+    if (step.kind !== 'step') return { ...step, ...waitsForOf(snapshot, waits) };
+    const { retry } = snapshot as { retry?: RetryProgress };
     return {
       attempts: retry?.attempt ?? 1,
       ...(retry?.lastError && { lastError: retry.lastError }),
@@ -127,7 +141,11 @@ function namedDelaysOf(root: SavedMachine): Map<string, NamedDelay> {
   return found;
 }
 
-function* invocationsOf(stored: SavedInstance, waiting: readonly string[]): Iterable<InvocationDescription> {
+function* invocationsOf(
+  stored: SavedInstance,
+  waiting: readonly string[],
+  waits: Waits,
+): Iterable<InvocationDescription> {
   const tickets = new Set(waiting);
   const numbers = new Map(stored.children?.map(([path, number]) => [JSON.stringify(path), number]));
   for (const { key, child, path } of runningChildrenOf(stored.snapshot as SavedMachine)) {
@@ -146,9 +164,10 @@ function* invocationsOf(stored: SavedInstance, waiting: readonly string[]): Iter
       ...(tickets.has(ticketOf(numbers.get(JSON.stringify(path)) ?? 0, attempt)) && {
         isWaitingForPermit: true,
       }),
+      ...waitsForOf(snapshot, waits),
       lastError,
       ...(snapshot.value !== undefined && { value: snapshot.value as StateValue, context: snapshot.context }),
-      ...(snapshot.isFunction && { steps: stepsOf(snapshot) }),
+      ...(snapshot.isFunction && { steps: stepsOf(snapshot, waits) }),
     };
   }
 }

@@ -113,6 +113,14 @@ export interface TimerDescription {
   readonly child?: readonly string[];
 }
 
+/** The actor for which a `fromRequest` or `fromOutput` invocation, or a `request` or `output` step, is waiting. */
+export interface AwaitedActor {
+  readonly machine: string;
+  readonly id: string;
+  /** The awaited result. Absent if it is unknown, for example while a member runs an earlier release. */
+  readonly result?: 'reply' | 'output';
+}
+
 /** A running child: an invoked or spawned promise, callback, request or machine. */
 export interface InvocationDescription {
   readonly id: string;
@@ -125,6 +133,7 @@ export interface InvocationDescription {
   readonly isBackingOff: boolean;
   /** Set while `concurrencyMax` or `rate` keeps the attempt from starting. */
   readonly isWaitingForPermit?: true;
+  readonly waitsFor?: AwaitedActor;
   readonly lastError: AttemptError | undefined;
   /** The state value and the context of a child machine. */
   readonly value?: StateValue;
@@ -142,6 +151,7 @@ export interface StepDescription
     > {
   /** The number of the current or last attempt, or of the next one during a back-off. Only for the kind `step`. */
   readonly attempts?: number;
+  readonly waitsFor?: AwaitedActor;
 }
 
 /** The result of `describe`. */

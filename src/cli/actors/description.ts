@@ -1,6 +1,7 @@
+import type { AwaitedActor } from '../../actor-system/operating/types.ts';
 import type { Json } from '../../tools/inspector/api/json-values.ts';
 import type { JsonDescription, JsonStep } from '../../tools/inspector/api/operator.ts';
-import { stepText } from '../../tools/inspector/api/step-text.ts';
+import { stepText, waitText } from '../../tools/inspector/api/step-text.ts';
 import { aligned } from './table.ts';
 import { actorText, errorLines, eventText, nameText, stateText, statusText, timeText } from './wording.ts';
 
@@ -22,11 +23,12 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
     eventText(event, child, delay),
   ]);
   const invocations = actor.invocations.map(
-    ({ path, src, attempt, isBackingOff, isWaitingForPermit, lastError, value }) => [
+    ({ path, src, attempt, isBackingOff, isWaitingForPermit, waitsFor, lastError, value }) => [
       path.map(nameText).join('/'),
       nameText(src ?? '-'),
       value === undefined
-        ? `${isBackingOff ? 'waiting for ' : ''}attempt ${attempt}${isWaitingForPermit ? ', waiting for a permit' : ''}`
+        ? (awaitedText(waitsFor) ??
+          `${isBackingOff ? 'waiting for ' : ''}attempt ${attempt}${isWaitingForPermit ? ', waiting for a permit' : ''}`)
         : stateText(value),
       lastError === undefined ? '' : `last error: ${lastError.message}`,
     ],
@@ -55,17 +57,21 @@ function stepLines(steps: readonly JsonStep[] = []): string[] {
   return aligned(
     steps.map((step) => {
       const { name, status, problem } = stepText(step);
-      const { startedAt, endedAt, dueAt } = step;
+      const { startedAt, endedAt, dueAt, waitsFor } = step;
       const due = dueAt === undefined ? '' : `due ${timeText(dueAt)}`;
       return [
         timeText(startedAt),
         name,
         status,
-        endedAt === undefined ? due : `${endedAt - startedAt} ms`,
+        endedAt === undefined ? (awaitedText(waitsFor) ?? due) : `${endedAt - startedAt} ms`,
         problem,
       ];
     }),
   );
+}
+
+function awaitedText(actor: AwaitedActor | undefined): string | undefined {
+  return actor && `${waitText(actor)} ${actorText(actor)}`;
 }
 
 function section(title: string, lines: readonly string[]): string[] {

@@ -4,7 +4,7 @@ import { CannotRetryError } from '../../api/actor-errors.ts';
 import { sendCommand } from '../../api/commands.ts';
 import { RefusedLoadError, UnreadableActorError } from '../../api/errors.ts';
 import { type Outgoing, RemoteActor } from '../../api/remote-actor.ts';
-import { WAITING_AT } from '../../api/responses.ts';
+import { storedWaitOf } from '../../api/responses.ts';
 import { isLastResult } from '../../api/retry/attempt.ts';
 import { addressNameOf, type SavedInstance, type SavedMachine } from '../../data/saved-machine.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
@@ -121,8 +121,8 @@ export function releaseAbandonedWatches(
 
 function* waitingIn({ children = {} }: SavedMachine): Iterable<readonly [address: string, target: ActorKey]> {
   for (const { snapshot } of Object.values(children)) {
-    const { [WAITING_AT]: address, target } = snapshot as { [WAITING_AT]?: string; target?: ActorKey };
-    if (address !== undefined) yield [address, target!];
+    const wait = storedWaitOf(snapshot);
+    if (wait !== undefined) yield wait;
     yield* waitingIn(snapshot);
   }
 }

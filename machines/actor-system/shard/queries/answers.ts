@@ -2,7 +2,7 @@ import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
-import type { ActorKey, Revision } from '../../messages/addresses.ts';
+import { type ActorKey, isInvocationPath, type Revision } from '../../messages/addresses.ts';
 import { detailsOf } from '../../messages/history.ts';
 import type {
   ActorPage,
@@ -101,6 +101,10 @@ export function describeRecord(
   { nowMs, summary = summaryOfStored(record, nowMs), isStranded, mailboxDepth, waiting }: DescriptionParts,
 ): PackedDescription {
   const { snapshot, error, failedOperation: failed, restartMs } = record;
+  // The snapshot of an invocation names its target, but only its link tells a request from a wait for the output.
+  const waits = record.watchers
+    .filter(({ path, isForOutput }) => isInvocationPath(path) && typeof isForOutput === 'boolean')
+    .map(({ path, isForOutput }) => [path[0]!, isForOutput!] as const);
   return {
     summary,
     snapshot: snapshot?.bytes,
@@ -115,5 +119,6 @@ export function describeRecord(
     restartAt: error === undefined && restartMs > nowMs ? restartMs : undefined,
     mailboxDepth,
     ...(waiting && { waiting }),
+    ...(waits.length > 0 && { waits }),
   };
 }

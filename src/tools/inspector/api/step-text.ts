@@ -1,4 +1,5 @@
 import { labelOf } from '../../../../machines/actor-system/api/steps/definition.ts';
+import type { AwaitedActor } from '../../../actor-system/operating/types.ts';
 import type { JsonObject } from './json-values.ts';
 import type { JsonStep } from './operator.ts';
 
@@ -12,4 +13,9 @@ export function stepText(step: JsonStep): { name: string; status: string; proble
     status: `${status}${attempts > 1 ? `, ${progress}` : ''}${isDetached ? ', not in the code' : ''}`,
     problem: status === 'error' ? `error: ${message}` : lastError ? `last error: ${lastError.message}` : '',
   };
+}
+
+/** Returns the words that precede the name of an awaited actor. */
+export function waitText({ result }: AwaitedActor): string {
+  return result === undefined ? 'waiting for' : `waiting for the ${result} of`;
 }

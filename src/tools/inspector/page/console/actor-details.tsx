@@ -3,7 +3,7 @@ import type { Json, JsonObject } from '../../api/json-values.ts';
 import type { JsonDescription } from '../../api/operator.ts';
 import { delayNameOf, timerText } from '../../drawing/timer-text.ts';
 import { foldFrames } from './folding.ts';
-import { Paged, Time } from './parts.tsx';
+import { Awaited, Paged, Time } from './parts.tsx';
 import { stateText } from './states.ts';
 import { EventTree, ValueTree } from './value-tree.tsx';
 
@@ -97,11 +97,16 @@ function Invocation({
   attempt,
   isBackingOff,
   isWaitingForPermit,
+  waitsFor,
   lastError,
   value,
   context,
 }: JsonDescription['invocations'][number]) {
-  const progress = isBackingOff ? `waiting for attempt ${attempt}` : `attempt ${attempt}`;
+  const progress = waitsFor ? (
+    <Awaited actor={waitsFor} />
+  ) : (
+    `${isBackingOff ? 'waiting for ' : ''}attempt ${attempt}`
+  );
   return (
     <div class="item">
       <b>{path.join(' › ')}</b>

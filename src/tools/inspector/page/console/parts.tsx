@@ -1,7 +1,8 @@
 /* Small components that the console's views share. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ActorSummary } from '../../../../actor-system/operating/types.ts';
+import type { ActorSummary, AwaitedActor } from '../../../../actor-system/operating/types.ts';
+import { waitText } from '../../api/step-text.ts';
 import type { ApiFailure } from './api.ts';
 
 const DAY_AND_TIME = {
@@ -30,6 +31,19 @@ export function Time({ at, isExact }: { readonly at: number | undefined; readonl
     <time dateTime={iso} title={iso}>
       {(isExact ? MILLISECONDS : SECONDS).format(at)}
     </time>
+  );
+}
+
+/** Links to an awaited actor. The link drops the list's filters, which may not fit that actor's machine. */
+export function Awaited({ actor }: { readonly actor: AwaitedActor }) {
+  const { machine, id } = actor;
+  return (
+    <>
+      {waitText(actor)}{' '}
+      <a href={`#${new URLSearchParams({ machine, id })}`}>
+        {machine} <b>{id}</b>
+      </a>
+    </>
   );
 }
 

@@ -1,6 +1,6 @@
 import type { JsonStep } from '../../api/operator.ts';
 import { stepText } from '../../api/step-text.ts';
-import { Paged, Time } from './parts.tsx';
+import { Awaited, Paged, Time } from './parts.tsx';
 import { ValueTree } from './value-tree.tsx';
 
 /** Lists the steps of a durable function, which has no chart. The newest comes first. */
@@ -14,7 +14,7 @@ export function Steps({ steps }: { readonly steps: readonly JsonStep[] }) {
 
 function Step(step: JsonStep) {
   const { name, status, problem } = stepText(step);
-  const { startedAt, endedAt, dueAt, output } = step;
+  const { startedAt, endedAt, dueAt, waitsFor, output } = step;
   return (
     <div class="item">
       <b>{name}</b> {status}
@@ -26,6 +26,11 @@ function Step(step: JsonStep) {
           </>
         )}
       </p>
+      {waitsFor && (
+        <p>
+          <Awaited actor={waitsFor} />
+        </p>
+      )}
       {problem && <p class="failing">{problem}</p>}
       {output === undefined ? null : <ValueTree json={output} />}
     </div>
