@@ -82,7 +82,7 @@ export function prefixOf(name: string): Buffer {
 
 /** Encrypts values, and binds each to a context: a string with one byte per character that says where it belongs. */
 export class Keyring {
-  readonly current: string | undefined;
+  #current: string | undefined;
   readonly #keys: ReadonlyMap<string, Buffer>;
   /** By salt and name. */
   readonly #subkeys = new Map<string, KeyObject>();
@@ -90,8 +90,17 @@ export class Keyring {
   #encrypting: Subkey | undefined;
 
   constructor({ keys, current }: EncryptionOptions = { keys: {} }) {
-    this.current = current;
+    this.#current = current;
     this.#keys = new Map(Object.entries(keys).map(([name, key]) => [name, Buffer.from(key!, 'base64')]));
+  }
+
+  get current(): string | undefined {
+    return this.#current;
+  }
+
+  set current(name: string | undefined) {
+    if (name !== this.#current) this.#encrypting = undefined;
+    this.#current = name;
   }
 
   /** By name, a text that differs for different keys, and reveals nothing about them. */
@@ -133,7 +142,9 @@ export class Keyring {
       new EncryptionError('SYNOD_DECRYPTION_FAILED', `${what()} ${problem}`);
     if (!MAGIC.every((byte, index) => value[index] === byte)) {
       if (mayBePlain) return value;
-      throw corrupt('is not encrypted, so Synod has not written it. Restore it from a backup');
+      throw corrupt(
+        'is not encrypted, although encryption is on. A process without the key has written it, or it was altered. Send a lost operation again, or restore other data from a backup',
+      );
     }
     const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
     const saltAt = MAGIC.length + 1 + (bytes[MAGIC.length] ?? 0);
@@ -141,7 +152,7 @@ export class Keyring {
     if (!this.#keys.has(name) && NAME.test(name))
       throw new EncryptionError(
         'SYNOD_ENCRYPTION_KEY',
-        `${what()} needs the key "${name}". Add it to \`encryption.keys\``,
+        `${what()} needs the key "${name}". Add it to \`encryption.keys\`, or to SYNOD_ENCRYPTION for a command`,
       );
     try {
       const counterAt = saltAt + BYTES.salt;

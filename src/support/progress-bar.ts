@@ -58,10 +58,14 @@ export class ProgressBar implements Disposable {
 /** A progress bar that writes an occasional line for a CI log if there is no terminal. */
 export class LoggedProgress extends ProgressBar {
   #nextLineMs = realClock.now() + LINE_INTERVAL_MS;
+  #logged = '';
 
-  override update(part: number, what: string): void {
+  /** @param isBlocked Whether the user may have to act, so that a new text is written without delay. */
+  override update(part: number, what: string, isBlocked = false): void {
     super.update(part, what);
-    if (process.stderr.isTTY === true || realClock.now() < this.#nextLineMs) return;
+    const isDue = realClock.now() >= this.#nextLineMs || (isBlocked && what !== this.#logged);
+    if (process.stderr.isTTY === true || !isDue) return;
+    this.#logged = what;
     this.#nextLineMs = realClock.now() + LINE_INTERVAL_MS;
     process.stderr.write(`${Math.floor(part * 100)}%  ${what}\n`);
   }

@@ -29,7 +29,7 @@ import {
 /** Changes a schema, and returns the lines to print. It stops when `report` throws. */
 type Maintenance = (
   settings: PostgresSettings,
-  report: (part: number, activity: string) => void,
+  report: (part: number, activity: string, isBlocked?: boolean) => void,
 ) => Promise<string[]>;
 
 /** `synod postgres`: commands that manage the schema of an actor system. */
@@ -79,9 +79,9 @@ function run(given: PostgresArguments, maintain: Maintenance): Promise<number> {
   if (options === undefined) throw new UsageError('specify --postgres, or set $SYNOD_POSTGRES_URL');
   const withProgress = async (signal: AbortSignal): Promise<string[]> => {
     using progress = new LoggedProgress();
-    return await maintain(postgresSettings(options), (part, activity) => {
+    return await maintain(postgresSettings(options), (part, activity, isBlocked) => {
       signal.throwIfAborted();
-      progress.update(part, activity);
+      progress.update(part, activity, isBlocked);
     });
   };
   return interruptible(async (signal) => {

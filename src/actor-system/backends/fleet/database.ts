@@ -112,6 +112,8 @@ export interface View {
   readonly actorTable?: { readonly epoch: number; readonly filled: readonly number[] } | null;
   /** Whether the schema has only encrypted data. */
   readonly isEncrypted?: boolean;
+  /** The key with which the member is to write, or '' for none. Missing before version 4 of the schema. */
+  readonly keyName?: string;
   /** The database's time at some moment of the request, in milliseconds since 1970. */
   readonly timeMs?: number | undefined;
 }

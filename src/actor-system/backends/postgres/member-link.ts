@@ -28,6 +28,8 @@ export class MemberLink implements GatewayUser {
   readonly gateway: Gateway;
   /** Resolves when the member has its first shards, and rejects if it cannot use the database. */
   readonly joined: Promise<void>;
+  /** The key with which this process writes, or '' for none. Undefined while the schema is too old to have keys. */
+  keyName: string | undefined;
   readonly #outer: Gateway;
   readonly #options: MemberLinkOptions;
   /** The latest known run of each shard. */
@@ -101,6 +103,9 @@ export class MemberLink implements GatewayUser {
 
   #noteState(state: MemberState): void {
     this.#state = state;
+    if (state.shards.length > 0) this.keyName = state.keyName;
+    // A process that has stalled through the migration gets no further view.
+    if (state.problem?.code === 'SYNOD_ENCRYPTION_KEY') this.keyName ??= '';
     if (state.problem !== undefined || !state.isClaiming) this.#settleJoined(state.problem && this.problem);
     const problems = new Map(state.members.map(({ id, problem }) => [id, problem]));
     for (const [shard, { run, owner }] of state.shards.entries()) {

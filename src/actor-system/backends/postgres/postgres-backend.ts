@@ -2,13 +2,13 @@ import type { Host } from '../../../../actors/core/host.ts';
 import type { Counted } from '../../../../machines/actor-system/messages/client-messages.ts';
 import { SYSTEM_NAME } from '../../../../machines/actor-system/messages/client-messages.ts';
 import { NodeGroup, type NodeGroupOptions } from '../../../cluster/node-group.ts';
-import type { WriteInTransaction } from '../../client/types.ts';
 import { Actors } from '../../references/actors.ts';
 import type { Backend, ClientOptions } from '../../system/backend.ts';
 import type { ActorSystemStatus } from '../../system/base-actor-system.ts';
 import type { Validator } from '../fleet/exchange/inbox-rows.ts';
 import { MEMBER, type MemberSummary } from '../fleet/link-messages.ts';
 import { MemberLink, type MemberLinkOptions } from './member-link.ts';
+import type { InboxWriter } from './sql/transactions.ts';
 
 /** A process that has a lease. */
 export interface ProcessStatus {
@@ -47,7 +47,7 @@ export interface PostgresBackendOptions extends MemberLinkOptions, Pick<Backend<
   /** Called before the member starts. */
   readonly onClient?: (client: Validator) => void;
   readonly runsActors: boolean;
-  readonly writeInTransaction: WriteInTransaction;
+  readonly writeInTransaction: InboxWriter;
 }
 
 /** Runs one member on the only node of a host. The journals of all shards are in a database that the members share. */
@@ -90,7 +90,7 @@ export class PostgresBackend extends NodeGroup implements Backend<PostgresActorS
       sequenceOf,
       writeInTransaction: async (transaction, operation) => {
         calls.assertOpen('writing in a transaction');
-        await writeInTransaction(transaction, operation);
+        await writeInTransaction(transaction, operation, this.#link.keyName);
       },
     });
     this.#client = actors;

@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import { expect } from 'chai';
 import { createActorSystem, type EncryptionOptions, restoreBackup } from 'synod';
 import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
+import { inboxWriter } from '../../../../src/actor-system/backends/postgres/sql/transactions.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { Workplace } from '../../cli/synod-process.ts';
 import { codeOf, PATIENT, rejectionOf, temporaryPaths, until, untilBalanced } from '../harness.ts';
@@ -10,6 +11,7 @@ import { Deployment, idsByShard, MACHINES, type Machines, type System } from './
 
 const [k1, k2] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString('base64')) as [string, string];
 const FIRST = { keys: { k1 }, current: 'k1' };
+const SECOND = { keys: { k1, k2 }, current: 'k2' };
 const SECRET = 'Quirina Zwackelmann';
 
 describe('encryption on PostgreSQL', () => {
@@ -85,12 +87,11 @@ describe('encryption on PostgreSQL', () => {
     );
     expect(await hasSecret()).to.equal(false);
     await deploy({ keys: { k1, k2 }, current: 'k1' });
-    const second = { keys: { k1, k2 }, current: 'k2' };
-    await deploy(second);
+    await deploy(SECOND);
     expect(await codeOf(deployment.connect(using({ keys: { k2 }, current: 'k2' })))).to.equal(
       'SYNOD_ENCRYPTION_KEY',
     );
-    expect((await reencrypt(second)).stdout).to.contain('The key k1 is no longer needed');
+    expect((await reencrypt(SECOND)).stdout).to.contain('The key k1 is no longer needed');
     await deploy({ keys: { k2 }, current: 'k2' });
 
     await until(async () => (await sql('SELECT FROM synod.inbox')).length === 0);
@@ -108,7 +109,7 @@ describe('encryption on PostgreSQL', () => {
     await system.close();
     const before = await dump();
     const cases = [
-      [undefined, '"k1", which is missing'],
+      [undefined, '"k1", which is missing. Add it to `encryption.keys`, or to SYNOD_ENCRYPTION'],
       [{ keys: { k2 }, current: 'k2' }, '"k1", which is missing'],
       [{ keys: { k1: k2 }, current: 'k1' }, 'the key "k1" differs'],
       [{ keys: { k1 } }, 'Set `encryption.current`'],
@@ -141,6 +142,65 @@ describe('encryption on PostgreSQL', () => {
       expect(message).to.contain(`"k1" cannot be current yet, because the process ${process.pid}`);
     }
     expect(await sql('SELECT FROM synod.keys')).to.deep.equal([]);
+  });
+
+  for (const [what, encryption, text] of [
+    ['with a retired key', FIRST, 'the key "k1" has been retired'],
+    ['in plain text', undefined, 'accepts only encrypted data'],
+  ] as const)
+    it(`rejects what a process that has lost its lease writes in a transaction ${what}`, async () => {
+      const system = await deployment.open(using(encryption));
+      await add(system, 'a');
+      // The process cannot renew its lease, and does not notice that it has ended.
+      await using stall = await server().connect();
+      await stall.query(`ALTER PROCEDURE ${deployment.schema}.renew RENAME TO stalled`);
+      await until(() => deployment.warningCodes.includes('SYNOD_POSTGRES_SCHEMA'));
+      await sql('DELETE FROM synod.members');
+      expect((await synod(SECOND, 'postgres', 'reencrypt')).status).to.equal(0);
+      expect(await sql('SELECT FROM synod.shards WHERE token IS NOT NULL')).to.deep.equal([]);
+      const [actor, options] = [system.get('ledger', 'a'), { transaction: stall }];
+      for (const write of [() => actor.send({ type: 'add', value: 1 }, options), () => actor.erase(options)])
+        expect(await rejectionOf(write()))
+          .to.include({ code: 'SYNOD_ENCRYPTION_KEY' })
+          .and.have.property('message')
+          .that.contains(text);
+      expect(await sql('SELECT FROM synod.inbox')).to.deep.equal([]);
+      await stall.query(`ALTER PROCEDURE ${deployment.schema}.stalled RENAME TO renew`);
+      const outdated = using({ ...SECOND, current: encryption?.current });
+      expect((await rejectionOf(deployment.open(outdated))).message).to.contain(text);
+    });
+
+  it('names the actor in the dead letter of a plain operation from an earlier release', async () => {
+    const system = await deployment.open({ ...using(FIRST), onDeadLetter() {} });
+    await using transaction = await server().connect();
+    await inboxWriter(deployment.schema)(transaction, { kind: 'stop', machine: 'ledger', id: 'a' });
+    await until(async () => (await sql('SELECT FROM synod.inbox')).length === 0);
+    const letters: string[] = [];
+    for await (const { machine, id } of system.deadLetters()) letters.push(`${machine}/${id}`);
+    expect(letters).to.deep.equal(['ledger/a']);
+  });
+
+  it('lets no client turn it on', async () => {
+    await (await deployment.open()).close();
+    const { message } = await rejectionOf(deployment.connect(using(FIRST)));
+    expect(message).to.contain('the key "k1" is not in use yet');
+    expect(await sql('SELECT FROM synod.keys')).to.deep.equal([]);
+  });
+
+  it('lets a client write with an active key until a process that runs actors has added its current key', async () => {
+    await (await deployment.open(using(FIRST))).close();
+    const client = await deployment.connect(using(SECOND));
+    await using transaction = await server().connect();
+    await client.start('ledger', { id: 'a', transaction });
+    const first = await deployment.open(using(FIRST));
+    await until(async () => (await sql('SELECT FROM synod.inbox')).length === 0);
+    expect(await entriesOf(client, 'a')).to.deep.equal([]);
+    await first.close();
+    await deployment.open(using(SECOND));
+    await add(client, 'a', 1);
+    expect((await synod(SECOND, 'postgres', 'reencrypt')).status).to.equal(0);
+    await client.get('ledger', 'a').send({ type: 'add', value: 2 }, { transaction });
+    await client.get('ledger', 'a').waitFor(({ context }) => context.entries.includes(2), PATIENT);
   });
 
   const DAMAGES: Record<string, (plain: Buffer, other: Buffer, own: Buffer) => Buffer> = {
@@ -214,6 +274,19 @@ describe('encryption on PostgreSQL', () => {
     expect((await command).status).to.equal(0);
     const next = await deployment.open(using({ keys: { k2 }, current: 'k2' }));
     await next.get('ledger', 'a').waitFor(({ context }) => context.entries.includes(2), PATIENT);
+  });
+
+  it('waits for a transaction whose snapshot is older than the retirement of a key', async () => {
+    await (await deployment.open(using(FIRST))).close();
+    await using transaction = await server().connect();
+    await transaction.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
+    const { pid } = (await transaction.query('SELECT pg_backend_pid() AS pid')).rows[0];
+    const command = synod(SECOND, 'postgres', 'reencrypt');
+    await until(async () => (await sql(`SELECT FROM synod.keys WHERE state = 'retiring'`)).length > 0);
+    await transaction.query('SELECT pg_sleep(3); COMMIT');
+    const { status, stderr } = await command;
+    expect(status).to.equal(0);
+    expect(stderr).to.match(new RegExp(`waiting for open transactions .*backend pid .*${pid}`));
   });
 
   it('keeps a backup encrypted, and restores it only with its key, to a schema or a folder', async () => {

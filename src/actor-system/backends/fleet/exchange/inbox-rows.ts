@@ -51,7 +51,13 @@ export interface Validator {
 export function operationOf(row: InboxRow, validator?: Validator): Operation {
   const labels: Labels = {};
   try {
-    if (row.kind === 'packed' && row.problem !== undefined) throw new Error(row.problem);
+    if (row.kind === 'packed' && row.problem !== undefined) {
+      try {
+        // A plain row of an earlier release still names its actor, by which an erasure finds the dead letter.
+        unpacked(row.operation, labels);
+      } catch {}
+      throw new Error(row.problem);
+    }
     const operation =
       row.kind === 'packed' ? unpacked(row.operation, labels) : parsed(row, labels, validator);
     checkOption(ACTOR_ID, operation.id, 'id');

@@ -28,7 +28,9 @@ export class EncryptedDatabase implements Database {
 
   renew(renewal: Renewal, respond: Respond<View>): void {
     this.#database.renew(renewal, (view) => {
-      if (!isSynodError(view)) this.#cipher.acceptsPlain = view.isEncrypted !== true;
+      if (isSynodError(view)) return respond(view);
+      this.#cipher.acceptsPlain = view.isEncrypted !== true;
+      this.#cipher.keyring.current = view.keyName || this.#cipher.keyring.current;
       respond(view);
     });
   }

@@ -22,22 +22,32 @@ export async function neededKeys(
   const s = quoted(schema);
   await connection.query(`SELECT ${s}.check_keys($1)`, [JSON.stringify(new Keyring(encryption).verifiers)]);
   const rows = await connection.query<{ name: string }>(
-    `SELECT name FROM ${s}.keys ORDER BY is_retiring, name`,
+    `SELECT name FROM ${s}.keys WHERE state <> 'retired' ORDER BY state, name`,
   );
   return rows.length === 0 ? [''] : rows.map(({ name }) => name);
 }
 
-/** Returns the statement that prepares for writes with the current key. Names and verifiers need no escaping. */
-export function useKeySql({ schema, encryption }: PostgresSettings): string {
+/**
+ * Returns the statement that checks the keys, and for `use_key` also prepares for writes with the current one. Names and
+ * verifiers need no escaping.
+ */
+export function keySql(
+  routine: 'admit_key' | 'use_key',
+  { schema, encryption }: PostgresSettings,
+  mayAdd = true,
+): string {
   const { verifiers, current = '' } = new Keyring(encryption);
-  return `SELECT ${quoted(schema)}.use_key('${JSON.stringify(verifiers)}', '${current}')`;
+  return `SELECT ${quoted(schema)}.${routine}('${JSON.stringify(verifiers)}', '${current}', ${mayAdd})`;
 }
 
 /** @throws PostgresError if a process with these keys could not join now. */
-export async function assertKeysFit(connection: Queries, settings: PostgresSettings): Promise<void> {
+export async function assertKeysFit(
+  connection: Queries,
+  settings: PostgresSettings,
+  mayAdd: boolean,
+): Promise<void> {
   const { schema, encryption } = settings;
-  if (await knowsKeys(connection, schema))
-    await connection.query(`BEGIN ISOLATION LEVEL READ COMMITTED; ${useKeySql(settings)}; ROLLBACK`);
+  if (await knowsKeys(connection, schema)) await connection.query(keySql('admit_key', settings, mayAdd));
   else if (encryption?.current !== undefined)
     throw new PostgresError(
       'SYNOD_POSTGRES_SCHEMA',

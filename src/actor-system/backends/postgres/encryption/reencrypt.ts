@@ -1,12 +1,16 @@
 import { createHash } from 'node:crypto';
+import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { prefixOf } from '../../../../support/keyring.ts';
 import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from '../sql/bytea-array.ts';
-import { awaitWriters, pagesOf } from '../sql/maintenance.ts';
+import { awaitSnapshots, awaitWriters, pagesOf } from '../sql/maintenance.ts';
 import { connectionFor, openSchema } from '../sql/open-schema.ts';
 import { quoted } from '../sql/schema.ts';
 import { SchemaCipher } from './schema-cipher.ts';
+
+/** The transactions of a running system end within this time. */
+const USUAL_WAIT_MS = 1000;
 
 /** The tables with encrypted values that last, each with the columns of its position and its value. */
 const TABLES = [
@@ -21,17 +25,18 @@ type Row = { readonly position: Buffer | string; readonly value: Buffer | null }
  * Encrypts all data of a schema with the current key, while its system keeps running. Returns the number of values
  * that it has rewritten. It can be repeated at any time.
  * @param settings Must have a current key.
- * @param report Called with the fraction that is done, and the current activity. It may throw to stop the work.
+ * @param report Called with the fraction that is done, the current activity, and whether another transaction is
+ *   holding it up. It may throw to stop the work.
  * @throws PostgresError if a process still writes with another key.
  * @throws EncryptionError if a record cannot be decrypted.
  */
 export async function reencryptSchema(
   settings: PostgresSettings,
-  report: (part: number, activity: string) => void,
+  report: (part: number, activity: string, isBlocked?: boolean) => void,
 ): Promise<number> {
   const cipher = new SchemaCipher(settings.encryption);
   const { current, verifiers } = cipher.keyring;
-  const shards = await openSchema(settings, false);
+  const shards = await openSchema(settings, false, true);
   const s = quoted(settings.schema);
   const prefix = prefixOf(current!);
   const hasOtherKey = (value: string): string =>
@@ -39,11 +44,18 @@ export async function reencryptSchema(
   await using connection = connectionFor(settings);
   await connection.query(`CALL ${s}.retire_keys($1, $2)`, [JSON.stringify(verifiers), current]);
   // Otherwise, a plain record that someone else has inserted would become authentic.
-  cipher.acceptsPlain = (await connection.query(`SELECT FROM ${s}.keys WHERE name = ''`)).length > 0;
-  for (const table of ['inbox', 'records'])
-    await awaitWriters(connection, `${s}.${table}`, (pids) =>
-      report(0, `waiting for the transactions of the server processes ${pids.join(', ')}`),
+  cipher.acceptsPlain =
+    (await connection.query(`SELECT FROM ${s}.keys WHERE name = '' AND state <> 'retired'`)).length > 0;
+  const blockedAtMs = realClock.now() + USUAL_WAIT_MS;
+  const waiting = (pids: readonly number[]): void =>
+    report(
+      0,
+      `waiting for open transactions to end (PostgreSQL backend pid ${pids.join(', ')})`,
+      realClock.now() > blockedAtMs,
     );
+  // At REPEATABLE READ, an earlier transaction would still see its key as active.
+  await awaitSnapshots(connection, waiting);
+  for (const table of ['inbox', 'records']) await awaitWriters(connection, `${s}.${table}`, waiting);
   let count = 0;
   for (let shard = 0; shard < shards; shard++)
     for (const { table, position, value, start } of TABLES) {
@@ -68,7 +80,7 @@ export async function reencryptSchema(
     }
   // The senders of parcels repeat them.
   await connection.query(`DELETE FROM ${s}.parcels WHERE ${hasOtherKey('payload')}`);
-  await connection.query(`DELETE FROM ${s}.keys WHERE is_retiring`);
+  await connection.query(`UPDATE ${s}.keys SET state = 'retired' WHERE state = 'retiring'`);
   return count;
 }
 

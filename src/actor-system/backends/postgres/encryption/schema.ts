@@ -8,8 +8,9 @@
 export const KEY_ERROR = 'P0S01';
 
 export function keyTables(s: string): string {
-  return `-- The keys that the data needs. The name '' stands for plain data beside them.
-CREATE TABLE ${s}.keys (name text PRIMARY KEY, verifier text, is_retiring boolean NOT NULL DEFAULT false);
+  return `-- A key is 'active' while it may encrypt, 'retiring' while data still needs it, and then 'retired'.
+-- The name '' stands for plain data beside the keys.
+CREATE TABLE ${s}.keys (name text PRIMARY KEY, verifier text, state text NOT NULL DEFAULT 'active');
 `;
 }
 
@@ -25,32 +26,56 @@ export function keyRoutines(s: string, begin: string): string {
 DECLARE
   needed record;
 BEGIN
-  FOR needed IN SELECT * FROM ${s}.keys WHERE name <> '' LOOP
+  FOR needed IN SELECT * FROM ${s}.keys WHERE name <> '' AND state <> 'retired' LOOP
     IF verifiers ->> needed.name IS NULL THEN
-      ${raise('the data is encrypted with the key "%s", which is missing. Add it to `encryption.keys`', 'needed.name')}
+      ${raise('the data is encrypted with the key "%s", which is missing. Add it to `encryption.keys`, or to SYNOD_ENCRYPTION for a command', 'needed.name')}
     ELSIF verifiers ->> needed.name <> needed.verifier THEN
       ${raise('the key "%s" differs from the one that has encrypted the data. Correct it, and give a new key a new name', 'needed.name')}
     END IF;
   END LOOP;
 END $$;
 
--- Prepares for writes with a key. The lock keeps other processes from being admitted until the transaction ends.
-CREATE OR REPLACE FUNCTION ${s}.use_key(verifiers jsonb, key_name text) RETURNS void LANGUAGE plpgsql AS $$
+-- Guards the application's inserts into the inbox, whose role may have no privilege on the keys.
+CREATE OR REPLACE FUNCTION ${s}.assert_active(key_name text) RETURNS void LANGUAGE plpgsql
+SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+  active text;
+BEGIN
+  IF (SELECT coalesce(bool_or(name = key_name AND state = 'active'), key_name = '') FROM ${s}.keys) THEN RETURN; END IF;
+  SELECT string_agg(name, '" or "' ORDER BY name) INTO active FROM ${s}.keys WHERE name <> '' AND state = 'active';
+  IF key_name = '' THEN
+    ${raise('the schema accepts only encrypted data. Set `encryption.current`, or `current` in SYNOD_ENCRYPTION for a command, to "%s"', 'active')}
+  ELSIF EXISTS (SELECT FROM ${s}.keys WHERE name = key_name) THEN
+    ${raise('the key "%s" has been retired. Set `encryption.current`, or `current` in SYNOD_ENCRYPTION for a command, to "%s"', 'key_name', 'active')}
+  END IF;
+  ${raise('the key "%s" is not in use yet. First start a process that runs actors with it as `encryption.current`, or remove `current` from `encryption` or SYNOD_ENCRYPTION', 'key_name')}
+END $$;
+GRANT EXECUTE ON FUNCTION ${s}.assert_active TO PUBLIC;
+
+-- Checks the keys of a process without changing anything, and returns whether its current key is to be added. A process
+-- that may not add its key writes with an active one meanwhile, but never in plain text.
+CREATE OR REPLACE FUNCTION ${s}.admit_key(verifiers jsonb, key_name text, may_add boolean) RETURNS boolean LANGUAGE plpgsql AS $$
 DECLARE
   other text;
 BEGIN
-  LOCK ${s}.keys IN EXCLUSIVE MODE;
   PERFORM ${s}.check_keys(verifiers);
-  IF EXISTS (SELECT FROM ${s}.keys WHERE name = key_name AND NOT is_retiring) THEN
-    RETURN;
-  ELSIF EXISTS (SELECT FROM ${s}.keys WHERE key_name IN ('', name)) THEN
-    SELECT name INTO other FROM ${s}.keys WHERE name <> '' AND NOT is_retiring;
-    ${raise('the data has been, or is being, re-encrypted with the key "%s". Set `encryption.current` to it', 'other')}
-  ELSIF key_name <> '' THEN
-    ${other('d.verifiers ->> key_name IS DISTINCT FROM use_key.verifiers ->> key_name')}
-    IF FOUND THEN
-      ${raise('the key "%s" cannot be current yet, because %s lacks it or has another key of that name. First deploy the key to every process and client', 'key_name', 'other')}
-    END IF;
+  IF key_name = '' OR EXISTS (SELECT FROM ${s}.keys WHERE name = key_name)
+    OR NOT (may_add OR EXISTS (SELECT FROM ${s}.keys)) THEN
+    PERFORM ${s}.assert_active(key_name);
+    RETURN false;
+  END IF;
+  ${other('d.verifiers ->> key_name IS DISTINCT FROM admit_key.verifiers ->> key_name')}
+  IF FOUND AND may_add THEN
+    ${raise('the key "%s" cannot be current yet, because %s lacks it or has another key of that name. First deploy the key to every process and client', 'key_name', 'other')}
+  END IF;
+  RETURN may_add;
+END $$;
+
+-- Prepares for writes with a key. The lock keeps other processes from being admitted until the transaction ends.
+CREATE OR REPLACE FUNCTION ${s}.use_key(verifiers jsonb, key_name text, may_add boolean) RETURNS void LANGUAGE plpgsql AS $$
+BEGIN
+  LOCK ${s}.keys IN EXCLUSIVE MODE;
+  IF ${s}.admit_key(verifiers, key_name, may_add) THEN
     INSERT INTO ${s}.keys SELECT '' WHERE NOT EXISTS (SELECT FROM ${s}.keys) AND (
       EXISTS (SELECT FROM ${s}.members) OR EXISTS (SELECT FROM ${s}.records) OR EXISTS (SELECT FROM ${s}.inbox));
     INSERT INTO ${s}.keys VALUES (key_name, verifiers ->> key_name);
@@ -63,12 +88,15 @@ DECLARE
   other text;
 BEGIN
   ${begin}
-  PERFORM ${s}.use_key(verifiers, kept);
+  PERFORM ${s}.use_key(verifiers, kept, true);
   ${other('d.current_key IS DISTINCT FROM kept')}
   IF FOUND THEN
     ${raise('the key "%s" is not current in %s. First deploy it as `encryption.current` to every process and client', 'kept', 'other')}
   END IF;
-  UPDATE ${s}.keys SET is_retiring = true WHERE name <> kept;
+  UPDATE ${s}.keys SET state = 'retiring' WHERE name <> kept AND state = 'active';
+  -- A process without a lease may have another key, and could still commit to a shard that nobody has taken over.
+  UPDATE ${s}.shards s SET owner = NULL, token = NULL
+  WHERE owner IS NOT NULL AND NOT EXISTS (SELECT FROM ${s}.members WHERE id = s.owner AND expires_at > clock_timestamp());
   COMMIT;
 END $$;
 

@@ -350,6 +350,7 @@ export class Member implements LeaseHolder {
       })),
       shards: view.shards.map(({ run, sequence }, shard) => ({ run, sequence, owner: this.#ownerOf(shard) })),
       isClaiming: this.#lease.isClaiming,
+      keyName: view.keyName,
       lapse: this.#lease.hasLapsed ? new LeaseLostError(this.#options.leaseMs).message : undefined,
       problem: this.#problem && { code: this.#problem.code, message: this.#problem.message },
     });

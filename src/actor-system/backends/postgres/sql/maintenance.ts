@@ -26,20 +26,29 @@ export async function* pagesOf<Row extends { readonly position: unknown }>(
   }
 }
 
-/**
- * Waits until the transactions have ended that are writing to a table now. Unlike a lock, it delays no other.
- * @param waiting Called with their process ids before each pause. It may throw to end the wait.
- */
-export async function awaitWriters(
-  connection: Queries,
-  table: string,
-  waiting?: (pids: readonly number[]) => void,
-): Promise<void> {
+/** Called with the backend pids of the remaining transactions before each pause. It may throw to end the wait. */
+type Waiting = (pids: readonly number[]) => void;
+
+/** Waits until the transactions have ended that are writing to a table now. Unlike a lock, it delays no other. */
+export function awaitWriters(connection: Queries, table: string, waiting?: Waiting): Promise<void> {
+  const condition = `relation = '${table}'::regclass AND mode = 'RowExclusiveLock'
+    AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`;
+  return awaitTransactions(connection, condition, waiting);
+}
+
+/** Waits until no transaction can still see the database as it was before this call. Autovacuum has no user. */
+export function awaitSnapshots(connection: Queries, waiting?: Waiting): Promise<void> {
+  const condition = `virtualxid = virtualtransaction AND pid IN (
+    SELECT pid FROM pg_stat_activity
+    WHERE datname = current_database() AND backend_xmin IS NOT NULL AND usesysid IS NOT NULL AND pid <> pg_backend_pid())`;
+  return awaitTransactions(connection, condition, waiting);
+}
+
+async function awaitTransactions(connection: Queries, condition: string, waiting?: Waiting): Promise<void> {
   const text = `SELECT virtualtransaction AS id, pid FROM pg_locks
-    WHERE relation = $1::regclass AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-      AND mode = 'RowExclusiveLock' AND ($2::text[] IS NULL OR virtualtransaction = ANY ($2))`;
+    WHERE ${condition} AND ($1::text[] IS NULL OR virtualtransaction = ANY ($1)) ORDER BY pid`;
   for (let ids: string[] | null = null; ; await pause(realClock, POLL_MS)) {
-    const rows: { id: string; pid: number }[] = await connection.query(text, [table, ids]);
+    const rows: { id: string; pid: number }[] = await connection.query(text, [ids]);
     if (rows.length === 0) return;
     ids = rows.map(({ id }) => id);
     waiting?.(rows.map(({ pid }) => pid));

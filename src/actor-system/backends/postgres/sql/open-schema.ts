@@ -20,17 +20,22 @@ export function connectionFor({ client }: PostgresSettings): Connection {
 /**
  * Checks that a process can run on the schema, and returns its number of shards.
  * @param runsActors Whether to create the schema if it is missing, and to migrate it if it has an earlier version.
+ * @param mayAddKey Whether the caller will put its current key into use if that is new.
  * @throws PostgresError if the database, the schema or the keys cannot be used.
  * @throws BadOptionError if the schema has another number of shards than the settings.
  */
-export async function openSchema(settings: PostgresSettings, runsActors: boolean): Promise<number> {
+export async function openSchema(
+  settings: PostgresSettings,
+  runsActors: boolean,
+  mayAddKey = runsActors,
+): Promise<number> {
   await using connection = connectionFor(settings);
   await assertWritable(connection);
   const found = await findSchema(connection, settings);
   if (found === undefined && !runsActors) throw noSchemaError(settings);
   const shards = found ?? (await createSchema(connection, settings));
   if (runsActors) await migrateSchema(connection, settings);
-  await assertKeysFit(connection, settings);
+  await assertKeysFit(connection, settings, mayAddKey);
   if (runsActors && settings.actorTable) await enableActorTable(connection, settings.schema);
   return shards;
 }

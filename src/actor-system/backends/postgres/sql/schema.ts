@@ -88,7 +88,7 @@ function inheritPrivileges(s: string): string {
     UNION ALL
     SELECT 'ROUTINE ' || o.oid::regprocedure, m.proowner, m.proacl FROM pg_proc o, pg_proc m
     WHERE m.oid = '${s}.configure'::regproc AND o.pronamespace = m.pronamespace
-      AND o.proname IN ('check_keys', 'use_key', 'retire_keys', 'rewrite', 'put_actors', 'write')
+      AND o.proname IN ('check_keys', 'assert_active', 'admit_key', 'use_key', 'retire_keys', 'rewrite', 'put_actors', 'write')
   )
   SELECT format('ALTER %s OWNER TO %s', name, owner::regrole) FROM objects WHERE owner <> quote_ident(current_user)::regrole
   UNION ALL
@@ -295,13 +295,13 @@ BEGIN
   END IF;
   has_lease := lease_ms = 0 OR EXISTS (SELECT FROM ${s}.members WHERE id = member_id AND expires_at > clock_timestamp());
   IF details IS NULL AND NOT has_lease THEN
-    PERFORM ${s}.use_key('{}', '');
+    PERFORM ${s}.use_key('{}', '', false);
     IF release_id IS NOT NULL AND (SELECT epoch FROM ${s}.actor_table) IS NOT NULL THEN
       RAISE invalid_schema_definition USING MESSAGE = 'this release of Synod cannot maintain the table of actors. Upgrade it';
     END IF;
   ELSIF details IS NOT NULL AND lease_ms > 0
     AND NOT (has_lease AND EXISTS (SELECT FROM ${s}.member_details WHERE id = member_id)) THEN
-    PERFORM ${s}.use_key(details -> 'verifiers', details ->> 'current');
+    PERFORM ${s}.use_key(details -> 'verifiers', details ->> 'current', release_id IS NOT NULL);
     INSERT INTO ${s}.member_details
     VALUES (member_id, details ->> 'host', (details -> 'pid')::integer, details -> 'verifiers', details ->> 'current')
     ON CONFLICT DO NOTHING;
@@ -342,7 +342,11 @@ BEGIN
   END IF;
 
   result := json_build_object(
-    'isEncrypted', (SELECT bool_and(name <> '') FROM ${s}.keys) IS TRUE,
+    'isEncrypted', (SELECT bool_and(name <> '' OR state = 'retired') FROM ${s}.keys) IS TRUE,
+    'keyName', (
+      SELECT CASE WHEN details ->> 'current' = '' OR bool_or(name = details ->> 'current') THEN details ->> 'current'
+        ELSE coalesce(max(name) FILTER (WHERE state = 'active'), details ->> 'current') END
+      FROM ${s}.keys),
     'actorTable', (SELECT json_build_object('epoch', epoch, 'filled', filled_shards) FROM ${s}.actor_table WHERE epoch IS NOT NULL),
     'members', (
       SELECT coalesce(json_agg(json_build_object(

@@ -35,15 +35,24 @@ const LATER_KINDS: Partial<Record<Kind, typeof DELETION>> = {
   erase: DELETION,
 };
 
+/** Takes the name of the key to write with, or undefined if the schema is too old to have keys. */
+export type InboxWriter = (
+  ...args: [...Parameters<WriteInTransaction>, keyName?: string | undefined]
+) => Promise<void>;
+
 /** Returns the function that adds an operation to the inbox of its shard, through a client of the application. */
-export function inboxWriter(schema: string, encryption?: EncryptionOptions): WriteInTransaction {
+export function inboxWriter(schema: string, encryption?: EncryptionOptions): InboxWriter {
   const cipher = new SchemaCipher(encryption);
-  return async (transaction, operation) => {
+  return async (transaction, operation, keyName) => {
+    cipher.keyring.current = keyName || cipher.keyring.current;
+    // The key may have been retired while this process was stalled. A retirement waits for the inserts that have passed.
+    const guard =
+      keyName === undefined ? '' : `FROM ${quoted(schema)}.assert_active('${cipher.keyring.current ?? ''}')`;
     const { kind = 'NULL', version = 1, what } = LATER_KINDS[operation.kind] ?? {};
     // A restore may have changed the number of shards since this process has started. If the schema is too old, the row
     // gets no shard, which is an error.
     const textOf = (offset: string): string => `INSERT INTO ${quoted(schema)}.inbox (shard, operation, kind)
-      VALUES (${offset} + $1::bigint % (SELECT shards FROM ${quoted(schema)}.settings WHERE version >= ${version}), decode($2, 'base64'), ${kind})`;
+      SELECT ${offset} + $1::bigint % (SELECT shards FROM ${quoted(schema)}.settings WHERE version >= ${version}), decode($2, 'base64'), ${kind} ${guard}`;
     // Every client can pass a number and a string.
     const packed = Buffer.from(cipher.encryptOperation(pack(OPERATION.encode(operation)))).toString('base64');
     const values = [placeAmong(keyOf(operation), 2 ** 32), packed];

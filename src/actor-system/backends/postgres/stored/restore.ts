@@ -14,7 +14,7 @@ import { PAGE } from '../../../../../machines/actor-system/data/backup-pages.ts'
 import { throwIfAborted } from '../../../../cluster/backup/progress.ts';
 import { shardWritesOf } from '../../../../cluster/backup/restore-actors.ts';
 import { openSource, type RestoreOptions } from '../../../../cluster/backup/restore-backup.ts';
-import { useKeySql } from '../encryption/needed-keys.ts';
+import { keySql } from '../encryption/needed-keys.ts';
 import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings, type PostgresTarget, postgresSettings } from '../options.ts';
@@ -95,7 +95,7 @@ async function prepare(
   await assertEmpty();
   await migrateSchema(transaction, settings);
   // A process that joins takes its locks in the same order.
-  await transaction.query(useKeySql(settings));
+  await transaction.query(keySql('use_key', settings));
   await transaction.query(`LOCK ${schema}.shards IN EXCLUSIVE MODE`);
   await assertEmpty();
   return count;
