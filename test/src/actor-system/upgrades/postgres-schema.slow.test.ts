@@ -107,6 +107,7 @@ describe('the migration of a PostgreSQL schema to version 4', () => {
     await renewEarlier('earlier', 'NULL');
     const error = await rejectionOf(createActorSystem(optionsOf({ encryption })));
     expect(error.message).to.contain('a process with an earlier release lacks it');
+    expect(await rowsOf('SELECT version FROM synod.settings')).to.deep.equal([{ version: 3 }]);
     await server().query('DELETE FROM synod.members');
     await using _system = await createActorSystem(optionsOf({ encryption }));
     expect((await rejectionOf(renewEarlier('earlier', 'NULL'))).message).to.contain('"k1", which is missing');

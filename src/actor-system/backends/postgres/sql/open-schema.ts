@@ -1,6 +1,6 @@
 import { BadOptionError } from '../../../../../actors/support/errors.ts';
 import { enableActorTable } from '../actor-table/switch.ts';
-import { assertKeysFit } from '../encryption/needed-keys.ts';
+import { assertKeysFit, keySql } from '../encryption/needed-keys.ts';
 import { PostgresError } from '../errors.ts';
 import { DEFAULT_SHARDS, type PostgresSettings } from '../options.ts';
 import { Connection } from './connection.ts';
@@ -56,18 +56,21 @@ async function createSchema(connection: Connection, settings: PostgresSettings):
 
 /**
  * Migrates the schema. Processes of earlier releases no longer start then, but running ones continue.
- * @throws PostgresError if the role lacks the privilege.
+ * @throws PostgresError if the role lacks the privilege, or the keys are rejected. The schema is then unchanged.
  */
 export async function migrateSchema(
   connection: Pick<Connection, 'query'>,
-  { schema }: PostgresSettings,
+  settings: PostgresSettings,
 ): Promise<void> {
+  const { schema } = settings;
   const table = `${quoted(schema)}.settings`;
   // An update needs its privilege even if it matches no row.
   if ((await connection.query(`SELECT FROM ${table} WHERE version < ${SCHEMA_VERSION}`)).length === 0) return;
   try {
     // At a higher isolation level, the update would fail in all but one of the processes that start together.
-    await connection.query(`SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${migrationSql(schema)}`);
+    await connection.query(
+      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; ${migrationSql(schema)} ${keySql('admit_key', settings)}`,
+    );
   } catch (error) {
     if ((error as { code?: string }).code !== 'SYNOD_POSTGRES_PRIVILEGE') throw error;
     throw new PostgresError(
