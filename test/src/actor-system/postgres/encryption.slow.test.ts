@@ -3,6 +3,8 @@ import { inspect } from 'node:util';
 import { expect } from 'chai';
 import { createActorSystem, type EncryptionOptions, restoreBackup } from 'synod';
 import { encodeKey } from '../../../../actors/encoding/key-bytes.ts';
+import { reencryptSchema } from '../../../../src/actor-system/backends/postgres/encryption/reencrypt.ts';
+import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
 import { inboxWriter } from '../../../../src/actor-system/backends/postgres/sql/transactions.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { Workplace } from '../../cli/synod-process.ts';
@@ -287,6 +289,18 @@ describe('encryption on PostgreSQL', () => {
     const { status, stderr } = await command;
     expect(status).to.equal(0);
     expect(stderr).to.match(new RegExp(`waiting for open transactions .*backend pid .*${pid}`));
+  });
+
+  it("re-encrypts although a write takes longer than the role's statement_timeout", async () => {
+    const system = await deployment.open();
+    await add(system, 'a');
+    await system.close();
+    await sql(`CREATE FUNCTION synod.slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(1.2); RETURN NEW; END';
+      CREATE TRIGGER slow BEFORE UPDATE ON synod.records FOR EACH ROW
+      WHEN (NEW.key = '\\x${keyOf('a').toString('hex')}') EXECUTE FUNCTION synod.slow()`);
+    const settings = postgresSettings({ ...using(FIRST).postgres, options: '-c statement_timeout=1s' });
+    await reencryptSchema(settings, () => {});
+    expect(await hasSecret()).to.equal(false);
   });
 
   it('keeps a backup encrypted, and restores it only with its key, to a schema or a folder', async () => {

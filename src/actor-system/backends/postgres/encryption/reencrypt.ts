@@ -3,10 +3,10 @@ import { realClock } from '../../../../../actors/platform/real-time.ts';
 import { transitMs } from '../../../../../machines/actor-system/messages/client-messages.ts';
 import { prefixOf } from '../../../../support/keyring.ts';
 import type { PostgresSettings } from '../options.ts';
-import { byteaArray } from '../sql/bytea-array.ts';
 import { awaitSnapshots, awaitWriters, pagesOf } from '../sql/maintenance.ts';
 import { connectionFor, openSchema } from '../sql/open-schema.ts';
 import { quoted } from '../sql/schema.ts';
+import { Transaction } from '../stored/transaction.ts';
 import { SchemaCipher } from './schema-cipher.ts';
 
 /** The transactions of a running system end within this time. */
@@ -56,32 +56,42 @@ export async function reencryptSchema(
   // At REPEATABLE READ, an earlier transaction would still see its key as active.
   await awaitSnapshots(connection, waiting);
   for (const table of ['inbox', 'records']) await awaitWriters(connection, `${s}.${table}`, waiting);
+  // A page of large records may exceed the server's timeout at every attempt. Each write is a single message, so the
+  // server never waits for this process while it locks a shard.
+  const write = (text: string): Promise<unknown> =>
+    connection.query(
+      `SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = 0; ${text}`,
+      undefined,
+      transitMs(text.length),
+    );
+  await using reader = new Transaction(settings, 'ISOLATION LEVEL READ COMMITTED, READ ONLY', {});
   let count = 0;
   for (let shard = 0; shard < shards; shard++)
     for (const { table, position, value, start } of TABLES) {
       const select = `SELECT ${position} AS position, CASE WHEN ${hasOtherKey(value)} THEN ${value} END AS value,
           coalesce(length(${value}), 0) AS size
         FROM ${s}.${table} WHERE ${position} > $1 AND shard = $2`;
-      for await (const page of pagesOf<Row>(connection, select, start, shard)) {
+      for await (const page of pagesOf<Row>(reader, select, start, shard)) {
         report(shard / shards, `re-encrypting (${count} values so far)`);
         const rows = page.filter((row) => row.value !== null);
         if (rows.length === 0) continue;
         const positions = rows.map((row) => row.position);
-        const replacements = byteaArray(rows.map((row) => replacementOf(cipher, shard, row)));
-        const hashes = byteaArray(rows.map((row) => createHash('sha256').update(row.value!).digest()));
-        const keys = table === 'records' ? [byteaArray(positions), null] : [null, positions];
-        await connection.query(
-          `CALL ${s}.rewrite($1, $2, $3, $4, $5)`,
-          [shard, ...keys, hashes, replacements],
-          transitMs(replacements.length),
-        );
+        const replacements = arrayOf(rows.map((row) => replacementOf(cipher, shard, row)));
+        const hashes = arrayOf(rows.map((row) => createHash('sha256').update(row.value!).digest()));
+        const keys =
+          table === 'records' ? `${arrayOf(positions as Buffer[])}, NULL` : `NULL, '{${positions}}'`;
+        await write(`CALL ${s}.rewrite(${shard}, ${keys}, ${hashes}, ${replacements})`);
         count += rows.length;
       }
     }
   // The senders of parcels repeat them.
-  await connection.query(`DELETE FROM ${s}.parcels WHERE ${hasOtherKey('payload')}`);
-  await connection.query(`UPDATE ${s}.keys SET state = 'retired' WHERE state = 'retiring'`);
+  await write(`DELETE FROM ${s}.parcels WHERE ${hasOtherKey('payload')}`);
+  await write(`UPDATE ${s}.keys SET state = 'retired' WHERE state = 'retiring'`);
   return count;
+}
+
+function arrayOf(values: readonly Uint8Array[]): string {
+  return `ARRAY[${values.map((value) => `decode('${Buffer.from(value).toString('base64')}', 'base64')`)}]`;
 }
 
 function replacementOf(cipher: SchemaCipher, shard: number, { position, value }: Row): Uint8Array {

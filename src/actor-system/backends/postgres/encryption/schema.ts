@@ -101,14 +101,14 @@ BEGIN
 END $$;
 
 -- Replaces the records or inbox rows whose values still have these hashes. A commit of the shard would fail to delete a
--- row that is being replaced, so the two take turns.
+-- row that is being replaced, so the two take turns. The caller begins the transaction, to lift the statement timeout.
 CREATE OR REPLACE PROCEDURE ${s}.rewrite(
   shard_number integer, record_keys bytea[], inbox_ids bigint[], hashes bytea[], replacements bytea[]
 ) LANGUAGE plpgsql AS $$
 DECLARE
   item record;
 BEGIN
-  ${begin}
+  PERFORM ${s}.configure(true);
   PERFORM FROM ${s}.shards WHERE shard = shard_number FOR UPDATE;
   FOR item IN SELECT * FROM unnest(record_keys, inbox_ids, hashes, replacements) i (key, id, hash, value) LOOP
     IF item.id IS NULL THEN
@@ -117,7 +117,6 @@ BEGIN
       UPDATE ${s}.inbox SET operation = item.value WHERE shard = shard_number AND id = item.id AND sha256(operation) = item.hash;
     END IF;
   END LOOP;
-  COMMIT;
 END $$;
 `;
 }
