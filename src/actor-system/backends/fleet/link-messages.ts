@@ -40,6 +40,8 @@ export type MemberState = {
   }[];
   /** Whether the member is about to claim shards. */
   readonly isClaiming: boolean;
+  /** Set if a shard of this member has just failed. */
+  readonly failure?: (Problem & { readonly shard: number }) | undefined;
   /** As in the member's last view. */
   readonly keyName?: string | undefined;
   /** Set from when the member has lost its lease until it has a new one. */

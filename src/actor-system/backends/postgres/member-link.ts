@@ -109,7 +109,8 @@ export class MemberLink implements GatewayUser {
     if (state.problem !== undefined || !state.isClaiming) this.#settleJoined(state.problem && this.problem);
     const problems = new Map(state.members.map(({ id, problem }) => [id, problem]));
     for (const [shard, { run, owner }] of state.shards.entries()) {
-      const problem = state.problem ?? problems.get(owner!);
+      const problem =
+        state.problem ?? (state.failure?.shard === shard ? state.failure : problems.get(owner!));
       const last = this.#problems.get(shard);
       if (problem !== undefined) this.#problems.set(shard, { problem, untilMs: Number.POSITIVE_INFINITY });
       else if (last !== undefined) last.untilMs = Math.min(last.untilMs, this.#outer.clock.now());

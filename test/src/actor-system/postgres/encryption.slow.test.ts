@@ -226,6 +226,8 @@ describe('encryption on PostgreSQL', () => {
       void entriesOf(system, id).catch(() => {});
       await until(() => deployment.warningCodes.includes('SYNOD_SHARD_FAILED'));
       expect(deployment.warnings[0]!.message).to.contain(`the record ["actor","ledger","${id}"] of shard 0`);
+      const { message } = await rejectionOf(system.get('ledger', id).getSnapshot({ timeoutMs: 3000 }));
+      expect(message).to.contain(`the record ["actor","ledger","${id}"]`);
       expect(await entriesOf(system, other)).to.deep.equal([SECRET]);
       expect(await codeOf(system.backUp(newPath(), PATIENT))).to.equal('SYNOD_DECRYPTION_FAILED');
       await system.close();

@@ -101,7 +101,7 @@ export class Member implements LeaseHolder {
         this.#lease.refresh();
       },
       damaged: (shard, error) => {
-        this.#emit(warn(new ShardFailedError(shard, error)));
+        this.#noteFailure(shard, error);
         this.stop(shard);
       },
       wake,
@@ -180,7 +180,7 @@ export class Member implements LeaseHolder {
       send: (destination, frame) => this.#route(started, destination, frame),
       warn: (warning) => this.#warnOnce(shard, warning),
       failed: (error) => {
-        this.#emit(warn(new ShardFailedError(shard, error)));
+        this.#noteFailure(shard, error);
         services.clock.soon(() => runs.get(shard) === started && this.stop(shard));
       },
       wake: this.#wake,
@@ -336,7 +336,13 @@ export class Member implements LeaseHolder {
     this.#report();
   }
 
-  #report(): void {
+  #noteFailure(shard: number, cause: unknown): void {
+    const error = new ShardFailedError(shard, cause);
+    this.#emit(warn(error));
+    this.#report({ shard, code: error.code, message: error.message });
+  }
+
+  #report(failure?: MemberState['failure']): void {
     const view = this.#view;
     const receivers = receiversOf(view);
     this.#notify<MemberState>({
@@ -351,6 +357,7 @@ export class Member implements LeaseHolder {
       shards: view.shards.map(({ run, sequence }, shard) => ({ run, sequence, owner: this.#ownerOf(shard) })),
       isClaiming: this.#lease.isClaiming,
       keyName: view.keyName,
+      failure,
       lapse: this.#lease.hasLapsed ? new LeaseLostError(this.#options.leaseMs).message : undefined,
       problem: this.#problem && { code: this.#problem.code, message: this.#problem.message },
     });
