@@ -1,0 +1,26 @@
+import { type RaceFoundError, type RaceOptions, type RaceTestResult, testRaces } from 'synod/testing';
+import * as races from '../../../../../fixtures/races/index.ts';
+import type { Race } from '../../../../../fixtures/races/race.ts';
+
+type AnyRace = Race<object, unknown>;
+
+export const CLASSIC_RACES = Object.entries(races) as unknown as [string, AnyRace][];
+
+export function search(
+  race: Race<never, never> | AnyRace,
+  kind: 'racy' | 'fixed',
+  options: Partial<RaceOptions<object>> = {},
+): Promise<RaceTestResult> {
+  const { invariant, scenario, check, [kind]: machines } = race as AnyRace;
+  return testRaces({ machines, ...(invariant && { invariant }), ...options }, async (system) =>
+    check(await scenario(system, 'a')),
+  );
+}
+
+/** Resolves with the error of a search that must find a race. */
+export async function raceIn(searched: Promise<RaceTestResult>): Promise<RaceFoundError> {
+  const outcome = await searched.catch((error: RaceFoundError) => error);
+  if (!('code' in outcome)) throw new Error(`no race was found in ${outcome.orders} orders`);
+  if (outcome.code !== 'SYNOD_RACE_FOUND') throw outcome;
+  return outcome;
+}
