@@ -100,9 +100,10 @@ export type {
   RegisterMetricsOptions,
 } from './actor-system/monitoring/types.ts';
 export { type MachineActors, type OpenActorsOptions, openActors } from './actor-system/open-actors.ts';
+export type { DeleteOptions } from './actor-system/operating/remove.ts';
 export { IndexNotReadyError } from './actor-system/operating/searches.ts';
 export type * from './actor-system/operating/types.ts';
-export type { ActorReference, DeleteOptions } from './actor-system/references/actor-reference.ts';
+export type { ActorReference } from './actor-system/references/actor-reference.ts';
 export type { EventsOptions, StreamedEvent, StreamedFrom } from './actor-system/references/event-types.ts';
 export { fromReference } from './actor-system/references/from-reference.ts';
 export type { ActorSystem } from './actor-system/system/actor-system.ts';

@@ -116,7 +116,10 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     nonce,
     startMs: backend.startMs ?? timeMs(),
   });
-  const rows = new ActorRows(backend.actorTable, transaction);
+  const rows: ActorRows = new ActorRows(backend.actorTable, transaction, {
+    inMemory: (key) => directory.inMemory(key),
+    hasAttributesFunction: (machine) => machines.attributesOf(machine)?.signature !== undefined,
+  });
   if (backend.actorTable !== undefined) backend.actorTable.onChange = () => clock.requestTurn();
   const index = new ActorIndex(journal, transaction, timeMs, rows);
   const repair = new IndexRepair({

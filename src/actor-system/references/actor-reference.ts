@@ -48,6 +48,7 @@ import type {
 } from '../client/types.ts';
 import type { ActorReader } from '../operating/actor-reader.ts';
 import { pauseOrResume } from '../operating/pause.ts';
+import { type DeleteOptions, removeActor } from '../operating/remove.ts';
 import { retryActor } from '../operating/retry.ts';
 import type { ActorDescription, HistoryEntry, RetryActorOptions } from '../operating/types.ts';
 import { streamEvents } from './event-stream.ts';
@@ -62,7 +63,6 @@ const LISTEN_OPTIONS = optionsOf<ListenOptions>({ resync: callback });
 const REQUEST_RULES = { ...WAIT_RULES, idempotencyKey: IDEMPOTENCY_KEY_RULE };
 const REQUEST_OPTIONS = optionsOf<ActorRequestOptions>(REQUEST_RULES);
 const SEND_OPTIONS = optionsOf<SendOptions>({ ...REQUEST_RULES, transaction: TRANSACTION_RULE });
-const DELETE_OPTIONS = optionsOf<DeleteOptions>({ ...WAIT_RULES, transaction: TRANSACTION_RULE });
 const NO_KEY: Rule = {
   expected: 'no key, because `ask` keeps no snapshot for a repeated call (use `send` or `request`)',
   accepts: () => false,
@@ -90,9 +90,6 @@ export type ReadStale = (
   actor: ActorKey,
   options: Pick<SnapshotOptions, 'timeoutMs' | 'node'>,
 ) => Promise<Reply>;
-
-/** Options for `delete` and `erase`. */
-export interface DeleteOptions extends WaitOptions, Pick<SendOptions, 'transaction'> {}
 
 /** The reason why a subscription receives no more snapshots. */
 type End =
@@ -400,10 +397,11 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * become dead letters. Dead letters and the replies of idempotency keys outlive the actor: see {@link erase}.
    *
    * @throws NoSuchActorError if the actor does not exist, unless `transaction` is set.
+   * @throws SynodError with the code `SYNOD_UNSUPPORTED` if `transaction` is set while a process runs an earlier release.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be deleted.
    */
   delete(options?: DeleteOptions): Promise<void> {
-    return this.#remove('stop', options);
+    return removeActor(this.#client, { kind: 'stop', machine: this.machine, id: this.id }, options);
   }
 
   /**
@@ -418,7 +416,7 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * await system.get('customer', 'c-1').erase();
    */
   erase(options?: DeleteOptions): Promise<void> {
-    return this.#remove('erase', options);
+    return removeActor(this.#client, { kind: 'erase', machine: this.machine, id: this.id }, options);
   }
 
   /** An alias of {@link delete}. Unlike `stop` in XState, it deletes the actor's data. */
@@ -491,14 +489,6 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
 
   get #name(): string {
     return describeActor(this.#key);
-  }
-
-  async #remove(kind: 'stop' | 'erase', options: DeleteOptions | undefined): Promise<void> {
-    const operation: Operation = { kind, machine: this.machine, id: this.id };
-    const limits = limitsOf(options, DELETE_OPTIONS);
-    if (options?.transaction !== undefined)
-      await this.#client.writeIn(options.transaction, operation, limits.signal);
-    else this.#client.accepted(operation, await this.#client.submit(operation, limits));
   }
 
   #operationOf(kind: 'send' | 'ask', event: unknown): EventOperation {

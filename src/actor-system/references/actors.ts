@@ -8,6 +8,7 @@ import {
   optionsOf,
   required,
 } from '../../../actors/support/options.ts';
+import { describeValue } from '../../../actors/support/wording.ts';
 import { ACTOR_ID } from '../../../machines/actor-system/api/addressing.ts';
 import type { Count, Counted } from '../../../machines/actor-system/messages/client-messages.ts';
 import type { Inquire, Inquired, Measured } from '../../../machines/actor-system/messages/inquiries.ts';
@@ -24,6 +25,7 @@ import type { MachineName, MachineOf, StartOptions } from '../client/types.ts';
 import { ActorReader } from '../operating/actor-reader.ts';
 import { LiveShard } from '../operating/live-shard.ts';
 import { pauseOrResumeAll } from '../operating/pause.ts';
+import { type DeleteOptions, removeActor } from '../operating/remove.ts';
 import { retryActors } from '../operating/retry.ts';
 import type {
   ActorFilter,
@@ -89,7 +91,7 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
     return this.#options.calls.run('the request to start an actor', async () => {
       checkOptions(START_OPTIONS, options);
       const { id, input, timeoutMs = CALL_MS, signal, transaction } = options;
-      const reference = this.get(machine, id);
+      const reference = this.#referenceTo(machine, id);
       const packed = this.client.pack([machine, id], 'input', input);
       const operation: Operation = { kind: 'start', machine, id, data: packed };
       if (transaction !== undefined) await this.client.writeIn(transaction, operation, signal);
@@ -100,13 +102,26 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
 
   /** Returns a reference to an actor without checking that the actor exists. */
   get<Name extends MachineName<Module>>(machine: Name, id: string): Reference<Module, Name> {
+    return this.#referenceTo(
+      machine,
+      id,
+      '. To erase an actor of a removed machine, call system.erase(machine, id)',
+    );
+  }
+
+  #referenceTo<Name extends MachineName<Module>>(
+    machine: Name,
+    id: string,
+    remedy = '',
+  ): Reference<Module, Name> {
     const { machines, readStale } = this.#options;
     if (typeof machine !== 'string' || !Object.hasOwn(machines, machine)) {
       const names = Object.keys(machines).join("', '");
       const hint = Object.hasOwn(machines, 'default')
         ? ' (a default export has no other name; use a named export)'
         : '';
-      throw new BadOptionError('machine', machine, `the name of an exported machine: '${names}'${hint}`);
+      const problem = `expected the name of an exported machine: '${names}'${hint}; received ${describeValue(machine)}`;
+      throw new BadOptionError('machine', machine, '', `machine: ${problem}${remedy}`);
     }
     checkOption(ACTOR_ID, id, 'id');
     return new ActorReference(
@@ -116,6 +131,13 @@ export class Actors<Module = Record<string, AnyStateMachine>> {
       this.reader,
       readStale,
     );
+  }
+
+  /** Erases an actor, even if its machine is not exported. */
+  async erase(machine: string, id: string, options?: DeleteOptions): Promise<void> {
+    checkOption(ACTOR_ID, machine, 'machine');
+    checkOption(ACTOR_ID, id, 'id');
+    await removeActor(this.client, { kind: 'erase', machine, id }, options);
   }
 
   /** Retries the failed actors that match a filter. */

@@ -8,6 +8,7 @@ import type {
   MetricsRegistry,
   RegisterMetricsOptions,
 } from '../monitoring/types.ts';
+import type { DeleteOptions } from '../operating/remove.ts';
 import type {
   ActorCounts,
   ActorFilter,
@@ -127,6 +128,17 @@ export abstract class BaseActorSystem<Module, Status>
    */
   get<Name extends MachineName<Module>>(machine: Name, id: string): Reference<Module, Name> {
     return this.#actors.get(machine, id);
+  }
+
+  /**
+   * Erases an actor like `actor.erase()`, even if its machine is no longer exported. The actor need not exist, so a
+   * mistyped name is not an error.
+   *
+   * @example
+   * for await (const { machine, id } of system.list({ machine: 'retired' })) await system.erase(machine, id);
+   */
+  erase(machine: string, id: string, options?: DeleteOptions): Promise<void> {
+    return this.#actors.erase(machine, id, options);
   }
 
   list(filter?: FilterOf<Module>, options?: WaitOptions): AsyncGenerator<ActorSummary<MachineName<Module>>> {

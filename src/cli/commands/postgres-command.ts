@@ -113,8 +113,14 @@ const reencrypt: Maintenance = async (settings, report) => {
 const disable: Maintenance = async (settings, report) => {
   await using connection = connectionFor(settings);
   if ((await findSchema(connection, settings)) === undefined) throw noSchemaError(settings);
-  await disableActorTable(connection, settings.schema, (count) =>
+  const processes = await disableActorTable(connection, settings.schema, (count) =>
     report(0, `deleting rows (${count} so far)`),
   );
-  return [`The table ${settings.schema}.actors is empty, until a process starts with actorTable: true.`];
+  return [
+    `The table ${settings.schema}.actors is empty, until a process starts with actorTable: true.`,
+    ...processes.map(
+      ({ host, pid }) =>
+        `Warning: the process ${pid} on ${host} has actorTable: true. It no longer maintains the table, and its next start turns the table on again. Remove the option.`,
+    ),
+  ];
 };

@@ -2,7 +2,8 @@ import { keyOf } from '../../messages/addresses.ts';
 import type { Handler } from '../handler.ts';
 
 export const start: Handler<'start'> = {
-  needs: { actor: true, inbox: 'ifMissing' },
+  // The inbox may hold a deletion, which would otherwise remove the actor after the start has resolved.
+  needs: { actor: true, inbox: 'always' },
   isPostponable: true,
 
   intercept: (operation, _, { fitsKey }) => (fitsKey(keyOf(operation)) ? undefined : 'tooLong'),

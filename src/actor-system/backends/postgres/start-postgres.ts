@@ -64,6 +64,7 @@ async function openMember<Module>(
   const connection = {
     schema,
     encryption,
+    actorTable: runsActors && settings.actorTable,
     client: withVisibleKey(bridge ? { ...client, password: undefined } : client),
   };
   const machines = runsActors ? [...(system.schemas?.keys() ?? [])] : [];

@@ -1,7 +1,7 @@
 import type { LoadProgram, ProgramReference } from '../../../../actors/core/program.ts';
 import { EncryptedDatabase } from './encryption/encrypted-database.ts';
 import { SchemaCipher } from './encryption/schema-cipher.ts';
-import { type MemberProgramOptions, memberProgram } from './member/member-program.ts';
+import { type MemberProgramOptions, memberProgram, warnThrough } from './member/member-program.ts';
 import type { PostgresSettings } from './options.ts';
 import { convertThrough, type SchemaBridge } from './schema-bridge.ts';
 import { passwordFrom } from './sql/password-bridge.ts';
@@ -9,7 +9,7 @@ import { SqlDatabase } from './sql/sql-database.ts';
 
 export interface ThreadProgramOptions
   extends MemberProgramOptions,
-    Pick<PostgresSettings, 'schema' | 'encryption' | 'client'> {
+    Pick<PostgresSettings, 'schema' | 'encryption' | 'actorTable' | 'client'> {
   /** Set if the password is a function, which stays on the thread of the application. */
   readonly passwordChannel: string | undefined;
   readonly schemaBridge: SchemaBridge | undefined;
@@ -23,7 +23,7 @@ export function threadProgram(options: ThreadProgramOptions): ProgramReference {
 export const program: LoadProgram = (context, given) => {
   const { client, passwordChannel, schemaBridge, ...options } = given as ThreadProgramOptions;
   const password = passwordChannel === undefined ? client.password : passwordFrom(passwordChannel);
-  const sql = new SqlDatabase({ ...options, client: { ...client, password } });
+  const sql = new SqlDatabase({ ...options, client: { ...client, password } }, warnThrough(context));
   const database = options.encryption
     ? new EncryptedDatabase(sql, new SchemaCipher(options.encryption))
     : sql;

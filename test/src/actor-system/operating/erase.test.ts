@@ -91,14 +91,21 @@ describeEachSystem('erase', (open) => {
   }))
     it(`erases a stranded actor whose ${cause}`, async () => {
       await using system = await open({ machines, onWarning() {} });
-      const actor = await startUsed(system, 'a');
+      await startUsed(system, 'a');
       await system.deploy({ machines: next });
       expect(await idsOf(system.list({ isStranded: true }))).to.deep.equal(['a']);
-      await actor.erase();
+      await system.erase('job', 'a');
       expect(await idsOf(system.list({ isStranded: true }))).to.deep.equal([]);
       await system.deploy({ machines });
       await expectErased(system, 'a');
     });
+
+  it('is the remedy for a reference to a removed machine, and checks its arguments', async () => {
+    await using system = await open({ machines });
+    expect(() => system.get('removed', 'a')).to.throw('system.erase(machine, id)');
+    expect(await errorOf(system.erase('', 'a'))).to.include({ code: 'SYNOD_BAD_OPTION' });
+    expect(await errorOf(system.erase('removed', ''))).to.include({ code: 'SYNOD_BAD_OPTION' });
+  });
 
   it('erases the dead letters of an actor that has never existed, and can be repeated', async () => {
     await using system = await open({ machines });

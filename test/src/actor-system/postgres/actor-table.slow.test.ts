@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
+import { join } from 'node:path';
 import { expect } from 'chai';
-import { createActorSystem, type PostgresActorSystem, type PostgresOptions } from 'synod';
+import { createActorSystem, type PostgresActorSystem, type PostgresOptions, restoreBackup } from 'synod';
 import { moduleBeside } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
 import { Workplace } from '../../cli/synod-process.ts';
@@ -16,7 +17,9 @@ const machines = moduleBeside('./table-machines', import.meta.url);
 describe('the table of actors', () => {
   const server = usePostgres();
   let schema = '';
+  let warnings: string[] = [];
   beforeEach(() => {
+    warnings = [];
     schema = server().newSchema();
   });
 
@@ -25,7 +28,7 @@ describe('the table of actors', () => {
       machines: module,
       postgres: { connectionString: server().url, schema, shards: 3, ...STEADY_LEASE, ...postgres },
       onActorFailed() {},
-      onWarning() {},
+      onWarning: ({ message }) => void warnings.push(message),
     });
   const sql = async (text: string) => (await server().query(text.replaceAll('synod.', `${schema}.`))).rows;
   const rows = (columns = 'id, status, value, attributes') =>
@@ -71,14 +74,14 @@ describe('the table of actors', () => {
     await sql(`CREATE INDEX ON synod.actors ((attributes ->> 'customer'));
       CREATE INDEX ON synod.actors (((attributes ->> 'total')::numeric))`);
     await Promise.all([
-      start(system, 'a\0', { 'n\0': 'x\0\ud800', text: '\\u0000 😀', large: Number.POSITIVE_INFINITY }),
+      start(system, 'a', { 'n\0': 'x\0\ud800', text: '\\u0000 😀', large: Number.POSITIVE_INFINITY }),
       start(system, 'b', { customer: randomBytes(9000).toString('hex') }),
       start(system, 'c', { total: 'many' }),
       start(system, 'd', { total: 1 }),
     ]);
     expect(await rows('id, value, attributes::text')).to.deep.equal([
       {
-        id: 'a\ufffd',
+        id: 'a',
         value: 'open',
         attributes: '{"n\ufffd": "x\ufffd\ufffd", "text": "\\\\u0000 😀", "large": null}',
       },
@@ -88,6 +91,30 @@ describe('the table of actors', () => {
     ]);
     await system.get('account', 'c').ask({ type: 'set', data: { total: 2 } }, PATIENT);
     expect((await rows())[2]!.attributes).to.deep.equal({ total: 2 });
+  });
+
+  it('warns of a row that an index rejects, and writes it whole at its next change', async () => {
+    await using system = await open();
+    await untilComplete();
+    await sql('CREATE INDEX by_id ON synod.actors ((id::bigint))');
+    const account = await start(system, 'abc', { customer: 'c-1' });
+    await until(() =>
+      warnings.some((text) => /account 'abc'.*invalid input syntax for type bigint/.test(text)),
+    );
+    expect(await rows()).to.deep.equal([]);
+    await sql('DROP INDEX synod.by_id');
+    await account.ask({ type: 'pay' }, PATIENT);
+    expect(await rows()).to.deep.equal([
+      { id: 'abc', status: 'active', value: 'paid', attributes: { customer: 'c-1' } },
+    ]);
+  });
+
+  it('never changes the row of another actor for an id that it cannot store', async () => {
+    await using system = await open();
+    await start(system, 'c\ufffd', { own: true });
+    await (await start(system, 'c\0')).erase(PATIENT);
+    expect(await rows('id, attributes')).to.deep.equal([{ id: 'c\ufffd', attributes: { own: true } }]);
+    await until(() => warnings.some((text) => text.includes("account 'c\0'")));
   });
 
   it('fails no commit in a database whose encoding lacks a character', async () => {
@@ -149,6 +176,46 @@ describe('the table of actors', () => {
     expect(await rows()).to.deep.equal(expected);
     expect(await sql(`SELECT FROM pg_indexes WHERE indexname = 'by_status'`)).to.have.length(1);
   });
+
+  it('is turned off with a warning while a process has the option', async () => {
+    using workplace = new Workplace();
+    await using _system = await open();
+    await until(async () => (await sql('SELECT FROM synod.processes')).length > 0);
+    const { stdout } = await workplace.run([
+      'postgres',
+      'disable-actor-table',
+      '--postgres',
+      server().url,
+      '--schema',
+      schema,
+    ]);
+    expect(stdout).to.contain(`Warning: the process ${process.pid} on ${hostname()} has actorTable: true`);
+  });
+
+  for (const isOn of [false, true])
+    it(`gets the restored actors if ${isOn ? 'the empty schema' : 'the restore'} has the option`, async () => {
+      using workplace = new Workplace();
+      const file = join(workplace.path, 'backup');
+      {
+        await using system = await open({});
+        await start(system, 'a');
+        await system.backUp(file);
+      }
+      schema = server().newSchema();
+      if (isOn) {
+        await using _system = await open();
+        await untilComplete();
+      }
+      // A start stores records of its own.
+      if (isOn) await sql('DELETE FROM synod.records');
+      await restoreBackup({
+        file,
+        postgres: { connectionString: server().url, schema, shards: 3, actorTable: !isOn },
+      });
+      await using _system = await open({});
+      await untilComplete();
+      expect(await rows('id')).to.deep.equal([{ id: 'a' }]);
+    });
 
   it('follows a new attributes function, and has a row for an actor whose machine is missing', async () => {
     {

@@ -201,6 +201,20 @@ describe("operations in the application's transactions", () => {
       expect(await entriesOf(method)).to.deep.equal([3]);
     });
 
+  for (const method of ['delete', 'erase'] as const)
+    it(`${method} an actor before a later start of its id`, async () => {
+      const id = `${method} and start`;
+      const ledger = await system.start('ledger', { id, ...PATIENT });
+      await using transaction = await server().connect();
+      // A periodic read of the inbox may come first by chance.
+      for (const value of numbers(5)) {
+        await ledger[method]({ transaction });
+        await system.start('ledger', { id, ...PATIENT });
+        await ledger.ask({ type: 'add', value }, PATIENT);
+        expect(await entriesOf(id)).to.deep.equal([value]);
+      }
+    });
+
   it('make the last actor of a transaction visible, even if it exceeds one read of the inbox', async () => {
     await server().query(
       `SELECT ${schema}.start('ledger', 'bulk ' || n) FROM generate_series(1, ${300 * SHARDS}) n`,

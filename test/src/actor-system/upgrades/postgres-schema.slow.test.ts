@@ -4,6 +4,7 @@ import { connectActorSystem, createActorSystem } from 'synod';
 import { migrationSql, schemaSql } from '../../../../src/actor-system/backends/postgres/sql/schema.ts';
 import { moduleBeside, ROOT } from '../../../files.ts';
 import { usePostgres } from '../../../postgres-server.ts';
+import { Workplace } from '../../cli/synod-process.ts';
 import { PATIENT, rejectionOf, STEADY_LEASE, until } from '../harness.ts';
 
 type Machines = typeof import('./released-data-machines.ts');
@@ -76,19 +77,40 @@ describe('the migration of a PostgreSQL schema to version 4', () => {
     );
     await using transaction = await server().connect();
     const { message } = await rejectionOf(client.get('recorder', 'a').erase({ transaction }));
-    expect(message).to.contain('a deletion in a transaction needs version 4');
+    expect(message).to.contain('has not been migrated to version 4');
   });
 
-  it('hides deletions from a process of version 3, and fills the table of actors only after it has left', async () => {
-    await server().query(`DELETE FROM synod.inbox; ${migrationSql('synod')}`);
-    await renewEarlier('earlier', "'0123456789ab.9'");
-    {
+  it('is needed to turn the table of actors off', async () => {
+    using workplace = new Workplace();
+    const { stderr } = await workplace.run(['postgres', 'disable-actor-table', '--postgres', server().url]);
+    expect(stderr).to.contain('has no table of actors to turn off');
+  });
+
+  for (const method of ['delete', 'erase'] as const)
+    it(`rejects ${method} in a transaction while a process of version 3 runs actors, and keeps the shard from one that returns`, async () => {
+      await server().query(`DELETE FROM synod.inbox; ${migrationSql('synod')}`);
+      await renewEarlier('earlier client', 'NULL');
+      await renewEarlier('earlier', "'0123456789ab.9'");
       await using client = await connectActorSystem<Machines>(optionsOf());
       await using transaction = await server().connect();
-      await client.get('recorder', 'a').delete({ transaction });
-    }
-    const read = `CALL synod.exchange('earlier', '{}', '{}', '{0, 1}', NULL, NULL, 'knows keys')`;
-    expect((await rowsOf(read))[0]!.inbox_rows).to.equal('[]');
+      const remove = () => client.get('recorder', 'a')[method]({ transaction });
+      const read = `CALL synod.exchange('earlier', '{}', '{}', '{0, 1}', NULL, NULL, 'knows keys')`;
+      expect((await rejectionOf(remove())).code).to.equal('SYNOD_UNSUPPORTED');
+      expect(await rowsOf('SELECT FROM synod.inbox')).to.deep.equal([]);
+      expect((await rowsOf(read))[0]!.inbox_rows).to.equal('[]');
+      await server().query(`DELETE FROM synod.members WHERE id = 'earlier'`);
+      await remove();
+      await server().query(`UPDATE synod.shards SET owner = 'earlier', token = shard`);
+      await renewEarlier('earlier', "'0123456789ab.9'");
+      expect(await rowsOf('SELECT shard FROM synod.shards WHERE owner IS NULL')).to.deep.equal(
+        await rowsOf('SELECT shard FROM synod.inbox'),
+      );
+      expect((await rowsOf(read))[0]!.inbox_rows).to.equal(null);
+    });
+
+  it('fills the table of actors only after the last process of version 3 has left', async () => {
+    await server().query(migrationSql('synod'));
+    await renewEarlier('earlier', "'0123456789ab.9'");
     await using system = await createActorSystem<Machines>(optionsOf({ actorTable: true, leaseMs: 6000 }));
     await (await system.start('recorder', { id: 'new', ...PATIENT })).getSnapshot(PATIENT);
     expect(await rowsOf('SELECT FROM synod.actors')).to.deep.equal([]);

@@ -8,6 +8,9 @@
 const VALUE_ERRORS =
   'data_exception OR program_limit_exceeded OR integrity_constraint_violation OR cardinality_violation OR feature_not_supported OR plpgsql_error';
 
+/** The SQLSTATE of the notice about a rejected row. Its detail is the row in base64. */
+export const ROW_REJECTED = 'P0S90';
+
 export function actorTables(s: string): string {
   return `-- For applications: a row for each actor, while the option actorTable is on.
 CREATE TABLE ${s}.actors (
@@ -31,7 +34,7 @@ ALTER TABLE ${s}.actor_table REPLICA IDENTITY FULL;
 export function actorRoutines(s: string): string {
   return `-- Each row is JSON in UTF-8, because a parameter of the type text could fail to convert. A row without a status deletes
 -- its actor, and one without attributes keeps them. A row that is rejected loses its attributes, which follow a line
--- feed, and then its value, which follows a tab.
+-- feed, and then its value, which follows a tab. Unlike a warning, an INFO keeps the row out of the server's log.
 CREATE OR REPLACE FUNCTION ${s}.put_actors(changes bytea[], attempt integer) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   WITH given AS MATERIALIZED (
@@ -53,6 +56,7 @@ EXCEPTION WHEN ${VALUE_ERRORS} THEN
     PERFORM ${s}.put_actors(changes[:cardinality(changes) / 2], 0);
     PERFORM ${s}.put_actors(changes[cardinality(changes) / 2 + 1:], 0);
   ELSIF attempt = 0 THEN
+    RAISE INFO USING ERRCODE = '${ROW_REJECTED}', MESSAGE = SQLERRM, DETAIL = encode(changes[1], 'base64');
     PERFORM ${s}.put_actors(ARRAY[substring(changes[1] FOR position(decode('0a', 'hex') IN changes[1])) || ',null]'::bytea], 1);
   ELSIF attempt = 1 THEN
     PERFORM ${s}.put_actors(ARRAY[substring(changes[1] FOR position(decode('09', 'hex') IN changes[1])) || ',null,null]'::bytea], 2);

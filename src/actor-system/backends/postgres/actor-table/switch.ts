@@ -1,6 +1,9 @@
+import { PostgresError } from '../errors.ts';
 import type { Connection } from '../sql/connection.ts';
 import { awaitWriters } from '../sql/maintenance.ts';
 import { quoted } from '../sql/schema.ts';
+
+type Queries = Pick<Connection, 'query'>;
 
 const ROWS_PER_DELETION = 10_000;
 
@@ -8,7 +11,7 @@ const ROWS_PER_DELETION = 10_000;
 const BEGIN = 'SET TRANSACTION ISOLATION LEVEL READ COMMITTED;';
 
 /** Makes all processes maintain the table `actors`, unless they do already. */
-export async function enableActorTable(connection: Connection, schema: string): Promise<void> {
+export async function enableActorTable(connection: Queries, schema: string): Promise<void> {
   const s = quoted(schema);
   // Turning it off may have been interrupted.
   await clear(connection, s);
@@ -18,25 +21,34 @@ export async function enableActorTable(connection: Connection, schema: string): 
 }
 
 /**
- * Makes all processes stop maintaining the table `actors`, and empties it.
+ * Makes all processes stop maintaining the table `actors`, and empties it. Returns the running processes that would turn
+ * it on again at a restart.
  * @param deleted Called with the number of rows that were deleted so far. It may throw to stop the work.
  */
 export async function disableActorTable(
   connection: Connection,
   schema: string,
   deleted?: (count: number) => void,
-): Promise<void> {
+): Promise<{ readonly host: string; readonly pid: number }[]> {
   const s = quoted(schema);
+  if ((await connection.query(`SELECT FROM ${s}.settings WHERE version < 4`)).length > 0)
+    throw new PostgresError(
+      'SYNOD_POSTGRES_SCHEMA',
+      `the schema ${schema} has no table of actors to turn off, because it has not been migrated to version 4. Check the names of the database and the schema`,
+    );
   await connection.query(
     `${BEGIN} UPDATE ${s}.actor_table SET epoch = NULL, filled_shards = '{}', is_complete = false`,
   );
   // A commit locks its shards before it reads the epoch.
   await awaitWriters(connection, `${s}.shards`, () => deleted?.(0));
   await clear(connection, s, deleted);
+  return connection.query(
+    `SELECT host, pid FROM ${s}.member_details WHERE wants_actor_table AND id IN (SELECT id FROM ${s}.processes)`,
+  );
 }
 
 /** `TRUNCATE` would wait for the application's queries, and need a further privilege. */
-async function clear(connection: Connection, s: string, deleted?: (count: number) => void): Promise<void> {
+async function clear(connection: Queries, s: string, deleted?: (count: number) => void): Promise<void> {
   const rows = `FROM ${s}.actors WHERE (SELECT epoch IS NULL FROM ${s}.actor_table)`;
   for (
     let count = 0;

@@ -1,4 +1,4 @@
-import type { Effect } from '../../../../../actors/core/effects.ts';
+import { type Effect, warn } from '../../../../../actors/core/effects.ts';
 import type { Program, ProgramContext } from '../../../../../actors/core/program.ts';
 import type { NodeWorker } from '../../../../../actors/core/worker.ts';
 import { sharedTimeMemory } from '../../../../../actors/hosts/hosted/shared-time.ts';
@@ -25,6 +25,13 @@ export interface MemberProgramOptions extends Pick<MemberOptions, 'id' | 'shards
   readonly actors: MemberActors | undefined;
 }
 
+type Warn = { readonly type: 'warn'; readonly warning: Error };
+
+/** Returns a function that makes the member's node emit a warning. */
+export function warnThrough({ inject }: ProgramContext): (warning: Error) => void {
+  return (warning) => inject!(MEMBER, { type: 'warn', warning } as Warn);
+}
+
 /** Creates the program of a member. Its executors load first, so that code which cannot start never joins. */
 export async function memberProgram(
   context: ProgramContext,
@@ -49,18 +56,19 @@ export async function memberProgram(
     wake,
   });
   const machine = setup({
-    types: {} as { events: ToShardFrame | { readonly type: 'wake' } },
+    types: {} as { events: ToShardFrame | Warn | { readonly type: 'wake' } },
     actions: {
       submit({ event }): Effect[] {
         member.submit(event as ToShardFrame);
         return [];
       },
+      warn: ({ event }): Effect[] => [warn((event as Warn).warning)],
       takeTurn: (): Effect[] => member.takeTurn(),
     },
   }).createMachine({
     id: MEMBER,
     entry: 'takeTurn',
-    on: { toShard: { actions: 'submit' }, wake: { actions: 'takeTurn' } },
+    on: { toShard: { actions: 'submit' }, wake: { actions: 'takeTurn' }, warn: { actions: 'warn' } },
   });
   return {
     roles: { [MEMBER]: machine },

@@ -27,6 +27,9 @@ const SESSION_SETTINGS = [
 ];
 const SET_IF_KNOWN = 'SELECT set_config(name, $2, false) FROM pg_settings WHERE name = $1';
 
+/** A message of the server that is not an error. */
+export type Notice = Partial<Record<'code' | 'message' | 'detail', string | undefined>>;
+
 export interface ConnectionOptions {
   /** How long a statement may transfer nothing. A connection that is cut silently reports no error. */
   readonly timeoutMs: number;
@@ -39,6 +42,7 @@ export interface ConnectionOptions {
   readonly opened?: (client: Client, isDirect: boolean) => Promise<void>;
   /** Called when the connection has ended, even between statements. */
   readonly ended?: () => void;
+  readonly noticed?: (notice: Notice) => void;
 }
 
 function loadDriver(): typeof import('pg') {
@@ -181,8 +185,9 @@ export class Connection implements AsyncDisposable {
     if (this.#config.password) Object.assign(client, { password: client.password || this.#config.password });
     // Without a listener, the error of an idle connection would end the thread.
     client.on('error', () => this.#drop(client));
-    client.on('notice', ({ routine, message }) => {
-      if (routine === 'SyncRepWaitForLSN') this.#unreplicated = new Error(message);
+    client.on('notice', (notice) => {
+      if (notice.routine === 'SyncRepWaitForLSN') this.#unreplicated = new Error(notice.message);
+      this.#options.noticed?.(notice);
     });
     return client;
   }

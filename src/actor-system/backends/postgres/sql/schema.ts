@@ -156,7 +156,8 @@ CREATE TABLE ${s}.inbox (
 
 function memberDetails(s: string): string {
   return `-- Where each member runs, and the keys that it has. The name '' stands for no current key.
-CREATE TABLE ${s}.member_details (id text PRIMARY KEY, host text, pid integer, verifiers jsonb, current_key text);
+CREATE TABLE ${s}.member_details (id text PRIMARY KEY, host text, pid integer, verifiers jsonb, current_key text,
+  wants_actor_table boolean);
 
 -- For applications: the processes that have a lease. One without a release runs no actors.
 CREATE VIEW ${s}.processes AS
@@ -303,7 +304,8 @@ BEGIN
     AND NOT (has_lease AND EXISTS (SELECT FROM ${s}.member_details WHERE id = member_id)) THEN
     PERFORM ${s}.use_key(details -> 'verifiers', details ->> 'current', release_id IS NOT NULL);
     INSERT INTO ${s}.member_details
-    VALUES (member_id, details ->> 'host', (details -> 'pid')::integer, details -> 'verifiers', details ->> 'current')
+    VALUES (member_id, details ->> 'host', (details -> 'pid')::integer, details -> 'verifiers', details ->> 'current',
+      (details -> 'actorTable')::boolean)
     ON CONFLICT DO NOTHING;
   END IF;
   IF release_id IS NOT NULL AND NOT EXISTS (SELECT FROM ${s}.members WHERE id = member_id) THEN
@@ -331,6 +333,11 @@ BEGIN
     FOR UPDATE OF s SKIP LOCKED
   ) c
   WHERE s.shard = c.shard;
+  -- A process of an earlier release may return after a stall. It would let later starts overtake a deletion.
+  IF details IS NULL THEN
+    UPDATE ${s}.shards s SET owner = NULL, token = NULL
+    WHERE owner = member_id AND (SELECT true FROM ${s}.inbox i WHERE i.shard = s.shard AND kind = 'delete' LIMIT 1);
+  END IF;
 
   DELETE FROM ${s}.members
   WHERE id IN (SELECT id FROM ${s}.members WHERE expires_at <= clock_timestamp() FOR UPDATE SKIP LOCKED);
@@ -412,14 +419,15 @@ BEGIN
 END $$;
 
 -- Each received parcel is preceded by its length. The notification only wakes a receiver. The argument inbox_rows
--- says which kinds of rows the process knows. For an earlier release, each inbox ends before its first row of another.
+-- says which kinds of rows the process knows. For an earlier release, each inbox ends before its first keyed row.
+-- If such a process meets a deletion, it gets no inboxes, until its next renewal takes that shard away.
 CREATE OR REPLACE PROCEDURE ${s}.exchange(
   member_id text, receivers text[], payloads bytea[], inbox_shards integer[],
   INOUT received bytea, INOUT has_more boolean, INOUT inbox_rows text
 ) LANGUAGE plpgsql AS $$
 DECLARE
-  unknown_kinds text[] :=
-    CASE WHEN inbox_rows IS NULL THEN '{keyed,delete}' WHEN inbox_rows = 'knows keys' THEN '{delete}' ELSE '{}' END;
+  knows_keys boolean := inbox_rows IS NOT NULL;
+  knows_deletions boolean := knows_keys AND inbox_rows <> 'knows keys';
 BEGIN
   inbox_rows := NULL;
   ${begin(s, false)}
@@ -447,6 +455,7 @@ BEGIN
   IF cardinality(inbox_shards) > 0 THEN
     SELECT coalesce(json_agg(i ORDER BY id), '[]') INTO inbox_rows FROM (
       SELECT id, shard, size, encode(operation, 'base64') AS operation, machine, actor, json_text AS "json", CASE
+        WHEN kind = 'delete' AND NOT knows_deletions THEN kind
         WHEN operation IS NOT NULL THEN 'packed'
         WHEN kind = 'start' AND NOT EXISTS (
           SELECT FROM ${s}.members m JOIN ${s}.releases r ON r.id = m.release WHERE machine = ANY (r.machines)
@@ -454,7 +463,7 @@ BEGIN
         ELSE kind
       END AS kind
       FROM (
-        SELECT *, sum(size) OVER earlier - size AS size_before, bool_or(kind = ANY (unknown_kinds)) OVER earlier AS is_withheld
+        SELECT *, sum(size) OVER earlier - size AS size_before, bool_or(kind = 'keyed' AND NOT knows_keys) OVER earlier AS is_withheld
         FROM unnest(inbox_shards) wanted, LATERAL (
           SELECT *, coalesce(length(operation), octet_length(json_text), 0) AS size
           FROM ${s}.inbox WHERE shard = wanted ORDER BY id LIMIT ${INBOX.countMax}
@@ -464,7 +473,8 @@ BEGIN
       WHERE size_before < ${INBOX.bytesMax} AND is_withheld IS NOT TRUE
     ) i
     -- Once the member's lease has been removed, even its own machines would look unknown.
-    HAVING EXISTS (SELECT FROM ${s}.members WHERE id = member_id);
+    HAVING EXISTS (SELECT FROM ${s}.members WHERE id = member_id)
+      AND (knows_deletions OR bool_or(kind = 'delete') IS NOT TRUE);
   END IF;
   COMMIT;
 END $$;

@@ -18,6 +18,7 @@ import {
   type View,
 } from '../../fleet/database.ts';
 import { encodeRow } from '../actor-table/encode-row.ts';
+import { warnOfRejectedRows } from '../actor-table/rejected-rows.ts';
 import type { PostgresSettings } from '../options.ts';
 import { byteaArray } from './bytea-array.ts';
 import { Connection } from './connection.ts';
@@ -46,20 +47,28 @@ export class SqlDatabase implements Database {
   #reads = 0;
   #listener: { readonly member: string; readonly wake: () => void } | undefined;
 
-  constructor({
-    schema,
-    shards,
-    leaseMs,
-    encryption,
-    client,
-  }: PostgresSettings & { readonly shards: number }) {
+  constructor(
+    {
+      schema,
+      shards,
+      leaseMs,
+      encryption,
+      actorTable,
+      client,
+    }: PostgresSettings & { readonly shards: number },
+    warn: (warning: Error) => void = () => {},
+  ) {
     const { verifiers, current = '' } = new Keyring(encryption);
-    this.#details = JSON.stringify({ host: hostname(), pid: process.pid, verifiers, current });
+    this.#details = JSON.stringify({ host: hostname(), pid: process.pid, verifiers, current, actorTable });
     this.#shards = shards;
     this.#schema = quoted(schema);
     // A renewal that gets no response must leave time for another. With the default lease, it outwaits a lock.
     this.#renewals = new Connection(client, { timeoutMs: 0.4 * leaseMs, isLasting: true });
-    this.#journals = new Connection(client, { timeoutMs: STATEMENT_MS, isLasting: true });
+    this.#journals = new Connection(client, {
+      timeoutMs: STATEMENT_MS,
+      isLasting: true,
+      noticed: warnOfRejectedRows(warn),
+    });
     this.#exchanges = new Connection(client, {
       timeoutMs: STATEMENT_MS,
       isLasting: true,

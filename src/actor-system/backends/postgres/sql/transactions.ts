@@ -1,6 +1,8 @@
 import { pack } from '../../../../../actors/encoding/codec.ts';
 import { freshId } from '../../../../../actors/platform/real-time.ts';
+import { SynodError } from '../../../../../actors/support/errors.ts';
 import { keyOf } from '../../../../../machines/actor-system/messages/addresses.ts';
+import { FEATURES } from '../../../../../machines/actor-system/messages/features.ts';
 import { type Kind, OPERATION } from '../../../../../machines/actor-system/messages/operations.ts';
 import { placeAmong } from '../../../../../machines/actor-system/messages/placement.ts';
 import type { EncryptionOptions } from '../../../../support/keyring.ts';
@@ -27,13 +29,36 @@ const SET_MARK = `SELECT set_config('synod.mark', $1, $2 = 'transaction')`;
 const checkMark = (mark: string): string =>
   `(CASE WHEN current_setting('synod.mark', true) = ${mark} THEN '0' ELSE 'Synod: no open transaction' END)::integer`;
 
-/** The operations that earlier schemas lack. The `kind` of their rows keeps them from the processes of earlier releases. */
-const DELETION = { kind: "'delete'", version: 4, what: 'a deletion in a transaction' };
-const LATER_KINDS: Partial<Record<Kind, typeof DELETION>> = {
-  keyed: { kind: "'keyed'", version: 3, what: 'an idempotency key' },
-  stop: DELETION,
-  erase: DELETION,
+/** An operation that earlier releases lack. */
+interface LaterKind {
+  /** The `kind` of its row, which keeps the row from their processes. */
+  readonly kind: string;
+  /** Returns the condition on the table `settings` under which the row may be written. */
+  conditionIn(s: string): string;
+  errorIn(schema: string): SynodError;
+}
+
+const KEYED: LaterKind = {
+  kind: "'keyed'",
+  conditionIn: () => 'version >= 3',
+  errorIn: (schema) =>
+    new PostgresError(
+      'SYNOD_POSTGRES_SCHEMA',
+      `an idempotency key needs version 3 of the schema ${schema}. Upgrade Synod in the processes that run the actors`,
+    ),
 };
+const DELETION: LaterKind = {
+  kind: "'delete'",
+  // The transaction's snapshot may lack recent renewals, so a member counts until its expired lease has been removed.
+  conditionIn: (s) => `version >= 4 AND NOT EXISTS (
+    SELECT FROM ${s}.members WHERE ('0' || split_part(release, '.', 2))::integer < ${FEATURES.erase})`,
+  errorIn: (schema) =>
+    new SynodError(
+      'SYNOD_UNSUPPORTED',
+      `a deletion in a transaction was rejected, because a process with an earlier release of Synod has a lease, or the schema ${schema} has not been migrated to version 4. Upgrade all processes that run actors, and repeat the transaction`,
+    ),
+};
+const LATER_KINDS: Partial<Record<Kind, LaterKind>> = { keyed: KEYED, stop: DELETION, erase: DELETION };
 
 /** Takes the name of the key to write with, or undefined if the schema is too old to have keys. */
 export type InboxWriter = (
@@ -48,11 +73,12 @@ export function inboxWriter(schema: string, encryption?: EncryptionOptions): Inb
     // The key may have been retired while this process was stalled. A retirement waits for the inserts that have passed.
     const guard =
       keyName === undefined ? '' : `FROM ${quoted(schema)}.assert_active('${cipher.keyring.current ?? ''}')`;
-    const { kind = 'NULL', version = 1, what } = LATER_KINDS[operation.kind] ?? {};
-    // A restore may have changed the number of shards since this process has started. If the schema is too old, the row
+    const later = LATER_KINDS[operation.kind];
+    const [kind, condition] = later ? [later.kind, later.conditionIn(quoted(schema))] : ['NULL', 'true'];
+    // A restore may have changed the number of shards since this process has started. If the condition fails, the row
     // gets no shard, which is an error.
     const textOf = (offset: string): string => `INSERT INTO ${quoted(schema)}.inbox (shard, operation, kind)
-      SELECT ${offset} + $1::bigint % (SELECT shards FROM ${quoted(schema)}.settings WHERE version >= ${version}), decode($2, 'base64'), ${kind} ${guard}`;
+      SELECT ${offset} + $1::bigint % (SELECT shards FROM ${quoted(schema)}.settings WHERE ${condition}), decode($2, 'base64'), ${kind} ${guard}`;
     // Every client can pass a number and a string.
     const packed = Buffer.from(cipher.encryptOperation(pack(OPERATION.encode(operation)))).toString('base64');
     const values = [placeAmong(keyOf(operation), 2 ** 32), packed];
@@ -60,11 +86,7 @@ export function inboxWriter(schema: string, encryption?: EncryptionOptions): Inb
       await insert(transaction, { textOf, values });
     } catch (error) {
       const cause = serverErrorOf(error);
-      if (what !== undefined && sqlStateOf(cause) === NOT_NULL_VIOLATION)
-        throw new PostgresError(
-          'SYNOD_POSTGRES_SCHEMA',
-          `${what} needs version ${version} of the schema ${schema}. Upgrade Synod in the processes that run the actors`,
-        );
+      if (later !== undefined && sqlStateOf(cause) === NOT_NULL_VIOLATION) throw later.errorIn(schema);
       // The application may repeat its transaction after other errors, such as a serialization failure.
       throw hasRemedy(cause) ? explain(cause, 'the transaction') : error;
     }

@@ -14,6 +14,7 @@ import { PAGE } from '../../../../../machines/actor-system/data/backup-pages.ts'
 import { throwIfAborted } from '../../../../cluster/backup/progress.ts';
 import { shardWritesOf } from '../../../../cluster/backup/restore-actors.ts';
 import { openSource, type RestoreOptions } from '../../../../cluster/backup/restore-backup.ts';
+import { enableActorTable } from '../actor-table/switch.ts';
 import { keySql } from '../encryption/needed-keys.ts';
 import { SchemaCipher } from '../encryption/schema-cipher.ts';
 import { PostgresError } from '../errors.ts';
@@ -98,6 +99,9 @@ async function prepare(
   await transaction.query(keySql('use_key', settings));
   await transaction.query(`LOCK ${schema}.shards IN EXCLUSIVE MODE`);
   await assertEmpty();
+  // The table of an empty schema may be complete already, but it lacks the restored actors.
+  await transaction.query(`UPDATE ${schema}.actor_table SET filled_shards = '{}', is_complete = false`);
+  if (settings.actorTable) await enableActorTable(transaction, settings.schema);
   return count;
 }
 

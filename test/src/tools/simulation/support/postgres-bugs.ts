@@ -35,7 +35,8 @@ export const POSTGRES_BUGS: readonly PostgresBug[] = [
     what: 'the fence does not check the token',
     faults: { drift: 0.1 },
     settings: { shards: 1 },
-    invariants: LOST_COMMIT,
+    // The commits of two owners can also leave records that do not fit together.
+    invariants: [...LOST_COMMIT, 'Shards do not fail'],
     plant() {
       const { holds } = Tables.prototype;
       return patch(Tables.prototype, {
