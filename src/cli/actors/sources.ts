@@ -10,7 +10,6 @@ import type { Cluster } from '../../cluster/cluster.ts';
 import { assertProtocol, connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { UsageError } from '../../support/exit-status.ts';
-import { LoggedProgress } from '../../support/progress-bar.ts';
 import { HttpOperator } from '../../tools/inspector/api/http-operator.ts';
 import { LocalOperator } from '../../tools/inspector/api/local-operator.ts';
 import type { Operator } from '../../tools/inspector/api/operator.ts';
@@ -20,6 +19,7 @@ import {
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
 import { note, type Terminal } from './terminal.ts';

@@ -21,13 +21,13 @@ import {
 import { openStoredActors } from '../../actor-system/stored/stored-actors.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
 import { roundingProblemIn } from '../../support/json-text.ts';
-import { LoggedProgress } from '../../support/progress-bar.ts';
 import { jsonLine } from '../../tools/inspector/http.ts';
 import { addChangeCommands } from '../actors/change-commands.ts';
 import { addReadCommands } from '../actors/read-commands.ts';
 import type { Terminal } from '../actors/terminal.ts';
 import { nameOfInput, readInput } from '../input.ts';
 import { actorsReport } from '../output/actors-report.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { USAGE_OUTPUT } from '../output/usage-errors.ts';
 import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';

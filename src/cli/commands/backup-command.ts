@@ -7,13 +7,13 @@ import { connectAny } from '../../cluster/connect-cluster.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { UnsupportedError } from '../../errors.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { LoggedProgress } from '../../support/progress-bar.ts';
 import {
   addressList,
   type NetworkArguments,
   networkOptionsOf,
   withNetworkOptions,
 } from '../network-arguments.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import { type PostgresArguments, postgresOptionsOf, withPostgresOptions } from '../postgres-arguments.ts';
 
 interface BackupArguments extends NetworkArguments, PostgresArguments {

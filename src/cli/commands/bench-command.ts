@@ -8,7 +8,6 @@ import { PROTOCOL_NAMES } from '../../cluster/protocols.ts';
 import { COORDINATOR_KINDS, type CoordinatorKind } from '../../cluster/transactions/transaction-cluster.ts';
 import { TRANSACTION_NODES_MIN } from '../../cluster/transactions/transaction-options.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { ProgressBar } from '../../support/progress-bar.ts';
 import { temporaryFolder } from '../../support/temporary-folder.ts';
 import {
   COMPARED_WORKLOADS,
@@ -40,6 +39,7 @@ import {
 import { journalOption } from '../input.ts';
 import { integer, nodeCount } from '../option-values.ts';
 import { type AnyRow, drawRows, nameOf } from '../output/bench-tables.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
 
 const IN_FLIGHT_MAX = 65_536;
 const SECONDS_MAX = 3600;

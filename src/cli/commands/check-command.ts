@@ -2,8 +2,8 @@ import { relative } from 'node:path';
 import { Command } from 'commander';
 import { type CheckedFile, checkFolder } from '../../../actors/hosts/check-folder.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible } from '../../support/exit-status.ts';
-import { ProgressBar } from '../../support/progress-bar.ts';
 import { withConfigFile } from '../config-file.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
 import { serveCommand } from './serve-command.ts';
 

@@ -2,7 +2,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { isError } from '../../../actors/support/realms.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { ProgressBar } from '../../support/progress-bar.ts';
 import {
   DEFAULT_BOUNDS,
   type Explored,
@@ -17,6 +16,7 @@ import {
 import type { WorldEvent } from '../../tools/simulation/small-worlds/world-events.ts';
 import { duration, integer } from '../option-values.ts';
 import { showExplanation, showExplored, showProgress } from '../output/explore-report.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
 
 const BOUND_MAX = 1000;
 

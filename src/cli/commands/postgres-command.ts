@@ -16,7 +16,7 @@ import {
 } from '../../actor-system/backends/postgres/sql/open-schema.ts';
 import { migrationSql, schemaSql } from '../../actor-system/backends/postgres/sql/schema.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { LoggedProgress } from '../../support/progress-bar.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import { USAGE_OUTPUT } from '../output/usage-errors.ts';
 import {
   type PostgresArguments,

@@ -5,10 +5,10 @@ import type { RestoreOptions } from '../../cluster/backup/restore-backup.ts';
 import type { Members } from '../../cluster/network/network-options.ts';
 import { PROTOCOL_NAMES, type ProtocolName } from '../../cluster/protocols.ts';
 import { EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { LoggedProgress } from '../../support/progress-bar.ts';
 import { withConfigFile } from '../config-file.ts';
 import { memberList } from '../network-arguments.ts';
 import { integer } from '../option-values.ts';
+import { LoggedProgress } from '../output/progress-bar.ts';
 import {
   encryptionIn,
   type PostgresArguments,

@@ -2,7 +2,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { EXIT_FAILED, EXIT_OK, interruptible } from '../../support/exit-status.ts';
-import { ProgressBar } from '../../support/progress-bar.ts';
 import type { Strengths } from '../../tools/simulation/faults/index.ts';
 import { SIMULATED_PROTOCOL_NAMES } from '../../tools/simulation/protocols/index.ts';
 import { type Explained, explain } from '../../tools/simulation/search/explain.ts';
@@ -13,6 +12,7 @@ import { replayCommandFor } from '../../tools/simulation/swarm/commands.ts';
 import type { SwarmSettings } from '../../tools/simulation/swarm/swarm.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
 import { counted } from '../output/explore-report.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
 import { faultList, protocolOf, protocolReference } from '../simulate-options.ts';
 
 /** The maximum number of corpus runs that `--keep` saves. */

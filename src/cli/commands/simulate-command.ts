@@ -1,7 +1,6 @@
 import { Command } from 'commander';
 import { checkOption } from '../../../actors/support/options.ts';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
-import { ProgressBar } from '../../support/progress-bar.ts';
 import type { Session } from '../../tools/inspector/session.ts';
 import { simulatedClusterSession } from '../../tools/inspector/simulated-cluster-session.ts';
 import { simulatedProgramSession } from '../../tools/inspector/simulated-program-session.ts';
@@ -15,6 +14,7 @@ import type { Verdict } from '../../tools/simulation/swarm/examine.ts';
 import { type SwarmSettings, swarm } from '../../tools/simulation/swarm/swarm.ts';
 import { type InspectArguments, showPage, withInspect } from '../inspect-option.ts';
 import { duration, integer, nodeCount } from '../option-values.ts';
+import { ProgressBar } from '../output/progress-bar.ts';
 import { showFailure, showProgress, showResult, showTally, Tally } from '../output/simulate-report.ts';
 import { faultList, protocolOf, protocolReference, settingList } from '../simulate-options.ts';
 

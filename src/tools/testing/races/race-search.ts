@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { derivedRandom } from '../../../../actors/hosts/simulated/seed.ts';
 import { realClock } from '../../../../actors/platform/real-time.ts';
-import { LoggedProgress } from '../../../support/progress-bar.ts';
 import { RaceFoundError, UnrepeatableTestError } from '../errors.ts';
 import { type AnyTest, RESET } from '../repeated-test.ts';
 import { Coverage } from './coverage.ts';
@@ -18,19 +17,18 @@ const RUNS = 200;
 /** If the plain order fails, this many other runs look for an order that passes. */
 const CONTRAST_RUNS_MAX = 50;
 const CONTRAST_MS_MAX = 5000;
-/** A search that takes longer shows its progress. */
-const QUIET_MS = 3000;
+/** Progress is shown in whole lines, because the test runner shares the terminal. */
+const PROGRESS_MS = 5000;
 
 /** Runs a test in many orders, and explains the first failure. */
-export class RaceSearch implements Disposable {
+export class RaceSearch {
   readonly #optionsOfRun: () => Promise<AnyRaceOptions>;
   readonly #test: AnyTest;
   readonly #strategyOf: typeof searchStrategy;
   readonly #coverage = new Coverage();
   readonly #orders = new Set<string>();
-  readonly #startMs = realClock.now();
   #options: AnyRaceOptions | undefined;
-  #progress: LoggedProgress | undefined;
+  #shownMs = realClock.now();
   /** The length of the last run. */
   #steps = 1;
 
@@ -51,13 +49,9 @@ export class RaceSearch implements Disposable {
     for (let run = 2; run <= runs; run++) {
       const record = await this.#sample(run);
       if (record.failure !== undefined) throw await this.#explain(record, run);
-      this.#show(run / runs, `testRaces: ${run} of ${runs} runs, ${this.#orders.size} orders`);
+      this.#show(`${run} of ${runs} runs, distinct orders: ${this.#orders.size}`);
     }
     return { runs, orders: this.#orders.size, uncovered: this.#coverage.uncovered };
-  }
-
-  [Symbol.dispose](): void {
-    this.#progress?.[Symbol.dispose]();
   }
 
   async #run(strategyOf: (options: AnyRaceOptions) => Strategy): Promise<RaceRecord> {
@@ -77,7 +71,7 @@ export class RaceSearch implements Disposable {
   }
 
   readonly #replay = (decisions: readonly Decision[]): Promise<RaceRecord> => {
-    this.#show(1, `testRaces: shrinking a run with ${decisions.length} decisions`);
+    this.#show(`shrinking a run with ${decisions.length} decisions`);
     return this.#run(() => new ReplayStrategy(decisions));
   };
 
@@ -139,10 +133,10 @@ export class RaceSearch implements Disposable {
     return new RaceFoundError(account.join('\n'), replay, file, cause);
   }
 
-  #show(part: number, what: string): void {
-    if (realClock.now() - this.#startMs < QUIET_MS) return;
-    this.#progress ??= new LoggedProgress();
-    this.#progress.update(part, what);
+  #show(progress: string): void {
+    if (realClock.now() < this.#shownMs + PROGRESS_MS) return;
+    this.#shownMs = realClock.now();
+    process.stderr.write(`testRaces: ${progress}\n`);
   }
 }
 

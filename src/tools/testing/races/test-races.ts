@@ -66,6 +66,5 @@ export async function testRaces(source: object, test: AnyTest): Promise<RaceTest
     checkOptions(OPTIONS, options);
     return options;
   };
-  using search = new RaceSearch(optionsOfRun, test);
-  return await search.search();
+  return new RaceSearch(optionsOfRun, test).search();
 }

@@ -8,8 +8,8 @@ import {
 import { descriptionLines } from '../../../../src/cli/actors/description.ts';
 import { withCommands } from '../../../../src/cli/actors/remedies.ts';
 import { aligned } from '../../../../src/cli/actors/table.ts';
+import { LoggedProgress } from '../../../../src/cli/output/progress-bar.ts';
 import { TimeoutError } from '../../../../src/errors.ts';
-import { LoggedProgress } from '../../../../src/support/progress-bar.ts';
 import type { JsonDescription } from '../../../../src/tools/inspector/api/operator.ts';
 
 describe('the output of synod actors', () => {

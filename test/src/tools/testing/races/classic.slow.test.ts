@@ -1,4 +1,6 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
+import { testRaces } from 'synod/testing';
 import { isLong } from '../../../../long.ts';
 import { CLASSIC_RACES, raceIn, search } from './classic.ts';
 
@@ -21,4 +23,16 @@ describe('testRaces with its defaults', function () {
       expect((await search(race, 'fixed', { runs: RUNS })).orders).to.be.above(1);
     });
   }
+
+  it('shows the progress of a long search', async () => {
+    const { write } = process.stderr;
+    const lines: string[] = [];
+    process.stderr.write = (line: string) => lines.push(line) > 0;
+    try {
+      await testRaces({ machines: CLASSIC_RACES[0]![1].fixed, runs: 3 }, () => sleep(2600));
+    } finally {
+      process.stderr.write = write;
+    }
+    expect(lines[0]).to.match(/^testRaces: 2 of 3 runs, distinct orders: 1\n$/);
+  });
 });

@@ -60,7 +60,7 @@ async function runsToFind(
   for (let seed = 1; seed <= SEEDS; seed++) {
     const options = { machines, ...(invariant && { invariant }), seed, delayMsMax, runs: RUNS };
     const test = async (system: never) => check(await scenario(system, 'a'));
-    using search = new RaceSearch(async () => options as never, test, strategyOf);
+    const search = new RaceSearch(async () => options as never, test, strategyOf);
     total += await search.search().then(
       ({ runs }) => runs,
       ({ message }) => Number(/^in run (\d+)/.exec(message)![1]),

@@ -1,5 +1,5 @@
 import { SingleBar } from 'cli-progress';
-import { realClock } from '../../actors/platform/real-time.ts';
+import { realClock } from '../../../actors/platform/real-time.ts';
 
 /** The resolution of the bar. */
 const STEPS = 1000;
