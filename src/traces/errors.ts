@@ -15,14 +15,17 @@ export class BadTraceError extends SynodError {
 }
 
 /**
- * Thrown when replaying a trace that was recorded on real threads, because such runs are not deterministic.
+ * Thrown when replaying a trace of real threads, which are not deterministic, or of `testRaces`, which needs the test.
  */
 export class NotReplayableError extends SynodError {
-  constructor(file: string) {
+  constructor(file: string, world: 'threads' | 'race' = 'threads') {
     super(
       'SYNOD_NOT_REPLAYABLE',
-      `${file} was recorded on threads, which are not deterministic, so it cannot be replayed. ` +
-        'Use synod export to view it',
+      world === 'race'
+        ? `${file} was written by testRaces. To view the run, use synod replay ${file} --inspect. ` +
+            'To repeat it, pass the replay option from the report to testRaces'
+        : `${file} was recorded on threads, which are not deterministic, so it cannot be replayed. ` +
+            'Use synod export to view it',
     );
   }
 }

@@ -1,6 +1,7 @@
 import type { At } from '../../actors/core/inspection/trace.ts';
 import type { TraceRecord } from '../../actors/hosts/simulated/index.ts';
 import type { Strengths } from './fault-names.ts';
+import type { RaceStepEvent } from './race-step.ts';
 
 /*
  * The events that an experiment adds to the trace of its world. They record which faults were injected and
@@ -50,7 +51,7 @@ export type FaultEvent = BeginEvent | StrikeEvent | StruckEvent | CalmEvent;
 /**
  * One event of an experiment. The same seed produces byte-identical records when they are serialized as JSON.
  */
-export type ExperimentRecord = TraceRecord | At<FaultEvent>;
+export type ExperimentRecord = TraceRecord | At<FaultEvent> | At<RaceStepEvent>;
 
 /** A fault injection and the random numbers that it drew. */
 export interface RecordedStrike extends Omit<StrikeEvent, 'event'> {

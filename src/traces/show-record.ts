@@ -58,6 +58,8 @@ export function describeEvent(record: ExperimentRecord): string {
       return 'fault injection complete';
     case 'calm':
       return record.powerFails ? 'power failure: all nodes crash' : 'fault injection stops';
+    case 'step':
+      return record.isPending ? `later: ${record.text}` : record.text;
   }
 }
 

@@ -54,6 +54,17 @@ const EVENTS: Readonly<Record<TraceFileRecord['event'], Fields>> = {
   strike: { fault: string, kind: number, waitMs: number, steps: number },
   struck: { draws: numbers },
   calm: { powerFails: boolean },
+  step: {
+    kind: string,
+    from: string,
+    to: string,
+    label: string,
+    text: string,
+    cause: number,
+    isMarked: boolean,
+    isPending: boolean,
+    actors: Array.isArray,
+  },
 };
 
 const RUNS: Readonly<Record<TraceHeader['run']['world'], Fields>> = {
@@ -66,6 +77,7 @@ const RUNS: Readonly<Record<TraceHeader['run']['world'], Fields>> = {
     settings: optional(object),
   },
   threads: { protocol: string, nodes: strings, journal: string },
+  race: { protocol: string, charts: object },
 };
 
 export function isRecord(value: unknown): value is TraceFileRecord {
@@ -74,8 +86,8 @@ export function isRecord(value: unknown): value is TraceFileRecord {
 }
 
 export function isRun(value: unknown): value is TraceHeader['run'] {
-  if (!isObject(value) || (value.world !== 'simulated' && value.world !== 'threads')) return false;
-  return has(value, RUNS[value.world]);
+  if (!isObject(value) || typeof value.world !== 'string') return false;
+  return Object.hasOwn(RUNS, value.world) && has(value, RUNS[value.world as TraceHeader['run']['world']]);
 }
 
 export function isOutcome(value: unknown): value is RunOutcome {

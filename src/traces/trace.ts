@@ -1,3 +1,4 @@
+import type { Chart } from '../../actors/core/inspection/chart.ts';
 import type { JournalKind } from '../../actors/storage/memory.ts';
 import type { ExperimentRecord } from './experiment-record.ts';
 import type { Strengths } from './fault-names.ts';
@@ -40,13 +41,21 @@ export interface ThreadRun {
   readonly journal: JournalKind;
 }
 
+/** Describes a failed run of `testRaces`, which only its test can repeat. */
+export interface RaceTestRun {
+  readonly world: 'race';
+  readonly protocol: 'testRaces';
+  /** By machine name. */
+  readonly charts: Readonly<Record<string, Chart>>;
+}
+
 /** The first line of a trace. */
 export interface TraceHeader {
   readonly trace: 'synod';
   readonly version: number;
   /** The version of Synod that wrote the trace. */
   readonly program: string;
-  readonly run: SimulatedRun | ThreadRun;
+  readonly run: SimulatedRun | ThreadRun | RaceTestRun;
 }
 
 /** The outcome of a run. */

@@ -40,6 +40,8 @@ export interface Introduction {
   readonly charts: Readonly<Record<string, Chart>>;
   /** The commands of the prompt. Empty if the session has no prompt. */
   readonly prompt: readonly { readonly name: string; readonly synopsis: string; readonly meaning: string }[];
+  /** Marks a run of `testRaces`, which has steps instead of nodes and playback. */
+  readonly isRace?: true;
   /** Set if a recorded run violated an invariant. */
   readonly violation?: { readonly invariant: string; readonly message: string };
 }

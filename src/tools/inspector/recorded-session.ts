@@ -24,10 +24,12 @@ export class RecordedSession implements Session {
 
   async introduce(): Promise<Introduction> {
     const { file, header, outcome } = this.#trace;
-    const protocol = await loadProtocol(header.run.protocol).catch(() => undefined);
-    const charts = protocol === undefined ? {} : await chartsOf(protocol);
+    const { run } = header;
+    const isRace = run.world === 'race';
+    const protocol = isRace ? undefined : await loadProtocol(run.protocol).catch(() => undefined);
+    const charts = isRace ? hosted(run.charts) : protocol === undefined ? {} : await chartsOf(protocol);
     const hasUserMachines = Object.values(charts).some(({ isHosted }) => isHosted);
-    const view = viewOf(protocol?.name ?? header.run.protocol, hasUserMachines ? [] : Object.keys(charts));
+    const view = viewOf(protocol?.name ?? run.protocol, hasUserMachines ? [] : Object.keys(charts));
     return {
       title: view.title,
       subtitle: file,
@@ -35,12 +37,13 @@ export class RecordedSession implements Session {
       view,
       charts,
       prompt: [],
+      ...(isRace && { isRace }),
       ...(outcome.violated && { violation: { invariant: outcome.invariant, message: outcome.message } }),
     };
   }
 
   async look({ at, ...selection }: LookRequest, signal?: AbortSignal): Promise<LookAnswer | undefined> {
-    if (this.#trace.header.run.world === 'threads') return undefined;
+    if (this.#trace.header.run.world !== 'simulated') return undefined;
     const until = this.history.markOf(at ?? this.history.end - 1) ?? this.#trace.records.length;
     // Serialize the requests, because each one runs a simulation.
     const replaying = this.#lastReplay.then(() => {
@@ -58,4 +61,11 @@ export class RecordedSession implements Session {
   watched(): void {}
 
   async [Symbol.asyncDispose](): Promise<void> {}
+}
+
+/** Marks the charts as those of a user's machines, and titles each with the name of its machine. */
+function hosted(charts: Introduction['charts']): Introduction['charts'] {
+  return Object.fromEntries(
+    Object.entries(charts).map(([key, chart]) => [key, { ...chart, key, isHosted: true }]),
+  );
 }

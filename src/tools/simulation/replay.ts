@@ -145,7 +145,7 @@ interface SimulatedTrace {
 }
 
 function simulatedIn({ file, header: { run }, records }: Trace): SimulatedTrace {
-  if (run.world !== 'simulated') throw new NotReplayableError(file);
+  if (run.world !== 'simulated') throw new NotReplayableError(file, run.world);
   const { world: _, ...drawn } = run;
   const [begin] = records;
   if (begin?.event !== 'begin')

@@ -23,6 +23,7 @@ const NOTED: readonly string[] = [
   'calm',
   'strike',
   'link',
+  'step',
 ];
 
 /** A Mermaid diagram (`text`) and the number of events omitted from it (`left`). */
@@ -62,6 +63,8 @@ function draw(record: Numbered, participants: ReadonlyMap<string, string>): stri
     if (record.event !== 'drop') return `${from}->>${to}: ${escaped(messages)}`;
     return `${from}-x${to}: ${escaped(`${messages} (${record.reason})`)}`;
   }
+  if (record.event === 'step' && record.from !== record.to)
+    return `${idOf(record.from)}${record.isPending ? '--x' : '->>'}${idOf(record.to)}: ${escaped(record.label)}`;
   const location = locationOf(record);
   const over = location === WORLD ? everyone(participants) : idOf(location);
   return `Note over ${over}: ${escaped(describeEvent(record))}`;

@@ -58,6 +58,7 @@ export const WORLD = 'world';
 /** Returns where an event occurs. Dropped, duplicated and reordered frames are attributed to their sender. */
 export function locationOf(record: TraceFileRecord): string {
   if (record.event === 'deliver') return record.to;
+  if (record.event === 'step') return record.to || WORLD;
   if ('from' in record) return record.from;
   return 'node' in record ? record.node : WORLD;
 }
@@ -65,7 +66,9 @@ export function locationOf(record: TraceFileRecord): string {
 /** Returns the locations of these events: the nodes in numeric order, then the clients, then the world. */
 export function locationsOf(records: readonly TraceFileRecord[]): string[] {
   const locations = new Set(
-    records.flatMap((record) => ('to' in record ? [record.from, record.to] : [locationOf(record)])),
+    records.flatMap((record) =>
+      'to' in record && record.to !== '' ? [record.from, record.to] : [locationOf(record)],
+    ),
   );
   const rank = (location: string) => (location === WORLD ? 2 : location === 'clients' ? 1 : 0);
   return [...locations].sort((a, b) => rank(a) - rank(b) || a.localeCompare(b, 'en', { numeric: true }));

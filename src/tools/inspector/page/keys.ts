@@ -1,14 +1,20 @@
-import { chooseNode, nodes, timeline } from './state.ts';
+import { chooseNode, introduction, nodes, timeline } from './state.ts';
 import { goTo, goToNow, step, stepChange, togglePlay } from './timeline/clock.ts';
 
-const KEYS: Readonly<Record<string, () => void>> = {
-  ' ': togglePlay,
+type Keys = Readonly<Record<string, () => void>>;
+
+const STEP_KEYS: Keys = {
   ArrowRight: () => step(1),
   ArrowLeft: () => step(-1),
-  'Shift ArrowRight': () => stepChange(1),
-  'Shift ArrowLeft': () => stepChange(-1),
   Home: () => goTo(timeline.first + 1),
   End: goToNow,
+};
+const RACE_KEYS: Keys = { ...STEP_KEYS, ArrowDown: () => step(1), ArrowUp: () => step(-1) };
+const KEYS: Keys = {
+  ...STEP_KEYS,
+  ' ': togglePlay,
+  'Shift ArrowRight': () => stepChange(1),
+  'Shift ArrowLeft': () => stepChange(-1),
 };
 
 /**
@@ -20,7 +26,7 @@ export function listenToKeys(): () => void {
     const { target, key, shiftKey, ctrlKey, altKey, metaKey } = event;
     if (ctrlKey || altKey || metaKey) return;
     if (target instanceof HTMLElement && target.matches('input, select, textarea')) return;
-    const act = KEYS[shiftKey ? `Shift ${key}` : key];
+    const act = (introduction.value?.isRace ? RACE_KEYS : KEYS)[shiftKey ? `Shift ${key}` : key];
     if (act !== undefined) {
       event.preventDefault();
       act();

@@ -8,6 +8,7 @@ import { features, loadFeatures } from './features.ts';
 import { Header } from './header.tsx';
 import { listenToKeys } from './keys.ts';
 import { Side } from './panels/side.tsx';
+import { RaceView } from './race/race-view.tsx';
 import { route } from './route.ts';
 import { begin, introduction } from './state.ts';
 import { Strip } from './timeline/strip.tsx';
@@ -21,6 +22,7 @@ function TimelineView() {
   useLayoutEffect(begin, []);
   useLayoutEffect(listenToKeys, []);
   if (introduction.value === undefined) return <p class="waiting">Connecting…</p>;
+  if (introduction.value.isRace) return <RaceView />;
   return (
     <>
       <Header />

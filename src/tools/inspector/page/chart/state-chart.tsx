@@ -4,7 +4,7 @@ import type { Chart } from '../../../../../actors/core/inspection/chart.ts';
 import { pathThrough } from '../../drawing/draw.ts';
 import type { Drawing, Size, StateBox } from '../../drawing/geometry.ts';
 import { StaticLayer } from './static-layer.tsx';
-import { arrowsOf, likelyTransitions, statePathsOf } from './taken-transitions.ts';
+import { arrowsOf, likelyTransitions, statePathsOf, type TakenTransition } from './taken-transitions.ts';
 import { measure } from './text-width.ts';
 import { useDrawing, useSize } from './use-drawing.ts';
 import { useZoom } from './zoom.ts';
@@ -25,8 +25,9 @@ export interface StateChartProps {
   readonly active?: ReadonlySet<string> | undefined;
   readonly counts?: ReadonlyMap<string, StateCount> | undefined;
   readonly selected?: string | undefined;
-  /** The step to highlight: an event type, and the active states before and after it. */
+  /** The step to highlight: its transitions, or an event type and the active states before and after it. */
   readonly taken?:
+    | TakenTransition[]
     | { readonly from: ReadonlySet<string>; readonly to: ReadonlySet<string>; readonly event: string }
     | undefined;
   readonly onSelectState?: ((id: string) => void) | undefined;
@@ -52,7 +53,7 @@ export function StateChart(props: StateChartProps) {
 }
 
 function Canvas(props: StateChartProps & { readonly drawing: Drawing; readonly size: Size }) {
-  const { chart, active, counts, selected, taken, onSelectState, drawing, size } = props;
+  const { chart, active, counts, selected, taken = [], onSelectState, drawing, size } = props;
   const svg = useRef<SVGSVGElement>(null);
   const view = useZoom(drawing, size, svg);
   useLayoutEffect(() => {
@@ -61,7 +62,7 @@ function Canvas(props: StateChartProps & { readonly drawing: Drawing; readonly s
       element.classList.toggle('selected', selected === element.dataset.state);
     }
   }, [drawing, active, selected]);
-  const transitions = taken === undefined ? [] : likelyTransitions(chart, statePathsOf(chart), taken);
+  const transitions = Array.isArray(taken) ? taken : likelyTransitions(chart, statePathsOf(chart), taken);
   return (
     // biome-ignore lint/a11y/useSemanticElements: SVG has no fieldset.
     <svg

@@ -15,11 +15,16 @@ import { changeSpeed, goTo, goToNow, SPEEDS, step, stepChange, togglePlay } from
 /** The playback controls. */
 export function TimeBar() {
   version.value;
-  const { world } = introduction.value!;
+  const { world, isRace } = introduction.value!;
   const isPast = past.value !== undefined && world !== 'recorded';
   return (
     <div class="time">
-      <button type="button" title="Previous state change (Shift ←)" onClick={() => stepChange(-1)}>
+      <button
+        type="button"
+        hidden={isRace}
+        title="Previous state change (Shift ←)"
+        onClick={() => stepChange(-1)}
+      >
         <Icon path="M4 3v10M13 3 6 8l7 5z" />
       </button>
       <button type="button" title="Previous event (←)" onClick={() => step(-1)}>
@@ -28,6 +33,7 @@ export function TimeBar() {
       <button
         type="button"
         class="play"
+        hidden={isRace}
         title={isPlaying.value ? 'Pause (Space)' : 'Play (Space)'}
         onClick={togglePlay}
       >
@@ -36,13 +42,13 @@ export function TimeBar() {
       <button type="button" title="Next event (→)" onClick={() => step(1)}>
         <Icon path="M5 3l6 5-6 5z" />
       </button>
-      <button type="button" title="Next state change (Shift →)" onClick={() => stepChange(1)}>
+      <button type="button" hidden={isRace} title="Next state change (Shift →)" onClick={() => stepChange(1)}>
         <Icon path="M12 3v10M3 3l7 5-7 5z" />
       </button>
       <output class="now">
         {nowMs.value.toLocaleString('en-US', { minimumFractionDigits: 1, maximumFractionDigits: 1 })} ms
       </output>
-      {world === 'threads' ? null : (
+      {world === 'threads' || isRace ? null : (
         <label title="Playback speed">
           <select value={speed.value} onChange={(event) => changeSpeed(Number(event.currentTarget.value))}>
             {SPEEDS.map((one) => (
