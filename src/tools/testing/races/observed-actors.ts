@@ -1,10 +1,4 @@
-import type {
-  AnyActorRef,
-  AnyMachineSnapshot,
-  AnyStateMachine,
-  AnyTransitionDefinition,
-  EventObject,
-} from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, AnyTransitionDefinition } from 'xstate';
 import { scheduledEventsOf } from '../../../../actors/xstate/actors.ts';
 import { inspectAsHost } from '../../../../actors/xstate/host.ts';
 import { transitionsOf } from '../../../../actors/xstate/inspection.ts';
@@ -22,8 +16,6 @@ export interface Change {
   /** Undefined if the actor has just started. */
   readonly before: AnyMachineSnapshot | undefined;
   readonly snapshot: AnyMachineSnapshot;
-  /** The event that the root machine has processed, if any. */
-  readonly event: EventObject | undefined;
   /** The transitions that the root machine and its children have taken. */
   readonly transitions: readonly AnyTransitionDefinition[];
 }
@@ -31,7 +23,6 @@ export interface Change {
 /** What is known about the step that an actor is taking. */
 interface OpenStep {
   readonly machine: string;
-  event?: EventObject | undefined;
   readonly transitions: AnyTransitionDefinition[];
 }
 
@@ -79,8 +70,6 @@ export class ObservedActors {
     const current: OpenStep = { machine, transitions: [] };
     this.#roots.set(root, current);
     inspectAsHost(root, (inspected) => {
-      if (inspected.type === '@xstate.snapshot' && inspected.actorRef === root)
-        current.event = inspected.event;
       if (inspected.type !== '@xstate.microstep') return;
       for (const transition of transitionsOf(inspected)) {
         const name =
@@ -103,13 +92,12 @@ export class ObservedActors {
     } else if (kind === 'stopped') {
       this.remove(actor);
     } else if (root && current && (kind === 'stepped' || kind === 'fired' || kind === 'loaded')) {
-      const { machine, event } = current;
+      const { machine } = current;
       const transitions = current.transitions.splice(0);
       const before = this.#actors.get(actor)?.snapshot;
       const state = { machine, id: root.id, snapshot: root.getSnapshot() };
       this.#actors.set(actor, { ...state, blockers: blockersOf(root) });
-      current.event = undefined;
-      if (kind !== 'loaded') this.#options.onChange({ ...state, before, event, transitions });
+      if (kind !== 'loaded') this.#options.onChange({ ...state, before, transitions });
     }
   }
 

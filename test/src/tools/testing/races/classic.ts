@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { type RaceFoundError, type RaceOptions, type RaceTestResult, testRaces } from 'synod/testing';
 import * as races from '../../../../../fixtures/races/index.ts';
 import type { Race } from '../../../../../fixtures/races/race.ts';
@@ -22,5 +23,6 @@ export async function raceIn(searched: Promise<RaceTestResult>): Promise<RaceFou
   const outcome = await searched.catch((error: RaceFoundError) => error);
   if (!('code' in outcome)) throw new Error(`no race was found in ${outcome.orders} orders`);
   if (outcome.code !== 'SYNOD_RACE_FOUND') throw outcome;
+  rmSync(outcome.traceFile!, { force: true });
   return outcome;
 }

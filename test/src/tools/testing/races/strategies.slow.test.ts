@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { expect } from 'chai';
 import { actorOf } from 'synod/actor';
 import { createMachine, sendTo } from 'xstate';
@@ -63,7 +64,10 @@ async function runsToFind(
     const search = new RaceSearch(async () => options as never, test, strategyOf);
     total += await search.search().then(
       ({ runs }) => runs,
-      ({ message }) => Number(/^in run (\d+)/.exec(message)![1]),
+      ({ message, traceFile }) => {
+        rmSync(traceFile, { force: true });
+        return Number(/^in run (\d+)/.exec(message)![1]);
+      },
     );
   }
   return total / SEEDS;
