@@ -1,4 +1,4 @@
-import type { AnyTransitionDefinition, InspectedMicrostepEvent } from 'xstate';
+import type { AnyTransitionDefinition, InspectionEvent } from 'xstate';
 
 // XState's inspectors read two private members of inspection events, so the events that Synod creates have them too.
 
@@ -29,6 +29,9 @@ export function takenTransitions(transitions: TakenTransitions['_transitions']):
   return { _transitions: transitions };
 }
 
-export function transitionsOf({ _transitions }: InspectedMicrostepEvent): readonly AnyTransitionDefinition[] {
+/** The oldest supported XState does not export `InspectedMicrostepEvent`. */
+type MicrostepEvent = Extract<InspectionEvent, { type: '@xstate.microstep' }>;
+
+export function transitionsOf({ _transitions }: MicrostepEvent): readonly AnyTransitionDefinition[] {
   return _transitions;
 }
