@@ -52,21 +52,26 @@ describe('the packed package', () => {
   });
 
   it("runs in Jest's default mode with the preset", () => {
-    expect(run('current', `${jest} jest.test.cjs`)).to.include('3 passed');
+    expect(run('current', `${jest} jest.test.cjs`)).to.include('5 passed');
   });
 
   it("runs in Jest's ES module mode", async () => {
     const output = run('current', `--experimental-vm-modules ${jest} --detectOpenHandles jest.test.mjs`);
-    expect(output).to.include('3 passed').and.not.include('open handle');
+    expect(output).to.include('5 passed').and.not.include('open handle');
   });
 
   for (const pool of ['forks', 'threads'])
     it(`runs in Vitest's ${pool} pool`, async () => {
-      expect(run('current', `${vitest} --pool ${pool} vitest.test.mjs`)).to.include('3 passed');
+      expect(run('current', `${vitest} --pool ${pool} vitest.test.mjs`)).to.include('5 passed');
     });
 
+  it('runs in mocha', () => {
+    const mocha = `node_modules/mocha/bin/mocha.js --timeout ${TIMEOUT_MS}`;
+    expect(run('current', `${mocha} mocha.test.mjs`)).to.include('5 passing');
+  });
+
   it('runs in a CommonJS program under node:test, with the oldest XState', () => {
-    expect(run('oldest', 'commonjs.test.cjs')).to.include('pass 3');
+    expect(run('oldest', 'commonjs.test.cjs')).to.include('pass 5');
   });
 
   for (const options of ['commonjs', 'nodenext', 'esnext --moduleResolution bundler'])

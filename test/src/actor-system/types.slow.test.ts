@@ -20,7 +20,7 @@ describe('the types of actor systems', () => {
   it('report a wrong fake in `provide` in a few lines', () => {
     const { stdout } = compile('provide/tsconfig.fakes.json');
     const messages = stdout.trim().split(/\n(?=\S)/);
-    expect(messages, stdout).to.have.length(11);
+    expect(messages, stdout).to.have.length(13);
     for (const message of messages) {
       // Unless the compiler can point at the fake itself, it also prints the type of the machines.
       const [maxLines, maxLength] = message.includes('StateMachine<') ? [12, 4000] : [9, 1300];

@@ -1,5 +1,5 @@
 import { type Provide, withRetry } from 'synod/actor';
-import { createTestSystem, testCrashes } from 'synod/testing';
+import { createTestSystem, testCrashes, testRaces } from 'synod/testing';
 import { fromPromise, setup } from 'xstate';
 
 // Each call and each export at the end is a type error. types.slow.test.ts limits the length of the messages.
@@ -22,6 +22,11 @@ await createTestSystem({ machines, provide: { order: { actors: { retried: wrongO
 await createTestSystem({ machines, provide: { order: { actors: { charge: async () => 1 } } } });
 await testCrashes({ machines, provide: { order: { actors: { charge: wrongOutput } } } }, async () => {});
 await testCrashes(
+  () => ({ machines, provide: { order: { actors: { charge: wrongOutput } } } }),
+  async () => {},
+);
+await testRaces({ machines, provide: { order: { actors: { charge: wrongOutput } } } }, async () => {});
+await testRaces(
   () => ({ machines, provide: { order: { actors: { charge: wrongOutput } } } }),
   async () => {},
 );
