@@ -137,7 +137,7 @@ function testOrders(folder: () => string): void {
   it('type-checks without skipLibCheck', () => void npmRun('check'));
 
   it('passes its own tests', () => {
-    expect(npmRun('test')).to.match(/pass 6\b/);
+    expect(npmRun('test')).to.match(/pass 7\b/);
   });
 
   it('repeats a charge with the same idempotency key if the service is killed during the payment', async () => {
@@ -175,7 +175,7 @@ function testAgent(folder: () => string): void {
   it('type-checks without skipLibCheck', () => void npmRunIn(folder(), 'check'));
 
   it('passes its own tests', () => {
-    expect(npmRunIn(folder(), 'test')).to.match(/pass 5\b/);
+    expect(npmRunIn(folder(), 'test')).to.match(/pass 6\b/);
   });
 
   describe('in Chromium', () => testAgentPage(folder));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createTestSystem, type TestSystem, testCrashes } from 'synod/testing';
+import { createTestSystem, type TestSystem, testCrashes, testRaces } from 'synod/testing';
 import { attributes, conversation, digest } from '../machines.ts';
 import { actorsFor, type Model, type Shop } from '../services.ts';
 import { answerTo, resultOf } from '../stand-in.ts';
@@ -77,6 +77,21 @@ test('a repeated approval does not apply to the next refund', async () => {
     await system.advance(1000);
   }
   assert.deepEqual(effects(), ['refund {"order":"o-1"}']);
+});
+
+test('if an approval crosses a rejection, the customer is told what the shop has done', async () => {
+  const quick = () => ({ ...options(), runs: 50 });
+  await testRaces(quick, async (system) => {
+    const actor = await say(system, 'acme/1', 'Please refund o-1');
+    await actor.waitFor((snapshot) => snapshot.matches('approval'));
+    await Promise.all([
+      actor.send({ type: 'approve', call: 'call-1' }),
+      system.client().get('conversation', actor.id).send({ type: 'reject', call: 'call-1' }),
+    ]);
+    const { context } = await actor.waitFor((snapshot) => snapshot.matches('idle'));
+    const isRefunded = context.messages.at(-1)!.content!.startsWith('The order has been refunded');
+    assert.deepEqual(effects(), isRefunded ? ['refund {"order":"o-1"}'] : []);
+  });
 });
 
 test('a busy tenant gets five calls a second, and does not delay another', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createTestSystem, type TestSystem, testCrashes } from 'synod/testing';
+import { createTestSystem, type TestSystem, testCrashes, testRaces } from 'synod/testing';
 import { delivery, migrations, order, shipment, stock } from '../machines.ts';
 import { paymentActors } from '../payments.ts';
 import { FakePayments } from './fake-payments.ts';
@@ -83,6 +83,25 @@ test('a lost parcel is charged once and refunded once, wherever the service cras
     assert.equal(await stateOf(system), 'refunded');
     assert.deepEqual(payments.ledger, ['charge 1200', 'refund']);
     assert.equal(await booksOf(system), 0);
+  });
+});
+
+test('a cancellation that crosses the payment leaves either a charge or the book, in any order', async () => {
+  const quick = () => ({ ...options(), runs: 50 });
+  await testRaces(quick, async (system) => {
+    payments.responsesToLose = 1;
+    const order = await orderBook(system);
+    // A cancelled order has ended, so it rejects the payment.
+    await Promise.allSettled([
+      order.send({ type: 'pay', card: '4242' }),
+      system.client().get('order', 'o-1').send({ type: 'cancel' }),
+    ]);
+    await system.advance(MINUTE_MS);
+    const outcome = [await stateOf(system), payments.ledger, await booksOf(system)];
+    assert.deepEqual(
+      outcome,
+      outcome[0] === 'cancelled' ? ['cancelled', [], 1] : ['shipping', ['charge 1200'], 0],
+    );
   });
 });
 
