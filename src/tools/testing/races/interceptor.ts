@@ -102,12 +102,14 @@ export class Interceptor implements Interference, Transit {
       },
       drive: (promise, target, label) => {
         const actor = target instanceof ActorReference ? `${target.machine}/${target.id}` : '';
-        const returned = promise.finally(
-          () =>
-            new Promise<void>((release) => {
-              if (!this.holder.hold({ kind: 'return', actor, from, label, maxMs: 0, release })) release();
-            }),
-        );
+        const hold = (data: unknown) =>
+          new Promise<void>((release) => {
+            if (!this.holder.hold({ kind: 'return', actor, from, label, data, maxMs: 0, release })) release();
+          });
+        // Of the results, only a reply tells more than the other steps do.
+        const returned = promise
+          .then((result) => hold(label === 'request' ? result : undefined), hold)
+          .then(() => promise);
         return plain.drive(returned, target, label);
       },
     };
@@ -203,6 +205,7 @@ export class Interceptor implements Interference, Transit {
 
   #contentOf(operation: Operation): Pick<Input, 'label' | 'data'> {
     const carrier = operation.kind === 'keyed' ? eventOf(operation) : operation;
+    if (carrier.kind === 'start') return { label: '(start)', data: this.#data.unpack(carrier.data, true) };
     if (!isEvent(carrier)) return { label: `(${operation.kind})` };
     const { type, ...data } = this.#data.eventOf(carrier, true) ?? {};
     if (type !== RESPONSE) return { label: String(type), data };

@@ -46,10 +46,10 @@ export function timelineOf(record: RaceRecord, decisions: readonly Decision[]): 
     lines.length <= LINES_MAX ||
     index >= lines.length - 2 * CONTEXT_LINES ||
     lines.slice(Math.max(0, index - CONTEXT_LINES), index + CONTEXT_LINES + 1).some((line) => line.isMarked);
-  return lines.flatMap(({ step, input, text, isMarked }, index) => {
+  return lines.flatMap(({ step, text, isMarked }, index) => {
     if (!isShown(index)) return index === 0 || isShown(index - 1) ? ['      …'] : [];
     const time = step === undefined ? 'later' : describeMs(step.atMs);
-    const note = isMarked && input.kind !== 'crash' ? latenessOf(index, lines, record) : '';
+    const note = notesOn(index, lines, record, decisions);
     return `${isMarked ? '>' : ' '} ${String(index + 1).padStart(2)} ${time.padStart(8)}  ${text}${note}`;
   });
 }
@@ -60,7 +60,7 @@ export function describeInput({ kind, actor, from = 'an actor', label, data }: H
     case 'call':
     case 'message':
       return Object.hasOwn(OPERATIONS, label)
-        ? `${actor} is ${OPERATIONS[label]} by ${from}`
+        ? `${actor} is ${OPERATIONS[label]}${briefly(data) && ` with${briefly(data)}`} by ${from}`
         : `${actor} receives ${label}${briefly(data)} from ${from}`;
     case 'effect':
       return `${label}${briefly(data)} of ${actor} takes effect`;
@@ -69,7 +69,7 @@ export function describeInput({ kind, actor, from = 'an actor', label, data }: H
     case 'timer':
       return `a delay of ${data} ends in ${actor}`;
     case 'return':
-      return `${from} continues after ${label}${actor && ` on ${actor}`}`;
+      return `${from} ${briefly(data) ? `gets${briefly(data)} from` : 'continues after'} ${label}${actor && ` on ${actor}`}`;
     case 'crash':
       return `the system crashes ${label === 'during' ? 'before that step is stored, ' : ''}and restarts`;
   }
@@ -82,7 +82,9 @@ function linesOf({ steps, held }: RaceRecord, decisions: readonly Decision[]): L
     const { input } = step;
     const { kind, label, from, key, cause, actor, data } = input;
     const line = { step, input, isMarked: isMarked(input, decisions) };
-    const isRoutine = kind === 'return' || label === '(read)' || (label === '(start)' && from === TEST);
+    const isRoutine =
+      label === '(read)' ||
+      (!briefly(data) && (kind === 'return' || (label === '(start)' && from === TEST && lines.length === 0)));
     if (isRoutine && !line.isMarked && !anchors.has(key)) continue;
     const last = lines.at(-1);
     const isPrompt = kind === 'result' && last !== undefined && last.step === cause && !line.isMarked;
@@ -102,13 +104,25 @@ function linesOf({ steps, held }: RaceRecord, decisions: readonly Decision[]): L
   ];
 }
 
-function latenessOf(index: number, lines: readonly Line[], { steps }: RaceRecord): string {
-  const { step, input } = lines[index]!;
+function notesOn(
+  index: number,
+  lines: readonly Line[],
+  { steps }: RaceRecord,
+  decisions: readonly Decision[],
+): string {
+  const { step, input, isMarked } = lines[index]!;
   const sent = steps.indexOf(input.cause!);
-  const first = lines.findIndex((line) => line.step === undefined || steps.indexOf(line.step) > sent);
+  const meanwhile = steps.slice(sent + 1, step && steps.indexOf(step));
+  const { after } = decisions.find(({ subject }) => subject === input.key) ?? {};
+  const overtakers = lines.flatMap((line, number) => (meanwhile.includes(line.step!) ? number + 1 : []));
+  // Shrinking has found the one input that must come first.
+  const decisive = overtakers.find((number) => lines[number - 1]!.input.key === after);
+  const range = overtakers.length > 1 ? `${overtakers[0]}–${overtakers.at(-1)}` : overtakers[0];
+  const isPromise = input.kind === 'effect' || input.kind === 'result';
   const notes = [
-    step !== undefined && step.atMs > input.sentMs && `takes ${describeMs(step.atMs - input.sentMs)}`,
-    first < index && `overtaken by ${first + 1}${first < index - 1 ? `–${index}` : ''}`,
+    isPromise && meanwhile.some(({ input }) => input.kind === 'crash') && 'from before the crash',
+    isMarked && step && step.atMs > input.sentMs && `takes ${describeMs(step.atMs - input.sentMs)}`,
+    isMarked && input.kind !== 'crash' && range && `overtaken by ${decisive ?? range}`,
   ].filter(Boolean);
   return notes.length === 0 ? '' : ` (${notes.join(', ')})`;
 }

@@ -272,7 +272,7 @@ describe('backups of an actor system on PostgreSQL', () => {
       const restoring = restoreBackup({ file, postgres });
       await until(() => waitsFor('records'));
       const opening = open(postgres);
-      await until(() => waitsFor('shards'));
+      await until(() => waitsFor('keys'));
       await blocker.query('ROLLBACK');
       await using system = await opening;
       expect((await restoring).shards).to.equal(2);

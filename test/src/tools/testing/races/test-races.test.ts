@@ -278,7 +278,9 @@ describe('testRaces', function () {
       const test = runOnce(() => effects.length);
       await testRaces({ machines: charging, ...FEW }, test);
       const { message, replay } = await raceIn(testRaces({ machines: charging, crashesMax: 1 }, test));
-      expect(message).to.match(/^> .* the system crashes and restarts$/m);
+      expect(message)
+        .to.match(/^> .* the system crashes and restarts$/m)
+        .and.include('(from before the crash)');
       await raceIn(testRaces({ machines: charging, replay }, test));
     });
 
