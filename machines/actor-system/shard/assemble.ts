@@ -246,6 +246,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
   const stranded = new StrandedActors({ records, transaction, clock, nonce, place });
   index.onRemoved = (key) => {
     stranded.noteRemoved(key);
+    settings.transit?.noteRemoved(key);
     suspects?.set(key, undefined);
   };
   const reindex = new Reindex({

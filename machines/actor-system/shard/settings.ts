@@ -9,6 +9,7 @@ import {
   whole,
   withDefaults,
 } from '../../../actors/support/options.ts';
+import type { ActorKey } from '../messages/addresses.ts';
 import type { InspectionChannel } from '../messages/inspection-channel.ts';
 import type { Operation } from '../messages/operations.ts';
 
@@ -18,6 +19,8 @@ export interface Transit {
   connect(route: (operation: Operation) => void): void;
   /** Returns whether the test has taken over an operation. */
   holds(operation: Operation): boolean;
+  /** Called when an actor has been deleted, even if it was not in memory. */
+  noteRemoved(key: ActorKey): void;
 }
 
 /** The restart policy for an actor whose machine throws. */

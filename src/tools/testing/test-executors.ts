@@ -1,5 +1,6 @@
 import type { WorkerContext, WorkerProgram, WorkerReference } from '../../../actors/core/worker.ts';
 import type { Executor, ExecutorSettings } from '../../../machines/actor-system/executor/executor.ts';
+import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
 import type { Activity } from './activity.ts';
 import type { Deployment } from './deployment.ts';
 
@@ -9,7 +10,8 @@ export interface TestExecutorsOptions {
   /** Calls machine code. */
   run<Result>(code: () => Result): Result;
   warn(warning: Error): void;
-  create(...values: ConstructorParameters<typeof Executor>): Executor;
+  /** @param hasResources Whether the module has a `provide` function, which may have opened something. */
+  create(context: WorkerContext, code: UserCode, settings: ExecutorSettings, hasResources: boolean): Executor;
 }
 
 /** The executors of a test system, which run the test's own objects instead of importing a module. */
@@ -29,7 +31,8 @@ export class TestExecutors {
     const { code, close } = await deployment.provide();
     for (const [name, machine] of code.machines) activity.observe(name, machine);
     const scoped: WorkerContext = { ...context, runAs: (_owner, _step, step) => run(step) };
-    const executor = create(scoped, code, reference.options as ExecutorSettings);
+    const hasResources = deployment.version.code.provide !== undefined;
+    const executor = create(scoped, code, reference.options as ExecutorSettings, hasResources);
     const stop = async (): Promise<void> => {
       executor.stop();
       await close();

@@ -88,7 +88,8 @@ export class TestWorld {
       activity: this.#activity,
       run: (code) => this.runMachineCode(code),
       warn: onWarning,
-      create: interference?.createExecutor ?? ((...values) => new Executor(...values)),
+      create:
+        interference?.createExecutor ?? ((context, code, settings) => new Executor(context, code, settings)),
     });
     const nodes = Array.from({ length: replicate?.nodes ?? threads }, (_, node) => String(node));
     this.host = new SimulatedHost({

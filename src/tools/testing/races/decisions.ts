@@ -1,6 +1,6 @@
 import type { Rule } from '../../../../actors/support/options.ts';
 import type { RaceRecord } from './race-run.ts';
-import type { CrashMoment, HeldInput, Step, Strategy } from './scheduler.ts';
+import { BY_TEST, type CrashMoment, type HeldInput, type Step, type Strategy } from './scheduler.ts';
 
 /** One way in which a run departs from the plain order: an input is late, or the system crashes. */
 export interface Decision {
@@ -41,6 +41,7 @@ export function decisionsOf({ steps, held }: RaceRecord): Decision[] {
   for (const { input, atMs } of steps) {
     const { kind, key, label, isOvertaken, sentMs, minMs } = input;
     const delayMs = atMs - sentMs;
+    if (kind === 'crash' && label === BY_TEST) continue;
     if (kind === 'crash') decisions.push({ subject: label, after });
     else if (isOvertaken || delayMs > minMs) decisions.push({ subject: key, after, delayMs });
     if (kind !== 'crash') after = key;

@@ -7,6 +7,7 @@ import type { UserData } from '../../../../machines/actor-system/data/user-data.
 import { isPromise } from '../../../../machines/actor-system/executor/definitions/logic-kinds.ts';
 import { descendantsOf, hasEnded } from '../../../../machines/actor-system/executor/instance/children.ts';
 import type { Report } from '../../../../machines/actor-system/messages/executor-messages.ts';
+import { nameOf } from '../activity.ts';
 import type { Coverage } from './coverage.ts';
 
 /** One step of an actor. */
@@ -72,8 +73,9 @@ export class ObservedActors {
     inspectAsHost(root, (inspected) => {
       if (inspected.type !== '@xstate.microstep') return;
       for (const transition of transitionsOf(inspected)) {
+        const subject = inspected.actorRef as AnyActorRef;
         const name =
-          inspected.actorRef === root ? machine : this.#nameOfChild(machine, transition.source.machine);
+          subject === root ? machine : this.#nameOfChild(machine, subject, transition.source.machine);
         this.#options.coverage.take(name, transition);
         current.transitions.push(transition);
       }
@@ -89,8 +91,6 @@ export class ObservedActors {
       const failed = this.#actors.get(actor);
       if (failed !== undefined) this.#actors.set(actor, { ...failed, blockers: [] });
       this.#options.onFailure(actor, data.unpack(report.error, true));
-    } else if (kind === 'stopped') {
-      this.remove(actor);
     } else if (root && current && (kind === 'stepped' || kind === 'fired' || kind === 'loaded')) {
       const { machine } = current;
       const transitions = current.transitions.splice(0);
@@ -126,10 +126,10 @@ export class ObservedActors {
     return path.slice(path.indexOf(next));
   }
 
-  #nameOfChild(parent: string, child: AnyStateMachine): string {
+  #nameOfChild(parent: string, child: AnyActorRef, { config, id }: AnyStateMachine): string {
     // `provide` copies a machine, but not its config.
-    const [name] = [...this.machines].find(([, { config }]) => config === child.config) ?? [];
-    return name ?? `${parent}/${child.id}`;
+    const [name] = [...this.machines].find(([, machine]) => machine.config === config) ?? [];
+    return name ?? `${parent}/${config.id === undefined ? nameOf(child) : id}`;
   }
 }
 

@@ -3,14 +3,15 @@ import { REPLY_TO } from '../../../../machines/actor-system/api/responses.ts';
 import { functionOf } from '../../../../machines/actor-system/api/steps/definition.ts';
 import { describeMs } from '../repeated-test.ts';
 import type { Decision } from './decisions.ts';
-import { TEST } from './interceptor.ts';
+import { TEST } from './held-calls.ts';
 import type { Change } from './observed-actors.ts';
 import type { RaceRecord } from './race-run.ts';
-import type { HeldInput, Step } from './scheduler.ts';
+import { BY_TEST, type HeldInput, type Step } from './scheduler.ts';
 
-/** A longer account keeps only the lines near a marked one, and the last ones. */
+/** A longer account keeps only the lines near the first marked ones, and the last ones. */
 const LINES_MAX = 30;
 const CONTEXT_LINES = 3;
+const MARKS_MAX = 10;
 const VALUE_LENGTH_MAX = 40;
 
 const OPERATIONS: Readonly<Record<string, string>> = {
@@ -21,6 +22,12 @@ const OPERATIONS: Readonly<Record<string, string>> = {
   '(retry)': 'retried',
   '(pause)': 'paused',
   '(resume)': 'resumed',
+};
+
+const CRASHES: Readonly<Record<string, string>> = {
+  during: 'the system crashes before that step is stored, restarts and repeats it',
+  after: 'the system crashes and restarts',
+  [BY_TEST]: 'the test restarts the system',
 };
 
 /** The names that XState gives to inline actions. */
@@ -35,17 +42,18 @@ interface Line {
 }
 
 /** Returns whether a decision concerns an input. */
-export function isMarked({ kind, key }: HeldInput, decisions: readonly Decision[]): boolean {
-  return kind === 'crash' || decisions.some(({ subject }) => subject === key);
+export function isMarked({ kind, label, key }: HeldInput, decisions: readonly Decision[]): boolean {
+  return (kind === 'crash' && label !== BY_TEST) || decisions.some(({ subject }) => subject === key);
 }
 
 /** Describes a run with one line for each step that matters, and marks the inputs that the decisions concern. */
 export function timelineOf(record: RaceRecord, decisions: readonly Decision[]): string[] {
   const lines = linesOf(record, decisions);
+  const marks = lines.flatMap(({ isMarked }, index) => (isMarked ? index : [])).slice(0, MARKS_MAX);
   const isShown = (index: number): boolean =>
     lines.length <= LINES_MAX ||
     index >= lines.length - 2 * CONTEXT_LINES ||
-    lines.slice(Math.max(0, index - CONTEXT_LINES), index + CONTEXT_LINES + 1).some((line) => line.isMarked);
+    marks.some((mark) => Math.abs(mark - index) <= CONTEXT_LINES);
   return lines.flatMap(({ step, text, isMarked }, index) => {
     if (!isShown(index)) return index === 0 || isShown(index - 1) ? ['      …'] : [];
     const time = step === undefined ? 'later' : describeMs(step.atMs);
@@ -71,7 +79,7 @@ export function describeInput({ kind, actor, from = 'an actor', label, data }: H
     case 'return':
       return `${from} ${briefly(data) ? `gets${briefly(data)} from` : 'continues after'} ${label}${actor && ` on ${actor}`}`;
     case 'crash':
-      return `the system crashes ${label === 'during' ? 'before that step is stored, ' : ''}and restarts`;
+      return CRASHES[label]!;
   }
 }
 
@@ -120,32 +128,40 @@ function notesOn(
   const range = overtakers.length > 1 ? `${overtakers[0]}–${overtakers.at(-1)}` : overtakers[0];
   const isPromise = input.kind === 'effect' || input.kind === 'result';
   const notes = [
-    isPromise && meanwhile.some(({ input }) => input.kind === 'crash') && 'from before the crash',
+    isPromise && meanwhile.some(({ input }) => input.kind === 'crash') && 'from before the restart',
     isMarked && step && step.atMs > input.sentMs && `takes ${describeMs(step.atMs - input.sentMs)}`,
     isMarked && input.kind !== 'crash' && range && `overtaken by ${decisive ?? range}`,
   ].filter(Boolean);
   return notes.length === 0 ? '' : ` (${notes.join(', ')})`;
 }
 
-function outcomeOf({ input, changes, actions }: Step): string {
-  const own = changes.filter(
-    ({ machine, id }) => input.kind !== 'crash' && `${machine}/${id}` === input.actor,
-  );
-  const isIgnored =
-    ['call', 'message', 'result', 'timer'].includes(input.kind) &&
-    !Object.hasOwn(OPERATIONS, input.label) &&
-    own.every(({ transitions, snapshot }) => transitions.length === 0 && isStatechartEvent(input, snapshot));
+function outcomeOf(step: Step): string {
+  const { input, changes, actions } = step;
+  const own = changes.filter(({ machine, id }) => `${machine}/${id}` === input.actor);
   const parts = [
     ...(own.length > 0 ? differencesOf({ ...own.at(-1)!, before: own[0]!.before }) : []),
     ...actions.filter((name) => !INLINE.has(name)).map((name) => `runs ${name}`),
-    ...(isIgnored ? [input.kind === 'result' ? 'result ignored' : 'ignored'] : []),
-  ];
+    fateOf(step, own),
+  ].filter(Boolean);
   return parts.length === 0 ? '' : ` → ${parts.join(', ')}`;
 }
 
-/** Only a statechart ignores an event by taking no transition. The result of an attempt may just begin a back-off. */
-function isStatechartEvent({ kind }: HeldInput, { machine }: Change['snapshot']): boolean {
-  return (kind === 'call' || kind === 'message') && functionOf(machine) === undefined;
+/** Says why an input has had no effect on its actor, if it should have had one. */
+function fateOf(
+  { input: { kind, label }, actions, hasFailed }: Step,
+  own: readonly Change[],
+): string | false {
+  if (hasFailed) return 'fails';
+  if (actions.length > 0 || Object.hasOwn(OPERATIONS, label)) return false;
+  if (kind === 'result') return own.length === 0 && 'result ignored';
+  if (kind === 'timer') return own.length === 0 && 'already cancelled';
+  if (kind !== 'call' && kind !== 'message') return false;
+  // The actor is missing, has ended or is paused, or no longer waits for this reply.
+  if (own.length === 0) return 'not processed';
+  return (
+    own.every(({ transitions, snapshot }) => transitions.length === 0 && !functionOf(snapshot.machine)) &&
+    'ignored'
+  );
 }
 
 function differencesOf({ before, snapshot: { value, context, machine } }: Change): string[] {

@@ -39,16 +39,18 @@ export class RaceRun {
   readonly #actors: ObservedActors;
   readonly #world: TestWorld;
   #record: RaceRecord | undefined;
+  #misuse: Error | undefined;
   #onEnd = (): void => {};
 
   constructor(options: AnyRaceOptions, strategy: Strategy, coverage: Coverage) {
     const { delayMsMax = DELAY_MS_MAX, onActorFailed } = options;
     const world = (): TestWorld => this.#world;
-    const scheduler = new Scheduler({ strategy, world, onRest: () => this.#checkDeadlock() });
+    const scheduler = new Scheduler({ strategy, delayMsMax, world, onRest: () => this.#checkDeadlock() });
     const actors = new ObservedActors({
       coverage,
       onChange: (change) => this.#noteChange(change),
       onFailure: (actor, cause) => {
+        if (this.#record === undefined) Object.assign(scheduler.steps.at(-1) ?? {}, { hasFailed: true });
         if (onActorFailed === undefined)
           this.#end({ kind: 'actor', problem: `${actor} fails: ${describeThrown(cause)}`, cause });
       },
@@ -58,10 +60,10 @@ export class RaceRun {
     this.#actors = actors;
     // Without a callback, the failure would also be a warning in each run.
     const quiet = { ...options, onActorFailed: onActorFailed ?? (() => {}) };
-    this.#world = new TestWorld(quiet, new Interceptor({ scheduler, actors, world, delayMsMax }));
+    this.#world = new TestWorld(quiet, new Interceptor(scheduler, actors));
   }
 
-  /** Rejects only if the system cannot be started. A failure of the test is part of the record. */
+  /** Rejects only if the system cannot be started, or an option is invalid. A failure of the test is part of the record. */
   async run(test: AnyTest): Promise<RaceRecord> {
     const { delayMsMax = DELAY_MS_MAX, runMsMax = RUN_MS_MAX } = this.#options;
     const world = this.#world;
@@ -88,6 +90,7 @@ export class RaceRun {
     this.#end(failure);
     // A fake that is still running would otherwise change the state of the next run.
     await world.close(true);
+    if (this.#misuse !== undefined) throw this.#misuse;
     return this.#record!;
   }
 
@@ -110,7 +113,8 @@ export class RaceRun {
       if (result === false) throw new Error('it returned false');
       if (!types.isPromise(result)) return;
       result.catch(() => {});
-      throw new BadOptionError('invariant', invariant, 'a function that is not async');
+      this.#misuse = new BadOptionError('invariant', invariant, 'a function that is not async');
+      this.#end(undefined);
     } catch (cause) {
       this.#end({ kind: 'invariant', problem: `the invariant fails: ${describeThrown(cause)}`, cause });
     }

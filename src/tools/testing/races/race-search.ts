@@ -46,6 +46,8 @@ export class RaceSearch {
       if (replay === undefined) throw await this.#explainPlain(first, runs);
       throw await this.#errorOf('in the replayed run', { decisions: parseDecisions(replay), record: first });
     }
+    if (replay !== undefined)
+      process.stderr.write('testRaces: the replayed run passes. Remove `replay` to search again\n');
     for (let run = 2; run <= runs; run++) {
       const record = await this.#sample(run);
       if (record.failure !== undefined) throw await this.#explain(record, run);
@@ -110,7 +112,7 @@ export class RaceSearch {
           : `The same order did not fail again. ${RESET}`;
       return this.#errorOf('in run 1', plain, verdict, decisions);
     }
-    return this.#errorOf('in run 1', plain, 'No order that was tried passes, so the cause may not be a race');
+    return this.#errorOf('in run 1', plain, 'The test fails in every order that was tried');
   }
 
   async #errorOf(where: string, run: Replayed, verdict?: string, marked = run.decisions): Promise<Error> {
@@ -144,7 +146,7 @@ export class RaceSearch {
 function orderOf({ steps }: RaceRecord): string {
   const byReceiver = new Map<string, string>();
   for (const [index, { input }] of steps.entries()) {
-    const key = input.kind === 'crash' ? `${input.label} ${steps[index - 1]!.input.key}` : input.key;
+    const key = input.kind === 'crash' ? `${input.label} ${steps[index - 1]?.input.key}` : input.key;
     if (input.kind !== 'return')
       byReceiver.set(receiverOf(input), `${byReceiver.get(receiverOf(input)) ?? ''}${key}`);
   }

@@ -11,6 +11,8 @@ import type { Change } from './observed-actors.ts';
 
 /** An input that has occurred this often belongs to a loop, which must not keep time and other inputs from proceeding. */
 const REPEATS_MAX = 50;
+/** Once a run has waited for this many times `delayMsMax`, only the order varies. A test can then wait long enough. */
+export const DELAYS_PER_RUN = 50;
 
 /**
  * The kinds of inputs, with their rank in the plain order. That order finishes all consequences of one call before
@@ -59,10 +61,14 @@ export interface Step {
   readonly changes: Change[];
   /** The names of the actions that ran. */
   readonly actions: string[];
+  hasFailed?: true;
 }
 
 /** `during`: after an action has run, and before its step is stored. */
 export type CrashMoment = 'during' | 'after';
+
+/** The label of a restart that the test has asked for. */
+export const BY_TEST = 'test';
 
 export interface Strategy {
   /** Returns how long after it was sent an input may be released. Called repeatedly while the input is held. */
@@ -74,6 +80,7 @@ export interface Strategy {
 
 interface SchedulerOptions {
   readonly strategy: Strategy;
+  readonly delayMsMax: number;
   readonly world: () => TestWorld;
   readonly onRest: () => void;
 }
@@ -88,11 +95,22 @@ export class Scheduler implements Holder {
   readonly #aliases = new Map<string, string>();
   /** The last step, while a crash may still follow it or interrupt it. */
   #crashable: { readonly step: Step; isStored: boolean } | undefined;
-  #cancelWait: Cancel | undefined;
+  /** Set while all held inputs are waiting for their delays. */
+  #wait: { readonly sinceMs: number; readonly cancel: Cancel } | undefined;
+  #waitedMs = 0;
+  #isCrashing = false;
   #isStopped = false;
 
   constructor(options: SchedulerOptions) {
     this.#options = options;
+  }
+
+  get world(): TestWorld {
+    return this.#options.world();
+  }
+
+  get delayMsMax(): number {
+    return this.#options.delayMsMax;
   }
 
   get isHolding(): boolean {
@@ -106,28 +124,33 @@ export class Scheduler implements Holder {
     // A crash would not undo the sending of this input.
     if (this.#crashable !== undefined && input.kind === 'message') this.#crashable.isStored = true;
     this.held.add(this.#identify(input));
-    this.#options.world().noteChange();
+    this.world.noteChange();
     return true;
   }
 
   releaseNext(): boolean {
     if (this.#isStopped) return false;
     if (this.#crashes('after')) return true;
-    const { strategy, world } = this.#options;
+    const { strategy } = this.#options;
     const heads = this.#heads();
     const silent = heads.find(({ isSilent }) => isSilent);
     if (silent !== undefined) return this.#release(silent);
-    const nowMs = world().elapsedMs;
+    const nowMs = this.world.elapsedMs;
     const dueMsOf = (input: HeldInput): number =>
       input.sentMs + Math.min(input.maxMs, Math.max(input.minMs, strategy.delayOf(input)));
     const dueTimes = heads.map(dueMsOf);
     const candidates = heads
       .filter((_, index) => dueTimes[index]! <= nowMs)
       .sort((one, other) => RANKS[one.kind] - RANKS[other.kind]);
-    this.#cancelWait?.();
+    this.#waitedMs += nowMs - (this.#wait?.sinceMs ?? nowMs);
+    this.#wait?.cancel();
+    this.#wait = undefined;
+    if (heads.length === 0) return false;
     if (candidates.length === 0) {
-      const waitMs = Math.min(...dueTimes) - nowMs;
-      if (heads.length > 0) this.#cancelWait = world().host.clock.after(waitMs, () => world().noteChange());
+      const cancel = this.world.host.clock.after(Math.min(...dueTimes) - nowMs, () =>
+        this.world.noteChange(),
+      );
+      this.#wait = { sinceMs: nowMs, cancel };
       return false;
     }
     const input = strategy.choose(candidates);
@@ -141,6 +164,19 @@ export class Scheduler implements Holder {
     if (this.#crashable?.isStored === false) this.#crashes('during');
   }
 
+  /** Shows a crash or a deploy of the test itself as a step. */
+  noteRestart(): void {
+    if (!this.#isCrashing && !this.#isStopped) this.#addCrash(BY_TEST);
+    this.#isCrashing = false;
+  }
+
+  releaseEffects(): void {
+    for (const input of this.#isStopped ? [] : [...this.held].filter(({ kind }) => kind === 'effect')) {
+      this.#addStep(this.#options.strategy.choose([input]));
+      this.#release(input);
+    }
+  }
+
   noteRest(): void {
     this.#options.onRest();
   }
@@ -149,7 +185,7 @@ export class Scheduler implements Holder {
   stop(): void {
     this.#isStopped = true;
     this.#crashable = undefined;
-    this.#cancelWait?.();
+    this.#wait?.cancel();
     for (const input of this.held) if (input.kind === 'return') input.release();
   }
 
@@ -160,21 +196,24 @@ export class Scheduler implements Holder {
   }
 
   #addStep(input: HeldInput): Step {
-    const step = { input, atMs: this.#options.world().elapsedMs, changes: [], actions: [] };
+    const step = { input, atMs: this.world.elapsedMs, changes: [], actions: [] };
     this.steps.push(step);
     return step;
   }
 
+  #addCrash(label: string): void {
+    this.#addStep(this.#identify({ kind: 'crash', actor: '', label, maxMs: 0, release() {} }));
+  }
+
   #crashes(moment: CrashMoment): boolean {
-    const { strategy, world } = this.#options;
+    const { strategy } = this.#options;
     const isCrash = this.#crashable !== undefined && strategy.crashes(moment, this.#crashable.step);
     if (isCrash || moment === 'after') this.#crashable = undefined;
     if (!isCrash) return false;
-    this.#addStep(this.#identify({ kind: 'crash', actor: '', label: moment, maxMs: 0, release() {} }));
+    this.#addCrash(moment);
+    this.#isCrashing = true;
     // The run may end before the restart does.
-    world()
-      .crash()
-      .catch(() => {});
+    this.world.crash().catch(() => {});
     return true;
   }
 
@@ -195,11 +234,14 @@ export class Scheduler implements Holder {
     const { kind, actor, from = '', label, maxMs } = input;
     const name = [kind, this.#aliasOf(actor), this.#aliasOf(from), label].join(' ');
     const count = this.#count(name);
+    const isSpent = this.#waitedMs >= DELAYS_PER_RUN * this.delayMsMax;
+    const minMs = Math.min(maxMs, isSpent ? 1 : maxMs, Math.max(0, count - REPEATS_MAX));
     return {
       ...input,
       key: createHash('sha1').update(`${name} ${count}`).digest('hex').slice(0, 6),
-      sentMs: this.#options.world().elapsedMs,
-      minMs: Math.min(maxMs, Math.max(0, count - REPEATS_MAX)),
+      sentMs: this.world.elapsedMs,
+      minMs,
+      maxMs: isSpent ? minMs : maxMs,
       cause: this.steps.at(-1),
       isOvertaken: false,
     };

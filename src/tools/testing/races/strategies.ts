@@ -1,5 +1,5 @@
 import type { Random } from '../../../../actors/core/world.ts';
-import type { CrashMoment, HeldInput, Step, Strategy } from './scheduler.ts';
+import { type CrashMoment, DELAYS_PER_RUN, type HeldInput, type Step, type Strategy } from './scheduler.ts';
 
 export interface SearchLimits {
   readonly random: Random;
@@ -21,7 +21,8 @@ export class UniformStrategy implements Strategy {
 
   constructor(limits: SearchLimits) {
     this.limits = limits;
-    this.#slowShare = this.oneOf(SLOW_SHARES);
+    // A long run would otherwise use up its delays at the beginning.
+    this.#slowShare = this.oneOf(SLOW_SHARES) * Math.min(1, (2 * DELAYS_PER_RUN) / limits.steps);
   }
 
   delayOf(input: HeldInput): number {

@@ -30,7 +30,7 @@ export interface RaceOptions<Module> extends Omit<TestSystemOptions<Module>, 'th
 
 /** A transition that no run took. */
 export interface UncoveredTransition {
-  /** The name of the machine. For a child machine that is not exported, also its id, as in `order/payment`. */
+  /** The name of the machine. For a child machine that is not exported, also its id or `src`, as in `order/payment`. */
   readonly machine: string;
   /** The id of the source state. */
   readonly from: string;

@@ -23,7 +23,9 @@ const PENDING_SHARE = 0.8;
 export function SequenceDiagram({ steps }: { readonly steps: readonly RaceStep[] }) {
   const area = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
-    area.current!.querySelector('[aria-current="true"] rect')?.scrollIntoView({ block: 'nearest' });
+    // With many lanes, the row is wider than the view, and its label shows where the input arrives.
+    for (const part of area.current!.querySelectorAll('[aria-current="true"] :is(rect, text:last-of-type)'))
+      part.scrollIntoView({ block: 'nearest', inline: 'nearest' });
   }, [moment.value, steps.length]);
   const callers = steps.flatMap(({ kind, from }) => (kind === 'call' ? from : []));
   const actors = steps.flatMap(({ actors }) => actors.map(({ actor }) => actor));

@@ -1,7 +1,17 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
-import { actorOf, fromOutput, fromRequest, fromSteps, idempotencyKey, reply, type Steps } from 'synod/actor';
+import {
+  actorOf,
+  attemptOf,
+  fromOutput,
+  fromRequest,
+  fromSteps,
+  idempotencyKey,
+  reply,
+  type Steps,
+  withRetry,
+} from 'synod/actor';
 import { createTestSystem, DeadlockError, type TestSystem, testRaces } from 'synod/testing';
 import { type AnyStateMachine, assign, createMachine, fromPromise, raise } from 'xstate';
 import {
@@ -86,7 +96,7 @@ describe('testRaces', function () {
           expect(await sendBoth(system)).to.equal('c'),
         ),
       );
-      expect(error.message).to.include('the cause may not be a race');
+      expect(error.message).to.include('The test fails in every order that was tried');
     });
 
     it('a shrunk run although the ids are random', async () => {
@@ -110,6 +120,15 @@ describe('testRaces', function () {
         .to.include('…')
         .and.match(/^> 4\d/m);
       expect(error.message.split('\n').length).to.be.below(20);
+    });
+
+    it('the transitions of each version after a deploy', async () => {
+      const version = (on: object) => ({ machines: { m: createMachine({ id: 'm', on } as never) } });
+      const { uncovered } = await testRaces({ ...version({ x: {} }), runs: 2 }, async (system) => {
+        await system.deploy(version({ y: {}, x: {} }));
+        await (await system.start('m', { id: 'a' })).send({ type: 'x' });
+      });
+      expect(uncovered).to.deep.equal([{ machine: 'm', from: 'm', on: 'y' }]);
     });
 
     it('fakes that were not reset', async () => {
@@ -162,11 +181,22 @@ describe('testRaces', function () {
       expect(error.message).to.include('the invariant fails: it returned false').and.not.include('→ c');
     });
 
-    it('if the invariant is async', async () => {
-      const error = await raceIn(
-        testRaces({ machines: { passing }, runs: 1, invariant: async () => true }, startAndWait),
+    it('with a bad option if the invariant is async', async () => {
+      const options = { machines: { passing }, invariant: async () => true };
+      expect((await errorOf(testRaces(options, startAndWait))).code).to.equal('SYNOD_BAD_OPTION');
+    });
+
+    it('without the snapshots of actors that retention has removed', async () => {
+      const brief = createMachine({ initial: 'done', states: { done: { type: 'final' } } });
+      const invariant = ({ brief }: { brief: object }) => Object.keys(brief).length === 1;
+      await testRaces(
+        { machines: { brief }, retention: { doneMs: 1000 }, runs: 3, invariant },
+        async (system) => {
+          await system.start('brief', { id: 'a' });
+          await system.advance(60_000);
+          await system.start('brief', { id: 'b' });
+        },
       );
-      expect(error.cause).to.have.property('code', 'SYNOD_BAD_OPTION');
     });
 
     it('with the snapshots of evicted actors, and without those of deleted ones', async () => {
@@ -186,7 +216,7 @@ describe('testRaces', function () {
       const machines = { job: createMachine({ invoke: { src } }) };
       const test = (system: TestSystem<typeof machines>) => system.start('job', { id: 'j' });
       const error = await raceIn(testRaces({ machines, runs: 3 }, test));
-      expect(error.message).to.include('job/j fails: declined');
+      expect(error.message).to.include('job/j fails: declined').and.include('→ fails');
       expect(error.cause).to.be.instanceOf(RangeError);
       expect(await testRaces({ machines, runs: 3, onActorFailed() {} }, test)).to.include({ runs: 3 });
     });
@@ -278,10 +308,24 @@ describe('testRaces', function () {
       const test = runOnce(() => effects.length);
       await testRaces({ machines: charging, ...FEW }, test);
       const { message, replay } = await raceIn(testRaces({ machines: charging, crashesMax: 1 }, test));
-      expect(message)
-        .to.match(/^> .* the system crashes and restarts$/m)
-        .and.include('(from before the crash)');
+      expect(message).to.match(/^> .* the system crashes and restarts$/m);
       await raceIn(testRaces({ machines: charging, replay }, test));
+    });
+
+    it('finds a request from before a crash that takes effect after a later step', async () => {
+      const access = fromSteps(async ({ step }: Steps) => {
+        await step('grant', () => effects.push('grant'));
+        await step('revoke', () => effects.push('revoke'));
+      });
+      const { message } = await raceIn(
+        testRaces({ machines: { access }, crashesMax: 1 }, async (system) => {
+          effects.length = 0;
+          await system.start('access', { id: 'a' });
+          await system.advance(60_000);
+          expect(effects.at(-1)).to.equal('revoke');
+        }),
+      );
+      expect(message).to.match(/^> .* grant of access\/a takes effect.* \(from before the restart, /m);
     });
 
     it('finds an action that runs twice', async () => {
@@ -306,15 +350,67 @@ describe('testRaces', function () {
   describe('raises no false alarm', () => {
     it('if delays add up to more than the default timeout of a call', async () => {
       const long = fromSteps(async ({ step }: Steps) => {
-        for (let count = 0; count < 30; count++) await step('work', () => {});
+        for (let count = 0; count < 120; count++) await step('work', () => {});
       });
       let longestMs = 0;
-      await testRaces({ machines: { long }, runs: 15 }, async (system) => {
+      await testRaces({ machines: { long }, runs: 8 }, async (system) => {
         const startMs = system.now();
         await (await system.start('long', { id: 'l' })).output();
         longestMs = Math.max(longestMs, system.now() - startMs);
       });
-      expect(longestMs).to.be.above(10_000);
+      expect(longestMs).to.be.within(10_000, 52_000);
+    });
+
+    it('if a query follows a call that is not awaited', async () => {
+      await testRaces({ machines: { first }, runs: 10, delayMsMax: 60_000 }, async (system) => {
+        const actor = await system.start('first', { id: 'f' });
+        void actor.send({ type: 'a' });
+        expect((await actor.describe()).value).to.equal('a');
+      });
+    });
+
+    it('if an attempt starts after its timeout, or after its input has been mutated', async () => {
+      const seen: string[] = [];
+      const src = withRetry(
+        fromPromise<void, string[]>(async ({ self, input }) => void seen.push(`${attemptOf(self)} ${input}`)),
+        { timeoutMs: 100, attemptsMax: 3 },
+      );
+      const plain = fromPromise<void, string[]>(async ({ input }) => void seen.push(`plain ${input}`));
+      const job = createMachine({
+        context: () => ({ items: ['book'] }),
+        invoke: [
+          { src, input: ['pen'], onError: {} },
+          { src: plain, input: ({ context }) => context.items },
+        ],
+        on: { add: { actions: ({ context }) => context.items.push('ink') } },
+      });
+      await testRaces({ machines: { job }, ...FEW }, async (system) => {
+        seen.length = 0;
+        await (await system.start('job', { id: 'j' })).send({ type: 'add' });
+        await system.advance(60_000);
+        expect(seen.sort()).to.deep.equal([
+          ...['1 pen', '2 pen', '3 pen'].slice(0, seen.length - 1),
+          'plain book',
+        ]);
+      });
+    });
+
+    it('if a promise needs what `provide` has opened, and the system restarts', async () => {
+      const job = createMachine({ invoke: { src: 'work' } });
+      let lateUses = 0;
+      const provide = (_: unknown, { onClose }: { onClose(close: () => void): void }) => {
+        const pool = new AbortController();
+        onClose(() => pool.abort());
+        return {
+          job: { actors: { work: fromPromise(async () => void (pool.signal.aborted && lateUses++)) } },
+        };
+      };
+      const machines = { job, provide };
+      await testRaces({ machines, crashesMax: 1, ...FEW }, async (system) => {
+        await system.start('job', { id: 'j' });
+        await system.deploy({ machines });
+      });
+      expect(lateUses).to.equal(0);
     });
 
     it('if an actor asks again and again until a delay has ended', async () => {
@@ -355,6 +451,20 @@ describe('testRaces', function () {
         await actor.output();
       });
     });
+  });
+
+  it('lets a slow call time out and take effect all the same, if the test has chosen its timeout', async () => {
+    const { message } = await raceIn(
+      testRaces({ machines: { first } }, async (system) => {
+        const actor = await system.start('first', { id: 'f' });
+        const hasTimedOut = await actor.send({ type: 'a' }, { timeoutMs: 100 }).then(
+          () => false,
+          () => true,
+        );
+        expect([hasTimedOut, (await actor.getSnapshot()).value]).not.to.deep.equal([true, 'a']);
+      }),
+    );
+    expect(message).to.include('the test gets TimeoutError');
   });
 
   it('rejects invalid options', async () => {

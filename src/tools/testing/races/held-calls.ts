@@ -1,0 +1,116 @@
+import type { Operation } from '../../../../machines/actor-system/messages/operations.ts';
+import { CALL_MS } from '../../../actor-system/client/call-limits.ts';
+import { describeOperation } from '../../../actor-system/client/outcomes.ts';
+import type { ShardSession, Submission } from '../../../actor-system/client/shard-session.ts';
+import { ActorReference } from '../../../actor-system/references/actor-reference.ts';
+import { TimeoutError } from '../../../errors.ts';
+import type { Caller } from '../driven.ts';
+import { DELAYS_PER_RUN, type Scheduler } from './scheduler.ts';
+
+export const TEST = 'the test';
+
+/** The methods that may wait for delayed inputs, with the position of their options. */
+const WAITS: ReadonlyMap<string, number> = new Map(
+  Object.entries({
+    waitFor: 1,
+    request: 1,
+    output: 0,
+    describe: 0,
+    history: 0,
+    count: 1,
+    list: 1,
+    deadLetters: 1,
+  }),
+);
+
+/** Passes an operation of a caller to the scheduler. Returns false if it is not held. */
+type HoldCall = (operation: Operation, from: string, release: () => void) => boolean;
+
+/** Makes a scheduler decide when the calls of a test arrive, and when they settle. */
+export class HeldCalls {
+  readonly #scheduler: Scheduler;
+  readonly #hold: HoldCall;
+  /** Each resolves when its call has been released. */
+  readonly #pending = new Set<Promise<void>>();
+  /** The caller whose method is running synchronously. */
+  #caller = TEST;
+
+  constructor(scheduler: Scheduler, hold: HoldCall) {
+    this.#scheduler = scheduler;
+    this.#hold = hold;
+  }
+
+  /** Modifies the session. */
+  intercept(session: ShardSession): void {
+    const [submit, afterAccepted] = [session.submit.bind(session), session.afterAccepted.bind(session)];
+    session.submit = (...call) =>
+      this.#holdCall(submit, call) ? ({ sends: 0 } as Submission) : submit(...call);
+    // A query reflects the earlier calls.
+    session.afterAccepted = (resolve) => void Promise.all(this.#pending).then(() => afterAccepted(resolve));
+  }
+
+  callerOf(client: number, plain: Caller): Caller {
+    const from = client === 0 ? TEST : `client ${client}`;
+    return {
+      invoke: (target, name, method, values) => {
+        this.#caller = from;
+        try {
+          return plain.invoke(target, name, method, this.#withTimeout(values, WAITS.get(name)));
+        } finally {
+          this.#caller = TEST;
+        }
+      },
+      drive: (promise, target, label) => {
+        const actor = target instanceof ActorReference ? `${target.machine}/${target.id}` : '';
+        const hold = (data: unknown) =>
+          new Promise<void>((release) => {
+            if (!this.#scheduler.hold({ kind: 'return', actor, from, label, data, maxMs: 0, release }))
+              release();
+          });
+        // Of the results, only a reply tells more than the other steps do.
+        const returned = promise
+          .then((result) => hold(label === 'request' ? result : undefined), hold)
+          .then(() => promise);
+        return plain.drive(returned, target, label);
+      },
+    };
+  }
+
+  /** Extends a default timeout, so that the delays alone never fail a test. */
+  #withTimeout(values: unknown[], index: number | undefined): unknown[] {
+    if (index === undefined) return values;
+    const given = (values[index] ?? {}) as { readonly timeoutMs?: number; readonly timeout?: number };
+    if (typeof given !== 'object' || (given.timeoutMs ?? given.timeout) !== undefined) return values;
+    const timeoutMs = CALL_MS + 2 * DELAYS_PER_RUN * this.#scheduler.delayMsMax;
+    return Object.assign([...values], { [index]: { ...given, timeoutMs } });
+  }
+
+  #holdCall(
+    submit: ShardSession['submit'],
+    [operation, timeoutMs, outcome]: Parameters<ShardSession['submit']>,
+  ): boolean {
+    const { clock } = this.#scheduler.world.host;
+    const sentMs = clock.now();
+    let noteReleased!: () => void;
+    const released = new Promise<void>((resolve) => {
+      noteReleased = resolve;
+    });
+    const release = (): void => {
+      if (clock.now() === sentMs) cancelTimeout();
+      this.#pending.delete(released);
+      noteReleased();
+      try {
+        submit(operation, timeoutMs, outcome);
+      } catch (error) {
+        outcome.reject(error as Error);
+      }
+    };
+    if (!this.#hold(operation, this.#caller, release)) return false;
+    this.#pending.add(released);
+    // The session counts from the release. That suits the default timeout, but not one that the test has chosen.
+    const timeOut = (): void => outcome.reject(new TimeoutError(describeOperation(operation), timeoutMs));
+    const isChosen = timeoutMs !== CALL_MS && Number.isFinite(timeoutMs);
+    const cancelTimeout = isChosen ? clock.after(timeoutMs, timeOut) : () => {};
+    return true;
+  }
+}
