@@ -67,7 +67,7 @@ export class HeldCalls {
             if (!this.#scheduler.hold({ kind: 'return', actor, from, label, data, maxMs: 0, release }))
               release();
           });
-        // Of the results, only a reply tells more than the other steps do.
+        // A report shows errors and replies. The other results repeat what its steps show.
         const returned = promise
           .then((result) => hold(label === 'request' ? result : undefined), hold)
           .then(() => promise);
