@@ -1,5 +1,4 @@
 import { realClock } from '../../../../../actors/platform/real-time.ts';
-import { describeActor } from '../../../client/outcomes.ts';
 import { PostgresError } from '../errors.ts';
 import type { Notice } from '../sql/connection.ts';
 import { ROW_REJECTED } from './schema.ts';
@@ -18,7 +17,7 @@ export function warnOfRejectedRows(warn: (warning: PostgresError) => void): (not
       periodEndMs = realClock.now() + WARNINGS.periodMs;
     }
     const [machine, id, status] = JSON.parse(Buffer.from(detail, 'base64').toString());
-    const actor = describeActor([machine, id]);
+    const actor = `${machine} '${id}'`;
     // An id that cannot be stored has no row to delete.
     if (status === undefined || warned.has(actor) || warned.size >= WARNINGS.countMax) return;
     warned.add(actor);
