@@ -101,9 +101,10 @@ export function describeRecord(
   { nowMs, summary = summaryOfStored(record, nowMs), isStranded, mailboxDepth, waiting }: DescriptionParts,
 ): PackedDescription {
   const { snapshot, error, failedOperation: failed, restartMs } = record;
-  // The snapshot of an invocation names its target, but only its link tells a request from a wait for the output.
+  // The snapshot of an invocation names its target, but only its link says whether it awaits the output. A watcher is
+  // undefined until its record has been loaded, and the inquiry is repeated then.
   const waits = record.watchers
-    .filter(({ path, isForOutput }) => isInvocationPath(path) && typeof isForOutput === 'boolean')
+    .filter((watcher) => typeof watcher?.isForOutput === 'boolean' && isInvocationPath(watcher.path))
     .map(({ path, isForOutput }) => [path[0]!, isForOutput!] as const);
   return {
     summary,
