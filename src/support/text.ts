@@ -40,7 +40,12 @@ export function revealed(text: string, show: (character: string) => string): str
  * Prepares user input for quoting in a message: truncates it and escapes control and invisible characters.
  */
 export function excerpt(text: string): string {
-  return revealed(text.length <= EXCERPT_MAX ? text : `${text.slice(0, EXCERPT_MAX - 1)}…`, escaped);
+  return revealed(shortened(text, EXCERPT_MAX), escaped);
+}
+
+/** Truncates a text to a length, which includes the ellipsis. */
+export function shortened(text: string, lengthMax: number): string {
+  return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 }
 
 /** Returns the `\uXXXX` escape of a character, as used by EDN, JSON and JavaScript. */

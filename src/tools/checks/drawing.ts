@@ -1,4 +1,4 @@
-import { escaped, revealed } from '../../support/text.ts';
+import { escaped, revealed, shortened } from '../../support/text.ts';
 import { Keyword } from './formats/edn.ts';
 import type { History, Operation, Outcome } from './history.ts';
 import { isList, textOf, type Value } from './values.ts';
@@ -62,10 +62,6 @@ function linesOf(history: History, { invoked, completed }: Operation): string {
   return completed === Number.POSITIVE_INFINITY
     ? `line ${start}-`
     : `line ${start}-${history.lineOf(completed)}`;
-}
-
-export function shortened(text: string, max: number): string {
-  return text.length <= max ? text : `${text.slice(0, max - 1)}…`;
 }
 
 function barOf(operation: Operation): string {

@@ -1,5 +1,6 @@
 import { checkOption, checkOptions, flag, optionsOf } from '../../../../actors/support/options.ts';
-import { describe, shortened } from '../drawing.ts';
+import { shortened } from '../../../support/text.ts';
+import { describe } from '../drawing.ts';
 import { HISTORY, type History, type Operation } from '../history.ts';
 import { textOf } from '../values.ts';
 import {

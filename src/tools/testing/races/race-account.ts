@@ -1,6 +1,7 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { REPLY_TO } from '../../../../machines/actor-system/api/responses.ts';
 import { functionOf } from '../../../../machines/actor-system/api/steps/definition.ts';
+import { shortened } from '../../../support/text.ts';
 import { describeMs } from '../repeated-test.ts';
 import type { Decision } from './decisions.ts';
 import { TEST } from './held-calls.ts';
@@ -191,7 +192,7 @@ function briefly(value: unknown): string {
     value instanceof Error ? `${value.name}: ${value.message}` : inspect(withoutAddress(value), { depth: 1 });
   const text = shown.replace(/\s+/g, ' ');
   if (value === undefined || text === '{}') return '';
-  return ` ${text.length > VALUE_LENGTH_MAX ? `${text.slice(0, VALUE_LENGTH_MAX - 1)}…` : text}`;
+  return ` ${shortened(text, VALUE_LENGTH_MAX)}`;
 }
 
 function withoutAddress(value: unknown): unknown {

@@ -44,7 +44,7 @@ export class RaceSearch {
     const runs = replay === undefined ? runsMax : 1;
     if (first.failure !== undefined) {
       if (replay === undefined) throw await this.#explainPlain(first, runs);
-      throw await this.#errorOf('in the replayed run', { decisions: parseDecisions(replay), record: first });
+      throw this.#errorOf('in the replayed run', { decisions: parseDecisions(replay), record: first });
     }
     if (replay !== undefined)
       process.stderr.write('testRaces: the replayed run passes. Remove `replay` to search again\n');
@@ -115,11 +115,11 @@ export class RaceSearch {
     return this.#errorOf('in run 1', plain, 'The test fails in every order that was tried');
   }
 
-  async #errorOf(where: string, run: Replayed, verdict?: string, marked = run.decisions): Promise<Error> {
+  #errorOf(where: string, run: Replayed, verdict?: string, marked = run.decisions): Error {
     const { seed, delayMsMax } = this.#options!;
     const { problem, cause } = run.record.failure!;
     const replay = formatDecisions(run.decisions);
-    const file = await saveTrace({ ...run, decisions: marked }, this.#coverage.charts);
+    const file = saveTrace({ ...run, decisions: marked }, this.#coverage.charts);
     const settings = Object.entries({ seed, delayMsMax, replay: `'${replay}'` }).flatMap(([name, value]) =>
       value === undefined ? [] : `${name}: ${value}`,
     );

@@ -8,6 +8,7 @@ import { firstEntries, inspectable } from '../../../../actors/core/inspection/in
 import { REPLY_TO } from '../../../../machines/actor-system/api/responses.ts';
 import { functionOf, labelOf } from '../../../../machines/actor-system/api/steps/definition.ts';
 import type { StepsContext } from '../../../../machines/actor-system/api/steps/types.ts';
+import { shortened } from '../../../support/text.ts';
 import type { RaceActor } from '../../../traces/race-step.ts';
 import { TraceFile } from '../../../traces/trace-file.ts';
 import { describeInput, isMarked } from './race-account.ts';
@@ -22,10 +23,7 @@ const VALUE_LENGTH_MAX = 8000;
 const FUNCTION_STEPS_MAX = 30;
 
 /** Writes a failed run to the system's temporary folder. Returns the path of the file, or undefined if that fails. */
-export async function saveTrace(
-  run: Replayed,
-  charts: ReadonlyMap<string, Chart>,
-): Promise<string | undefined> {
+export function saveTrace(run: Replayed, charts: ReadonlyMap<string, Chart>): string | undefined {
   try {
     // Other users can write to the temporary folder, so a predictable path is only ever the target of a rename.
     const folder = mkdtempSync(join(tmpdir(), 'synod-race-'));
@@ -139,8 +137,4 @@ function replace(key: string, value: unknown): unknown {
   if (typeof value === 'number' && !Number.isFinite(value)) return String(value);
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
   return isObject ? firstEntries(Object.entries(value)) : value;
-}
-
-function shortened(text: string, lengthMax: number): string {
-  return text.length > lengthMax ? `${text.slice(0, lengthMax - 1)}…` : text;
 }

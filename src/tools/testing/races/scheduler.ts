@@ -94,7 +94,7 @@ export class Scheduler implements Holder {
   readonly #counts = new Map<string, number>();
   readonly #aliases = new Map<string, string>();
   /** The last step, while a crash may still follow it or interrupt it. */
-  #crashable: { readonly step: Step; isStored: boolean } | undefined;
+  #crashable: { readonly step: Step; hasSent: boolean } | undefined;
   /** Set while all held inputs are waiting for their delays. */
   #wait: { readonly sinceMs: number; readonly cancel: Cancel } | undefined;
   #waitedMs = 0;
@@ -122,7 +122,7 @@ export class Scheduler implements Holder {
     if (this.#isStopped) return input.kind !== 'return';
     if (input.isSilent && ![...this.held].some((earlier) => mustPrecede(earlier, input))) return false;
     // A crash would not undo the sending of this input.
-    if (this.#crashable !== undefined && input.kind === 'message') this.#crashable.isStored = true;
+    if (this.#crashable !== undefined && input.kind === 'message') this.#crashable.hasSent = true;
     this.held.add(this.#identify(input));
     this.world.noteChange();
     return true;
@@ -155,13 +155,13 @@ export class Scheduler implements Holder {
     }
     const input = strategy.choose(candidates);
     for (const other of candidates.slice(0, candidates.indexOf(input))) other.isOvertaken = true;
-    this.#crashable = { step: this.#addStep(input), isStored: false };
+    this.#crashable = { step: this.#addStep(input), hasSent: false };
     return this.#release(input);
   }
 
   noteAction(name: string): void {
     this.steps.at(-1)?.actions.push(name);
-    if (this.#crashable?.isStored === false) this.#crashes('during');
+    if (this.#crashable?.hasSent === false) this.#crashes('during');
   }
 
   /** Shows a crash or a deploy of the test itself as a step. */

@@ -43,7 +43,7 @@ export const holder = setup({
         // Characters beyond Latin-1 change how a string is stored.
         widen: { actions: note((args) => `日本${mark('wideContext')(args)}`) },
         delay: { actions: raise(marked('note', 'delayedEvent') as never, { delay: 3_600_000 }) },
-        tell: { actions: sendTo(({ self }) => self, marked('keep', 'selfSentEvent') as never) },
+        sendToSelf: { actions: sendTo(({ self }) => self, marked('keep', 'selfSentEvent') as never) },
         emit: { actions: emit(marked('news', 'emittedEvent') as never) },
         reply: { actions: (args: Arguments) => reply(args.event, mark(args.event.place)(args)) },
         refuse: {

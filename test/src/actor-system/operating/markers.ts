@@ -51,7 +51,7 @@ const PLANTINGS = {
   wideContext: [['wideContext'], ({ main }) => ask(main, 'widen')],
   patches: [['largeContext', 'patch'], ({ main }) => ask(main, 'grow').then(() => ask(main, 'patch'))],
   delay: [['delayedEvent'], ({ main }) => ask(main, 'delay')],
-  selfSent: [['selfSentEvent'], ({ main }) => ask(main, 'tell')],
+  selfSent: [['selfSentEvent'], ({ main }) => ask(main, 'sendToSelf')],
   emitted: [['emittedEvent'], ({ main }) => ask(main, 'emit')],
   promiseInput: [['promiseInput'], ({ main }) => ask(main, 'hang')],
   promiseResult: [

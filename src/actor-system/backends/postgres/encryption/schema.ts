@@ -94,7 +94,7 @@ BEGIN
     ${raise('the key "%s" is not current in %s. First deploy it as `encryption.current` to every process and client', 'kept', 'other')}
   END IF;
   UPDATE ${s}.keys SET state = 'retiring' WHERE name <> kept AND state = 'active';
-  -- A process without a lease may have another key, and could still commit to a shard that nobody has taken over.
+  -- A process without a lease may have another key, and could still commit to a shard that no other process has claimed.
   UPDATE ${s}.shards s SET owner = NULL, token = NULL
   WHERE owner IS NOT NULL AND NOT EXISTS (SELECT FROM ${s}.members WHERE id = s.owner AND expires_at > clock_timestamp());
   COMMIT;

@@ -24,7 +24,7 @@ const log = setup({ types: {} as { context: { notes: (Note & { atMs: number })[]
 });
 
 const note = (from: string) => ({ type: 'note', from }) as const;
-const tell = (from: string) => sendTo(({ self }) => actorOf(self, 'log', 'l'), note(from));
+const sendNote = (from: string) => sendTo(({ self }) => actorOf(self, 'log', 'l'), note(from));
 
 /** Resolves with the distinct results of a test, sorted. */
 async function outcomesOf<Module extends object>(
@@ -58,7 +58,7 @@ describe('the orders of testRaces', function () {
   });
 
   it("let a client's calls to different actors, and a relayed event, overtake each other", async () => {
-    const relay = createMachine({ on: { go: { actions: tell('b') } } });
+    const relay = createMachine({ on: { go: { actions: sendNote('b') } } });
     const outcomes = await outcomesOf({ machines: { log, relay } }, async (system) => {
       const [first, second] = [
         await system.start('log', { id: 'l' }),
@@ -71,7 +71,7 @@ describe('the orders of testRaces', function () {
   });
 
   it('vary the timers of different actors that are due at one instant, but not those of one actor', async () => {
-    const delayed = (from: string, ms = 100) => ({ after: { [ms]: { actions: tell(from) } } });
+    const delayed = (from: string, ms = 100) => ({ after: { [ms]: { actions: sendNote(from) } } });
     const both = createMachine({ type: 'parallel', states: { a: delayed('a'), b: delayed('b') } });
     const one = createMachine(delayed('c'));
     const outcomes = await outcomesOf({ machines: { log, both, one }, delayMsMax: 0 }, async (system) => {
@@ -86,7 +86,7 @@ describe('the orders of testRaces', function () {
   const effect = (name: string) => fromPromise(async () => void effects.push(name));
   const parallel = (wrap: (logic: ReturnType<typeof effect>) => ReturnType<typeof effect>) =>
     createMachine({
-      invoke: ['a', 'b'].map((name) => ({ src: wrap(effect(name)), onDone: { actions: tell(name) } })),
+      invoke: ['a', 'b'].map((name) => ({ src: wrap(effect(name)), onDone: { actions: sendNote(name) } })),
     });
   const kinds = {
     promises: parallel((logic) => logic),
