@@ -50,3 +50,17 @@ export function brokenLinks(pages: readonly string[], files: ReadonlySet<string>
       .map(([link]) => `${page}: ${link}`),
   );
 }
+
+/** Returns the contents of llms.txt (https://llmstxt.org): the summary of the README, and the index of each manual. */
+export function llmsText(): string {
+  const summary = textOf('README.md').split('\n\n')[1]!.replaceAll('\n', ' ');
+  const sections = ['docs/actors/README.md', 'docs/protocols/README.md'].map((index) => {
+    const text = textOf(index);
+    const title = /^# (.*)/.exec(text)![1];
+    const rows = [...text.matchAll(/^\| \[(.+?)\]\((\S+\.md)\) \| ([^|]+) \|$/gm)].map(
+      ([, name, page, contents]) => `- [${name}](${posix.join(index, '..', page!)}): ${contents}\n`,
+    );
+    return `## ${title}\n\n- [${title}](${index}): The index of this manual, in reading order\n${rows.join('')}`;
+  });
+  return [`# Synod\n\n> ${summary}\n`, ...sections].join('\n');
+}

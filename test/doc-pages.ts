@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
+import { sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
 import { ROOT } from './files.ts';
@@ -9,9 +10,9 @@ export const PAGES: readonly string[] = [
   'README.md',
   'CHANGELOG.md',
   'CONTRIBUTING.md',
-  ...readdirSync(new URL('docs/', ROOT))
+  ...readdirSync(new URL('docs/', ROOT), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
-    .map((name) => `docs/${name}`),
+    .map((name) => `docs/${name.replaceAll(sep, '/')}`),
 ];
 
 /** A fenced code block in a page. */
@@ -25,6 +26,8 @@ export interface Block {
   /** The file name on the fence, if any. Other programs in the docs import the block under this name. */
   readonly file: string | undefined;
   readonly text: string;
+  /** Lines of the program's output, from a `text excerpt` block that follows it directly. */
+  readonly excerpt: string | undefined;
 }
 
 export function textOf(page: string): string {
@@ -33,13 +36,14 @@ export function textOf(page: string): string {
 
 export function blocksOf(page: string): Block[] {
   const text = textOf(page);
-  return [...text.matchAll(/^```(\w*)(.*)\n([\s\S]*?)^```$/gm)].map((match) => ({
+  return [...text.matchAll(/^```(\w*)(.*)\n([\s\S]*?)^```$(?:\n\n```text excerpt\n([\s\S]*?)^```$)?/gm)].map((match) => ({
     page,
     line: text.slice(0, match.index).split('\n').length,
     language: match[1]!,
     isUntested: match[2]!.trim() === 'untested',
     file: /^ (\S+\.(?:ts|mjs))$/.exec(match[2]!)?.[1],
     text: match[3]!,
+    excerpt: match[4],
   }));
 }
 
@@ -96,10 +100,11 @@ export function run(
   file: string,
   args: readonly string[],
   folder: string,
+  variables: Readonly<Record<string, string>> = {},
 ): Promise<{ readonly printed: string; readonly status: number | null }> {
   const child = spawn(file, args, {
     cwd: folder,
-    env: ENVIRONMENT,
+    env: { ...ENVIRONMENT, ...variables },
     stdio: ['ignore', 'pipe', 'pipe'],
     timeout: TIMEOUT_MS,
   });

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,7 +10,7 @@ import { PAXOS_DEFAULTS } from '../machines/paxos/settings.ts';
 import { RAFT_DEFAULTS } from '../machines/raft/settings.ts';
 import { TWO_PHASE_COMMIT_DEFAULTS } from '../machines/two-phase-commit/settings.ts';
 import { temporaryFolder } from '../src/support/temporary-folder.ts';
-import { brokenLinks, filesUnder, hasTarget, pagesIn } from './doc-links.ts';
+import { brokenLinks, filesUnder, hasTarget, llmsText, pagesIn } from './doc-links.ts';
 import {
   type Block,
   blocksOf,
@@ -24,18 +25,26 @@ import {
 } from './doc-pages.ts';
 import { ROOT } from './files.ts';
 import { packedFiles, packPackage } from './packed-package.ts';
+import { type PostgresServer, usePostgres } from './postgres-server.ts';
 
 const root = fileURLToPath(ROOT);
-const node = (args: readonly string[], folder: string) => run(process.execPath, args, folder);
+const node = (args: readonly string[], folder: string, variables = {}) => run(process.execPath, args, folder, variables);
 const MOCHA = join(root, 'node_modules/mocha/bin/mocha.js');
 const TYPESCRIPT = join(root, 'node_modules/typescript/bin/tsc');
 /** Number of blocks that run concurrently. CI has two cores. */
 const CONCURRENCY = 2;
 
-const blocks = PAGES.flatMap(blocksOf).filter(({ isUntested }) => !isUntested);
+/** test/tutorial.slow.test.ts follows this page in a project of its own. */
+const TUTORIAL = 'docs/actors/tutorial.md';
+
+const blocks = PAGES.flatMap(blocksOf).filter(({ page, isUntested }) => !isUntested && page !== TUTORIAL);
 const files = blocks.filter(({ file }) => file !== undefined);
 const programs = blocks.filter(({ language, file }) => language === 'ts' && file === undefined);
 const sessions = blocks.filter(({ language }) => language === 'console');
+
+const SHIPPED = PAGES.filter((page) => page.startsWith('docs/') && !page.startsWith('docs/internals/'));
+
+type Outputs = readonly [actual: string, expected: string];
 
 const titleOf = ({ page, line }: Block) => `${page}:${line}`;
 const nameOf = ({ page, line }: Block) => `${page.replace(/\W/g, '-')}-${line}`;
@@ -61,24 +70,35 @@ function makeFolder(): string {
   return folder;
 }
 
-/** Runs a block, and returns its actual and its documented output. */
-async function runBlock(block: Block, folder: string): Promise<readonly [actual: string, expected: string]> {
+/** Returns the environment of a program, with a new database if the program uses one. */
+async function variablesOf(block: Block, postgres: PostgresServer): Promise<Record<string, string>> {
+  if (!block.text.includes('DATABASE_URL')) return {};
+  const database = nameOf(block);
+  await postgres.query(`CREATE DATABASE "${database}"`);
+  return { DATABASE_URL: new URL(database, postgres.url).href, KEY_1: randomBytes(32).toString('base64') };
+}
+
+/** Returns the actual and the documented output of a program. An excerpt selects the lines to compare. */
+function outputsOf({ text, excerpt }: Block, printed: string): Outputs {
+  if (excerpt === undefined) return [printed, printedBy(text)];
+  const lines = new Set(printed.split('\n'));
+  return [excerpt.trimEnd().split('\n').every((line) => lines.has(line)) ? excerpt : printed, excerpt];
+}
+
+async function runBlock(block: Block, folder: string, postgres: PostgresServer): Promise<Outputs> {
   if (block.language === 'console') return [await runSession(block, folder), block.text];
   const program = join(folder, 'compiled', `${nameOf(block)}.js`);
   // These programs refer to their machines by the URL of a source file. The README's programs run with tsx, as a
   // reader's would. The others get the URL of the compiled file, because tsx costs about a second on each thread.
   const sources = files.map(({ file }) => file!).filter((file) => block.text.includes(`'./${file}'`));
   if (sources.length > 0 && block.page === 'README.md')
-    return [
-      (await node(['--import', 'tsx', join(folder, `${nameOf(block)}.ts`)], folder)).printed,
-      printedBy(block.text),
-    ];
+    return outputsOf(block, (await node(['--import', 'tsx', join(folder, `${nameOf(block)}.ts`)], folder)).printed);
   for (const file of sources) {
     const compiled = file.replace(/ts$/, 'js');
     writeFileSync(program, readFileSync(program, 'utf8').replaceAll(`'./${file}'`, `'./${compiled}'`));
   }
   if (!block.text.includes("'synod/mocha'"))
-    return [(await node([program], folder)).printed, printedBy(block.text)];
+    return outputsOf(block, (await node([program], folder, await variablesOf(block, postgres))).printed);
   const { status, printed } = await node([MOCHA, '--no-config', '--timeout', '30000', program], folder);
   return [status === 0 ? '' : printed, ''];
 }
@@ -94,9 +114,10 @@ describe('the code blocks of the docs', function () {
   // A test waits for all earlier blocks, each of which has its own timeout.
   this.timeout(600_000);
 
+  const postgres = usePostgres();
   let folder: string;
   let types: string;
-  const outcomes = new Map<Block, Promise<readonly [string, string]>>();
+  const outcomes = new Map<Block, Promise<Outputs>>();
 
   before(async () => {
     folder = makeFolder();
@@ -104,7 +125,7 @@ describe('the code blocks of the docs', function () {
     const lanes = Array.from({ length: CONCURRENCY }, () => Promise.resolve());
     for (const [index, block] of [...programs, ...sessions].entries()) {
       const lane = index % CONCURRENCY;
-      const outcome = lanes[lane]!.then(() => runBlock(block, folder));
+      const outcome = lanes[lane]!.then(() => runBlock(block, folder, postgres()));
       outcomes.set(block, outcome);
       lanes[lane] = outcome.then(
         () => {},
@@ -113,6 +134,10 @@ describe('the code blocks of the docs', function () {
     }
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
+
+  it('have distinct file names', () => {
+    expect(files.filter((block) => files.some(({ file, text }) => file === block.file && text !== block.text)).map(titleOf)).to.deep.equal([]);
+  });
 
   it('type-check', () => {
     expect(types).to.equal('');
@@ -152,6 +177,18 @@ describe('the pages of the docs', function () {
     expect(wrong).to.deep.equal([]);
   });
 
+  it('stay within their limits of words', () => {
+    const limits: Record<string, number> = { 'README.md': 1500, [TUTORIAL]: 3000, 'docs/errors.md': Infinity };
+    expect(PAGES.filter((page) => textOf(page).split(/\s+/).length > (limits[page] ?? 2500))).to.deep.equal([]);
+  });
+
+  it('are all in the index of their manual, and in llms.txt in the same order', () => {
+    const expected = llmsText();
+    if (process.env.SYNOD_PIN) writeFileSync(new URL('llms.txt', ROOT), expected);
+    expect(SHIPPED.filter((page) => !expected.includes(`](${page})`))).to.deep.equal([]);
+    expect(textOf('llms.txt'), 'llms.txt, which this test rewrites with SYNOD_PIN=1').to.equal(expected);
+  });
+
   it('mention every fault of the simulator', () => {
     const page = textOf('docs/simulation.md');
     expect(FAULT_NAMES.filter((name) => !page.includes(`\`${name}\``))).to.deep.equal([]);
@@ -165,17 +202,17 @@ describe('the pages of the docs', function () {
   it('link only to files that the package contains', async () => {
     await using folder = await temporaryFolder();
     const files = packedFiles(packPackage(folder.path));
-    expect(files).to.include('README.md');
+    expect(files).to.include.members(['README.md', 'llms.txt', ...SHIPPED]);
     expect(brokenLinks(pagesIn(files), new Set(files))).to.deep.equal([]);
   });
 
-  it('have every page and heading that the source cites', () => {
-    const files = new Set(PAGES);
-    const broken = ['actors', 'machines', 'src', 'examples']
+  it('have every page and heading that the source cites, in the package', () => {
+    const files = new Set(SHIPPED);
+    const broken = ['actors', 'machines', 'src', 'examples', 'docs']
       .flatMap(filesUnder)
-      .filter((file) => /\.(tsx?|yaml)$/.test(file))
+      .filter((file) => /\.(tsx?|ya?ml)$/.test(file))
       .flatMap((file) =>
-        [...textOf(file).matchAll(/(?<![\w/])(docs\/[\w-]+\.md)(?:#([\w-]+))?/g)]
+        [...textOf(file).matchAll(/(?<!\w\/?)(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)]
           .filter(([, page, anchor]) => !hasTarget(files, page!, anchor))
           .map(([citation]) => `${file}: ${citation}`),
       );

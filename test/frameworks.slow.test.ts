@@ -1,9 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
-import { blocksOf } from './doc-pages.ts';
 import { withExtraCertificates } from './extra-certificates.ts';
 import { ROOT } from './files.ts';
 import { needsNetworkNamespace, withOnlyLoopback } from './network-namespace.ts';
@@ -41,16 +40,16 @@ describe('the packed package in a framework', () => {
   const folder = useFolderOnce(async (parent) => {
     const tarball = packPackage(parent);
     const filter = (path: string): boolean => basename(path) !== 'node_modules';
-    for (const project of ['next', 'hono', 'vite'])
+    for (const project of ['next', 'vite'])
       cpSync(join(root, 'fixtures/frameworks'), join(parent, project), { recursive: true, filter });
-    for (const project of ['hono', 'vite']) installPackage(tarball, join(parent, project));
+    installPackage(tarball, join(parent, 'vite'));
     const flags = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', '--no-update-notifier'];
     execFileSync('npm', ['ci', ...flags], {
       cwd: join(parent, 'next'),
       env: withExtraCertificates(),
       timeout: TIMEOUT_MS,
     });
-    copyPackages(join(parent, 'hono'), join(parent, 'next'));
+    copyPackages(join(parent, 'vite'), join(parent, 'next'));
   });
 
   function run(project: string, ...args: readonly string[]): void {
@@ -73,12 +72,6 @@ describe('the packed package in a framework', () => {
 
   it('builds with Next.js without opening the data, and runs the standalone output on a folder and on PostgreSQL', () => {
     run('next', 'check.js', 'standalone', postgres().socketUrl, postgres().newSchema());
-  });
-
-  it("serves the README's live page from Hono, and applies an event that was sent during a restart", () => {
-    for (const { file, text } of blocksOf('README.md'))
-      if (file !== undefined) writeFileSync(join(folder(), 'hono', file), text);
-    run('hono', 'check.js', 'readme');
   });
 
   it('shares or replaces systems when Vite reloads their module, and runs from a build', () => {
