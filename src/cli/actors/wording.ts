@@ -1,6 +1,7 @@
 import type { StateValue } from 'xstate';
 import { leafPathsOf } from '../../actor-system/operating/counts.ts';
 import type { ActorSummary, TimerDescription } from '../../actor-system/operating/types.ts';
+import { shortened } from '../../support/text.ts';
 import type { Json, JsonObject } from '../../tools/inspector/api/json-values.ts';
 import type { ActorName, JsonEvent } from '../../tools/inspector/api/operator.ts';
 import { timerText } from '../../tools/inspector/drawing/timer-text.ts';
@@ -70,7 +71,7 @@ export function eventText(
 }
 
 export function payloadText({ type: _, ...payload }: JsonEvent): string {
-  return Object.keys(payload).length === 0 ? '' : shortened(JSON.stringify(payload));
+  return Object.keys(payload).length === 0 ? '' : shortened(JSON.stringify(payload), INLINE_LENGTH_MAX);
 }
 
 /** Formats a thrown value on one line. */
@@ -95,8 +96,4 @@ export function errorLines(thrown: Json): string[] {
 
 function errorIn(thrown: Json): JsonObject | undefined {
   return (thrown as { readonly $error?: JsonObject } | null)?.$error;
-}
-
-function shortened(text: string): string {
-  return text.length <= INLINE_LENGTH_MAX ? text : `${text.slice(0, INLINE_LENGTH_MAX - 1)}…`;
 }

@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Command } from 'commander';
 import { EXIT_FAILED, EXIT_OK, interruptible, UsageError } from '../../support/exit-status.ts';
+import { shortened } from '../../support/text.ts';
 import { RecordedSession } from '../../tools/inspector/recorded-session.ts';
 import type { Strengths } from '../../tools/simulation/faults/index.ts';
 import { traceExperiment } from '../../tools/simulation/record.ts';
@@ -178,11 +179,9 @@ function showContext(context: unknown, verbose: boolean): string {
   const entries = Object.entries(context).filter(
     ([name, value]) => value !== undefined && !COMMON_INPUTS.includes(name),
   );
-  return entries.map(([name, value]) => `${name}=${shortened(JSON.stringify(value))}`).join(' ');
-}
-
-function shortened(text: string): string {
-  return text.length <= VALUE_CHARACTERS_MAX ? text : `${text.slice(0, VALUE_CHARACTERS_MAX - 1)}…`;
+  return entries
+    .map(([name, value]) => `${name}=${shortened(JSON.stringify(value), VALUE_CHARACTERS_MAX)}`)
+    .join(' ');
 }
 
 function lineOf(n: number, record: TraceFileRecord): string {
