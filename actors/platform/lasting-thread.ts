@@ -3,6 +3,7 @@ import type { ResourceLimits, Transferable, Worker } from 'node:worker_threads';
 import type { Piscina } from 'piscina';
 import { ExitGate } from './exit-gate.ts';
 import { ensureSupportedRuntime } from './runtime.ts';
+import { poolOptions } from './worker-threads.ts';
 
 /** Options for running a task. */
 interface TaskOptions {
@@ -33,7 +34,7 @@ export class LastingThread {
     // Inside an ES module bundle, an imported Piscina would throw before Synod could explain the cause.
     const piscina = createRequire(import.meta.url)('piscina') as typeof import('piscina');
     this.#pool = new piscina.Piscina({
-      filename,
+      ...poolOptions(filename, this.#gate.workerData),
       minThreads: 0,
       maxThreads: 1,
       // The default setting blocks the thread's event loop between tasks.
@@ -41,7 +42,6 @@ export class LastingThread {
       idleTimeout: Number.POSITIVE_INFINITY,
       recordTiming: false,
       resourceLimits,
-      workerData: this.#gate.workerData,
     });
     this.#pool.on('error', (error: Error) => this.blame(error));
   }

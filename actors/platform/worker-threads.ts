@@ -35,3 +35,15 @@ export function threadFile(name: string, besideUrl: string): string {
   if (existsSync(file)) return file;
   throw new BundledPackageError(file);
 }
+
+/** Returns the options with which a Piscina pool loads a module. See pool-entry.cts. */
+export function poolOptions(
+  file: string,
+  workerData: object = {},
+): { readonly filename: string; readonly workerData: object } {
+  const entry = import.meta.url.endsWith('.ts') ? './pool-entry.cts' : './pool-entry.cjs';
+  return {
+    filename: fileURLToPath(new URL(entry, import.meta.url)),
+    workerData: { ...workerData, synodModule: file },
+  };
+}

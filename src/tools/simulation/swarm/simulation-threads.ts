@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { Piscina } from 'piscina';
+import { poolOptions } from '../../../../actors/platform/worker-threads.ts';
 
 // No entry point exports from this file, because Piscina's declarations compile only with `resolveJsonModule`.
 
@@ -15,7 +16,7 @@ const YOUNG_GENERATION_MB = 96;
 export function simulationThreads(filename: string, threadsMax = Number.POSITIVE_INFINITY): Piscina {
   const threads = Math.max(1, Math.min(availableParallelism(), threadsMax));
   return new Piscina({
-    filename,
+    ...poolOptions(filename),
     minThreads: threads,
     maxThreads: threads,
     resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
