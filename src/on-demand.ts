@@ -21,31 +21,80 @@ function onDemand<Name extends string, Module extends Record<Name, (options: nev
   return Object.defineProperty(call, 'name', { value: name }) as Module[Name];
 }
 
-/** Starts a cluster whose nodes run on worker threads of this process. */
+/**
+ * Starts a cluster whose nodes run on worker threads of this process, and resolves when it is ready for clients.
+ * `protocol` selects a replicated log (`raft` or `paxos`), a transactional store (`2pc`) or an eventually
+ * consistent store (`eventual`).
+ *
+ * @example
+ * await using cluster = await createCluster({ protocol: 'raft', nodes: 3, application: kv });
+ * const store = openKeyValueStore(await cluster.client());
+ * await store.put('colour', 'blue');
+ */
 export const createCluster: typeof create.createCluster = onDemand(
   'createCluster',
   () => import('./cluster/create-cluster.ts'),
 );
 
-/** Runs one node of a cluster in this process, and connects it to the other nodes. */
+/**
+ * Runs one node of a cluster in this process, and connects it to the other nodes. Resolves when the cluster is
+ * ready for use, and by default waits for that indefinitely.
+ *
+ * @example
+ * await using member = await joinCluster({
+ *   protocol: 'raft',
+ *   node: 1,
+ *   members: { 0: 'host0:7400', 1: 'host1:7400', 2: 'host2:7400' },
+ *   application: kv,
+ *   dataDir: './data',
+ *   tls: './certs',
+ * });
+ */
 export const joinCluster: typeof join.joinCluster = onDemand(
   'joinCluster',
   () => import('./cluster/join-cluster.ts'),
 );
 
-/** Connects to a cluster whose nodes run in other processes. */
+/**
+ * Connects to a cluster whose nodes run in other processes. Rejects if the cluster is not ready for use within
+ * `timeoutMs`, which defaults to 10,000 ms.
+ *
+ * @example
+ * const members = ['host0:7400', 'host1:7400'];
+ * await using cluster = await connectCluster({ members, tls: './certs' });
+ * const store = openKeyValueStore(await cluster.client());
+ */
 export const connectCluster: typeof connect.connectCluster = onDemand(
   'connectCluster',
   () => import('./cluster/connect-cluster.ts'),
 );
 
-/** Connects to a replicated actor system whose nodes run in other processes. */
+/**
+ * Connects to an actor system whose actors run in other processes, and resolves when it is ready for calls. Set
+ * `members` for a replicated system, or `postgres` for a system on PostgreSQL.
+ *
+ * @example
+ * await using system = await connectActorSystem<typeof import('./machines.ts')>({
+ *   machines: new URL('./machines.js', import.meta.url),
+ *   postgres: process.env.DATABASE_URL,
+ * });
+ * await system.get('order', 'o-17').send({ type: 'pay', card: '4242' });
+ */
 export const connectActorSystem: typeof connectActors.connectActorSystem = onDemand(
   'connectActorSystem',
   () => import('./actor-system/connect-actor-system.ts'),
 );
 
-/** Restores a backup to a new data folder, or to a schema in PostgreSQL. */
+/**
+ * Restores a backup to a new or empty data folder, or to a new or empty schema in PostgreSQL.
+ *
+ * @throws BadBackupError if the file is not a complete, intact backup.
+ *
+ * @example
+ * await system.backUp('monday.backup');
+ * await restoreBackup({ file: 'monday.backup', dataDir: './restored', threads: 4 });
+ * await restoreBackup({ file: 'monday.backup', postgres: process.env.DATABASE_URL });
+ */
 export const restoreBackup: typeof restore.restoreBackup = onDemand(
   'restoreBackup',
   () => import('./actor-system/backends/restore-backup.ts'),

@@ -1,5 +1,6 @@
 /** Where nodes keep their journals: on disk, or in memory, which is lost when the node stops. */
 export const JOURNAL_KINDS = ['lmdb', 'memory'] as const;
+/** Where a node keeps its journal: on disk (`lmdb`), or in memory, which is lost when the node stops. */
 export type JournalKind = (typeof JOURNAL_KINDS)[number];
 
 /**

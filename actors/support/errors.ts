@@ -6,6 +6,7 @@ import { describeValue, nearestName } from './wording.ts';
  * describes the problem and its remedy.
  */
 export class SynodError extends Error {
+  /** Identifies the kind of error, such as `SYNOD_TIMEOUT`. Unlike the message, it is stable across releases. */
   readonly code: string;
 
   constructor(code: `SYNOD_${string}`, message: string, options?: ErrorOptions) {

@@ -22,6 +22,7 @@ export interface EventualSettings extends PaceSettings {
    * exponentially up to `retryMsMax`.
    */
   readonly retryMsMin: number;
+  /** Longest delay between probes of a server that has not acknowledged writes. Defaults to 2,000 ms. */
   readonly retryMsMax: number;
   /**
    * Batching interval, in ms. New writes within one interval are sent together, and writes from other servers
@@ -58,6 +59,7 @@ export interface EventualSettings extends PaceSettings {
   readonly attachmentsMax: number;
 }
 
+/** The limits and timeouts that the eventually consistent store uses unless `settings` overrides them. */
 export const EVENTUAL_DEFAULTS: EventualSettings = {
   helloMs: 100,
   neighbourTimeoutMs: 400,

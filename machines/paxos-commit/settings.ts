@@ -22,11 +22,13 @@ export interface PaxosCommitSettings
   extends TwoPhaseCommitSettings,
     Pick<PaxosSettings, 'heartbeatMs' | 'electionTimeoutMs' | 'electionSpreadMs' | 'acceptedBytesMax'>,
     Required<AcceptorBounds> {
+  /** Paxos Commit supports no other presumption. */
   readonly presume: 'abort';
 }
 
 const { heartbeatMs, electionSpreadMs, acceptedBytesMax } = PAXOS_DEFAULTS;
 
+/** The limits and timeouts that Paxos Commit uses unless `settings` overrides them. */
 export const PAXOS_COMMIT_DEFAULTS: PaxosCommitSettings = {
   ...TWO_PHASE_COMMIT_DEFAULTS,
   presume: 'abort',

@@ -37,6 +37,7 @@ export interface AcceptorBounds {
   readonly acceptedSlotsMax?: number;
 }
 
+/** The limits and timeouts that Multi-Paxos uses unless `settings` overrides them. */
 export const PAXOS_DEFAULTS: PaxosSettings = {
   heartbeatMs: 15,
   electionTimeoutMs: 90,

@@ -19,6 +19,7 @@ export interface RaftSettings extends ReplicaSettings, PendingSettings {
    * total size, although a single message may be larger.
    */
   readonly inFlightMessagesMax: number;
+  /** Maximum total size of the unacknowledged AppendEntries messages per follower. Defaults to 8 MiB. */
   readonly inFlightBytesMax: number;
   /** Maximum number of uncommitted entries. */
   readonly uncommittedMax: number;
@@ -35,9 +36,14 @@ export interface RaftSettings extends ReplicaSettings, PendingSettings {
    * server's clock runs faster than the leader's by more than a factor of `electionTimeoutMs / leaseMs`.
    */
   readonly reads: 'readIndex' | 'lease';
+  /**
+   * Duration of the leader's lease with `reads: 'lease'`. Must be less than `electionTimeoutMs`. Defaults to
+   * 60 ms.
+   */
   readonly leaseMs: number;
 }
 
+/** The limits and timeouts that Raft uses unless `settings` overrides them. */
 export const RAFT_DEFAULTS: RaftSettings = {
   heartbeatMs: 15,
   electionTimeoutMs: 90,

@@ -12,6 +12,7 @@ export interface WatchdogSettings {
   readonly steadyMs: number;
 }
 
+/** The timing that a {@link watchdog} uses unless the `settings` of its input override it. */
 export const WATCHDOG_DEFAULTS: WatchdogSettings = { backOffMsMin: 50, backOffMsMax: 5000, steadyMs: 10_000 };
 
 /** The reports that a watchdog sends to its owner. */
@@ -23,6 +24,7 @@ export type WatchdogReport =
   /** The server was stopped. */
   | { readonly type: 'stopped'; readonly server: number };
 
+/** The input of a {@link watchdog}: the server to supervise, and the functions that start and stop it. */
 export interface WatchdogInput {
   readonly server: number;
   /** Starts the server, and resolves when it is running. */
@@ -34,6 +36,7 @@ export interface WatchdogInput {
   readonly settings?: Partial<WatchdogSettings>;
 }
 
+/** The events that the owner of a {@link watchdog} sends to it. */
 export type WatchdogEvent =
   /** Starts the server. */
   | { readonly type: 'start' }

@@ -18,6 +18,7 @@ export type Presume = (typeof PRESUMPTIONS)[number];
 
 /** Limits and timeouts for two-phase commit. */
 export interface TwoPhaseCommitSettings extends PaceSettings {
+  /** The outcome that nodes assume for a transaction that the leader has no record of. Defaults to `nothing`. */
   readonly presume: Presume;
   /** Whether transactions that do not conflict share one round of messages and journal records. */
   readonly groupCommit: boolean;
@@ -76,6 +77,7 @@ export interface TwoPhaseCommitSettings extends PaceSettings {
   readonly pageBytesMax: number;
 }
 
+/** The limits and timeouts that two-phase commit uses unless `settings` overrides them. */
 export const TWO_PHASE_COMMIT_DEFAULTS: TwoPhaseCommitSettings = {
   presume: 'nothing',
   groupCommit: true,

@@ -57,11 +57,29 @@ const POSTGRES_OPTIONS = optionsOf<ConnectPostgresActorSystemOptions & OnOpenOpt
 });
 
 /**
- * Connects to an actor system whose actors run in other processes: a replicated one, or one on PostgreSQL. Resolves
- * when the system is ready for calls.
+ * Connects to an actor system on PostgreSQL, and resolves when it is ready for calls. This process runs no
+ * actors, and `createActorSystem` must have created the schema.
  *
- * Calls follow the leader across failovers, and each is applied at most once. The connection does not follow
- * a cluster that was restored from a backup: its calls then reject, and the application must connect again.
+ * @throws BadOptionError if an option is invalid or the module exports no machines.
+ * @throws ModuleFailedError if the machines module fails to load.
+ * @throws PostgresError if the database cannot be used.
+ *
+ * @example
+ * await using system = await connectActorSystem<typeof import('./machines.ts')>({
+ *   machines: new URL('./machines.js', import.meta.url),
+ *   postgres: process.env.DATABASE_URL,
+ * });
+ * await system.get('order', 'o-17').send({ type: 'pay', card: '4242' });
+ */
+export function connectActorSystem<Module>(
+  options: ConnectPostgresActorSystemOptions & OnOpenOption<PostgresActorSystem<Module>>,
+): Promise<PostgresActorSystem<Module>>;
+/**
+ * Connects to a replicated actor system whose nodes run in other processes, and resolves when it is ready for
+ * calls.
+ *
+ * Calls follow the leader across failovers, and each is applied at most once. The connection does not follow a
+ * cluster that was restored from a backup: its calls then reject, and the application must connect again.
  *
  * @throws BadOptionError if an option is invalid or the module exports no machines.
  * @throws ModuleFailedError if the machines module fails to load.
@@ -75,9 +93,6 @@ const POSTGRES_OPTIONS = optionsOf<ConnectPostgresActorSystemOptions & OnOpenOpt
  * });
  * await system.get('order', 'o-17').send({ type: 'pay', card: '4242' });
  */
-export function connectActorSystem<Module>(
-  options: ConnectPostgresActorSystemOptions & OnOpenOption<PostgresActorSystem<Module>>,
-): Promise<PostgresActorSystem<Module>>;
 export function connectActorSystem<Module>(
   options: ConnectActorSystemOptions & OnOpenOption<ReplicatedActorSystem<Module>>,
 ): Promise<ReplicatedActorSystem<Module>>;

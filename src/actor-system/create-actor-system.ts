@@ -42,6 +42,8 @@ export interface CreateActorSystemOptions<Config = never>
     ActorSettings,
     ListenMetricsOptions,
     Omit<ThreadOptions, 'journal' | 'trace' | 'seed'> {
+  /** The folder in which the actors are stored. Without it, they exist only in memory. */
+  readonly dataDir?: string;
   /**
    * The URL of the module that exports the machines. The name of each export is the name to pass to `start`
    * and `get`.
@@ -69,6 +71,10 @@ export interface CreateActorSystemOptions<Config = never>
 
 /** Options for a replicated actor system. Every node stores all actors, and the leader's threads run them. */
 export interface CreateReplicatedActorSystemOptions<Config = never> extends CreateActorSystemOptions<Config> {
+  /**
+   * Replicates the actors with Raft or Multi-Paxos. Set `nodes` to run all nodes in this process, or `node` and
+   * `members` to run one of them.
+   */
   readonly replicate: ReplicateOptions | ReplicateMemberOptions;
 }
 
@@ -137,9 +143,47 @@ const optionsRule = (replicate: Rule): Rule =>
 export function createActorSystem<Module>(
   options: CreateReplicatedActorSystemOptions<ConfigOf<Module>> & OnOpenOption<ReplicatedActorSystem<Module>>,
 ): Promise<ReplicatedActorSystem<Module>>;
+/**
+ * Starts an actor system that stores its actors in PostgreSQL, and shares them with all processes that use the
+ * same schema. If a process dies, the others take over its actors after `leaseMs`. Actions and invoked promises
+ * may then run again, so use `idempotencyKey` for external side effects.
+ *
+ * @throws BadOptionError if an option is invalid or the module exports no machines.
+ * @throws ModuleFailedError if the machines module fails to load.
+ * @throws ProvideFailedError if the module's `provide` function throws or returns invalid implementations.
+ * @throws PostgresError if the database cannot be used.
+ *
+ * @example
+ * await using system = await createActorSystem<typeof import('./machines.ts')>({
+ *   machines: new URL('./machines.ts', import.meta.url),
+ *   postgres: process.env.DATABASE_URL,
+ * });
+ * await system.start('order', { id: 'o-17', input: { item: 'book' } });
+ */
 export function createActorSystem<Module>(
   options: CreatePostgresActorSystemOptions<ConfigOf<Module>> & OnOpenOption<PostgresActorSystem<Module>>,
 ): Promise<PostgresActorSystem<Module>>;
+/**
+ * Starts an actor system that runs XState machines on worker threads of this process. Rejects if the data of a
+ * thread is damaged or missing.
+ *
+ * With `dataDir`, actors are durable: after a crash or restart, their states, children, delays and unprocessed
+ * events are restored. Actions and invoked promises may then run again, so use `idempotencyKey` for external side
+ * effects. Without `dataDir`, actors exist only in memory. To survive the loss of a host, set `replicate` or
+ * `postgres`.
+ *
+ * @throws BadOptionError if an option is invalid or the module exports no machines.
+ * @throws ModuleFailedError if the machines module fails to load.
+ * @throws ProvideFailedError if the module's `provide` function throws or returns invalid implementations.
+ *
+ * @example
+ * await using system = await createActorSystem<typeof import('./machines.ts')>({
+ *   machines: new URL('./machines.ts', import.meta.url),
+ *   dataDir: './data',
+ * });
+ * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+ * await order.send({ type: 'pay', card: '4242' });
+ */
 export function createActorSystem<Module>(
   options: CreateActorSystemOptions<ConfigOf<Module>> & OnOpenOption<ActorSystem<Module>>,
 ): Promise<ActorSystem<Module>>;

@@ -41,6 +41,7 @@ export abstract class BaseClient implements AsyncDisposable {
     this.endCalls();
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -123,7 +123,14 @@ export class Client extends BaseClient {
     operation: Operation,
     options?: ExecuteOptions,
   ): Promise<Exclude<Result, { readonly refused: string }>>;
-  /** Applies an operation of an application that is known only by name, or with an explicit result type. */
+  /**
+   * Applies an operation of an application that is known only by name, or with an explicit result type. Resolves
+   * once the result is durable on a majority of the nodes.
+   *
+   * @throws TimeoutError or NoQuorumError if no response arrives in time. The operation may still be applied, and
+   * calling `execute` again submits a second one.
+   * @throws RefusedError if the application rejected the operation.
+   */
   execute<Operation, Result>(
     application: Pick<Application<Operation, Result>, 'name' | 'check'>,
     operation: Operation,
@@ -213,7 +220,13 @@ export class Client extends BaseClient {
    *
    * @throws TimeoutError if the node does not respond in time.
    */
-  async leads(node: number, options: { readonly timeoutMs?: number } = {}): Promise<boolean> {
+  async leads(
+    node: number,
+    options: {
+      /** Overrides the client's `timeoutMs` for this call. */
+      readonly timeoutMs?: number;
+    } = {},
+  ): Promise<boolean> {
     this.assertOpen('a query');
     checkOption(COUNT, node, 'node');
     checkOptions(WAIT_OPTIONS, options);

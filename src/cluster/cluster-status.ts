@@ -9,6 +9,7 @@ export const NO_LEADER = 'no leader is known: check that a majority is up and co
 export interface NodeStatus {
   readonly node: number;
   readonly up: boolean;
+  /** Whether the node is the leader. If several nodes claim to lead, only the one with the highest term counts. */
   readonly leads: boolean;
   /**
    * Whether the node knows a leader, can vote and has caught up, as `/health` reports it. In a rolling
@@ -48,6 +49,7 @@ export interface DifferenceStatus {
   readonly position: number;
 }
 
+/** The result of `cluster.status()` for Raft and Multi-Paxos. */
 export interface ClusterStatus {
   readonly protocol: ProtocolName;
   /** The current leader, or undefined if there is none. */

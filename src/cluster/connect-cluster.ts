@@ -58,21 +58,44 @@ export const connectRules = (options: NetworkOptions): Rules<ConnectClusterOptio
 });
 
 /**
- * Connects to a cluster whose nodes run in other processes, and resolves when the cluster is ready for use.
+ * Connects to a two-phase commit cluster whose nodes run in other processes, and resolves when it is ready for
+ * use.
  *
  * @throws NotReachedError if no node can be reached within `timeoutMs`.
  * @throws NoQuorumError if some nodes are reached within `timeoutMs`, but too few.
  * @throws BadOptionError if an option is invalid, or if the cluster runs another protocol.
+ *
  * @example
- * await using cluster = await connectCluster({ members: ['host0:7400', 'host1:7400'], tls: './certs' });
- * const store = openKeyValueStore(await cluster.client());
+ * const members = ['host0:7400', 'host1:7400'];
+ * await using cluster = await connectCluster({ protocol: '2pc', members, tls: './certs' });
+ * const client = await cluster.client();
  */
 export function connectCluster(
   options: ConnectClusterOptions & { readonly protocol: '2pc' },
 ): Promise<TransactionCluster>;
+/**
+ * Connects to an eventually consistent store whose servers run in other processes, and resolves when it is ready
+ * for use.
+ *
+ * @throws NotReachedError if no node can be reached within `timeoutMs`.
+ * @throws BadOptionError if an option is invalid, or if the cluster runs another protocol.
+ */
 export function connectCluster(
   options: ConnectClusterOptions & { readonly protocol: 'eventual' },
 ): Promise<EventualCluster>;
+/**
+ * Connects to a Raft or Multi-Paxos cluster whose nodes run in other processes, and resolves when it is ready for
+ * use.
+ *
+ * @throws NotReachedError if no node can be reached within `timeoutMs`.
+ * @throws NoQuorumError if some nodes are reached within `timeoutMs`, but too few.
+ * @throws BadOptionError if an option is invalid, or if the cluster runs another protocol.
+ *
+ * @example
+ * const members = ['host0:7400', 'host1:7400'];
+ * await using cluster = await connectCluster({ members, tls: './certs' });
+ * const store = openKeyValueStore(await cluster.client());
+ */
 export function connectCluster(options: ConnectClusterOptions): Promise<Cluster>;
 export async function connectCluster(options: ConnectClusterOptions): Promise<AnyCluster> {
   checkOptions(required(optionsOf(connectRules(options))), options);

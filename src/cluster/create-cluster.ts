@@ -15,6 +15,7 @@ import type { CreateTransactionClusterOptions } from './transactions/transaction
 export interface CreateClusterOptions<Name extends ProtocolName = ProtocolName>
   extends NodeGroupOptions,
     ThreadOptions {
+  /** `raft` or `paxos`. Only `raft` can change its members at run time. */
   readonly protocol: Name;
   /** The number of nodes. A cluster of 2f + 1 nodes tolerates f failures. */
   readonly nodes: number;
@@ -27,6 +28,7 @@ export interface CreateClusterOptions<Name extends ProtocolName = ProtocolName>
 
 /** Options for {@link createCluster} with the eventually consistent store. */
 export interface CreateEventualClusterOptions extends NodeGroupOptions, ThreadOptions {
+  /** Selects the store in which any server accepts writes, even during a partition. */
   readonly protocol: 'eventual';
   /**
    * The number of initial servers, with ids from 0, or an array of their ids. More servers can join later.
@@ -37,14 +39,39 @@ export interface CreateEventualClusterOptions extends NodeGroupOptions, ThreadOp
 }
 
 /**
- * Starts a cluster whose nodes run on worker threads of this process. By default, each node keeps its journal
- * on disk.
- *
- * Resolves when the cluster is ready for clients. In protocols with a leader, node 0 leads first on a new
- * data folder. If startup fails, all threads are stopped before the promise rejects.
+ * Starts a transactional store with two-phase commit on worker threads of this process, and resolves when it is
+ * ready for clients. If startup fails, all threads are stopped before the promise rejects.
  *
  * @throws BadOptionError if an option is invalid.
  * @throws WrongFolderError, FolderInUseError or a similar error if the data folder cannot be used.
+ *
+ * @example
+ * await using cluster = await createCluster({ protocol: '2pc', nodes: 3 });
+ * const client = await cluster.client();
+ * console.log(await client.put('colour', 'blue')); // committed
+ */
+export function createCluster(options: CreateTransactionClusterOptions): Promise<TransactionCluster>;
+/**
+ * Starts the servers of an eventually consistent store on worker threads of this process, and resolves when they
+ * are ready for clients. If startup fails, all threads are stopped before the promise rejects.
+ *
+ * @throws BadOptionError if an option is invalid.
+ * @throws WrongFolderError, FolderInUseError or a similar error if the data folder cannot be used.
+ *
+ * @example
+ * await using cluster = await createCluster({ protocol: 'eventual', nodes: 3 });
+ * const client = await cluster.client({ node: 0 });
+ * await client.put('colour', 'blue');
+ */
+export function createCluster(options: CreateEventualClusterOptions): Promise<EventualCluster>;
+/**
+ * Starts a Raft or Multi-Paxos cluster on worker threads of this process, and resolves when it is ready for
+ * clients. On a new data folder, node 0 leads first. If startup fails, all threads are stopped before the promise
+ * rejects.
+ *
+ * @throws BadOptionError if an option is invalid.
+ * @throws WrongFolderError, FolderInUseError or a similar error if the data folder cannot be used.
+ *
  * @example
  * await using cluster = await createCluster({ protocol: 'raft', nodes: 3, application: kv });
  * const store = openKeyValueStore(await cluster.client());
@@ -52,8 +79,6 @@ export interface CreateEventualClusterOptions extends NodeGroupOptions, ThreadOp
  * await cluster.crash(0); // the leader
  * console.log(await store.get('colour')); // blue
  */
-export function createCluster(options: CreateTransactionClusterOptions): Promise<TransactionCluster>;
-export function createCluster(options: CreateEventualClusterOptions): Promise<EventualCluster>;
 export function createCluster<Name extends ProtocolName>(
   options: CreateClusterOptions<Name>,
 ): Promise<Cluster>;

@@ -46,16 +46,41 @@ export interface JoinEventualClusterOptions
 type AnyJoinOptions = JoinClusterOptions | JoinTransactionClusterOptions | JoinEventualClusterOptions;
 
 /**
- * Runs one node of a cluster in this process, and connects it to the other nodes.
- *
- * Resolves when the cluster is ready for use. `raft` and `paxos` need a majority and a leader, `2pc` needs
- * all nodes, and `eventual` needs only this node. By default the call waits indefinitely. If it fails, the
- * node is stopped before the promise rejects.
+ * Runs one node of a two-phase commit cluster in this process, and connects it to the other nodes. Resolves when
+ * all nodes are ready. By default, the call waits indefinitely. If it fails, the node is stopped before the
+ * promise rejects.
  *
  * @throws NoQuorumError if the cluster is not ready within `timeoutMs`.
  * @throws BadOptionError if an option is invalid, or if a member is on another machine and neither `tls` nor
  * `insecure` is set.
  * @throws WrongFolderError, FolderInUseError or a similar error if the data folder cannot be used.
+ *
+ * @example
+ * const members = { 0: 'host0:7400', 1: 'host1:7400', 2: 'host2:7400' };
+ * await using member = await joinCluster({ protocol: '2pc', node: 1, members, dataDir: './data', tls: './certs' });
+ * const client = await member.client();
+ */
+export function joinCluster(options: JoinTransactionClusterOptions): Promise<TransactionCluster>;
+/**
+ * Runs one server of an eventually consistent store in this process, and connects it to the other servers.
+ * Resolves when this server is ready, even if no other server is up. If the call fails, the server is stopped
+ * before the promise rejects.
+ *
+ * @throws BadOptionError if an option is invalid, or if a member is on another machine and neither `tls` nor
+ * `insecure` is set.
+ * @throws WrongFolderError, FolderInUseError or a similar error if the data folder cannot be used.
+ */
+export function joinCluster(options: JoinEventualClusterOptions): Promise<EventualCluster>;
+/**
+ * Runs one node of a Raft or Multi-Paxos cluster in this process, and connects it to the other nodes. Resolves
+ * when the cluster has a majority and a leader. By default, the call waits indefinitely. If it fails, the node is
+ * stopped before the promise rejects.
+ *
+ * @throws NoQuorumError if the cluster is not ready within `timeoutMs`.
+ * @throws BadOptionError if an option is invalid, or if a member is on another machine and neither `tls` nor
+ * `insecure` is set.
+ * @throws WrongFolderError, FolderInUseError or a similar error if the data folder cannot be used.
+ *
  * @example
  * await using member = await joinCluster({
  *   protocol: 'raft',
@@ -67,8 +92,6 @@ type AnyJoinOptions = JoinClusterOptions | JoinTransactionClusterOptions | JoinE
  * });
  * const store = openKeyValueStore(await member.client());
  */
-export function joinCluster(options: JoinTransactionClusterOptions): Promise<TransactionCluster>;
-export function joinCluster(options: JoinEventualClusterOptions): Promise<EventualCluster>;
 export function joinCluster<Name extends ProtocolName>(options: JoinClusterOptions<Name>): Promise<Cluster>;
 export async function joinCluster(options: AnyJoinOptions): Promise<AnyCluster> {
   assertNotOnNodeThread();

@@ -40,8 +40,9 @@ export interface ClusterEvents {
 /** The restart policy and event callbacks of a cluster. */
 export interface NodeGroupOptions extends ClusterEvents {
   /**
-   * Maximum number of consecutive automatic restarts of a failed node. The delay starts at 50 ms and doubles
-   * each time, up to 5 s. Use 0 to disable restarts. A node is never restarted automatically after `crash`.
+   * Maximum number of consecutive automatic restarts of a failed node. Defaults to 20, and 0 disables restarts.
+   * The delay starts at 50 ms and doubles each time, up to 5 s. A node is never restarted automatically after
+   * `crash`.
    */
   readonly restartsMax?: number;
 }
@@ -217,7 +218,10 @@ export abstract class NodeGroup implements AsyncDisposable {
     return this.calls.run('degrading a link', () => this.#links.degrade(a, b, options));
   }
 
-  /** Returns whether a node is running. @throws NoSuchNodeError if the node does not exist. */
+  /**
+   * Returns whether a node is running.
+   * @throws NoSuchNodeError if the node does not exist.
+   */
   isUp(node: number): boolean {
     return this.topology.isUp(this.nameOf(node));
   }
@@ -307,6 +311,7 @@ export abstract class NodeGroup implements AsyncDisposable {
     await this.#closing;
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -26,9 +26,9 @@ export interface ThreadOptions {
    * `journal: 'memory'`.
    */
   readonly dataDir?: string;
-  /** Maximum size of each node's journal on disk, in bytes. */
+  /** Maximum size of each node's journal on disk, in bytes. Defaults to 64 GiB. */
   readonly journalBytesMax?: number;
-  /** Maximum heap size of each node, in megabytes. */
+  /** Maximum heap size of each node, in megabytes. Defaults to the limit of Node.js. */
   readonly memoryMbMax?: number;
   /**
    * How long a node's thread may spend waiting or computing while it loads the application module, in

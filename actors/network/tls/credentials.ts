@@ -5,7 +5,9 @@
 export interface Credentials {
   /** The authority that has signed the certificates of all nodes and clients. */
   readonly ca: string;
+  /** This process's certificate, in PEM format. */
   readonly cert: string;
+  /** The private key of `cert`, in PEM format. */
   readonly key: string;
 }
 

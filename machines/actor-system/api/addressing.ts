@@ -23,8 +23,14 @@ export type StartActorOptions<Target = unknown> = {
   /** The actor's id: 1 to 512 bytes in UTF-8. */
   readonly id: string;
 } & (undefined extends InputOf<Target>
-  ? { readonly input?: InputOf<Target> }
-  : { readonly input: InputOf<Target> });
+  ? {
+      /** The input of the machine. Ignored if the actor already exists. */
+      readonly input?: InputOf<Target>;
+    }
+  : {
+      /** The input of the machine. Ignored if the actor already exists. */
+      readonly input: InputOf<Target>;
+    });
 
 /** Ids are limited in length because they are part of journal keys. */
 const ID_BYTES_MAX = 512;
@@ -52,7 +58,11 @@ const START_OPTIONS = required(optionsOf<StartActorOptions>({ id: ACTOR_ID, inpu
  * @throws BadOptionError if the machine is unknown or the id is invalid.
  *
  * @example
- * entry: sendTo(({ self, context }) => actorOf<typeof account>(self, 'account', context.accountId), { type: 'close' })
+ * export const customer = createMachine({
+ *   on: {
+ *     leave: { actions: sendTo(({ self }) => actorOf<typeof account>(self, 'account', self.id), { type: 'close' }) },
+ *   },
+ * });
  */
 export function actorOf<Target = unknown>(
   self: AnyActorRef,
@@ -81,9 +91,11 @@ export function actorOf<Target = unknown>(
  * @throws DataLossError if the input cannot be stored.
  *
  * @example
- * entry: ({ self, context }) => {
- *   startActor<typeof invoice>(self, 'invoice', { id: `${self.id}-${context.month}`, input: { cents: 900 } });
- * }
+ * export const subscription = createMachine({
+ *   entry: ({ self }) => {
+ *     startActor<typeof invoice>(self, 'invoice', { id: `${self.id}-1`, input: { cents: 900 } });
+ *   },
+ * });
  */
 export function startActor<Target = unknown>(
   self: AnyActorRef,
@@ -104,7 +116,10 @@ export function startActor<Target = unknown>(
  * `createActor`, it sends to the root actor.
  *
  * @example
- * entry: ({ self, context }) => context.stock.send({ type: 'reserve', replyTo: referenceOf(self) })
+ * export const reservation = createMachine({
+ *   // The stock actor can keep `replyTo` in its context, and send to it later.
+ *   entry: ({ self }) => actorOf(self, 'stock', 'books').send({ type: 'reserve', replyTo: referenceOf(self) }),
+ * });
  */
 export function referenceOf<Target = unknown>(self: AnyActorRef): RemoteActor<Target> {
   checkOption(SELF, self, 'self');

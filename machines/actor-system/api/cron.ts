@@ -36,9 +36,13 @@ const EARLY_MS_MAX = 5;
  * @throws BadOptionError if the expression or the time zone is invalid, or the expression has no occurrence.
  *
  * @example
- * setup({ delays: { nightly: cron('0 2 * * *', { timeZone: 'Europe/Berlin' }) } }).createMachine({
+ * const nightly = cron('0 2 * * *', { timeZone: 'Europe/Berlin' });
+ * export const backup = setup({ delays: { nightly }, actors: { job } }).createMachine({
  *   initial: 'waiting',
- *   states: { waiting: { after: { nightly: 'running' } }, running: { invoke: { src: job, onDone: 'waiting' } } },
+ *   states: {
+ *     waiting: { after: { nightly: 'running' } },
+ *     running: { invoke: { src: 'job', onDone: 'waiting' } },
+ *   },
  * });
  */
 export function cron(expression: string, options?: CronOptions): CronDelay {

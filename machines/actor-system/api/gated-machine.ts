@@ -43,7 +43,7 @@ export interface EventGate {
  * @example
  * const charge = fromPromise(({ self, signal }) => {
  *   const headers = { 'Idempotency-Key': idempotencyKey(self) };
- *   return fetch(CHARGES_URL, { method: 'POST', headers, signal }).then(({ ok }) => ok);
+ *   return fetch('https://example.com/charges', { method: 'POST', headers, signal }).then(({ ok }) => ok);
  * });
  */
 export function idempotencyKey(self: AnyActorRef): string {

@@ -7,8 +7,11 @@ export interface ProvideContext {
    * system closes, after the cleanups of the actors, or immediately if `provide` fails.
    *
    * @example
-   * const pool = new Pool({ connectionString: config.databaseUrl });
-   * onClose(() => pool.end());
+   * export function provide(config: { databaseUrl: string }, { onClose }: ProvideContext) {
+   *   const pool = new Pool({ connectionString: config.databaseUrl });
+   *   onClose(() => pool.end());
+   *   return {};
+   * }
    */
   readonly onClose: (close: () => unknown) => void;
 }
@@ -71,10 +74,10 @@ export type Provided<Machines> = {
  * @param config A copy of the `config` option of `createActorSystem`.
  *
  * @example
- * export const provide: Provide<{ order: typeof order }, { databaseUrl: string }> = (config, { onClose }) => {
+ * export const provide: Provide<{ invoice: typeof invoice }, { databaseUrl: string }> = (config, { onClose }) => {
  *   const pool = new Pool({ connectionString: config.databaseUrl });
  *   onClose(() => pool.end());
- *   return { order: { actors: { save: fromPromise(({ input }) => saveOrder(pool, input)) } } };
+ *   return { invoice: { actors: { save: fromPromise(({ input }) => saveInvoice(pool, input)) } } };
  * };
  */
 export type Provide<Machines, Config = undefined> = (

@@ -25,14 +25,22 @@ interface ActorRefMembers {
   readonly sessionId: never;
   readonly system: never;
   readonly src: never;
+  /** Unavailable. Start an actor with `startActor` or `system.start`. */
   start: Unavailable;
+  /** Unavailable. Declared only so that `sendTo` accepts a reference. */
   select: Unavailable;
+  /** Unavailable. Declared only so that `sendTo` accepts a reference. */
   getPersistedSnapshot: Unavailable;
+  /** Unavailable. Declared only so that `sendTo` accepts a reference. */
   [Symbol.observable]: Unavailable;
   // These are declared as methods, so that the references of callers can implement them.
+  /** Unavailable in a machine. Request the data with `fromRequest` instead. */
   getSnapshot(this: never, ...args: any[]): any;
+  /** Unavailable in a machine. Use `watch` or `fromOutput` to learn when the actor ends. */
   subscribe(this: never, ...args: any[]): any;
+  /** Unavailable in a machine. Let the other actor send its events to a reference instead. */
   on(this: never, ...args: any[]): any;
+  /** Unavailable in a machine. Send an event that leads to a final state instead. */
   stop(this: never, ...args: any[]): any;
 }
 // biome-ignore-end lint/suspicious/noExplicitAny: see above
@@ -71,9 +79,14 @@ export function withOutgoing<Result>(outgoing: Outgoing, run: () => Result): Res
  * @typeParam Event Derived from `Target`, so that references are compared by their events. Do not set it.
  *
  * @example
- * actions: sendTo(({ context }) => context.warehouse, { type: 'reserve' })
- * // Equivalent:
- * actions: ({ context }) => context.warehouse.send({ type: 'reserve' })
+ * export const shipment = setup({
+ *   types: {} as { input: { stock: RemoteActor }; context: { stock: RemoteActor } },
+ * }).createMachine({
+ *   context: ({ input }) => input,
+ *   entry: sendTo(({ context }) => context.stock, { type: 'reserve' }),
+ *   // Calling `send` in an action is equivalent to `sendTo`.
+ *   on: { cancel: { actions: ({ context }) => context.stock.send({ type: 'release' }) } },
+ * });
  */
 export class RemoteActor<Target = unknown, Event extends EventObject = EventOf<Target>> extends SendTarget {
   /** The name of the actor's machine. */

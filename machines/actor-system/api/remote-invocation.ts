@@ -75,12 +75,15 @@ const unsubscribes = new WeakMap<AnyActorRef, () => void>();
  * @typeParam Type The type of `input.event`. Defaults to all events that declare a reply.
  *
  * @example
- * // In `setup`: actors: { getBalance: fromRequest<typeof account, 'getBalance'>() }
- * invoke: {
- *   src: 'getBalance',
- *   input: ({ self }) => ({ to: actorOf(self, 'account', 'a-1'), event: { type: 'getBalance' } }),
- *   onDone: { actions: assign({ balance: ({ event }) => event.output }) },
- * }
+ * const getBalance = fromRequest<typeof account, 'getBalance'>();
+ * export const statement = setup({ actors: { getBalance } }).createMachine({
+ *   context: { balance: 0 },
+ *   invoke: {
+ *     src: 'getBalance',
+ *     input: ({ self }) => ({ to: actorOf(self, 'account', 'a-1'), event: { type: 'getBalance' } }),
+ *     onDone: { actions: assign({ balance: ({ event }) => event.output }) },
+ *   },
+ * });
  */
 export function fromRequest<
   Target,
@@ -90,7 +93,11 @@ export function fromRequest<
   ...none: [Requests<EventOf<Target>>] extends [never] ? [never] : []
 ): RequestLogic<ReplyOf<RequestsOfType<EventOf<Target>, Type>>, RequestsOfType<EventOf<Target>, Type>>;
 /**
- * Creates the same logic for an event that declares no reply, as in `fromRequest<number, typeof account>()`.
+ * Creates actor logic that sends `input.event` to the actor `input.to` exactly once, and resolves with the
+ * receiver's reply. Use this form for an event that declares no reply: `fromRequest<number, typeof account>()`.
+ *
+ * The invocation rejects with the error that the receiver passes to `replyWithError`, and if the receiver does not
+ * exist, ends, fails or has no transition for the event. There is no timeout: use `after`.
  *
  * @typeParam Reply The type of the reply. It is not checked against the receiver.
  * @typeParam Target The receiver's machine or a union of its events, to type-check `input.event`.
@@ -110,12 +117,13 @@ export function fromRequest(..._none: unknown[]): AnyActorLogic {
  * @typeParam Target The actor's machine, or the type of its output.
  *
  * @example
- * // In `setup`: actors: { invoiceOutput: fromOutput<typeof invoice>() }
- * invoke: {
- *   src: 'invoiceOutput',
- *   input: ({ self }) => ({ to: startActor(self, 'invoice', { id: `${self.id}-1`, input: { cents: 900 } }) }),
- *   onDone: 'paid',
- * }
+ * export const billing = setup({ actors: { receipt: fromOutput<typeof invoice>() } }).createMachine({
+ *   invoke: {
+ *     src: 'receipt',
+ *     input: ({ self }) => ({ to: startActor(self, 'invoice', { id: `${self.id}-1`, input: { cents: 900 } }) }),
+ *     onDone: { actions: ({ event }) => console.log('paid', event.output) },
+ *   },
+ * });
  */
 export function fromOutput<Target = unknown>(): OutputLogic<
   Target extends AnyActorLogic ? OutputFrom<Target> : Target

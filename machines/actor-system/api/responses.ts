@@ -54,10 +54,18 @@ export function checkNotStopEvent(event: unknown): void {
  * reply with `Reply`, the value must have that type.
  *
  * @example
- * on: { getBalance: { actions: ({ context, event }) => reply(event, context.balance) } }
+ * export const account = createMachine({
+ *   context: { balance: 0 },
+ *   on: { getBalance: { actions: ({ context, event }) => reply(event, context.balance) } },
+ * });
  */
 export function reply(request: EventObject & { readonly '~reply'?: never }, value?: unknown): void;
-/** Replies to an event that declares its reply. The first overload also accepts an event whose type is generic. */
+// The first overload also accepts an event whose type is generic.
+/**
+ * Resolves the `actor.request` call or the `fromRequest` invocation that sent an event, with a value of the type
+ * that the event declares with `Reply`. The reply is stored together with the step, and is not sent if the step
+ * throws. Does nothing if the event is not a request, or if the request has ended or has a reply already.
+ */
 export function reply<Event extends EventObject>(
   request: Event,
   ...value: undefined extends ReplyOf<Event> ? [value?: ReplyOf<Event>] : [value: ReplyOf<Event>]
@@ -71,7 +79,9 @@ export function reply(request: EventObject, value?: unknown): void {
  * like {@link reply}.
  *
  * @example
- * on: { withdraw: { actions: ({ event }) => replyWithError(event, new Error('the account is frozen')) } }
+ * export const frozenAccount = createMachine({
+ *   on: { withdraw: { actions: ({ event }) => replyWithError(event, new Error('the account is frozen')) } },
+ * });
  */
 export function replyWithError(request: EventObject, error: unknown): void {
   respond(request, { type: RESPONSE, kind: 'replyWithError', value: error });

@@ -19,11 +19,13 @@ import { type RemoteActor, referenceTo } from './remote-actor.ts';
  * Under plain `createActor`, `watch` does nothing unless `other` runs in the same thread (see `actorOf`).
  *
  * @example
- * on: {
- *   guard: { actions: ({ self, event }) => watch(self, event.order) },
- *   'xstate.done.actor.*': { actions: ({ event }) => console.log('done', event) },
- *   'xstate.error.actor.*': { actions: ({ event }) => console.log('failed', event) },
- * }
+ * export const guardian = createMachine({
+ *   entry: ({ self }) => watch(self, actorOf(self, 'order', 'o-17')),
+ *   on: {
+ *     'xstate.done.actor.*': { actions: ({ event }) => console.log('done', event) },
+ *     'xstate.error.actor.*': { actions: ({ event }) => console.log('failed', event) },
+ *   },
+ * });
  */
 export function watch(self: AnyActorRef, other: RemoteActor): void {
   const gate = gates.get(self.system);

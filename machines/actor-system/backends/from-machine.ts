@@ -62,6 +62,7 @@ export interface MachineApplication<
   Values = AttributeValues,
 > extends ActorsApplication {
   readonly machine: Machine;
+  /** The `attributes` option, from which `openActors` infers the types of its filters. */
   readonly attributes?: ((snapshot: never) => Values | null | undefined) | undefined;
   /** The machine with its migration and codecs. Used internally by executors and clients. */
   readonly code: UserCode;
@@ -101,7 +102,9 @@ const OPTIONS = required(
  * @throws BadOptionError if `machine` is not an XState v5 machine or an option is invalid.
  *
  * @example
- * // orders.ts: the nodes import this module, so it must export the application.
+ * import { order } from './machines.ts';
+ *
+ * // The nodes import this module, so it must export the application.
  * export const orders = fromMachine(order, { name: 'orders', module: import.meta.url });
  */
 export function fromMachine<

@@ -1,6 +1,8 @@
 /** No period of `perMs` milliseconds has more than `count` starts. */
 export interface Rate {
+  /** The maximum number of attempts that start in one period, including retries. */
   readonly count: number;
+  /** The length of the period in milliseconds. The window slides, and survives restarts. */
   readonly perMs: number;
 }
 

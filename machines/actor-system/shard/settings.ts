@@ -30,7 +30,7 @@ export interface Supervision {
    * Defaults to 0.
    */
   readonly restartsMax: number;
-  /** The delay before the first restart. It doubles with each consecutive restart. Defaults to 100. */
+  /** The delay before the first restart. It doubles with each consecutive restart. Defaults to 100 ms. */
   readonly backOffMs: number;
 }
 
@@ -65,17 +65,17 @@ export interface ActorSettings {
    * restart.
    */
   readonly supervision?: Partial<Supervision>;
-  /** Evicts a durable actor from memory after it has been idle for this long. Defaults to 10,000. */
+  /** Evicts a durable actor from memory after it has been idle for this long. Defaults to 10,000 ms. */
   readonly idleMs?: number;
   /** Evicts idle durable actors early when a thread has more than this many in memory. Defaults to 20,000. */
   readonly inMemoryMax?: number;
   /** Rejects events from callers while an actor has this many unprocessed events. Defaults to 10,000. */
   readonly mailboxMax?: number;
   /**
-   * Fails an actor whose code blocks its thread for this long, and replaces the thread. Defaults to 30,000.
+   * Fails an actor whose code blocks its thread for this long, and replaces the thread. Defaults to 30,000 ms.
    */
   readonly hungMs?: number;
-  /** How long closing waits for queued events, running promises and cleanups. Defaults to 2,000. */
+  /** How long closing waits for queued events, running promises and cleanups. Defaults to 2,000 ms. */
   readonly closeGraceMs?: number;
   /** Whether a value that cannot be stored unchanged is an error instead of a warning. Defaults to false. */
   readonly strictData?: boolean;

@@ -7,6 +7,7 @@ import type { WorkerReference } from '../../../actors/core/worker.ts';
  * msgpack can encode.
  */
 export interface ReadableState {
+  /** Returns the value of a key, or undefined if it has none. */
   get(key: string): unknown;
   /**
    * Iterates in key order over the entries whose keys start with `prefix`. If `from` is given, starts at that
@@ -17,7 +18,12 @@ export interface ReadableState {
 
 /** Read and write access to an application's data during `apply`. */
 export interface ApplicationState extends ReadableState {
+  /**
+   * Sets the value of a key, or deletes the key if the value is undefined. Throws if the value is not plain data
+   * or exceeds 16 MiB. The write is discarded if `apply` throws.
+   */
   put(key: string, value: unknown): void;
+  /** Deletes a key. Has no effect if the key has no value. */
   delete(key: string): void;
 }
 

@@ -26,21 +26,27 @@ export type StartOptions<Machine extends AnyStateMachine> = {
    * The actor's id: 1 to 512 bytes in UTF-8. If the id already exists, `start` returns the existing actor.
    */
   readonly id: string;
-  /** How long to wait before rejecting with `TimeoutError`. Defaults to 10,000, and may be `Infinity`. */
+  /** How long to wait before rejecting with `TimeoutError`. Defaults to 10,000 ms, and may be `Infinity`. */
   readonly timeoutMs?: number;
   /** Rejects the call with `GivenUpError` when aborted. The actor may still be started. */
   readonly signal?: AbortSignal;
   /** On PostgreSQL, starts the actor only if this transaction commits. See {@link SendOptions.transaction}. */
   readonly transaction?: ApplicationTransaction;
 } & (undefined extends InputFrom<Machine>
-  ? { readonly input?: InputFrom<Machine> }
-  : { readonly input: InputFrom<Machine> });
+  ? {
+      /** The input of the machine. Ignored if the actor already exists. */
+      readonly input?: InputFrom<Machine>;
+    }
+  : {
+      /** The input of the machine. Ignored if the actor already exists. */
+      readonly input: InputFrom<Machine>;
+    });
 
 /**
  * Options for calls that return a promise. An operation may still take effect after a timeout or an abort.
  */
 export interface WaitOptions {
-  /** How long to wait before rejecting with `TimeoutError`. Defaults to 10,000, and may be `Infinity`. */
+  /** How long to wait before rejecting with `TimeoutError`. Defaults to 10,000 ms, and may be `Infinity`. */
   readonly timeoutMs?: number;
   /** An alias of `timeoutMs`, as in XState. */
   readonly timeout?: number;
@@ -50,6 +56,7 @@ export interface WaitOptions {
 
 /** A database client in an open transaction, such as a `Client` or a `PoolClient` of `pg`. A pool is rejected. */
 export interface SqlTransaction {
+  /** Runs a statement with the parameters `$1`, `$2` and so on, on the connection that has the transaction. */
   query(text: string, values: unknown[]): PromiseLike<unknown>;
 }
 
@@ -99,6 +106,7 @@ export interface ListenOptions {
 
 /** Returned by `subscribe` and `on`. */
 export interface Subscription {
+  /** Stops the calls to the observer or handler. The actor is not affected. */
   unsubscribe(): void;
 }
 

@@ -16,6 +16,7 @@ import { configOf, type FittedChart, fitChart } from './machine-config.ts';
  * inspector.
  */
 export interface InspectionObserver {
+  /** Called with each inspection event. */
   // biome-ignore lint/suspicious/noExplicitAny: XState's events contain actors, and these contain only the parts that inspectors read.
   next?: ((event: any) => void) | undefined;
 }

@@ -1,7 +1,10 @@
 /** The methods of a prom-client `Registry` that Synod calls. The registry may come from any copy of prom-client. */
 export interface MetricsRegistry {
+  /** Called by `registerMetrics` to add one of Synod's metrics. */
   registerMetric(metric: never): void;
+  /** Returns the metric with this name, or undefined if the registry has none. */
   getSingleMetric(name: string): unknown;
+  /** Called to remove one of Synod's metrics when no system reports it any more. */
   removeSingleMetric(name: string): void;
 }
 

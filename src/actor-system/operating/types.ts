@@ -48,20 +48,26 @@ export interface ActorFilter<
   Name extends string = string,
   Attributes = string extends Name ? AttributeFilter : never,
 > {
+  /** Selects the actors of the machine that has this export name. */
   readonly machine?: Name;
   /** A state or a parent state, as for `snapshot.matches`. */
   readonly matches?: StateValue;
+  /** Selects the actors that are running (`active`), have finished (`done`) or have failed permanently (`error`). */
   readonly status?: ActorStatus;
   /** Selects the actors that are paused, or those that are not. A paused actor has the status `active`. */
   readonly isPaused?: boolean;
-  /** Selects the actors that have had their state and status since before this time. */
+  /**
+   * Selects the actors that have had their state and status since before this time. A number is in milliseconds
+   * since the Unix epoch.
+   */
   readonly enteredBefore?: Date | number;
+  /** Selects the actors whose id starts with this string. */
   readonly idPrefix?: string;
   /** Selects the actors whose attributes equal these values, or are arrays that contain them. Needs `machine`. */
   readonly attributes?: Attributes;
   /** Selects the actors that the deployed code cannot load. */
   readonly isStranded?: true;
-  /** The maximum number of actors. */
+  /** The maximum number of actors. By default, there is no limit. */
   readonly limit?: number;
 }
 
@@ -71,9 +77,11 @@ export interface ActorSummary<Name extends string = string> {
   readonly id: string;
   /** The state value. For a failed actor, the last good one. Undefined if the machine has not initialized. */
   readonly value: StateValue | undefined;
+  /** `done` if the machine has reached a final state, and `error` if the actor has failed permanently. */
   readonly status: ActorStatus;
+  /** Whether `pause` has suspended the actor. Its status then remains `active`. */
   readonly isPaused: boolean;
-  /** The time at which `value` or `status` last changed. */
+  /** When `value` or `status` last changed, in milliseconds since the Unix epoch. */
   readonly enteredAt: number;
 }
 
@@ -90,6 +98,7 @@ export type RecordedEvent = EventObject & { readonly [property: string]: unknown
 
 /** An event that an actor has processed. */
 export interface HistoryEntry {
+  /** When the actor processed the event, in milliseconds since the Unix epoch. */
   readonly at: number;
   /** Has only its `type`, unless the system keeps payloads. */
   readonly event: RecordedEvent;
@@ -103,7 +112,9 @@ export interface HistoryEntry {
 
 /** A pending delay of an actor or of one of its children. */
 export interface TimerDescription {
+  /** The event that is sent when the delay ends. */
   readonly event: RecordedEvent;
+  /** When the delay ends, in milliseconds since the Unix epoch. */
   readonly dueAt: number;
   /** The duration of a named delay in `after`, unless a function computes it. */
   readonly delayMs?: number;
@@ -130,10 +141,12 @@ export interface InvocationDescription {
   readonly src: string | undefined;
   /** The number of the current attempt, or of the next one during a back-off. Always 1 without `withRetry`. */
   readonly attempt: number;
+  /** Whether `withRetry` is waiting before the next attempt. */
   readonly isBackingOff: boolean;
   /** Set while `concurrencyMax` or `rate` keeps the attempt from starting. */
   readonly isWaitingForPermit?: true;
   readonly waitsFor?: AwaitedActor;
+  /** Describes the error of the last attempt that failed. */
   readonly lastError: AttemptError | undefined;
   /** The state value and the context of a child machine. */
   readonly value?: StateValue;
@@ -164,7 +177,10 @@ export interface ActorDescription extends ActorSummary {
   readonly failedEvent: RecordedEvent | undefined;
   /** Whether the actor cannot be loaded or retried, because its snapshot does not fit the code. */
   readonly isStranded: boolean;
-  /** The time of the next supervised restart, if the actor is waiting for one. */
+  /**
+   * When the next supervised restart is due, if the actor is waiting for one, in milliseconds since the Unix
+   * epoch.
+   */
   readonly restartAt: number | undefined;
   /** Earliest first. The timers and invocations of a failed or paused actor are suspended. */
   readonly timers: readonly TimerDescription[];
@@ -177,14 +193,20 @@ export interface ActorDescription extends ActorSummary {
 
 /** Selects the dead letters that satisfy all of the given conditions. */
 export interface DeadLetterFilter {
+  /** Selects the events for actors of the machine that has this export name. */
   readonly machine?: string;
+  /** Selects the events for actors with this id. */
   readonly id?: string;
+  /** Selects the events that were not processed for this reason. */
   readonly reason?: DeadLetterReason;
 }
 
 /** An event that was not processed. */
 export interface DeadLetter<Name extends string = string> {
-  /** Undefined if a release that did not store the time has recorded the dead letter. */
+  /**
+   * When the dead letter was recorded, in milliseconds since the Unix epoch. Undefined if an earlier release did
+   * not store the time.
+   */
   readonly at: number | undefined;
   readonly machine: Name;
   readonly id: string;
@@ -220,6 +242,7 @@ export interface PauseAllOptions<Counts> extends WaitOptions {
 
 /** The result of `system.pause`. */
 export interface PauseCounts {
+  /** The number of actors that the call has paused. Actors that were already paused are not counted. */
   readonly paused: number;
 }
 
@@ -258,7 +281,17 @@ export interface ActorOperations<Name extends string = string, Filter = ActorFil
    */
   count(filter?: Filter, options?: WaitOptions): Promise<ActorCounts>;
 
-  /** Yields the most recent events that were not processed, oldest first. */
+  /**
+   * Yields the most recent events that were not processed, oldest first. Reading does not remove them.
+   *
+   * @throws BadOptionError if the filter is invalid.
+   * @throws TimeoutError if a thread does not respond within `timeoutMs`.
+   *
+   * @example
+   * for await (const { id, event, reason } of system.deadLetters({ machine: 'order' })) {
+   *   console.log(`${event.type} for ${id} was not processed: ${reason}`);
+   * }
+   */
   deadLetters(filter?: DeadLetterFilter, options?: WaitOptions): AsyncGenerator<DeadLetter<Name>>;
 
   /**

@@ -164,6 +164,12 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws MailboxFullError if the actor already has `mailboxMax` unprocessed events. It is safe to retry.
    * @throws TimeoutError if there is no response within `timeoutMs`. The event may still be processed.
    * @throws IdempotencyConflictError if the `idempotencyKey` belongs to a different event.
+   *
+   * @example
+   * await order.send({ type: 'pay', card: '4242' });
+   *
+   * // With a key, the call is safe to repeat, for example after a timeout.
+   * await order.send({ type: 'cancel' }, { idempotencyKey: 'cancellation-7' });
    */
   override async send(event: EventFromLogic<Machine>, options?: SendOptions): Promise<void> {
     const sent = this.#operationOf('send', event);
@@ -222,7 +228,16 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
     event: Requests<EventFromLogic<Machine>> & { readonly type: Type },
     options?: ActorRequestOptions,
   ): Promise<ReplyOf<RequestsOfType<EventFromLogic<Machine>, Type>>>;
-  /** Sends a request whose reply is not declared, or has the type `Value`, which is not checked against the machine. */
+  /**
+   * Sends an event and resolves with the value that the machine passes to `reply(event, value)`, in that step or
+   * in a later one. Rejects with the error that it passes to `replyWithError`, and for the same reasons as
+   * {@link ask}.
+   *
+   * @typeParam Value The type of the reply, which is not checked. To infer it, declare the event with `Reply`.
+   * @throws UnhandledRequestError if the machine has no transition for the event in its current state.
+   * @throws TimeoutError if there is no reply within `timeoutMs`. The event may have been processed, so repeat
+   * the call only with the same `idempotencyKey`.
+   */
   request<Value = unknown>(event: EventFromLogic<Machine>, options?: ActorRequestOptions): Promise<Value>;
   async request<Value = unknown>(
     event: EventFromLogic<Machine>,
@@ -255,6 +270,11 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    *
    * @throws NoSuchActorError if the actor does not exist.
    * @throws TimeoutError if there is no response within `timeoutMs`.
+   *
+   * @example
+   * const snapshot = await order.getSnapshot();
+   * if (snapshot.status === 'error') console.error(snapshot.error);
+   * else if (snapshot.matches('paid')) console.log(snapshot.context.item);
    */
   override async getSnapshot(options?: SnapshotOptions): Promise<SnapshotFrom<Machine>> {
     checkOptions(SNAPSHOT_OPTIONS, options);
@@ -314,6 +334,13 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    *
    * If events may have been missed, for example during a failover, `options.resync` is called. Use {@link events} to
    * miss none, and to receive the events of children too.
+   *
+   * @example
+   * const subscription = order.on('shipped', (event) => console.log(event.trackingId), {
+   *   resync: () => console.warn('some events may have been missed'),
+   * });
+   * // Later:
+   * subscription.unsubscribe();
    */
   override on<Type extends EmittedFrom<Machine>['type'] | '*'>(
     type: Type,
@@ -348,7 +375,10 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws ClosedError if the system closes.
    *
    * @example
-   * for await (const { offset, event } of chat.events({ after: lastOffset, signal })) send(offset, event);
+   * // Resumes after the last event that the client has received.
+   * for await (const { offset, event } of chat.events({ after: lastOffset, signal })) {
+   *   console.log(offset, event.text);
+   * }
    */
   events(options?: EventsOptions): AsyncGenerator<StreamedEvent<StreamedFrom<Machine>>, void> {
     return streamEvents(this.#client, this.#key, options);
@@ -382,6 +412,11 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
   /**
    * Waits until the machine reaches a final state, and resolves with its output. Rejects for the same reasons
    * as {@link waitFor}.
+   *
+   * @example
+   * const invoice = await system.start('invoice', { id: 'i-1', input: { cents: 900 } });
+   * await invoice.send({ type: 'pay' });
+   * const receipt = await invoice.output({ timeoutMs: 60_000 });
    */
   async output(options?: WaitOptions): Promise<OutputFrom<Machine>> {
     const { output } = await this.#wait(limitsOf(options), ({ status }) => status === 'done', true);
@@ -399,6 +434,11 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws NoSuchActorError if the actor does not exist, unless `transaction` is set.
    * @throws SynodError with the code `SYNOD_UNSUPPORTED` if `transaction` is set while a process runs an earlier release.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be deleted.
+   *
+   * @example
+   * await order.delete();
+   * // The same id now starts a new actor.
+   * await system.start('order', { id: order.id, input: { item: 'pen' } });
    */
   delete(options?: DeleteOptions): Promise<void> {
     return removeActor(this.#client, { kind: 'stop', machine: this.machine, id: this.id }, options);
@@ -442,6 +482,12 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * `getSnapshot`, it does not load the actor, and works even if the actor is blocked or stranded.
    *
    * @throws NoSuchActorError if the actor does not exist.
+   *
+   * @example
+   * const { value, timers, invocations, mailboxDepth } = await order.describe();
+   * console.log(value, `${mailboxDepth} unprocessed events and calls`);
+   * for (const { event, dueAt } of timers) console.log(event.type, new Date(dueAt));
+   * for (const { id, attempt, lastError } of invocations) console.log(id, attempt, lastError?.message);
    */
   describe(options?: WaitOptions): Promise<ActorDescription> {
     return this.#reader.describe(this.#key, options);
@@ -455,6 +501,11 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws CannotRetryError if the actor has not failed, or has no snapshot from which to continue.
    * @throws NoSuchActorError if the actor does not exist.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be resumed.
+   *
+   * @example
+   * const { status, failedEvent } = await order.describe();
+   * // Drops a failed cancellation, and repeats any other event.
+   * if (status === 'error') await order.retry({ skip: failedEvent?.type === 'cancel' });
    */
   retry(options?: RetryActorOptions): Promise<void> {
     return retryActor(this.#client, this.#key, options);
@@ -470,6 +521,11 @@ export class ActorReference<Machine extends AnyStateMachine = AnyStateMachine> e
    * @throws ActorFailedError if the actor has failed permanently.
    * @throws SynodError with the code `SYNOD_UNSUPPORTED` while a member runs a release that cannot pause actors.
    * @throws TimeoutError if there is no response within `timeoutMs`. The actor may still be paused.
+   *
+   * @example
+   * await order.pause();
+   * await order.send({ type: 'pay', card: '4242' }); // Queued, but not processed.
+   * await order.resume();
    */
   pause(options?: WaitOptions): Promise<void> {
     return pauseOrResume(this.#client, { kind: 'pause', machine: this.machine, id: this.id }, options);

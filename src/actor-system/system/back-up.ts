@@ -18,6 +18,7 @@ export interface ActorBackup {
   readonly time: string;
 }
 
+/** The method with which every actor system writes a backup. */
 export interface Backups {
   /**
    * Writes a backup of all actors to a file while the system keeps running. The backup includes every call that

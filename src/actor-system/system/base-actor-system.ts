@@ -125,6 +125,11 @@ export abstract class BaseActorSystem<Module, Status>
    * reference reject with `NoSuchActorError`.
    *
    * @throws BadOptionError if the machine is unknown or the id is invalid.
+   *
+   * @example
+   * const order = system.get('order', 'o-17');
+   * const snapshot = await order.getSnapshot();
+   * console.log(snapshot.value);
    */
   get<Name extends MachineName<Module>>(machine: Name, id: string): Reference<Module, Name> {
     return this.#actors.get(machine, id);
@@ -135,7 +140,7 @@ export abstract class BaseActorSystem<Module, Status>
    * mistyped name is not an error.
    *
    * @example
-   * for await (const { machine, id } of system.list({ machine: 'retired' })) await system.erase(machine, id);
+   * await system.erase('retiredMachine', 'r-1');
    */
   erase(machine: string, id: string, options?: DeleteOptions): Promise<void> {
     return this.#actors.erase(machine, id, options);
@@ -201,6 +206,7 @@ export abstract class BaseActorSystem<Module, Status>
     return this.#backend.group.close();
   }
 
+  /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -77,12 +77,25 @@ export class EventualClient extends BaseClient {
    * stored, ahead of any later write from this client to this server.
    * @throws BadOperationError if the key or value cannot be stored.
    */
-  put(key: string, value: StoreValue, options?: { readonly timeoutMs?: number }): Promise<void> {
+  put(
+    key: string,
+    value: StoreValue,
+    options?: {
+      /** Overrides the client's `timeoutMs` for this call. */
+      readonly timeoutMs?: number;
+    },
+  ): Promise<void> {
     return this.#write('a put', key, value, options);
   }
 
   /** Deletes a key, whether or not it exists. Fails in the same ways as {@link put}. */
-  delete(key: string, options?: { readonly timeoutMs?: number }): Promise<void> {
+  delete(
+    key: string,
+    options?: {
+      /** Overrides the client's `timeoutMs` for this call. */
+      readonly timeoutMs?: number;
+    },
+  ): Promise<void> {
     return this.#write('a delete', key, undefined, options);
   }
 
@@ -94,7 +107,13 @@ export class EventualClient extends BaseClient {
    * @throws UnreachableError if the client has no server or its server is down.
    * @throws TimeoutError if no response arrives in time.
    */
-  get(key: string, options?: { readonly timeoutMs?: number }): Promise<StoreValue | undefined> {
+  get(
+    key: string,
+    options?: {
+      /** Overrides the client's `timeoutMs` for this call. */
+      readonly timeoutMs?: number;
+    },
+  ): Promise<StoreValue | undefined> {
     return this.#begin('a get', options, (call) => {
       checkKey(key);
       return { kind: 'read', key, call };

@@ -46,7 +46,8 @@ const STORE = '2pc';
  *
  * @example
  * ```ts
- * const transaction = client.begin();
+ * await using cluster = await createCluster({ protocol: '2pc', nodes: 3 });
+ * const transaction = (await cluster.client()).begin();
  * const visits = Number((await transaction.get('visits')) ?? 0);
  * transaction.put('visits', String(visits + 1));
  * if ((await transaction.commit()) === 'aborted') console.log(transaction.abortReason);

@@ -5,6 +5,7 @@ import { throwIfAborted } from './progress.ts';
 import { NodeSilentError, readSnapshot } from './read-snapshot.ts';
 
 export interface BackupLimits {
+  /** Rejects the call with `GivenUpError` when aborted. */
   readonly signal?: AbortSignal | undefined;
   /** Limits the wait for a majority (default: 10 s) and for each response (default: 15 s), not the whole backup. */
   readonly timeoutMs?: number | undefined;

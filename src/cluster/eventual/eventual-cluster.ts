@@ -49,6 +49,7 @@ export interface EventualNodeStatus {
   readonly isQuiet: boolean | undefined;
 }
 
+/** The result of `cluster.status()` for the eventually consistent store. */
 export interface EventualClusterStatus {
   readonly protocol: 'eventual';
   readonly nodes: readonly EventualNodeStatus[];
@@ -180,7 +181,12 @@ export class EventualCluster extends NodeGroup {
    * exchange. Await your clients' writes first.
    * @throws TimeoutError if the servers have not converged after `timeoutMs` (60,000 by default).
    */
-  stabilize(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+  stabilize(
+    options: {
+      /** How long to wait for convergence. Defaults to 60,000 ms. */
+      readonly timeoutMs?: number;
+    } = {},
+  ): Promise<void> {
     return this.calls.run('stabilizing', async () => {
       checkOptions(WAIT_OPTIONS, options);
       const { timeoutMs = STABILIZE_MS_MAX } = options;

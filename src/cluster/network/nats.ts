@@ -13,8 +13,11 @@ export interface NatsOptions {
    * the servers may be used.
    */
   readonly servers: string | readonly string[];
+  /** The user name for the NATS servers. Overrides a user name in `servers`. */
   readonly user?: string;
+  /** The password of `user`. Overrides a password in `servers`. */
   readonly password?: string;
+  /** The token for NATS servers that use token authentication. */
   readonly token?: string;
   /** The path of a credentials file (`.creds`). */
   readonly credentials?: string;

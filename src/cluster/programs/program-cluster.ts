@@ -84,7 +84,9 @@ export class ProgramCluster extends NodeGroup {
    *
    * @throws NoSuchNodeError if the address names an unknown node.
    * @throws TimeoutError if no response arrives within `timeoutMs`. The request may still take effect.
+   *
    * @example
+   * await using cluster = await startProgram({ name: 'chain', program: './chain.ts', nodes: 3 });
    * const { value } = await cluster.request<{ value: number }>('2/replica', { type: 'read' });
    */
   request<Response extends object = Record<string, unknown>>(

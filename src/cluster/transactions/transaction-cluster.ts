@@ -30,6 +30,7 @@ export const TRANSACTION_MESSAGES = [
   'END',
   'END-REQ',
 ] as const;
+/** A type of message between two nodes, at which `crashBefore` and `crashAfter` can crash the sender. */
 export type TransactionMessageType = (typeof TRANSACTION_MESSAGES)[number];
 
 const MESSAGE = required(oneOf(TRANSACTION_MESSAGES));

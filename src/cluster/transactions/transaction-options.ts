@@ -9,6 +9,7 @@ import type { CoordinatorKind } from './transaction-cluster.ts';
 
 /** Options for `createCluster` with two-phase commit. */
 export interface CreateTransactionClusterOptions extends NodeGroupOptions, ThreadOptions {
+  /** Selects the store whose transactions commit on all followers or on none. */
   readonly protocol: '2pc';
   /** The number of nodes: the leader (node 0) and at least one follower. */
   readonly nodes: number;

@@ -19,6 +19,7 @@ export interface TransactionNodeStatus {
   readonly records: number | undefined;
 }
 
+/** The result of `cluster.status()` for two-phase commit. */
 export interface TransactionClusterStatus {
   readonly protocol: '2pc';
   readonly leader: number;

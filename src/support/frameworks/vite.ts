@@ -5,20 +5,27 @@ import { type InlineOptions, inlineMachines } from './inline-machines.ts';
 export interface SynodVitePlugin {
   readonly name: string;
   readonly enforce: 'pre';
+  /** Keeps `synod` out of the server's bundle. */
   config(): { ssr: { external: string[] } };
+  /** Records the external packages, and whether Vite is serving or building. */
   configResolved(config: {
     readonly command: string;
     readonly ssr: { readonly external?: readonly string[] | true };
   }): void;
+  /** Invalidates a module that opens a system when a file of its machines changes. */
   configureServer(server: {
     readonly watcher: { on(event: 'all', listener: (event: string, file: string) => void): unknown };
     readonly moduleGraph: { onFileChange(file: string): void };
   }): void;
+  /** Compiles the machines module, with its imports, into the server module that names it. */
   transform(
     this: { addWatchFile(file: string): void },
     source: string,
     id: string,
-    options?: { readonly ssr?: boolean | undefined },
+    options?: {
+      /** Only modules for the server are transformed. */
+      readonly ssr?: boolean | undefined;
+    },
   ): Promise<{ code: string; map: null } | undefined>;
 }
 

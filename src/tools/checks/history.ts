@@ -37,6 +37,7 @@ export interface HistoryEvent {
   readonly applied?: boolean;
 }
 
+/** An invocation in a history, paired with its completion. */
 export interface Operation {
   readonly process: Process;
   readonly f: string;
@@ -193,6 +194,7 @@ export class BadHistoryError extends SynodError {
   }
 }
 
+/** The invocation that {@link HistoryRecorder.invoke} records. Its fields are those of a {@link HistoryEvent}. */
 export interface Call {
   readonly process: Process;
   readonly f: string;

@@ -22,6 +22,7 @@ export interface Findings<Found extends Anomaly = Anomaly> {
   readonly reason?: string;
 }
 
+/** The time limit of a check. A check that reaches it before it finds a violation has the verdict `unknown`. */
 export interface CheckLimits {
   readonly clock: { now(): number };
   /** The maximum duration of the check in milliseconds, as measured by `clock`. */

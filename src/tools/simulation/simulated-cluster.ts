@@ -89,9 +89,25 @@ export interface SimulatedCluster<Group = Cluster> {
 export function createSimulatedCluster(
   options: SimulatedTransactionClusterOptions,
 ): SimulatedCluster<TransactionCluster>;
+/**
+ * Creates an eventually consistent store that runs in its own simulated world, in one thread and in virtual time.
+ * Time advances only while the world runs, so pass each promise to `world.runWhile` with a limit in virtual ms.
+ */
 export function createSimulatedCluster(
   options: SimulatedEventualClusterOptions,
 ): SimulatedCluster<EventualCluster>;
+/**
+ * Creates a Raft or Multi-Paxos cluster that runs in its own simulated world, in one thread and in virtual time.
+ * Time advances only while the world runs, so pass each promise to `world.runWhile` with a limit in virtual ms.
+ *
+ * @example
+ * ```ts
+ * const { cluster, world } = createSimulatedCluster({ protocol: 'raft', nodes: 3, application: kv, seed: 7 });
+ * await world.runWhile(cluster.start(), 10_000);
+ * const store = openKeyValueStore(await world.runWhile(cluster.client(), 10_000));
+ * await world.runWhile(store.put('color', 'blue'), 10_000);
+ * ```
+ */
 export function createSimulatedCluster<Name extends ProtocolName>(
   options: SimulatedClusterOptions<Name>,
 ): SimulatedCluster;

@@ -12,6 +12,25 @@ import type {
 const OPTIONS = required(optionsOf(TEST_RULES));
 
 /**
+ * Starts a durable actor system in the calling thread, on virtual time and simulated disks. With `replicate`, the
+ * system has several simulated nodes. Machines can use spies and closures.
+ *
+ * A call takes no virtual time. Time moves in `advance`, and while the test awaits a call that cannot complete
+ * otherwise, up to the timeout of that call.
+ *
+ * @throws BadOptionError if an option is invalid.
+ * @throws ProvideFailedError if the module's `provide` throws, or an implementation has an unknown name.
+ *
+ * @example
+ * await using system = await createTestSystem({ machines, replicate: { protocol: 'raft', nodes: 3 } });
+ * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+ * await system.cluster.crash(0); // the leader
+ * await order.send({ type: 'pay', card: '4242' });
+ */
+export function createTestSystem<Module extends object>(
+  options: ReplicatedTestSystemOptions<Module>,
+): Promise<ReplicatedTestSystem<Module>>;
+/**
  * Starts a durable actor system in the calling thread, on virtual time and simulated disks. It runs the same
  * code as `createActorSystem`, but needs no threads, files or loader, so machines can use spies and closures.
  *
@@ -24,14 +43,11 @@ const OPTIONS = required(optionsOf(TEST_RULES));
  *
  * @example
  * const charge = fromPromise(async () => 'receipt');
- * await using system = await createTestSystem({ machines: { order }, provide: { order: { actors: { charge } } } });
- * const actor = await system.start('order', { id: 'o-17' });
- * await system.advance(30 * 24 * 60 * 60 * 1000);
- * console.log((await actor.getSnapshot()).value); // expired
+ * await using system = await createTestSystem({ machines, provide: { order: { actors: { charge } } } });
+ * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+ * await system.advance(30 * DAY_MS);
+ * console.log((await order.getSnapshot()).value); // expired
  */
-export function createTestSystem<Module extends object>(
-  options: ReplicatedTestSystemOptions<Module>,
-): Promise<ReplicatedTestSystem<Module>>;
 export function createTestSystem<Module extends object>(
   options: TestSystemOptions<Module>,
 ): Promise<TestSystem<Module>>;

@@ -30,7 +30,7 @@ export interface CrashOptions {
   readonly crashPoint?: number;
   /** Rejects, before the first crash, a test that needs more runs than this. Defaults to 1,000. */
   readonly runsMax?: number;
-  /** Fails a run that takes longer than this in real time. Defaults to 10,000, and may be `Infinity`. */
+  /** Fails a run that takes longer than this in real time. Defaults to 10,000 ms, and may be `Infinity`. */
   readonly runMsMax?: number;
 }
 
@@ -63,6 +63,26 @@ const OPTIONS = required(
 );
 
 /**
+ * Runs a test without a crash, and then once for each of its crash points. Every run gets a new system, which
+ * recovers from its crash automatically. With `replicate`, that system has several simulated nodes.
+ *
+ * @param options The options of `createTestSystem`, or a function that returns them for each run.
+ * @param test Must reset the state of its fakes, unless `options` creates them for each run.
+ * @throws CrashTestFailedError at the first run that fails. The message describes the crash and how to replay it.
+ * @throws CrashTestIncompleteError if the test needs more than `runsMax` runs, or is not deterministic.
+ *
+ * @example
+ * await testCrashes({ machines, replicate: { protocol: 'raft', nodes: 3 } }, async (system) => {
+ *   const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+ *   await order.send({ type: 'pay', card: '4242' });
+ *   await order.waitFor((snapshot) => snapshot.matches('paid'));
+ * });
+ */
+export function testCrashes<Module extends object>(
+  options: PerRun<ReplicatedCrashTestOptions<Module>>,
+  test: (system: ReplicatedTestSystem<Module>) => unknown,
+): Promise<CrashTestResult>;
+/**
  * Runs a test without a crash, and then once for each of its crash points: before and after each flush to
  * disk, and between each side effect and the storing of its result. Every run gets a new system, which
  * recovers from its crash automatically, so the test needs no code for crashes.
@@ -75,20 +95,19 @@ const OPTIONS = required(
  * @throws CrashTestIncompleteError if the test needs more than `runsMax` runs, or is not deterministic.
  *
  * @example
- * const payments = new Set<string>();
- * const charge = fromPromise<void>(async ({ self }) => void payments.add(idempotencyKey(self)));
- * await testCrashes({ machines: { order }, provide: { order: { actors: { charge } } } }, async (system) => {
- *   payments.clear();
- *   const actor = await system.start('order', { id: 'o-17' });
- *   await actor.send({ type: 'pay' });
- *   await actor.waitFor((snapshot) => snapshot.matches('paid'));
- *   assert.equal(payments.size, 1);
+ * const keys = new Set<string>();
+ * const charge = fromPromise<string>(async ({ self }) => {
+ *   keys.add(idempotencyKey(self));
+ *   return 'receipt';
+ * });
+ * await testCrashes({ machines, provide: { order: { actors: { charge } } } }, async (system) => {
+ *   keys.clear();
+ *   const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+ *   await order.send({ type: 'pay', card: '4242' });
+ *   await order.waitFor((snapshot) => snapshot.matches('paid'));
+ *   assert.equal(keys.size, 1);
  * });
  */
-export function testCrashes<Module extends object>(
-  options: PerRun<ReplicatedCrashTestOptions<Module>>,
-  test: (system: ReplicatedTestSystem<Module>) => unknown,
-): Promise<CrashTestResult>;
 export function testCrashes<Module extends object>(
   options: PerRun<CrashTestOptions<Module>>,
   test: (system: TestSystem<Module>) => unknown,

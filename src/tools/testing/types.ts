@@ -45,6 +45,7 @@ export interface TestSystemOptions<Module>
 
 /** Options for a test system with several simulated nodes. */
 export interface ReplicatedTestSystemOptions<Module> extends TestSystemOptions<Module> {
+  /** The protocol and the number of simulated nodes. */
   readonly replicate: ReplicateOptions;
 }
 
@@ -57,7 +58,10 @@ export interface TestControls {
    * Moves virtual time forward, and resolves when the actors have done everything that became due.
    *
    * @example
-   * await system.advance(30 * 24 * 60 * 60 * 1000);
+   * await using system = await createTestSystem({ machines });
+   * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+   * await system.advance(30 * DAY_MS);
+   * console.log((await order.getSnapshot()).value); // expired
    */
   advance(ms: number): Promise<void>;
 
@@ -66,7 +70,9 @@ export interface TestControls {
    * References and subscriptions stay valid, and pending calls complete after the restart.
    *
    * @example
-   * await order.send({ type: 'pay' });
+   * await using system = await createTestSystem({ machines });
+   * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+   * await order.send({ type: 'pay', card: '4242' });
    * await system.crash();
    * await order.waitFor((snapshot) => snapshot.matches('paid'));
    */
@@ -76,7 +82,10 @@ export interface TestControls {
    * of the other callers.
    *
    * @example
-   * await Promise.all([order.send({ type: 'pay' }), system.client().get('order', order.id).send({ type: 'cancel' })]);
+   * await using system = await createTestSystem({ machines });
+   * const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+   * const other = system.client().get('order', 'o-17');
+   * await Promise.all([order.send({ type: 'pay', card: '4242' }), other.send({ type: 'cancel' })]);
    */
   client(): this;
 }
@@ -89,7 +98,10 @@ export type TestSystem<Module = Record<string, AnyStateMachine>> = TestControls 
      * the previous `provide` and `config`. Resolves with the same system, typed for the new machines.
      *
      * @example
-     * const upgraded = await system.deploy({ machines: await import('./machines-v2.ts') });
+     * await using system = await createTestSystem({ machines: previousMachines });
+     * await system.start('order', { id: 'o-17', input: { item: 'book' } });
+     * const upgraded = await system.deploy({ machines });
+     * await upgraded.get('order', 'o-17').send({ type: 'pay', card: '4242' });
      */
     deploy<Next extends object>(code: TestCode<Next>): Promise<TestSystem<Next>>;
   };

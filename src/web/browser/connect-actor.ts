@@ -55,10 +55,18 @@ export function connectActor<Handler extends ServingFunction, Name extends keyof
   options: ConnectActorOptions & { readonly machine: Name },
 ): ConnectedActorOf<Handler, Name>;
 /**
- * Connects to an actor whose handler's type is not available.
+ * Returns a started XState actor that mirrors an actor on a server, and forwards events to it. It reconnects
+ * until it is stopped, the actor finishes or fails, or the server rejects it. Use this form if the type of the
+ * handler is not available.
  *
  * @typeParam Machine The type of the machine.
  * @typeParam View The type of the context that the handler's `view` returns.
+ * @throws ConnectedActorError if an option is invalid.
+ *
+ * @example
+ * const order = connectActor({ url: '/actors', machine: 'order', id: 'o-17' });
+ * order.subscribe(({ value, connection }) => console.log(value, connection));
+ * await order.send({ type: 'pay', card: '4242' });
  */
 export function connectActor<Machine extends AnyStateMachine = AnyStateMachine, View = ContextFrom<Machine>>(
   options: ConnectActorOptions,

@@ -3,6 +3,7 @@ import type { Failure } from '../protocol.ts';
 /** The error of a connected actor. Its `code` is listed in docs/errors.md. */
 export class ConnectedActorError extends Error {
   override readonly name = 'ConnectedActorError';
+  /** Identifies the kind of error, such as `SYNOD_UNAUTHORIZED`. Unlike the message, it is stable across releases. */
   readonly code: string;
   /** The HTTP status, if the server has responded. */
   readonly status: number | undefined;

@@ -14,6 +14,7 @@ export interface ConnectActorOptions {
   readonly url: string | URL;
   /** The name under which the machines module exports the machine. */
   readonly machine: string;
+  /** The actor's id. Connecting does not start the actor, so the server must have started it. */
   readonly id: string;
   /**
    * Additional headers, such as `Authorization`. A function is called for every request. Actors share a connection only
@@ -26,6 +27,7 @@ export interface ConnectActorOptions {
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
 }
 
+/** Options for `events` of a connected actor. */
 export interface EventsOptions extends ServerEventsOptions {
   /** Called once, when the stream has found its position. */
   readonly onOpen?: (() => void) | undefined;
@@ -33,9 +35,15 @@ export interface EventsOptions extends ServerEventsOptions {
 
 /** Options for `send` and `request`. */
 export interface CallOptions {
-  /** Defaults to a random key, which all attempts of the call share. */
+  /**
+   * Defaults to a random key, which all attempts of the call share. Pass your own key to repeat the call safely,
+   * for example after a reload.
+   */
   readonly idempotencyKey?: string | undefined;
-  /** How long the call is repeated before it rejects with `SYNOD_TIMEOUT`. Defaults to 120,000, and may be `Infinity`. */
+  /**
+   * How long the call is repeated before it rejects with `SYNOD_TIMEOUT`. Defaults to 120,000 ms, and may be
+   * `Infinity`.
+   */
   readonly timeoutMs?: number | undefined;
   /** Rejects the call with `SYNOD_GIVEN_UP` when aborted. */
   readonly signal?: AbortSignal | undefined;
@@ -49,16 +57,20 @@ export type ConnectedSnapshot<
   Machine extends AnyStateMachine = AnyStateMachine,
   View = ContextFrom<Machine>,
 > = {
+  /** The state value. Undefined until the first snapshot arrives. */
   readonly value: SnapshotFrom<Machine>['value'] | undefined;
   /** The result of the handler's `view`. */
   readonly context: Partial<View>;
   readonly tags: ReadonlySet<string>;
   /** Clients see an output only if the `view` returns it. */
   readonly output: undefined;
+  /** The state of the connection. While it is `reconnecting`, the snapshot may be outdated. */
   readonly connection: ConnectionState;
   /** The reason while the connection is `reconnecting`. */
   readonly connectionError: ConnectedActorError | undefined;
+  /** Returns whether the actor is in a state or in one of its children. False until the first snapshot arrives. */
   matches(state: Parameters<SnapshotFrom<Machine>['matches']>[0]): boolean;
+  /** Returns whether an active state has the tag. False until the first snapshot arrives. */
   hasTag(tag: Parameters<SnapshotFrom<Machine>['hasTag']>[0]): boolean;
 } & (
   | { readonly status: 'active'; readonly error: undefined }
@@ -75,6 +87,14 @@ export interface ConnectedActor<
   /**
    * Sends an event, and resolves when the server has stored it. The call is repeated across outages, and takes effect
    * once. It begins when the earlier calls to `send` have ended, so their events arrive first.
+   *
+   * @throws ConnectedActorError if the server rejects the call, or with `SYNOD_TIMEOUT` after `timeoutMs`. After
+   * a timeout or an abort, the event may still take effect.
+   *
+   * @example
+   * const order = connectActor<typeof handler, 'order'>({ url: '/actors', machine: 'order', id: 'o-17' });
+   * await order.send({ type: 'pay', card: '4242' }, { idempotencyKey: 'payment-o-17' });
+   * console.log('The payment is stored, so the page can navigate');
    */
   send: (event: EventFromLogic<Machine>, options?: CallOptions) => Promise<void>;
 
@@ -83,17 +103,37 @@ export interface ConnectedActor<
    * result has the type that the event declares with `Reply`.
    *
    * @typeParam _Skip Makes a call with one type argument, such as `request<any>`, select the next overload.
+   * @throws ConnectedActorError with `SYNOD_REQUEST_REJECTED` if the machine calls `replyWithError`, and as for `send`.
+   *
+   * @example
+   * const cart = connectActor<typeof handler, 'cart'>({ url: '/actors', machine: 'cart', id: 'ann' });
+   * const total = await cart.request({ type: 'getTotal' });
+   * console.log(total.toFixed(2));
    */
   request<Type extends Requests<EventFromLogic<Machine>>['type'], _Skip>(
     event: Requests<EventFromLogic<Machine>> & { readonly type: Type },
     options?: CallOptions,
   ): Promise<ReplyOf<RequestsOfType<EventFromLogic<Machine>, Type>>>;
-  /** Sends a request whose reply is not declared, or has the type `Value`, which is not checked against the machine. */
+  /**
+   * Like `send`, but resolves with the value that the machine passes to `reply`. Later calls do not wait for it.
+   *
+   * @typeParam Value The type of the reply, which is not checked. To infer it, declare the event with `Reply`.
+   * @throws ConnectedActorError with `SYNOD_REQUEST_REJECTED` if the machine calls `replyWithError`, and as for
+   * `send`.
+   */
   request<Value = unknown>(event: EventFromLogic<Machine>, options?: CallOptions): Promise<Value>;
 
   /**
    * Yields the emitted events that follow `after`, and then each new one. It reconnects without skipping or repeating an
    * offset, and ends when the actor has finished or this reference is stopped.
+   *
+   * @throws ConnectedActorError with `SYNOD_EVENTS_GONE` if the next event is no longer kept, with
+   * `SYNOD_GIVEN_UP` if the signal is aborted, and if the server rejects the stream.
+   *
+   * @example
+   * const chat = connectActor<typeof handler, 'chat'>({ url: '/actors', machine: 'chat', id: 'c-1' });
+   * let answer = '';
+   * for await (const { event } of chat.events({ signal })) answer += event.text;
    */
   events(options?: EventsOptions): AsyncGenerator<StreamedEvent<StreamedFrom<Machine>>, void>;
 }

@@ -25,11 +25,13 @@ const OPTIONS = optionsOf<AllowOptions>({ caller: anyText, event: { ...AN_EVENT,
  * @throws BadOptionError if an option is invalid.
  *
  * @example
- * authorize: async ({ request, event }) => {
- *   const user = await userOf(request);
- *   if (user === undefined) return new Response(null, { status: 401 });
- *   return allow({ caller: user.id, event: event && { ...event, by: user.id } });
- * },
+ * const handler = createHandler(system, {
+ *   authorize: async ({ request, event }) => {
+ *     const user = await userOf(request);
+ *     if (user === undefined) return new Response(null, { status: 401 });
+ *     return allow({ caller: user.id, event: event && { ...event, by: user.id } });
+ *   },
+ * });
  */
 export function allow<Event extends EventObject>(options: AllowOptions<Event> = {}): Allowed {
   checkOptions(OPTIONS, options);

@@ -35,7 +35,7 @@ const REPLACEMENT_MS = 500;
  * const handler = createHandler(system, {
  *   basePath: '/actors',
  *   multiplex: true,
- *   authorize: async ({ request, machine, id }) => machine === 'cart' && id === (await userOf(request)),
+ *   authorize: async ({ request, machine, id }) => machine === 'cart' && id === (await userOf(request))?.id,
  *   view: { cart: ({ context }) => ({ total: context.total }) },
  * });
  * app.all('/actors/*', (c) => handler(c.req.raw));

@@ -26,7 +26,9 @@ export type ServedSystem<Module = Record<string, AnyStateMachine>> = BaseActorSy
 export type ActorCall<Module = Record<string, AnyStateMachine>> = {
   /** For its cookies and headers. Its body has been read. */
   readonly request: Request;
+  /** The export name of the machine, decoded from the path. */
   readonly machine: MachineName<Module>;
+  /** The actor's id, decoded from the path. The client chooses it, so check that the user may access it. */
   readonly id: string;
 } & (
   | {
@@ -91,7 +93,7 @@ export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View =
    * can then decide who may follow which actor. Defaults to `false`.
    */
   readonly multiplex?: boolean;
-  /** Clients see an empty context for a machine that has no view. */
+  /** By machine, a synchronous function that returns the context that clients see. Without one, they see `{}`. */
   readonly view?: View & { readonly [Name in keyof View]: Name extends keyof Module ? unknown : never };
   /** Other origins whose pages may call the handler, with their cookies, such as `https://app.example.com`. */
   readonly origins?: readonly string[];
@@ -101,9 +103,9 @@ export interface HandlerOptions<Module = Record<string, AnyStateMachine>, View =
   readonly bodyBytesMax?: number;
   /** How many streams may be open at the same time, counting each subscription of a multiplexed one. Defaults to 10,000. */
   readonly streamsMax?: number;
-  /** How long a stream lasts before its client must reconnect and be authorized again. Defaults to 300,000. */
+  /** How long a stream lasts before its client must reconnect and be authorized again. Defaults to 300,000 ms. */
   readonly streamMs?: number;
-  /** How long a client may take to send a body, or to read the next 64 KiB of a stream. Defaults to 30,000. */
+  /** How long a client may take to send a body, or to read the next 64 KiB of a stream. Defaults to 30,000 ms. */
   readonly stallMs?: number;
 }
 

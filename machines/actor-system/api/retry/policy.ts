@@ -19,10 +19,10 @@ export interface RetryOptions<Input = unknown> {
   readonly attemptsMax?: number | undefined;
   /**
    * The back-off after the first failed attempt. It doubles after each further one. The actual wait is between
-   * half of the back-off and all of it. Defaults to 1,000.
+   * half of the back-off and all of it. Defaults to 1,000 ms.
    */
   readonly backOffMs?: number | undefined;
-  /** The limit for the back-off. Defaults to 60,000, or to `backOffMs` if that is larger. */
+  /** The limit for the back-off. Defaults to 60,000 ms, or to `backOffMs` if that is larger. */
   readonly backOffMsMax?: number | undefined;
   /**
    * Aborts an attempt that has run for this long, and fails it with `SYNOD_ATTEMPT_TIMEOUT`. Defaults to

@@ -19,6 +19,7 @@ import { backOffAfter, type RetryOptions, type RetryPolicy, retryPolicy } from '
 export interface RetryProgress {
   /** The number of the current attempt, starting at 1. During a back-off, the number of the next attempt. */
   readonly attempt: number;
+  /** Whether the actor is waiting before the next attempt. */
   readonly isBackingOff: boolean;
   /** Describes the error of the last attempt that failed. */
   readonly lastError?: AttemptError;
@@ -73,10 +74,10 @@ const PROMISE_LOGIC: Rule = {
  *
  * @example
  * const charge = withRetry(
- *   fromPromise<Receipt, Order>(({ input, self, signal }) => pay(input, idempotencyKey(self), signal)),
+ *   fromPromise<string, number>(({ input, self, signal }) => payments.charge(input, idempotencyKey(self), signal)),
  *   { attemptsMax: 10, timeoutMs: 5000, concurrencyMax: 50 },
  * );
- * export const order = setup({ actors: { charge } }).createMachine({ invoke: { src: 'charge', input } });
+ * export const payment = setup({ actors: { charge } }).createMachine({ invoke: { src: 'charge', input: 900 } });
  */
 export function withRetry<Output, Input, Emitted extends EventObject = EventObject>(
   logic: PromiseActorLogic<Output, Input, Emitted>,
@@ -206,7 +207,12 @@ export function retryingLogic(
  * @param self The `self` argument of the promise.
  *
  * @example
- * const charge = withRetry(fromPromise(({ self }) => pay(attemptOf(self) > 3 ? BACKUP_URL : PRIMARY_URL)));
+ * const ping = withRetry(
+ *   fromPromise(async ({ self, signal }) => {
+ *     const url = attemptOf(self) > 3 ? 'https://backup.example.com' : 'https://primary.example.com';
+ *     return (await fetch(url, { signal })).status;
+ *   }),
+ * );
  */
 export function attemptOf(self: AnyActorRef): number {
   return (self.getSnapshot() as RetrySnapshot<unknown, unknown>).retry?.attempt ?? 1;

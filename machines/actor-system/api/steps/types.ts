@@ -21,6 +21,7 @@ export interface WaitingOptions extends NameOptions {
 
 /** The options of `step`. `key` can also be the key itself. */
 export interface StepOptions<Input = unknown> extends WaitingOptions, Omit<RetryOptions<Input>, 'key'> {
+  /** The key to which `concurrencyMax` and `rate` apply, such as a tenant, or a function that returns it. */
   readonly key?: string | number | RetryOptions<Input>['key'];
 }
 
@@ -30,7 +31,10 @@ export interface ReceiveOptions<Type extends string, Event> extends WaitingOptio
   readonly type: Type | readonly Type[];
   /** Selects among the events of that type. The others stay for a later `receive`. */
   readonly where?: ((event: Event) => boolean) | undefined;
-  /** Resolves with undefined if no event has arrived after this long. */
+  /**
+   * Resolves with undefined if no event has arrived after this many milliseconds. By default, there is no
+   * timeout.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -44,8 +48,9 @@ export interface StepContext<Input = unknown> {
   readonly attempt: number;
   /** Emits an event for `actor.events()`. */
   readonly emit: (event: AnyEventObject) => void;
-  /** The `id` of the step and the input of the function, for a step that `provide` has replaced. */
+  /** The `id` option of the step, for code that `provide` has substituted. */
   readonly id: string | undefined;
+  /** The input of the function, for code that `provide` has substituted. */
   readonly input: Input;
 }
 
@@ -65,61 +70,137 @@ type Received<Event extends EventObject, Type extends string> = string extends E
  */
 // biome-ignore lint/suspicious/noExplicitAny: a helper that takes plain `Steps` must accept those of every function
 export interface Steps<Input = unknown, Event extends EventObject = any, Services = unknown> {
+  /** The input with which the actor was started or invoked. */
   readonly input: Input;
+  /** The `services` that `provide` has supplied for this function. Call them only inside a `step`. */
   readonly services: Services;
   /** A reference to this function. Its `id` is that of the top-level actor. */
   readonly self: RemoteActor<Event>;
   /** Returns a reference to an actor of the system, without checking that the actor exists. */
   readonly actorOf: <Target = unknown>(machine: string, id: string) => RemoteActor<Target>;
   /**
-   * Runs code with side effects, and retries it as `withRetry` does. Resolves with its result, or rejects with the error
-   * of its last attempt, once that is on disk. An attempt that a crash interrupts runs again with the same key.
+   * Runs code with side effects, and retries it with the options and defaults of `withRetry`: up to 5 attempts,
+   * with exponential back-off. Resolves with its result, or rejects with the error of its last attempt, once that
+   * is on disk. A completed step never runs again. An attempt that a crash interrupts does, with the same key.
+   *
+   * @example
+   * export const checkout = fromSteps(async ({ input, step }: Steps<{ cents: number }>) => {
+   *   const receipt = await step(
+   *     'charge',
+   *     ({ idempotencyKey, signal }) => payments.charge(input.cents, idempotencyKey, signal),
+   *     { attemptsMax: 10, timeoutMs: 5000 },
+   *   );
+   *   return receipt;
+   * });
    */
   readonly step: <Result>(
     name: string,
     code: (context: StepContext<Input>) => Result | PromiseLike<Result>,
     options?: StepOptions<Input>,
   ) => Promise<Result>;
-  /** Waits for a number of milliseconds, until a date, or until the next occurrence of a `cron` schedule. */
+  /**
+   * Waits for a number of milliseconds, until a date, or until the next occurrence of a `cron` schedule. The due
+   * time survives restarts, and the actor can be evicted while it waits.
+   *
+   * @example
+   * export const reminder = fromSteps(async ({ sleep }) => {
+   *   await sleep('one hour', 3_600_000);
+   *   await sleep('next morning', cron('0 9 * * *', { timeZone: 'Europe/Berlin' }));
+   * });
+   */
   readonly sleep: (name: string, until: number | Date | CronDelay, options?: WaitingOptions) => Promise<void>;
-  /** Resolves with the oldest matching event that no other `receive` has taken, even if it has arrived earlier. */
+  /**
+   * Resolves with the oldest matching event that no other `receive` has consumed, even if it arrived before the
+   * call. A `receive` that loses a `Promise.race` still consumes a later event, unless its `signal` is aborted.
+   *
+   * @example
+   * export const approval = fromSteps(async ({ receive }: Steps<void, { type: 'approve' } | { type: 'reject' }>) => {
+   *   const decision = await receive('decision', { type: ['approve', 'reject'], timeoutMs: 86_400_000 });
+   *   return decision?.type ?? 'expired';
+   * });
+   */
   readonly receive: {
+    /**
+     * Resolves with the oldest matching event that no other `receive` has consumed, even if it arrived before the
+     * call. Without `timeoutMs`, it waits indefinitely.
+     */
     <Type extends Event['type']>(
       name: string,
       options: ReceiveOptions<Type, Received<Event, Type>> & { readonly timeoutMs?: undefined },
     ): Promise<Received<Event, Type>>;
+    /**
+     * Resolves with the oldest matching event that no other `receive` has consumed, even if it arrived before the
+     * call. Resolves with undefined if there is none within `timeoutMs`.
+     */
     <Type extends Event['type']>(
       name: string,
       options: ReceiveOptions<Type, Received<Event, Type>>,
     ): Promise<Received<Event, Type> | undefined>;
   };
-  /** Sends an event to an actor exactly once. Resolves when that is stored. */
+  /**
+   * Sends an event to an actor exactly once. Resolves when the event is stored, without waiting for the receiver.
+   * An event that is not processed becomes a dead letter.
+   *
+   * @example
+   * export const closure = fromSteps(async ({ input, actorOf, send }: Steps<{ accountId: string }>) => {
+   *   await send('close', actorOf<typeof account>('account', input.accountId), { type: 'close' });
+   * });
+   */
   readonly send: <Target>(
     name: string,
     to: RemoteActor<Target>,
     event: NoInfer<EventOf<Target>>,
     options?: NameOptions,
   ) => Promise<void>;
-  /** Starts an independent actor unless its id exists, and resolves with a reference to it. */
+  /**
+   * Starts an independent actor unless its id exists, and resolves with a reference to it.
+   *
+   * @example
+   * export const billing = fromSteps(async ({ self, start, output }) => {
+   *   const started = await start<typeof invoice>('bill', 'invoice', { id: `${self.id}-1`, input: { cents: 900 } });
+   *   return output('receipt', started);
+   * });
+   */
   readonly start: <Target = unknown>(
     name: string,
     machine: string,
     options: StartActorOptions<Target>,
   ) => Promise<RemoteActor<Target>>;
-  /** Sends an event exactly once, and resolves with the receiver's reply. Rejects as `fromRequest` does. */
+  /**
+   * Sends an event exactly once, and resolves with the receiver's reply. Rejects with the error that the receiver
+   * passes to `replyWithError`, and if the receiver does not exist, ends, fails or has no transition for the
+   * event. There is no timeout.
+   *
+   * @example
+   * export const audit = fromSteps(async ({ actorOf, request }) => {
+   *   const balance = await request('balance', actorOf<typeof account>('account', 'a-1'), { type: 'getBalance' });
+   *   return balance >= 0;
+   * });
+   */
   readonly request: <Target, const Sent extends EventOf<Target>>(
     name: string,
     to: RemoteActor<Target>,
     event: Sent,
     options?: WaitingOptions,
   ) => Promise<ReplyOf<OrUntyped<RequestsOfType<EventOf<Target>, Sent['type']>>>>;
-  /** Resolves with the output of an actor. Rejects as `fromOutput` does. */
+  /**
+   * Resolves with the output of an actor once it has reached a final state. Rejects if the actor does not exist,
+   * is deleted or fails permanently. There is no timeout.
+   */
   readonly output: <Target>(
     name: string,
     of: RemoteActor<Target>,
     options?: WaitingOptions,
   ) => Promise<Target extends AnyActorLogic ? OutputFrom<Target> : unknown>;
-  /** Replies exactly once to an event from `receive`. Has no effect if the event is not a request. */
+  /**
+   * Replies exactly once to an event from `receive`. Has no effect if the event is not a request.
+   *
+   * @example
+   * export const quote = fromSteps(async ({ receive, reply }: Steps<void, { type: 'getPrice' } & Reply<number>>) => {
+   *   const request = await receive('request', { type: 'getPrice' });
+   *   await reply('price', request, 900);
+   * });
+   */
   readonly reply: <Request extends EventObject>(
     name: string,
     request: Request,
@@ -127,7 +208,7 @@ export interface Steps<Input = unknown, Event extends EventObject = any, Service
       ? [value?: ReplyOf<Request>, options?: NameOptions]
       : [value: ReplyOf<Request>, options?: NameOptions]
   ) => Promise<void>;
-  /** Like `reply`, but rejects the request. */
+  /** Rejects a request from `receive` exactly once, without failing the function. Has no effect on other events. */
   readonly replyWithError: (
     name: string,
     request: EventObject,
@@ -152,7 +233,9 @@ export interface StepName {
 export interface StoredStep extends StepName {
   /** `aborted`: the step's signal was aborted, or the function has ended without it. */
   readonly status: 'running' | 'done' | 'error' | 'aborted';
+  /** When the step started, in milliseconds since the Unix epoch. */
   readonly startedAt: number;
+  /** When the step ended, in milliseconds since the Unix epoch. */
   readonly endedAt?: number;
   /** When a sleep ends, or a `receive` times out. */
   readonly dueAt?: number;
@@ -160,12 +243,15 @@ export interface StoredStep extends StepName {
   readonly child?: string;
   /** The position of the result among all results. A step that a deploy has inserted has a fraction from its start. */
   readonly order?: number;
+  /** The result with which the step resolves when the function runs again. */
   readonly output?: unknown;
+  /** The error with which the step rejects when the function runs again. */
   readonly error?: unknown;
   /** The key of a failed step, which a retry uses again. */
   readonly idempotencyKey?: string;
-  /** The number of attempts of a finished step, if there were several, and the error of the last that has failed. */
+  /** The number of attempts of a finished step, if there were several. */
   readonly attempts?: number;
+  /** Describes the error of the last attempt that failed, if the step had several attempts. */
   readonly lastError?: AttemptError;
   /** Set if a deploy has removed the step, or has put a new one before it, until the function asks for it again. */
   readonly isDetached?: true;
@@ -182,6 +268,7 @@ export interface StepsContext<Input = unknown> {
 
 /** What `provide` supplies for a durable function. */
 export interface StepsImplementations<Input = unknown, Services = unknown> {
+  /** The value that the function receives as `services`, such as clients of other systems. */
   readonly services?: Services;
   /** Code that replaces that of the steps with these names. Their options still apply. */
   readonly steps?: Readonly<Record<string, (context: StepContext<Input>) => unknown>>;
@@ -194,6 +281,7 @@ export type StepsLogic<
   Output = unknown,
   Services = unknown,
 > = Statechart<StepsContext<Input>, Event, Input, Output, string> & {
+  /** Returns a copy of the logic with these services and replaced steps. The original is unchanged. */
   provide(implementations: StepsImplementations<Input, Services>): StepsLogic<Input, Event, Output, Services>;
 };
 

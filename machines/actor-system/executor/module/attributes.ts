@@ -38,8 +38,8 @@ export type AttributesOf<Machine extends AnyStateMachine, Values = AttributeValu
  *
  * @example
  * export const attributes = {
- *   order: ({ context }) => ({ customer: context.customerId }),
- * } satisfies Attributes<{ order: typeof order }>;
+ *   account: ({ context }) => ({ customer: context.customerId }),
+ * } satisfies Attributes<{ account: typeof account }>;
  */
 export type Attributes<Machines extends Readonly<Record<string, AnyStateMachine>>> = {
   readonly [Name in keyof Machines]?: AttributesOf<Machines[Name]>;

@@ -7,6 +7,7 @@ import { isPlainObject } from './config.ts';
 
 /** The part of version 1 of https://standardschema.dev that Synod uses. */
 export interface StandardSchema<Output = unknown> {
+  /** The Standard Schema interface, which Zod, Valibot and ArkType implement. */
   readonly '~standard': {
     readonly validate: (value: unknown) => StandardResult<Output> | Promise<StandardResult<Output>>;
   };
@@ -39,8 +40,8 @@ export type SchemasOf<Machine extends AnyStateMachine> = MachineSchemas<
  *
  * @example
  * export const schemas = {
- *   order: { input: z.object({ item: z.string() }), events: { pay: z.object({ card: z.string() }) } },
- * } satisfies Schemas<{ order: typeof order }>;
+ *   account: { input: z.object({ customerId: z.string() }), events: { deposit: z.object({ cents: z.number() }) } },
+ * } satisfies Schemas<{ account: typeof account }>;
  */
 export type Schemas<Machines extends Readonly<Record<string, AnyStateMachine>>> = {
   readonly [Name in keyof Machines]?: SchemasOf<Machines[Name]>;

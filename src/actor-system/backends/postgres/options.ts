@@ -6,7 +6,7 @@ import { checkedEncryption, type EncryptionOptions } from '../../../support/keyr
 
 /** Where and how an actor system uses PostgreSQL. All other options go to the `Client` of `pg`. */
 export interface PostgresOptions {
-  /** A URL such as `postgres://user:password@host:5432/database`. */
+  /** A URL such as `postgres://user:password@host:5432/database`. Defaults to the `PG*` environment variables. */
   readonly connectionString?: string | undefined;
   /** The schema that holds the tables of this system. Defaults to `synod`. */
   readonly schema?: string | undefined;
@@ -15,13 +15,13 @@ export interface PostgresOptions {
    * Defaults to the schema's number, or to 32 for a new schema.
    */
   readonly shards?: number | undefined;
-  /** How long the actors of a process that has died wait for their takeover. Defaults to 6,000. */
+  /** How long the actors of a process that has died wait for their takeover. Defaults to 6,000 ms. */
   readonly leaseMs?: number | undefined;
   /** Encrypts contexts, events, results, replies and errors before they reach the database. */
   readonly encryption?: EncryptionOptions | undefined;
   /** Makes all processes maintain the table `actors` of the schema, until `synod postgres disable-actor-table` is run. */
   readonly actorTable?: boolean | undefined;
-  /** A function is called for each new connection. */
+  /** The password, or a function that returns it for each new connection, as short-lived tokens need. */
   readonly password?: string | (() => string | Promise<string>) | undefined;
   readonly [option: string]: unknown;
 }

@@ -34,6 +34,7 @@ import type { BackendOptions } from '../backend-options.ts';
 import { openReplicated, type ReplicatedActorSystem } from './replicated-backend.ts';
 
 interface ReplicationOptions<Name extends ProtocolName> {
+  /** `raft` or `paxos`. Only `raft` can change its members at run time. */
   readonly protocol: Name;
   /**
    * Divides the actors into this many partitions by id, and spreads them over the executors of all nodes. By

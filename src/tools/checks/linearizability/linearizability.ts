@@ -17,6 +17,7 @@ import { searchOrder } from './order-search.ts';
 import { actionOf, MODEL, type SequentialModel } from './sequential-models.ts';
 import { smallestPart } from './smallest-part.ts';
 
+/** Operations on one key or register that no order explains, as {@link checkLinearizability} reports them. */
 export interface LinearizabilityAnomaly extends Anomaly {
   readonly name: 'not linearizable';
   /** The affected key, or null for a single register. */

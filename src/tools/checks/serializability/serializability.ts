@@ -32,6 +32,7 @@ import {
   registerDependencies,
 } from './versions.ts';
 
+/** Options for {@link checkSerializability}. */
 export interface SerializabilityOptions {
   readonly limits?: CheckLimits;
   /** Whether the order must also respect real time (strict serializability). */

@@ -13,6 +13,7 @@ import { type SessionHistory, sessionHistoryOf } from './session-history.ts';
 import { SessionReasons } from './session-reasons.ts';
 import { findPutCycle, SESSION_GUARANTEES, type SessionGuarantee, Visibility } from './visibility.ts';
 
+/** A violation that {@link checkSessions} reports. */
 export interface SessionAnomaly extends Anomaly {
   /**
    * At least one of these guarantees is violated. Empty for reads that are invalid regardless of any
@@ -21,6 +22,7 @@ export interface SessionAnomaly extends Anomaly {
   readonly guarantees: readonly SessionGuarantee[];
 }
 
+/** Options for {@link checkSessions}. */
 export interface SessionCheckOptions {
   /**
    * Set this if the store keeps concurrent puts to a key as siblings and returns one of them by its own rule.

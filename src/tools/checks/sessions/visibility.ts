@@ -8,6 +8,7 @@ export const SESSION_GUARANTEES = [
   'monotonic writes',
   'writes follow reads',
 ] as const;
+/** The name of one of the {@link SESSION_GUARANTEES}. */
 export type SessionGuarantee = (typeof SESSION_GUARANTEES)[number];
 
 interface Session {

@@ -134,6 +134,13 @@ export async function exploreSmallWorld(options: ExploreOptions): Promise<Explor
 
 /**
  * Replays events, such as those found by {@link exploreSmallWorld}, in a new world and explains the result.
+ *
+ * @example
+ * ```ts
+ * const settings = { protocol: 'raft', nodes: 3 } as const;
+ * const { found } = await exploreSmallWorld(settings);
+ * if (found !== undefined) console.log((await replaySmallWorld(settings, found.events)).lines.join('\n'));
+ * ```
  */
 export async function replaySmallWorld(
   settings: SmallWorldSettings,

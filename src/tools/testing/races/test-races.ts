@@ -47,12 +47,15 @@ const OPTIONS = required(
  * @throws UnrepeatableTestError if the same order first passes and then fails.
  *
  * @example
- * await testRaces({ machines: { order }, provide: { order: { actors: { charge } } } }, async (system) => {
- *   charges.clear();
- *   const actor = await system.start('order', { id: 'o-1' });
- *   await Promise.all([actor.send({ type: 'pay' }), system.client().get('order', 'o-1').send({ type: 'cancel' })]);
+ * let charges = 0;
+ * const charge = fromPromise(async () => `receipt ${++charges}`);
+ * await testRaces({ machines, provide: { order: { actors: { charge } } } }, async (system) => {
+ *   charges = 0;
+ *   const order = await system.start('order', { id: 'o-17', input: { item: 'book' } });
+ *   const other = system.client().get('order', 'o-17');
+ *   await Promise.all([order.send({ type: 'pay', card: '4242' }), other.send({ type: 'cancel' })]);
  *   await system.advance(60_000);
- *   assert.equal(charges.size, (await actor.getSnapshot()).matches('paid') ? 1 : 0);
+ *   assert.equal(charges, (await order.getSnapshot()).matches('cancelled') ? 0 : 1);
  * });
  */
 export function testRaces<Module extends object>(

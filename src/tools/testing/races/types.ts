@@ -11,7 +11,7 @@ export type Snapshots<Module> = {
 export interface RaceOptions<Module> extends Omit<TestSystemOptions<Module>, 'threads'> {
   /** How many times the test runs. Defaults to 200. */
   readonly runs?: number;
-  /** The longest virtual time that a call, a message or a promise takes. Defaults to 1,000. */
+  /** The longest virtual time that a call, a message or a promise takes. Defaults to 1,000 ms. */
   readonly delayMsMax?: number;
   /** The most crashes in one run. Defaults to 0. */
   readonly crashesMax?: number;
@@ -19,12 +19,15 @@ export interface RaceOptions<Module> extends Omit<TestSystemOptions<Module>, 'th
    * Called after every step of any actor. Fails the run if it throws or returns false.
    *
    * @example
-   * invariant: ({ booking }) => Object.values(booking).filter((each) => each.matches('confirmed')).length <= 1
+   * const options: RaceOptions<typeof machines> = {
+   *   machines,
+   *   invariant: ({ account }) => Object.values(account).every(({ context }) => context.balance >= 0),
+   * };
    */
   readonly invariant?: (snapshots: Snapshots<Module>) => unknown;
   /** Runs only this order. The message of a failure gives the value. */
   readonly replay?: string;
-  /** Fails a run that takes longer than this in real time. Defaults to 10,000, and may be `Infinity`. */
+  /** Fails a run that takes longer than this in real time. Defaults to 10,000 ms, and may be `Infinity`. */
   readonly runMsMax?: number;
 }
 
@@ -36,6 +39,7 @@ export interface UncoveredTransition {
   readonly from: string;
   /** The event type, or a description such as `after 500 ms`, `error charge` or `always`. */
   readonly on: string;
+  /** The name of the guard, or the source of a short inline guard. */
   readonly guard?: string;
   /** The ids of the target states. */
   readonly to?: readonly string[];
@@ -46,5 +50,6 @@ export interface RaceTestResult {
   readonly runs: number;
   /** The number of distinct orders. Two runs have the same order if each actor got the same inputs in the same order, and so did the fakes. */
   readonly orders: number;
+  /** The transitions that no run took. The test says nothing about races that involve them. */
   readonly uncovered: readonly UncoveredTransition[];
 }

@@ -1,4 +1,3 @@
-/** The built-in protocols that the model checker can explore, by name. */
 import type { SmallProtocol } from '../small-protocol.ts';
 import { eventual } from './eventual.ts';
 import { paxos } from './paxos.ts';
@@ -6,6 +5,7 @@ import { paxosCommit } from './paxos-commit.ts';
 import { raft, raftMembers } from './raft.ts';
 import { twoPhaseCommit } from './two-phase-commit.ts';
 
+/** The built-in protocols that the model checker can explore, by name. */
 export const SMALL_PROTOCOLS = {
   raft,
   'raft-members': raftMembers,
