@@ -11,7 +11,7 @@ const FILES_PER_FOLDER_MAX = 25;
 const within = (folder: string, layers: string): string[] =>
   layers.split(' ').map((layer) => posix.join(folder, layer));
 
-/** A file may import only from its own layer and from the layers before it. See docs/architecture.md. */
+/** A file may import only from its own layer and from the layers before it. See docs/internals/architecture.md. */
 const LAYERS = [
   'actors/support/',
   'actors/xstate/',

@@ -32,7 +32,7 @@ const SOURCES = {
 };
 
 /**
- * The setups from docs/toolchains.md: the machines module is a separate entry point, and packages stay
+ * The setups from docs/actors/toolchains.md: the machines module is a separate entry point, and packages stay
  * external.
  */
 const BUNDLERS: Readonly<Record<string, (folder: string) => Promise<unknown>>> = {

@@ -169,10 +169,10 @@ describe('the pages of the docs', function () {
   it('list every setting with its default', () => {
     const { presume: _, ...transactions } = TWO_PHASE_COMMIT_DEFAULTS;
     const wrong = [
-      ...wrongSettings('docs/consensus.md', 1, PAXOS_DEFAULTS),
-      ...wrongSettings('docs/consensus.md', 2, RAFT_DEFAULTS),
-      ...wrongSettings('docs/transactions.md', 1, transactions),
-      ...wrongSettings('docs/eventual.md', 1, EVENTUAL_DEFAULTS),
+      ...wrongSettings('docs/protocols/consensus.md', 1, PAXOS_DEFAULTS),
+      ...wrongSettings('docs/protocols/consensus.md', 2, RAFT_DEFAULTS),
+      ...wrongSettings('docs/protocols/transactions.md', 1, transactions),
+      ...wrongSettings('docs/protocols/eventual.md', 1, EVENTUAL_DEFAULTS),
     ];
     expect(wrong).to.deep.equal([]);
   });
@@ -190,7 +190,7 @@ describe('the pages of the docs', function () {
   });
 
   it('mention every fault of the simulator', () => {
-    const page = textOf('docs/simulation.md');
+    const page = textOf('docs/protocols/simulation.md');
     expect(FAULT_NAMES.filter((name) => !page.includes(`\`${name}\``))).to.deep.equal([]);
   });
 

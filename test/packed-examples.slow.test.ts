@@ -44,7 +44,7 @@ describe('with the packed package', () => {
 });
 
 function testChain(folder: () => string): void {
-  const blocks = blocksOf('docs/own-protocol.md');
+  const blocks = blocksOf('docs/protocols/own-protocol.md');
   const [bug, fix] = blocks
     .find(({ language }) => language === 'diff')!
     .text.split('\n')

@@ -29,7 +29,7 @@ export class StorageFailedError extends SynodError {
     super(
       'SYNOD_STORAGE_FAILED',
       `Synod's storage code failed for ${path} (${messageOf(cause)}). The disk reported no error. If a module cannot be ` +
-        'loaded, install synod and lmdb for this platform, and keep them out of bundles (docs/toolchains.md). ' +
+        'loaded, install synod and lmdb for this platform, and keep them out of bundles (docs/actors/toolchains.md). ' +
         'Otherwise, restart the process, and report this error with its stack as a bug',
       { cause },
     );

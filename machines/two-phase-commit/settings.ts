@@ -11,7 +11,7 @@ import type { PaceSettings } from '../shared/write-pace.ts';
 
 /**
  * The decisions that the leader can presume for a transaction that it has no record of. A presumption saves
- * journal records and acknowledgements. See docs/transactions.md.
+ * journal records and acknowledgements. See docs/protocols/transactions.md.
  */
 export const PRESUMPTIONS = ['nothing', 'abort', 'commit'] as const;
 export type Presume = (typeof PRESUMPTIONS)[number];

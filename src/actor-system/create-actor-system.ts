@@ -56,7 +56,7 @@ export interface CreateActorSystemOptions<Config = never>
   readonly config?: Config;
   /**
    * An observer for the actors that run in this process and their children, as for XState's `createActor`. It
-   * receives copies of their events and snapshots asynchronously. See docs/stately-inspector.md.
+   * receives copies of their events and snapshots asynchronously. See docs/actors/stately-inspector.md.
    */
   readonly inspect?: Inspect | undefined;
   /**

@@ -24,7 +24,7 @@ export class UnreadableActorError extends SynodError {
       (cause instanceof NotExportedError && snapshot === undefined)
         ? `cannot be loaded: ${cause.message}`
         : cause instanceof NewerVersionError || cause instanceof NotExportedError
-          ? `${saved}, but ${cause.message} (docs/versioning.md)`
+          ? `${saved}, but ${cause.message} (docs/actors/versioning.md)`
           : `${saved}, and version ${now ?? 'none'} cannot continue from there${explain(cause)}`;
     super('SYNOD_ACTOR_UNREADABLE', `${actor} ${problem}; the stored data is unchanged`, { cause });
   }
@@ -32,8 +32,8 @@ export class UnreadableActorError extends SynodError {
 
 function explain(cause: unknown): string {
   return cause instanceof UnsafeEditError
-    ? `: ${cause.message} (docs/versioning.md)`
-    : ` (${describeThrown(cause)}). Export a migration for it (docs/versioning.md), or restore the previous machine`;
+    ? `: ${cause.message} (docs/actors/versioning.md)`
+    : ` (${describeThrown(cause)}). Export a migration for it (docs/actors/versioning.md), or restore the previous machine`;
 }
 
 /** The reason why an actor is unreadable if an edit to its machine has a specific remedy, which the message names. */
@@ -59,7 +59,7 @@ export class ManyUnreadableError extends SynodError {
     super(
       'SYNOD_ACTOR_UNREADABLE',
       `${describeActors(machine, count, place)} could not be loaded so far; their data is unchanged. ` +
-        '`synod actors check` lists the causes (docs/versioning.md)',
+        '`synod actors check` lists the causes (docs/actors/versioning.md)',
     );
   }
 }
@@ -70,7 +70,7 @@ export class MachineMissingError extends SynodError {
     super(
       'SYNOD_MACHINE_MISSING',
       `${describeActors(machine, count, place)} cannot run, because the machines module no longer exports that name. ` +
-        `No data is lost. Export the machine again, or after a rename add \`export { newName as ${machine} }\` (docs/versioning.md)`,
+        `No data is lost. Export the machine again, or after a rename add \`export { newName as ${machine} }\` (docs/actors/versioning.md)`,
     );
   }
 }
@@ -81,7 +81,7 @@ export class MachinesDifferError extends SynodError {
     super(
       'SYNOD_MACHINES_DIFFER',
       `node ${node} runs no actors, because these machines differ from those of the leader: ${machines.join(', ')}. ` +
-        'This is expected during a rolling deploy. Otherwise, give all nodes the same build, and the same delays from `provide` (docs/versioning.md)',
+        'This is expected during a rolling deploy. Otherwise, give all nodes the same build, and the same delays from `provide` (docs/actors/versioning.md)',
     );
   }
 }
@@ -176,7 +176,7 @@ export class DataLossError extends SynodError {
   constructor(owner: string, path: string, problem: string) {
     super(
       'SYNOD_DATA_LOSS',
-      `${owner}: ${path} ${problem}. Use plain data, or export a codec for the class (docs/actors.md#codecs)`,
+      `${owner}: ${path} ${problem}. Use plain data, or export a codec for the class (docs/actors/data.md#codecs)`,
     );
   }
 }

@@ -92,7 +92,7 @@ export class StateUnknownError extends SynodError {
     super(
       'SYNOD_STATE_UNKNOWN',
       `${method}() needs the state ${JSON.stringify(value)}, which the caller's version of the machine does not have. ` +
-        'Use matches, or deploy the code that runs the actor to this process (docs/versioning.md)',
+        'Use matches, or deploy the code that runs the actor to this process (docs/actors/versioning.md)',
     );
   }
 }

@@ -8,7 +8,7 @@ const BANNER =
 
 export const KEEP_EXTERNAL: string =
   'If a package has native code or reads its own files, list it in `serverExternalPackages` or `ssr.external` ' +
-  '(docs/frameworks.md#reloads-and-builds)';
+  '(docs/actors/frameworks.md#reloads-and-builds)';
 
 const UNRESOLVED = `\nThe machines cannot import the virtual modules of a framework. ${KEEP_EXTERNAL}`;
 

@@ -1,4 +1,4 @@
-/** Connects a page, or any program that has `fetch`, to an actor that `synod/http` serves. See docs/web.md. */
+/** Connects a page, or any program that has `fetch`, to an actor that `synod/http` serves. See docs/actors/web.md. */
 export type {
   StreamedEvent,
   StreamedFrom,

@@ -1,4 +1,4 @@
-/** Serves actors to browsers and other servers, as a function from a `Request` to a `Response`. See docs/web.md. */
+/** Serves actors to browsers and other servers, as a function from a `Request` to a `Response`. See docs/actors/web.md. */
 export { allow } from './authorization.ts';
 export { createHandler } from './create-handler.ts';
 export type {

@@ -19,7 +19,7 @@ import { type Handler, outcomeOf, serve, useSystem } from './served.ts';
 /** Keeps the adapter from replacing `Request` and `Response` for the other tests of this process. */
 const adapt = (handler: Handler) => getRequestListener(handler, { overrideGlobalObjects: false });
 
-/** The mounts that docs/web.md shows. */
+/** The mounts that docs/actors/web.md shows. */
 const SERVERS: Record<string, (handler: Handler) => RequestListener | Promise<RequestListener>> = {
   'node:http': adapt,
   Hono(handler) {

@@ -7,7 +7,7 @@ import type { UserCode } from './machines-module.ts';
 /** Warns of a migration that can never run. */
 class BadMigrationError extends SynodError {
   constructor(problem: string) {
-    super('SYNOD_BAD_MIGRATION', `${problem} (docs/versioning.md)`);
+    super('SYNOD_BAD_MIGRATION', `${problem} (docs/actors/versioning.md)`);
   }
 }
 

@@ -59,7 +59,7 @@ interface SchemaCode {
 /** A schema cannot be used, or the `schemas` export is ignored. */
 export class BadSchemasError extends SynodError {
   constructor(problem: string, options?: ErrorOptions) {
-    super('SYNOD_BAD_SCHEMAS', `${problem} (docs/machines.md#validate-inputs-and-events)`, options);
+    super('SYNOD_BAD_SCHEMAS', `${problem} (docs/actors/validation.md)`, options);
   }
 }
 

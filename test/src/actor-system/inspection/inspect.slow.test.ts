@@ -171,7 +171,7 @@ describe('inspecting the actors of a system', function () {
       socket.on('message', (data: Buffer) => sent.push(JSON.parse(String(data)))),
     );
     // Stately's relay opens a browser and listens on all interfaces, so the test uses its own.
-    const program = blocksOf('docs/stately-inspector.md')[0]!
+    const program = blocksOf('docs/actors/stately-inspector.md')[0]!
       .text.replace(/^.*createInspectorServer.*$/gm, '')
       .replace('localhost:8080', `127.0.0.1:${relay.address().port}`)
       .replace('./machines.ts', String(machines));

@@ -14,7 +14,7 @@ import { isInstalled, needs } from '../../../requirements.ts';
 
 const RULES = fileURLToPath(new URL('docs/alerts.yml', ROOT));
 const rules = readFileSync(RULES, 'utf8');
-const manual = readFileSync(new URL('docs/operations.md', ROOT), 'utf8');
+const manual = readFileSync(new URL('docs/protocols/cluster-monitoring.md', ROOT), 'utf8');
 
 /** The time series of a healthy node in promtool's notation, with one sample per minute. */
 const HEALTHY: Readonly<Record<string, string>> = {

@@ -32,8 +32,8 @@ const lamp = chartOf(
 describe('chart export', () => {
   it('matches the charts in docs/charts for the protocol roles', async () => {
     const files = readdirSync(FOLDER);
-    const page = readFileSync(new URL('docs/charts.md', ROOT), 'utf8');
-    expect(files.filter((file) => !page.includes(`](charts/${file})`))).to.deep.equal([]);
+    const page = readFileSync(new URL('docs/protocols/charts.md', ROOT), 'utf8');
+    expect(files.filter((file) => !page.includes(`](../charts/${file})`))).to.deep.equal([]);
     const pictures = new Set(files.map((file) => readFileSync(new URL(file, FOLDER), 'utf8')));
     const current = new Set<string>();
     const outdated: string[] = [];

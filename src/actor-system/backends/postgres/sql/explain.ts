@@ -32,7 +32,7 @@ const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string
   '3F000': SCHEMA_MISSING,
   '42501': [
     'SYNOD_POSTGRES_PRIVILEGE',
-    'Make the role the owner of the schema, as with CREATE SCHEMA synod AUTHORIZATION role, or grant the privileges in docs/postgres.md',
+    'Make the role the owner of the schema, as with CREATE SCHEMA synod AUTHORIZATION role, or grant the privileges in docs/actors/postgres.md',
   ],
   '42883': SCHEMA_MISSING,
   '42P01': SCHEMA_MISSING,
@@ -47,7 +47,7 @@ const EXPLANATIONS: Readonly<Record<string, readonly [code: Code, remedy: string
     "Look for a transaction that locks Synod's tables, or a synchronous standby that is down",
   ],
   '57014': TIMEOUT,
-  [KEY_ERROR]: ['SYNOD_ENCRYPTION_KEY', 'See docs/postgres-encryption.md'],
+  [KEY_ERROR]: ['SYNOD_ENCRYPTION_KEY', 'See docs/actors/postgres-encryption.md'],
 };
 
 /** Neither `pg` nor PgBouncer uses an SQLSTATE for these. */

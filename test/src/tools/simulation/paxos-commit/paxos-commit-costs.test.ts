@@ -104,9 +104,9 @@ async function rowOf(each: Case): Promise<string> {
 }
 
 describe('the cost of a Paxos Commit transaction', () => {
-  const documented = readFileSync(new URL('docs/benchmarks.md', ROOT), 'utf8');
+  const documented = readFileSync(new URL('docs/protocols/benchmarks.md', ROOT), 'utf8');
   for (const each of CASES) {
-    it(`matches docs/benchmarks.md: ${each.what}`, async () => {
+    it(`matches docs/protocols/benchmarks.md: ${each.what}`, async () => {
       expect(documented.split('\n')).to.include(await rowOf(each));
     });
   }
