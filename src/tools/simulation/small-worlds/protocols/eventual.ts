@@ -59,6 +59,9 @@ export const eventual: SmallProtocol = {
       retryMsMax: 60,
       exchangeMs: 60,
       syncRetryMs: 60,
+      // Random numbers are constant here, so all transfers have one number. A sender must forget a transfer
+      // before the next one begins, or it would answer with the old pieces forever.
+      syncIdleMs: 60,
       writeBehindMs: NEVER_MS,
     }),
   claims: () => [],

@@ -132,6 +132,16 @@ describe('exhaustive exploration of a small world', () => {
     });
   }
 
+  it('finds no violation in eventual if a server is cut off while it sends a write', async () => {
+    const explored = await exploreSmallWorld({
+      protocol: 'eventual',
+      operations: 1,
+      timers: 3,
+      surprises: 1,
+    });
+    expect(explored).to.include({ found: undefined, isWhole: true });
+  });
+
   // Two candidates run in the same term. One becomes leader and removes members, while earlier votes for the
   // other are still in flight.
   describe('starting from a split vote', () => {
