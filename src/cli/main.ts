@@ -25,6 +25,7 @@ import { USAGE_OUTPUT } from './output/usage-errors.ts';
 const COMMANDS: Readonly<
   Record<string, () => Promise<(setExitStatus: (status: number) => void) => Command>>
 > = {
+  init: async () => (await import('./commands/init-command.ts')).initCommand,
   run: async () => (await import('./commands/run-command.ts')).runCommand,
   start: async () => (await import('./commands/start-command.ts')).startCommand,
   serve: async () => (await import('./commands/serve-command.ts')).serveCommand,

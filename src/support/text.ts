@@ -48,6 +48,12 @@ export function shortened(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 }
 
+/** Quotes an argument for the shell of this platform, if necessary. */
+export function shellQuoted(argument: string): string {
+  if (process.platform === 'win32') return /[\s&()^;,']/.test(argument) ? `"${argument}"` : argument;
+  return /^[\w%+,./:=@-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
+}
+
 /** Returns the `\uXXXX` escape of a character, as used by EDN, JSON and JavaScript. */
 export function escaped(character: string): string {
   return character

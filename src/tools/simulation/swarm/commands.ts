@@ -1,4 +1,5 @@
 import { isTypeScript } from '../../../../actors/support/module-files.ts';
+import { shellQuoted } from '../../../support/text.ts';
 import { FAULT_NAMES, FAULTS, type FaultName, type Strengths } from '../faults/index.ts';
 
 /**
@@ -24,7 +25,7 @@ export function inspectCommandFor(settings: SeedSettings, seed: number): string 
 
 /** Returns the command that replays a trace of this protocol. */
 export function replayCommandFor(protocol: string, file: string): string {
-  return `${synodFor(protocol)} replay ${quoted(file)}`;
+  return `${synodFor(protocol)} replay ${shellQuoted(file)}`;
 }
 
 /** Matches a Node.js option that can register a loader, and its value. */
@@ -35,13 +36,7 @@ function synodFor(protocol: string): string {
   const flags = process.execArgv.map((flag) => (flag.includes(' ') ? JSON.stringify(flag) : flag));
   const loaders = [process.env.NODE_OPTIONS ?? '', ...flags].join(' ').match(LOADER);
   if (loaders === null || !isTypeScript(protocol)) return 'npx synod';
-  return `NODE_OPTIONS=${quoted([...new Set(loaders)].join(' '))} npx synod`;
-}
-
-/** Quotes an argument for the shell of this platform, if necessary. */
-function quoted(argument: string): string {
-  if (process.platform === 'win32') return /[\s&()^;,']/.test(argument) ? `"${argument}"` : argument;
-  return /^[\w%+,./:=@-]+$/.test(argument) ? argument : `'${argument.replaceAll("'", `'\\''`)}'`;
+  return `NODE_OPTIONS=${shellQuoted([...new Set(loaders)].join(' '))} npx synod`;
 }
 
 function commandFor(
@@ -49,14 +44,14 @@ function commandFor(
   { protocol, faults, nodes, settings = {} }: SeedSettings,
   seed: number,
 ): string {
-  const parts = [synodFor(protocol), command, '--protocol', quoted(protocol), '--seed', String(seed)];
+  const parts = [synodFor(protocol), command, '--protocol', shellQuoted(protocol), '--seed', String(seed)];
   if (faults !== undefined) {
     const on = FAULT_NAMES.filter((name) => (faults[name] ?? 0) > 0);
     parts.push('--faults', on.map((name) => nameAndStrength(name, faults[name]!)).join(','));
   }
   if (nodes !== undefined) parts.push('--nodes', String(nodes));
   const pairs = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
-  if (pairs.length > 0) parts.push('--settings', quoted(pairs.join(',')));
+  if (pairs.length > 0) parts.push('--settings', shellQuoted(pairs.join(',')));
   return parts.join(' ');
 }
 

@@ -1,0 +1,148 @@
+import { closeSync, lstatSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join, resolve, sep } from 'node:path';
+import { Command } from 'commander';
+import { UsageError } from '../../support/exit-status.ts';
+import { plainText, shellQuoted } from '../../support/text.ts';
+
+type Entries = Readonly<Record<string, string>>;
+
+/** The part of a package.json that the starter project needs. */
+interface Manifest {
+  readonly type?: string;
+  readonly scripts?: Entries;
+  readonly dependencies?: Entries;
+  readonly devDependencies?: Entries;
+}
+
+const PACKAGE = dirname(createRequire(import.meta.url).resolve('synod/package.json'));
+const TEMPLATE = join(PACKAGE, 'examples/starter');
+const COPIED = ['machines.ts', 'machines.test.ts', 'server.ts', 'shop.ts', 'tsconfig.json'];
+/** The template cannot contain this file, because npm never packs a `.gitignore`. */
+const GITIGNORE = 'data/\nnode_modules/\n';
+
+/** `synod init`: writes the project in examples/starter to a folder. */
+export function initCommand(): Command {
+  return new Command('init')
+    .description(
+      'Create a small service with a machine, a durable function and their tests. Never changes an existing file.',
+    )
+    .argument('[folder]', 'folder of the project, which is created if necessary', '.')
+    .action((folder: string) => {
+      if (folder === '') throw new UsageError('the folder is an empty string; omit it, or pass a path');
+      try {
+        process.stdout.write(init(resolve(folder)));
+      } catch (error) {
+        if (!(error instanceof Error && 'syscall' in error)) throw error;
+        throw new UsageError(`cannot create the project: ${error.message}. Choose another folder`);
+      }
+    });
+}
+
+/** Writes the project, and returns the text that tells the user how to continue. */
+function init(folder: string): string {
+  const existing = manifestIn(folder);
+  const template = manifestIn(TEMPLATE)!;
+  const wanted = { ...template, dependencies: { ...template.dependencies, synod: ownSpecifier(folder) } };
+  const files = new Map(COPIED.map((name) => [name, readFileSync(join(TEMPLATE, name), 'utf8')]));
+  files.set('.gitignore', GITIGNORE);
+  if (existing === undefined) files.set('package.json', `${JSON.stringify(wanted, null, 2)}\n`);
+  writeAll(folder, files);
+
+  const changes = existing === undefined ? [] : changesTo(existing, wanted, folder);
+  const replaced = changes.filter(({ current }) => current !== undefined).map(({ key }) => key);
+  const assignments = changes.map(({ key, value }) => shellQuoted(`${key}=${value}`));
+  const commands = [
+    ...(folder === process.cwd() ? [] : [`cd ${shellQuoted(folder)}`]),
+    ...(changes.length > 0 ? [`npm pkg set ${assignments.join(' ')}`] : []),
+    'npm install',
+    'npm test',
+    'npm start',
+  ];
+  return [
+    `Created ${[...files.keys()].join(', ')}`,
+    ...(changes.length > 0 ? ['Kept package.json. The commands below add what it lacks.'] : []),
+    ...(replaced.length > 0 ? [`They replace its values for: ${replaced.join(', ')}`] : []),
+    '\nNext, run:',
+    ...commands.map((command) => `  ${command}`),
+    '',
+  ].join('\n');
+}
+
+/** Unlike `existsSync`, also finds a symbolic link whose target is missing. */
+function isTaken(path: string): boolean {
+  return lstatSync(path, { throwIfNoEntry: false }) !== undefined;
+}
+
+/** Writes either all files or none. */
+function writeAll(folder: string, files: ReadonlyMap<string, string>): void {
+  const conflicts = [...files.keys()].filter((name) => isTaken(join(folder, name)));
+  if (conflicts.length > 0)
+    throw new UsageError(
+      `${folder} already contains ${conflicts.join(', ')}, so nothing was written. Move what is in the way, or pass a new folder: synod init FOLDER`,
+    );
+  mkdirSync(folder, { recursive: true });
+  const created: string[] = [];
+  try {
+    for (const [name, content] of files) {
+      const descriptor = openSync(join(folder, name), 'wx');
+      created.push(name);
+      try {
+        writeFileSync(descriptor, content);
+      } finally {
+        closeSync(descriptor);
+      }
+    }
+  } catch (error) {
+    for (const name of created) rmSync(join(folder, name));
+    throw error;
+  }
+}
+
+function manifestIn(folder: string): Manifest | undefined {
+  const path = join(folder, 'package.json');
+  if (!isTaken(path)) return undefined;
+  try {
+    return { ...JSON.parse(plainText(readFileSync(path, 'utf8'))) };
+  } catch (error) {
+    throw new UsageError(`cannot read ${path}: ${(error as Error).message}. Repair or remove it`);
+  }
+}
+
+/** Returns the specifier with which the project in a folder depends on Synod. A path in it is made absolute. */
+function specifierIn(folder: string): string | undefined {
+  const { dependencies, devDependencies } = manifestIn(folder) ?? {};
+  const specifier = dependencies?.synod ?? devDependencies?.synod;
+  return specifier?.replace(/^file:(?!~)(.*)/s, (_, path: string) => `file:${resolve(folder, path)}`);
+}
+
+/**
+ * Returns the specifier that installs this copy of Synod. Its version would not do, because that names a package in a
+ * registry, and this copy may come from a tarball. `npx` records the specifier in a package.json too, in its cache.
+ */
+function ownSpecifier(folder: string): string {
+  const [installer] = PACKAGE.split(`${sep}node_modules${sep}`) as [string];
+  if (installer === PACKAGE) return `file:${PACKAGE}`;
+  // In a workspace, the package is installed at the root, but a member depends on it.
+  const specifier = specifierIn(installer) ?? specifierIn(folder);
+  if (specifier !== undefined) return specifier;
+  throw new UsageError(
+    `cannot tell from where ${PACKAGE} was installed. Run: npx --package TARBALL synod init`,
+  );
+}
+
+/** Returns the changes that an existing package.json needs. It keeps its versions of all other packages than Synod. */
+function changesTo(existing: Manifest, wanted: Manifest, folder: string) {
+  const installed = { ...existing.devDependencies, ...existing.dependencies };
+  const entries = (['scripts', 'dependencies', 'devDependencies'] as const).flatMap((section) =>
+    Object.entries(wanted[section]!).map(([name, value]) => {
+      const key = `${section}.${name}`;
+      if (section === 'scripts') return { key, value, current: existing.scripts?.[name] };
+      if (name === 'synod') return { key, value, current: specifierIn(folder) };
+      return { key, value, current: name in installed ? value : undefined };
+    }),
+  );
+  return [{ key: 'type', value: wanted.type, current: existing.type }, ...entries].filter(
+    ({ value, current }) => value !== current,
+  );
+}
