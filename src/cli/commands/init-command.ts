@@ -122,12 +122,12 @@ function specifierIn(folder: string): string | undefined {
  */
 function ownSpecifier(folder: string): string {
   const [installer] = PACKAGE.split(`${sep}node_modules${sep}`) as [string];
-  if (installer === PACKAGE) return `file:${PACKAGE}`;
   // In a workspace, the package is installed at the root, but a member depends on it.
   const specifier = specifierIn(installer) ?? specifierIn(folder);
   if (specifier !== undefined) return specifier;
+  // A link to a checkout would bring its own version of XState, whose types conflict with those of the project's.
   throw new UsageError(
-    `cannot tell from where ${PACKAGE} was installed. Run: npx --package TARBALL synod init`,
+    `a new project cannot depend on ${PACKAGE}, which is a checkout or a global installation. Build a tarball with npm pack, and run: npx --package TARBALL synod init`,
   );
 }
 

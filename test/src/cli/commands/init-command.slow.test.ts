@@ -73,15 +73,16 @@ describe('synod init', () => {
     expect(manifestIn(folder()).dependencies.synod).to.equal('git+ssh://git.example/synod#v1');
   });
 
-  it('depends on the checkout if it runs from one', async () => {
+  it('rejects a run from a checkout', async () => {
     using workplace = new Workplace();
-    await workplace.run(['init', folder()]);
-    expect(`${manifestIn(folder()).dependencies.synod}/`).to.equal(`file:${fileURLToPath(ROOT)}`);
+    const { status, stderr } = await workplace.run(['init', folder()]);
+    expect(stderr).to.include('Build a tarball with npm pack');
+    expect(status).to.equal(2);
   });
 
   it('rejects an installation whose origin is unknown, such as a global one', () => {
     rmSync(join(installer(), 'package.json'));
-    expectRejection([], 'Run: npx --package TARBALL synod init');
+    expectRejection([], 'run: npx --package TARBALL synod init');
   });
 
   it('uses the dependency of a workspace member', () => {
