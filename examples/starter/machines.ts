@@ -33,6 +33,7 @@ export const order = setup({
     // This state ignores `cancel`, because the card may already have been charged.
     fulfilling: {
       invoke: {
+        id: 'fulfil',
         src: 'fulfil',
         input: ({ context, event }) => {
           assertEvent(event, 'pay');

@@ -85,7 +85,7 @@ function repetitionsOf(run: RunRecord, baseline: RunRecord): string[] {
     '',
     'What ran again:',
     ...lines,
-    'Actions and invocations run at least once. Make them idempotent, for example by passing idempotencyKey(self) to the service',
+    'Actions and invocations run at least once. Make them idempotent, for example by passing idempotencyKey(self), or the idempotencyKey of a step, to the service',
   ];
 }
 
