@@ -84,6 +84,7 @@ const PROBE = {
  */
 export function checkMachinesOf(machine: AnyStateMachine, source: string): void {
   checkOnce(withCheckedMachines, machine, source, (Machine) => {
+    if (isFromXState6(machine)) throw unsupportedXState(source, 'XState 6 is not supported');
     requireMembers('machine', machine, source);
     const probe = new Machine(PROBE);
     requireMembers('snapshot', probe.resolveState({ value: {}, context: {} }), source);
@@ -140,6 +141,14 @@ function classOf(machine: object): MachineClass | undefined {
   const isXStateClass =
     Object.hasOwn(prototype, 'constructor') && Object.hasOwn(prototype, 'getStateNodeById');
   return isXStateClass ? (prototype.constructor as MachineClass) : classOf(prototype);
+}
+
+/**
+ * XState does not export its version. The prereleases of version 6 add the first member, and remove the second,
+ * which is public in version 5.
+ */
+function isFromXState6(machine: object): boolean {
+  return 'isInternalEventType' in machine && !('definition' in machine);
 }
 
 function requireMembers(owner: keyof typeof MEMBERS, value: unknown, source: string): void {

@@ -3,7 +3,7 @@
  * version that lacks the name is a SyntaxError, which Node.js raises before any code can explain it.
  */
 import * as xstate from 'xstate';
-import { checkActorsOf, unsupportedXState } from './compatibility.ts';
+import { checkActorsOf, checkMachinesOf, unsupportedXState } from './compatibility.ts';
 import { boundTransitionCache } from './machines.ts';
 
 const INSTALLED = 'the installed XState';
@@ -14,6 +14,9 @@ function exported<Name extends keyof typeof xstate>(name: Name): (typeof xstate)
   if (value === undefined) throw unsupportedXState(INSTALLED, `it does not export ${name}`);
   return value;
 }
+
+// Recognizes XState 6, which the lines below would report only as a missing export.
+checkMachinesOf(exported('createMachine')({}), INSTALLED);
 
 export const assign: typeof xstate.assign = exported('assign');
 export const and: typeof xstate.and = exported('and');

@@ -30,7 +30,7 @@ describe('the XState adapter', () => {
     return createRequire(import.meta.url)(join(copy, 'dist/xstate.cjs.js'));
   }
 
-  /** Runs Node.js with an installed XState that lacks `assign`, as the 6.0 alphas do. */
+  /** Runs Node.js with an installed XState that lacks `assign`. */
   function runWithoutAssign(...args: string[]): { status: number | null; output: string } {
     const asUrl = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`;
     const stub = asUrl('export const createMachine = () => ({});');
