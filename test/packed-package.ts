@@ -1,16 +1,27 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
+import { basename, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ROOT } from './files.ts';
 
 const root = fileURLToPath(ROOT);
 
-/** Packs the package into a folder, and returns the path of the tarball. Packing is slow, so the slow suite does it only once. */
+/**
+ * Runs `npm pack` on a copy of the checkout, because that rebuilds dist/, from which the tests are running. The
+ * build is slow, so the slow suite does it only once.
+ * @returns The path of the tarball, which is in `folder` unless the suite supplies it.
+ */
 export function packPackage(folder: string): string {
   if (process.env.SYNOD_TARBALL) return process.env.SYNOD_TARBALL;
-  const flags = ['--ignore-scripts', '--silent', '--pack-destination', folder];
-  return join(folder, execFileSync('npm', ['pack', ...flags], { cwd: root, encoding: 'utf8' }).trim());
+  const copy = join(folder, 'checkout');
+  const filter = (path: string) => !['.git', 'dist', 'node_modules'].includes(basename(relative(root, path)));
+  cpSync(root, copy, { recursive: true, filter });
+  symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
+  // CI runs the tests with --ignore-scripts, which npm passes on in the environment.
+  const flags = ['--ignore-scripts=false', '--silent', '--pack-destination', folder];
+  const name = execFileSync('npm', ['pack', ...flags], { cwd: copy, encoding: 'utf8' }).trim();
+  rmSync(copy, { recursive: true });
+  return join(folder, name);
 }
 
 /** Returns the paths of the files in a tarball, relative to the package's root. */

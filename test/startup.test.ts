@@ -42,7 +42,7 @@ describe('startup', () => {
     it(`imports at most ${FILES_MAX} files and only the needed libraries for ${module}`, () => {
       const { files, libraries } = importsOf(built(module));
       expect(libraries).to.deep.equal(expected);
-      expect(files.length, 'files, which the last step of the build merges').to.be.at.most(FILES_MAX);
+      expect(files.length, 'files, which the build merges').to.be.at.most(FILES_MAX);
     });
 
   it('imports no protocol with the package, and no network code with a node', () => {

@@ -1,6 +1,6 @@
 /*
- * The last step of the build: merges the compiled modules into a few files. Node.js spends more time on
- * locating, reading and linking a small module than on its code, and every thread loads its own modules.
+ * Merges the compiled modules into a few files. Node.js spends more time on locating, reading and linking a
+ * small module than on its code, and every thread loads its own modules.
  *
  * Modules that the same entry points need share a file in dist/src/merged, so each module exists once. The
  * file at a module's own path re-exports it, and remains the value of its `import.meta.url`. The code is
@@ -9,7 +9,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { posix, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type GetModuleInfo, type Plugin, rollup } from 'rollup';
+import { type AstNode, type GetModuleInfo, type Plugin, rollup } from 'rollup';
+import { parseAst } from 'rollup/parseAst';
 
 const DIST = resolve('dist');
 const FOLDERS = ['actors', 'machines', 'src'];
@@ -129,6 +130,21 @@ function importEverything(): Plugin {
   };
 }
 
+/** Returns the literal parts of the template strings in a syntax tree. */
+function templateTextsIn(node: unknown): AstNode[] {
+  if (typeof node !== 'object' || node === null) return [];
+  const isText = 'type' in node && node.type === 'TemplateElement';
+  return isText ? [node as AstNode] : Object.values(node).flatMap(templateTextsIn);
+}
+
+/** Restores the indentation of the sources. tsc doubles it, which would add 370 kB to the package. */
+function halveIndentation(code: string): string {
+  const texts = templateTextsIn(parseAst(code));
+  return code.replace(/^( +)\1/gm, (whole, half: string, index: number) =>
+    texts.some(({ start, end }) => start <= index && index < end) ? whole : half,
+  );
+}
+
 const files = FOLDERS.flatMap((folder) =>
   readdirSync(resolve(DIST, folder), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.js'))
@@ -153,10 +169,10 @@ const build = await rollup({
     importEverything(),
     {
       name: 'compiled-modules',
-      load: (file) => ({
-        code: readFileSync(file, 'utf8'),
-        map: hasMaps ? readFileSync(`${file}.map`, 'utf8') : null,
-      }),
+      load(file) {
+        const code = readFileSync(file, 'utf8');
+        return hasMaps ? { code, map: readFileSync(`${file}.map`, 'utf8') } : halveIndentation(code);
+      },
       resolveImportMeta(property, { chunkId, moduleId }) {
         if (property !== 'url') throw new Error(`${moduleId} may use import.meta only for its url.`);
         const own = `${moduleOf(moduleId)}.js`;

@@ -1,0 +1,182 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect } from 'chai';
+import { buildSync } from 'esbuild';
+import { ROOT } from './files.ts';
+import { installPackage, packedFiles, packPackage } from './packed-package.ts';
+import { useFolderOnce } from './temporary-folder.ts';
+
+const root = fileURLToPath(ROOT);
+const BYTES_MAX = 9_000_000;
+const FILES_MAX = 1500;
+
+const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const ENTRIES = Object.keys(exports)
+  .filter((entry) => entry !== './package.json')
+  .map((entry) => `synod${entry.slice(1)}`);
+
+const filesUnder = (folder: string): string[] =>
+  readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`);
+
+/**
+ * Returns the compiled modules that the sources locate through `import.meta.url`. It reads the sources, so that it
+ * shares no mistake with the build, which reads its own output.
+ */
+function modulesLoadedByPath(): string[] {
+  const sources = ['actors', 'machines', 'src']
+    .flatMap(filesUnder)
+    .filter((file) => file.endsWith('.ts') && !file.startsWith('src/tools/build/'));
+  const modules = sources.map((file) => file.slice(0, -'.ts'.length));
+  return sources.flatMap((file) => {
+    const code = readFileSync(join(root, file), 'utf8').replace(
+      /^\s*(?:\/\*|\*|\/\/).*|^.* from '.*';$/gm,
+      '',
+    );
+    if (!code.includes('import.meta.url')) return [];
+    const paths = [
+      ...code.matchAll(/'([\w-]+)',\s*import\.meta\.url/g),
+      ...code.matchAll(/`(\.[^`]*)\$\{extname\(import\.meta\.url\)\}`/g),
+      ...code.matchAll(/new URL\(\s*'(\.[^']*)\.js'/g),
+    ];
+    const named = paths.flatMap(([, path]) => {
+      const pattern = new RegExp(`^${posix.join(file, '..', path!.replace(/\$\{.*?\}/g, '[\\w-]+'))}$`);
+      return modules.filter((module) => pattern.test(module));
+    });
+    // A program or an application passes its own URL to the threads that import it.
+    const own = /(?:module:|=) import\.meta\.url[,; ]/.test(code) ? [file.slice(0, -'.ts'.length)] : [];
+    return [...named, ...own].map((module) => `dist/${module}.js`);
+  });
+}
+
+describe('the package that npm pack creates', () => {
+  let tarball: string;
+  let files: string[];
+  const folder = useFolderOnce(async (parent) => {
+    tarball = packPackage(parent);
+    files = packedFiles(tarball);
+    installPackage(tarball, join(parent, 'project'));
+  });
+  const project = (): string => join(folder(), 'project');
+  const installed = (file: string): string => join(project(), 'node_modules/synod', file);
+  const evaluate = (script: string, cwd = project()): string =>
+    execFileSync(process.execPath, ['--input-type=module', '--eval', script], { cwd, encoding: 'utf8' });
+
+  function expectToPass(program: string, ...args: string[]): void {
+    const { status, stdout, stderr } = spawnSync(join(root, 'node_modules/.bin', program), args, {
+      cwd: folder(),
+      encoding: 'utf8',
+    });
+    expect(status, stdout + stderr).to.equal(0);
+  }
+
+  it(`has fewer than ${FILES_MAX} files and ${BYTES_MAX} bytes`, () => {
+    expect(files.length).to.be.below(FILES_MAX);
+    expect(files.reduce((bytes, file) => bytes + statSync(installed(file)).size, 0)).to.be.below(BYTES_MAX);
+  });
+
+  it('has the docs and the examples, but no sources and no pages for contributors', () => {
+    expect(files).to.include.members(['CHANGELOG.md', 'docs/errors.md', 'examples/orders/package.json']);
+    expect(files.filter((file) => /^(actors|machines|src|docs\/internals)\//.test(file))).to.deep.equal([]);
+  });
+
+  it('passes publint', () => expectToPass('publint', 'run', tarball, '--strict'));
+
+  // The package has only ES modules, which `require` loads from Node.js 20.19, but attw models Node.js 16. The
+  // profile `esm-only` would also allow that, but would skip `typesVersions` and every other check of `require`.
+  it('passes attw', () =>
+    expectToPass('attw', tarball, '--no-definitely-typed', '--ignore-rules', 'cjs-resolves-to-esm'));
+
+  it('exports the same names as the checkout', () => {
+    const script = `for (const entry of ${JSON.stringify(ENTRIES)}) console.log(entry, ...Object.keys(await import(entry)));`;
+    expect(evaluate(script)).to.equal(evaluate(script, root)).and.include('createActorSystem');
+  });
+
+  it('has every module that its modules import, statically or on demand', () => {
+    const { metafile } = buildSync({
+      entryPoints: files.filter((file) => /^dist\/.*\.js$/.test(file)).map(installed),
+      bundle: true,
+      splitting: true,
+      format: 'esm',
+      platform: 'node',
+      packages: 'external',
+      outdir: folder(),
+      write: false,
+      metafile: true,
+      logLevel: 'silent',
+    });
+    // esbuild throws for a missing file, unless the code handles a failure of the import.
+    const imports = Object.values(metafile.inputs).flatMap((input) => input.imports);
+    expect(imports.filter(({ external, path }) => external && path.startsWith('.'))).to.deep.equal([]);
+  });
+
+  it('has every module that is loaded by its path', () => {
+    const modules = modulesLoadedByPath();
+    expect(modules).to.include.members([
+      'dist/actors/storage/disk/disk-thread.js',
+      'dist/machines/raft/program.js',
+      'dist/src/tools/jest/transformer.js',
+      'dist/src/tools/simulation/protocols/actors/search/release-3.js',
+    ]);
+    const missing = modules.filter((module) => !files.includes(module));
+    expect(missing, 'modules to add to src/tools/build/select-files.ts').to.deep.equal([]);
+  });
+
+  it('names functions and files in a stack trace, at lines that can be read', () => {
+    const stack = evaluate(`import { fromMachine } from 'synod';
+      try { fromMachine(); } catch ({ stack }) { console.log(stack); }`);
+    const frame = /at fromMachine \((.*\/synod\/dist\/.*actor-system.*\.js):(\d+):\d+\)/;
+    expect(stack).to.match(frame);
+    const [, url, line] = frame.exec(stack)!;
+    const lines = readFileSync(new URL(url!), 'utf8').split('\n');
+    expect(lines[Number(line) - 1]).to.match(/^ +checkOption\(MACHINE\S*, machine, 'machine'\);$/);
+  });
+
+  it('has TSDoc in its declarations', () => {
+    const declarations = readFileSync(installed('dist/src/actor-system/create-actor-system.d.ts'), 'utf8');
+    expect(declarations).to.match(/@example[\s\S]*\*\/\nexport declare function createActorSystem/);
+  });
+
+  const XSTATE_6_CASES = [
+    { title: 'as the only XState', name: 'xstate', source: 'the installed XState' },
+    { title: 'beside XState 5', name: 'xstate-6', source: "the XState that created the machine 'order'" },
+  ];
+  for (const { title, name, source } of XSTATE_6_CASES)
+    describe(`with XState 6 ${title}`, () => {
+      const message = `Synod cannot run ${source}: XState 6 is not supported. Synod supports xstate ^5.20.0.`;
+      const cwd = useFolderOnce(async (parent) => {
+        const preferred = join(parent, 'preferred');
+        mkdirSync(preferred);
+        symlinkSync(join(root, 'node_modules/xstate-6'), join(preferred, name));
+        installPackage(tarball, parent, preferred);
+        const machines = `import { createMachine } from '${name}'; export const order = createMachine({ id: 'order' });`;
+        writeFileSync(join(parent, 'machines.mjs'), machines);
+      });
+
+      for (const [entry, callee, args] of [
+        ['synod', 'createActorSystem', "{ machines: './machines.mjs' }"],
+        ['synod', 'fromMachine', "order, { module: './machines.mjs' }"],
+        ['synod/testing', 'createTestSystem', '{ machines: { order } }'],
+      ])
+        it(`rejects ${callee}`, () => {
+          const script = `import { order } from './machines.mjs';
+            await import('${entry}')
+              .then(({ ${callee} }) => ${callee}(${args}))
+              .catch(({ code, message }) => console.log(code, message));`;
+          expect(evaluate(script, cwd())).to.include(`SYNOD_XSTATE_UNSUPPORTED ${message}`);
+        });
+
+      it('fails synod actors check with one line', () => {
+        const command =
+          'node_modules/synod/dist/src/cli/main.js actors check --machines machines.mjs --data .';
+        const { status, stderr } = spawnSync(process.execPath, command.split(' '), {
+          cwd: cwd(),
+          encoding: 'utf8',
+        });
+        expect(stderr).to.match(/^synod: .*SYNOD_XSTATE_UNSUPPORTED.*\n$/);
+        expect(stderr).to.include(message);
+        expect(status).to.be.above(0);
+      });
+    });
+});
