@@ -56,6 +56,7 @@ const roots: string[] = [
   ),
   ...Object.values(bin),
   ...LOADED_BY_PATH.map((module) => `dist/${module}.js`),
+  'dist/actors/platform/pool-entry.cjs',
 ];
 const selected = new Set(roots.map((path) => resolve(path)));
 for (const file of selected) for (const reference of referencesOf(file)) selected.add(reference);
