@@ -36,15 +36,17 @@ export function textOf(page: string): string {
 
 export function blocksOf(page: string): Block[] {
   const text = textOf(page);
-  return [...text.matchAll(/^```(\w*)(.*)\n([\s\S]*?)^```$(?:\n\n```text excerpt\n([\s\S]*?)^```$)?/gm)].map((match) => ({
-    page,
-    line: text.slice(0, match.index).split('\n').length,
-    language: match[1]!,
-    isUntested: match[2]!.trim() === 'untested',
-    file: /^ (\S+\.(?:ts|mjs))$/.exec(match[2]!)?.[1],
-    text: match[3]!,
-    excerpt: match[4],
-  }));
+  return [...text.matchAll(/^```(\w*)(.*)\n([\s\S]*?)^```$(?:\n\n```text excerpt\n([\s\S]*?)^```$)?/gm)].map(
+    (match) => ({
+      page,
+      line: text.slice(0, match.index).split('\n').length,
+      language: match[1]!,
+      isUntested: match[2]!.trim() === 'untested',
+      file: /^ (\S+\.(?:ts|mjs))$/.exec(match[2]!)?.[1],
+      text: match[3]!,
+      excerpt: match[4],
+    }),
+  );
 }
 
 /** Returns the expected output of a program: the comments that follow its `console.log` calls. */

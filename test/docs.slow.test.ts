@@ -28,7 +28,8 @@ import { packedFiles, packPackage } from './packed-package.ts';
 import { type PostgresServer, usePostgres } from './postgres-server.ts';
 
 const root = fileURLToPath(ROOT);
-const node = (args: readonly string[], folder: string, variables = {}) => run(process.execPath, args, folder, variables);
+const node = (args: readonly string[], folder: string, variables = {}) =>
+  run(process.execPath, args, folder, variables);
 const MOCHA = join(root, 'node_modules/mocha/bin/mocha.js');
 const TYPESCRIPT = join(root, 'node_modules/typescript/bin/tsc');
 /** Number of blocks that run concurrently. CI has two cores. */
@@ -82,7 +83,15 @@ async function variablesOf(block: Block, postgres: PostgresServer): Promise<Reco
 function outputsOf({ text, excerpt }: Block, printed: string): Outputs {
   if (excerpt === undefined) return [printed, printedBy(text)];
   const lines = new Set(printed.split('\n'));
-  return [excerpt.trimEnd().split('\n').every((line) => lines.has(line)) ? excerpt : printed, excerpt];
+  return [
+    excerpt
+      .trimEnd()
+      .split('\n')
+      .every((line) => lines.has(line))
+      ? excerpt
+      : printed,
+    excerpt,
+  ];
 }
 
 async function runBlock(block: Block, folder: string, postgres: PostgresServer): Promise<Outputs> {
@@ -92,7 +101,10 @@ async function runBlock(block: Block, folder: string, postgres: PostgresServer):
   // reader's would. The others get the URL of the compiled file, because tsx costs about a second on each thread.
   const sources = files.map(({ file }) => file!).filter((file) => block.text.includes(`'./${file}'`));
   if (sources.length > 0 && block.page === 'README.md')
-    return outputsOf(block, (await node(['--import', 'tsx', join(folder, `${nameOf(block)}.ts`)], folder)).printed);
+    return outputsOf(
+      block,
+      (await node(['--import', 'tsx', join(folder, `${nameOf(block)}.ts`)], folder)).printed,
+    );
   for (const file of sources) {
     const compiled = file.replace(/ts$/, 'js');
     writeFileSync(program, readFileSync(program, 'utf8').replaceAll(`'./${file}'`, `'./${compiled}'`));
@@ -136,7 +148,11 @@ describe('the code blocks of the docs', function () {
   after(() => rmSync(folder, { recursive: true, force: true }));
 
   it('have distinct file names', () => {
-    expect(files.filter((block) => files.some(({ file, text }) => file === block.file && text !== block.text)).map(titleOf)).to.deep.equal([]);
+    expect(
+      files
+        .filter((block) => files.some(({ file, text }) => file === block.file && text !== block.text))
+        .map(titleOf),
+    ).to.deep.equal([]);
   });
 
   it('type-check', () => {
@@ -178,8 +194,14 @@ describe('the pages of the docs', function () {
   });
 
   it('stay within their limits of words', () => {
-    const limits: Record<string, number> = { 'README.md': 1500, [TUTORIAL]: 3000, 'docs/errors.md': Infinity };
-    expect(PAGES.filter((page) => textOf(page).split(/\s+/).length > (limits[page] ?? 2500))).to.deep.equal([]);
+    const limits: Record<string, number> = {
+      'README.md': 1500,
+      [TUTORIAL]: 3000,
+      'docs/errors.md': Infinity,
+    };
+    expect(PAGES.filter((page) => textOf(page).split(/\s+/).length > (limits[page] ?? 2500))).to.deep.equal(
+      [],
+    );
   });
 
   it('are all in the index of their manual, and in llms.txt in the same order', () => {
