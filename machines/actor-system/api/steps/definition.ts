@@ -14,6 +14,20 @@ export function functionOf(logic: unknown): StepsDefinition | undefined {
   return (logic as { readonly [DEFINITION]?: StepsDefinition } | undefined)?.[DEFINITION];
 }
 
+/**
+ * Returns the names of a function's steps if its text proves that there are no others: it destructures `step`, and only ever
+ * calls it with a literal name. Otherwise, a helper or a computed name may add steps that are known only once they run.
+ */
+export function stepNamesOf({ run }: StepsDefinition): string[] | undefined {
+  const [, parameter, body = ''] = /^[\w\s]*\(\s*\{([\w\s,]*)\}\s*\)(.*)/s.exec(String(run)) ?? [];
+  if (parameter === undefined || /\barguments\b/.test(body)) return undefined;
+  const names = Array.from(
+    body.matchAll(/\bstep\b(?:\s*\(\s*(['"])([^'"\\]*)\1\s*,)?/g),
+    ([, , name]) => name,
+  );
+  return names.every((name) => name !== undefined) ? [...new Set(names)] : undefined;
+}
+
 /** The event with which an actor applies what its function has asked for. It is never stored. */
 export const ADVANCE: EventObject = { type: 'synod.steps.advance' };
 

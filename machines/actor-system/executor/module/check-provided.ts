@@ -2,7 +2,7 @@ import type { AnyStateMachine } from 'xstate';
 import { callback, having, type Rule } from '../../../../actors/support/options.ts';
 import { nearestName } from '../../../../actors/support/wording.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
-import { functionOf } from '../../api/steps/definition.ts';
+import { functionOf, stepNamesOf } from '../../api/steps/definition.ts';
 import { redact } from '../../api/thrown.ts';
 import { describeType, isPlainObject } from './config.ts';
 import { ProvideFailedError } from './errors.ts';
@@ -49,11 +49,13 @@ export function checkProvided(
   };
   for (const [machine, kinds] of entriesOf(provided, '', 'machine', [...machines.keys()])) {
     if (kinds === undefined) continue;
-    if (functionOf(machines.get(machine))) {
+    const definition = functionOf(machines.get(machine));
+    if (definition) {
       const { steps = {} } = Object.fromEntries(entriesOf(kinds, machine, 'key', ['services', 'steps']));
       if (!isPlainObject(steps))
         throw wrongType(steps, `${machine}.steps`, 'an object with a function for each step');
-      for (const [name, value] of Object.entries(steps))
+      const names = stepNamesOf(definition) ?? Object.keys(steps);
+      for (const [name, value] of entriesOf(steps, `${machine}.steps`, 'step', names))
         if (!callback.accepts(value)) throw wrongType(value, `${machine}.steps.${name}`, callback.expected);
       continue;
     }

@@ -89,6 +89,28 @@ describe('`provide` for a durable function', () => {
     ]);
   });
 
+  it('rejects a replacement for a step that the function cannot have', async () => {
+    const provide = { greet: { steps: { laod: () => 'fake' } } };
+    const error = await errorOf(createTestSystem({ machines: { greet }, provide }));
+    expect(error.message).to.contain("unknown step 'laod' in greet.steps; valid names are load");
+  });
+
+  const load = ({ step }: Pick<Steps, 'step'>) => step('load', fails('real'));
+  const name = 'load';
+  for (const [title, run] of Object.entries<(steps: Steps) => unknown>({
+    'passes `step` to a helper': async ({ step }) => [await step('first', () => 1), await load({ step })][1],
+    'passes its argument to a helper': (steps) => load(steps),
+    'passes the rest of its argument to a helper': ({ input: _, ...rest }) => load(rest),
+    'renames `step`': ({ step: run }) => run('load', fails('real')),
+    'computes a name': ({ step }) => step(name, fails('real')),
+    'extends a literal name': ({ step }) => step('lo'.concat('ad'), fails('real')),
+  }))
+    it(`replaces a step of a function that ${title}`, async () => {
+      const provide = { work: { steps: { load: () => 'fake' } } };
+      await using system = await createTestSystem({ machines: { work: fromSteps(run) }, provide });
+      expect(await (await system.start('work', { id: '1' })).output()).to.equal('fake');
+    });
+
   it('rejects the keys of a statechart', async () => {
     const error = await errorOf(
       createTestSystem({ machines: { greet }, provide: { greet: { actors: {} } as never } }),
