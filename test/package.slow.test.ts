@@ -1,5 +1,14 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
@@ -132,6 +141,24 @@ describe('the package that npm pack creates', () => {
     const lines = readFileSync(new URL(url!), 'utf8').split('\n');
     expect(lines[Number(line) - 1]).to.match(/^ +checkOption\(MACHINE\S*, machine, 'machine'\);$/);
   });
+
+  for (const name of ['C#', '100%20', 'why?'])
+    it(`stores actors if it is installed under a folder named ${name}`, () => {
+      const cwd = join(folder(), name);
+      installPackage(tarball, cwd);
+      // A link would give LMDB the path of the checkout.
+      rmSync(join(cwd, 'node_modules/lmdb'));
+      cpSync(join(root, 'node_modules/lmdb'), join(cwd, 'node_modules/lmdb'), { recursive: true });
+      const files = {
+        'machines.mjs': `import { createMachine } from 'xstate'; export const order = createMachine({ context: { n: 7 } });`,
+        'main.mjs': `import { createActorSystem } from 'synod';
+          const system = await createActorSystem({ machines: new URL('./machines.mjs', import.meta.url), dataDir: 'data' });
+          console.log((await (await system.start('order', { id: '1' })).getSnapshot()).context.n);
+          await system.close();`,
+      };
+      for (const [file, text] of Object.entries(files)) writeFileSync(join(cwd, file), text);
+      expect(execFileSync(process.execPath, ['main.mjs'], { cwd, encoding: 'utf8' })).to.equal('7\n');
+    });
 
   it('has TSDoc in its declarations', () => {
     const declarations = readFileSync(installed('dist/src/actor-system/create-actor-system.d.ts'), 'utf8');

@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import type { RangeOptions, RootDatabase, RootDatabaseOptions, Transaction } from 'lmdb';
 import { withinGate } from '../../platform/exit-gate.ts';
 
@@ -23,7 +24,12 @@ let binding: typeof import('lmdb') | undefined;
  * Synod does not load it, because the importing thread may have no gate.
  */
 export function loadLmdb(): typeof import('lmdb') {
-  binding ??= withinGate(() => createRequire(import.meta.url)('lmdb') as typeof import('lmdb'));
+  binding ??= withinGate(() => {
+    const require = createRequire(import.meta.url);
+    const file = require.resolve('lmdb');
+    // That build makes a URL of its path without escaping it, and then misses the native code.
+    return require(/[#%?]/.test(file) ? join(file, '../../node-index.js') : file) as typeof import('lmdb');
+  });
   return binding;
 }
 
