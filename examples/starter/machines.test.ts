@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTestSystem, testCrashes, testRaces } from 'synod/testing';
-import { DAY_MS, fulfil, order, schemas } from './machines.ts';
+import * as module from './machines.ts';
 import type { Shop } from './shop.ts';
+
+// The tests use everything except `provide`, which would open the real services.
+const { provide: _, DAY_MS, ...machines } = module;
 
 /** What the fake shop has done, by idempotency key. A call with a known key adds nothing. */
 const ledger = new Map<string, string>();
@@ -14,7 +17,7 @@ const shop: Shop = {
 /** Returns the options for one run, which starts with an empty ledger. */
 function options() {
   ledger.clear();
-  return { machines: { order, fulfil, schemas }, provide: { fulfil: { services: shop } } };
+  return { machines, provide: { fulfil: { services: shop } } };
 }
 
 const BOOK = { id: 'o-1', input: { item: 'book' } };

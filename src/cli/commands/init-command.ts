@@ -45,7 +45,8 @@ function init(folder: string): string {
   const template = manifestIn(TEMPLATE)!;
   const wanted = { ...template, dependencies: { ...template.dependencies, synod: ownSpecifier(folder) } };
   const files = new Map(COPIED.map((name) => [name, readFileSync(join(TEMPLATE, name), 'utf8')]));
-  files.set('.gitignore', GITIGNORE);
+  const hasGitignore = isTaken(join(folder, '.gitignore'));
+  if (!hasGitignore) files.set('.gitignore', GITIGNORE);
   if (existing === undefined) files.set('package.json', `${JSON.stringify(wanted, null, 2)}\n`);
   writeAll(folder, files);
 
@@ -63,6 +64,10 @@ function init(folder: string): string {
     `Created ${[...files.keys()].join(', ')}`,
     ...(changes.length > 0 ? ['Kept package.json. The commands below add what it lacks.'] : []),
     ...(replaced.length > 0 ? [`They replace its values for: ${replaced.join(', ')}`] : []),
+    ...(existing && existing.type !== 'module'
+      ? ['They also make its .js files ES modules, which cannot use require().']
+      : []),
+    ...(hasGitignore ? ['Kept .gitignore. Make sure that it lists data/ and node_modules/.'] : []),
     '\nNext, run:',
     ...commands.map((command) => `  ${command}`),
     '',
@@ -113,7 +118,8 @@ function manifestIn(folder: string): Manifest | undefined {
 function specifierIn(folder: string): string | undefined {
   const { dependencies, devDependencies } = manifestIn(folder) ?? {};
   const specifier = dependencies?.synod ?? devDependencies?.synod;
-  return specifier?.replace(/^file:(?!~)(.*)/s, (_, path: string) => `file:${resolve(folder, path)}`);
+  if (typeof specifier !== 'string') return undefined;
+  return specifier.replace(/^file:(?!~)(.*)/s, (_, path: string) => `file:${resolve(folder, path)}`);
 }
 
 /**
@@ -131,18 +137,25 @@ function ownSpecifier(folder: string): string {
   );
 }
 
-/** Returns the changes that an existing package.json needs. It keeps its versions of all other packages than Synod. */
+/**
+ * Returns the changes that an existing package.json needs. They replace other versions too, because with an old Zod,
+ * for example, the service would run without validation.
+ */
 function changesTo(existing: Manifest, wanted: Manifest, folder: string) {
-  const installed = { ...existing.devDependencies, ...existing.dependencies };
-  const entries = (['scripts', 'dependencies', 'devDependencies'] as const).flatMap((section) =>
-    Object.entries(wanted[section]!).map(([name, value]) => {
-      const key = `${section}.${name}`;
-      if (section === 'scripts') return { key, value, current: existing.scripts?.[name] };
-      if (name === 'synod') return { key, value, current: specifierIn(folder) };
-      return { key, value, current: name in installed ? value : undefined };
+  const scripts = Object.entries(wanted.scripts!).map(([name, value]) => ({
+    key: `scripts.${name}`,
+    value,
+    current: existing.scripts?.[name],
+  }));
+  const sections = ['dependencies', 'devDependencies'] as const;
+  const packages = sections.flatMap((usual) =>
+    Object.entries(wanted[usual]!).map(([name, value]) => {
+      const section = sections.find((section) => existing[section]?.[name] !== undefined) ?? usual;
+      const current = name === 'synod' ? specifierIn(folder) : existing[section]?.[name];
+      return { key: `${section}.${name}`, value, current };
     }),
   );
-  return [{ key: 'type', value: wanted.type, current: existing.type }, ...entries].filter(
+  return [{ key: 'type', value: wanted.type, current: existing.type }, ...scripts, ...packages].filter(
     ({ value, current }) => value !== current,
   );
 }

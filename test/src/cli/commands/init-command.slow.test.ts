@@ -104,14 +104,30 @@ describe('synod init', () => {
     );
   });
 
-  it('keeps the versions in a package.json, and names the values that its command replaces', () => {
+  it('names the values and versions that its command replaces', () => {
     const dependencies = { synod: '^0.1.0', typescript: '5.9.0' };
     saveManifest(folder(), { type: 'commonjs', scripts: { test: 'exit 1' }, dependencies });
     const { stdout } = init();
-    expect(stdout).to.include('replace its values for: type, scripts.test, dependencies.synod\n');
+    expect(stdout).to.include(
+      'replace its values for: type, scripts.test, dependencies.synod, dependencies.typescript\n',
+    );
     follow(stdout);
-    expect(manifestIn(folder()).dependencies).to.include({ synod: tarball(), typescript: '5.9.0' });
+    expect(manifestIn(folder()).dependencies).to.include({
+      synod: tarball(),
+      typescript: manifestIn(TEMPLATE).devDependencies.typescript,
+    });
     expect(manifestIn(folder()).devDependencies).to.have.keys('@types/node');
+  });
+
+  it('warns that a project without a `type` will consist of ES modules', () => {
+    saveManifest(folder(), { dependencies: { synod: 1 } });
+    expect(init().stdout).to.include('make its .js files ES modules');
+  });
+
+  it('keeps a .gitignore', () => {
+    writeFileSync(join(folder(), '.gitignore'), 'mine');
+    expect(init().stdout).to.include('Kept .gitignore');
+    expect(read(folder(), '.gitignore')).to.equal('mine');
   });
 
   it('rejects a second run, and keeps the edits since the first', () => {
@@ -122,8 +138,8 @@ describe('synod init', () => {
   });
 
   it('writes nothing if one name is taken, even by a folder', () => {
-    mkdirSync(join(folder(), '.gitignore'));
-    expectRejection([], 'already contains .gitignore, so nothing was written. Move');
+    mkdirSync(join(folder(), 'shop.ts'));
+    expectRejection([], 'already contains shop.ts, so nothing was written. Move');
   });
 
   for (const [name, args, message] of [
