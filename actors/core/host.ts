@@ -182,7 +182,7 @@ export function isNodeName(name: unknown): boolean {
 }
 
 const NODE_NAMES: Rule = {
-  expected: `an array of unique names, without slashes and other than '${CLIENTS}',`,
+  expected: `an array of unique names, without slashes and other than '${CLIENTS}'`,
   accepts: (value) =>
     Array.isArray(value) &&
     value.length > 0 &&

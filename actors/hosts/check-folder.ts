@@ -200,7 +200,7 @@ function missingReceipt(folder: string): Error {
  * @throws BadOptionError if `folder` is not a data folder.
  */
 function nodeFoldersIn(folder: string): string[] {
-  const expected = 'the data folder of a cluster, a node or an actor system, which contains cluster.json,';
+  const expected = 'the data folder of a cluster, a node or an actor system, which contains cluster.json';
   try {
     const isFolder = pathExists(folder) && statSync(folder).isDirectory();
     const nodes = (isFolder ? readdirSync(folder) : [])

@@ -85,8 +85,8 @@ export class StillCheckingError extends SynodError {
 
 const SHARE =
   'A folder has one owner at a time, so close or stop that owner first. To share a system between processes, ' +
-  'serve its HTTP API, or run it as a cluster member and call connectActorSystem or connectCluster in the other ' +
-  'processes (docs/errors.md#share-a-system-between-processes)';
+  'store its actors in PostgreSQL, serve its HTTP API, or run it as a cluster member and call connectActorSystem or ' +
+  'connectCluster in the other processes (docs/errors.md#share-a-system-between-processes)';
 
 /** Another process or cluster has the data folder open. */
 export class FolderInUseError extends SynodError {

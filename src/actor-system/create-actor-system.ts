@@ -252,7 +252,7 @@ async function startSystem<Module>(
   // The key decides, so that an environment variable that is not set never means an in-memory system.
   if ('postgres' in given) {
     if (replicate !== undefined)
-      throw new BadOptionError('replicate', replicate, 'no value, because `postgres` is set,');
+      throw new BadOptionError('replicate', replicate, 'no value, because `postgres` is set');
     return (await loadPostgres()).startPostgres(start, postgres, module);
   }
   return replicate === undefined

@@ -54,6 +54,8 @@ function commandsFor(firstArgument: string): string[] {
 }
 
 function statusOf(error: unknown): number {
+  // If a cleanup fails too, `await using` wraps both errors. The first is the cause.
+  if (isError(error) && 'suppressed' in error) return statusOf(error.suppressed);
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_OK : EXIT_BAD_INPUT;
   process.stderr.write(`${messageOf(error)}\n`);
   const isUsage = [UsageError, BadOptionError, NotReplayableError, BadBackupError, CertificateError].some(

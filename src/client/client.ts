@@ -38,7 +38,7 @@ interface Queried<Query, Answer> extends Pick<Application<never, unknown, Query>
 
 const COUNT = required(whole(0));
 const APPLICATION = required({
-  expected: 'an application that the cluster runs, such as `kv`,',
+  expected: 'an application that the cluster runs, such as `kv`',
   accepts: (value) => typeof (value as { readonly name?: unknown } | null)?.name === 'string',
 });
 

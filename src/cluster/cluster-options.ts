@@ -40,7 +40,7 @@ const MEMBERS: Readonly<Record<string, Rule>> = {
 
 /** Validates the `application` option: one application, or an array of applications with distinct names. */
 export const APPLICATION_RULE: Rule = {
-  expected: 'an application (`kv`, or one of your own: { name, module, apply, query }), or an array of them,',
+  expected: 'an application (`kv`, or one of your own: { name, module, apply, query }), or an array of them',
   accepts: (value) =>
     Array.isArray(value) ? value.length > 0 && value.every(isApplication) : isApplication(value),
   checkInside(value, option) {

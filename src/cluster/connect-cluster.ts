@@ -109,7 +109,7 @@ export async function connectCluster(options: ConnectClusterOptions): Promise<An
  */
 export function assertProtocol(expected: string | undefined, found: string): void {
   if (found !== expected && (expected !== undefined || !Object.hasOwn(PROTOCOLS, found)))
-    throw new BadOptionError('protocol', expected, `'${found}', the protocol of this cluster,`);
+    throw new BadOptionError('protocol', expected, `'${found}', the protocol of this cluster`);
 }
 
 interface Purpose {

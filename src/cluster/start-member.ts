@@ -77,7 +77,7 @@ export const memberRules = (options: NetworkOptions): Rules<LogMemberPlace> => (
   joins: flag,
   listen: text,
   listenMetrics: {
-    expected: '`host:port`, or a local port,',
+    expected: '`host:port`, or a local port',
     accepts: (value: unknown) => typeof value === 'string' && parseMetricsAddress(value) !== undefined,
   },
   timeoutMs: milliseconds(0, Number.POSITIVE_INFINITY),

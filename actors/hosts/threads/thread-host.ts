@@ -130,7 +130,7 @@ export class ThreadHost implements Host {
       throw new BadOptionError(
         'dataDir',
         dataDir,
-        journal === 'lmdb' ? 'a folder' : "no folder, since journal is 'memory',",
+        journal === 'lmdb' ? 'a folder' : "no folder, since journal is 'memory'",
       );
     this.#options = options;
     this.random = seededRandom(options.seed ?? freshSeed());

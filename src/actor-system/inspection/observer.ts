@@ -26,7 +26,7 @@ export type Inspect = InspectionObserver | NonNullable<InspectionObserver['next'
 
 const WITH_NEXT = having('an observer', 'next');
 export const INSPECT_RULE: Rule = {
-  expected: 'a function, or an object with `next` such as the `inspect` property of an inspector,',
+  expected: 'a function, or an object with `next` such as the `inspect` property of an inspector',
   accepts: (value) => typeof value === 'function' || WITH_NEXT.accepts(value),
 };
 

@@ -22,7 +22,7 @@ const MISNAMED = ['handles', 'requests', 'resources'].map((name) => `nodejs_acti
 const LABEL_NAME = /^(?!__|(machine|state|status|kind|reason|le)$)[a-z_][a-zA-Z0-9_]*$/i;
 
 export const LISTEN_METRICS: Rule = {
-  expected: '`host:port`, or a local port,',
+  expected: '`host:port`, or a local port',
   accepts: (value) =>
     (typeof value === 'string' || typeof value === 'number') &&
     parseMetricsAddress(String(value)) !== undefined,

@@ -116,7 +116,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredBa
   if (options.threads !== undefined && clusterOption !== undefined)
     throw new BadOptionError('threads', options.threads, `no value when ${clusterOption} is set`);
   if (members === undefined && node !== undefined)
-    throw new BadOptionError('members', members, 'the addresses of all nodes when node is set,');
+    throw new BadOptionError('members', members, 'the addresses of all nodes when node is set');
   const all = members === undefined ? numbered(nodes) : namesOf(members);
   if (members !== undefined && !all.includes(String(node)))
     throw new BadOptionError('node', node, `one of members (${all})`);
@@ -213,7 +213,7 @@ async function createFolder(
   const names = [...nodes.map(folderNameOf), 'cluster.json'];
   const existing = readdirSync(folder).find((name) => names.includes(name));
   if (existing !== undefined)
-    throw new BadOptionError('dataDir', folder, `a new or empty folder (it already contains ${existing})`);
+    throw new BadOptionError('dataDir', folder, `a new or empty folder (it already contains '${existing}')`);
   const draft = join(folder, DRAFT);
   const removeDraft = (): Promise<void> => rm(draft, { recursive: true, force: true });
   await removeDraft();

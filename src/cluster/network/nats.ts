@@ -36,7 +36,7 @@ export type NatsTransport = Extract<TransportSettings, { readonly kind: 'nats' }
 const PORT = 4222;
 
 const SERVERS: Rule = required({
-  expected: 'addresses of NATS servers, such as "nats://host:4222",',
+  expected: 'addresses of NATS servers, such as "nats://host:4222"',
   accepts: (value) => {
     const servers = [value].flat();
     return servers.length > 0 && servers.every((server) => parseServer(server) !== undefined);

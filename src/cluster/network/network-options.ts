@@ -47,7 +47,7 @@ const checkMembers = (members: object, option: string): void =>
   checkDistinct(namesOf(members as Members), option);
 
 const NUMBERS: Rule = required({
-  expected: 'an array of node numbers, such as [0, 1, 2], since NATS needs no addresses,',
+  expected: 'an array of node numbers, such as [0, 1, 2], since NATS needs no addresses',
   accepts: (value) =>
     Array.isArray(value) && value.length > 0 && value.every((node) => /^\d{1,9}$/.test(node)),
   checkInside: checkMembers,
@@ -55,7 +55,7 @@ const NUMBERS: Rule = required({
 
 /** Accepts addresses keyed by node number. */
 const MEMBERS: Rule = required({
-  expected: 'addresses keyed by node number, such as { 0: "host0:7400", 1: "host1:7400" },',
+  expected: 'addresses keyed by node number, such as { 0: "host0:7400", 1: "host1:7400" }',
   accepts: (value) =>
     typeof value === 'object' &&
     value !== null &&
@@ -68,7 +68,7 @@ const MEMBERS: Rule = required({
 
 /** Accepts addresses keyed by node number, or an array of addresses. */
 const ADDRESSES: Rule = required({
-  expected: 'addresses of nodes, such as ["host0:7400", "host1:7400"],',
+  expected: 'addresses of nodes, such as ["host0:7400", "host1:7400"]',
   accepts: (value) =>
     Array.isArray(value) ? value.length > 0 && value.every(isAddress) : MEMBERS.accepts(value),
 });
@@ -122,7 +122,7 @@ export function addressesOf(
     throw new BadOptionError(
       'cluster',
       cluster,
-      'a name without spaces, dots, `*` or `>`, since it is used in NATS subjects,',
+      'a name without spaces, dots, `*` or `>`, since it is used in NATS subjects',
     );
   return Object.fromEntries(Object.values(members).map((node) => [node, `synod.${cluster}.${node}`]));
 }
@@ -140,7 +140,7 @@ export function transportOf(
 ): TransportSettings {
   if (transport !== undefined) {
     if (tls !== undefined)
-      throw new BadOptionError('tls', tls, 'passed to `nats(...)` when the transport is NATS,');
+      throw new BadOptionError('tls', tls, 'passed to `nats(...)` when the transport is NATS');
     // An empty `tls` object makes the transport reject servers that do not encrypt.
     const needsTls = !insecure && firstRemote(transport.servers) !== undefined;
     return needsTls ? { tls: {}, ...transport } : transport;
@@ -151,7 +151,7 @@ export function transportOf(
     throw new BadOptionError(
       'tls',
       tls,
-      `certificates, since ${remote} is not on this machine, or insecure: true,`,
+      `certificates, since ${remote} is not on this machine, or insecure: true`,
     );
   return { kind: 'tcp' };
 }

@@ -121,6 +121,6 @@ export function checkSchemas({ machines, schemas }: SchemaCode): BadSchemasError
     : ['schemas'];
   if (ignored.length === 0) return [];
   const problem = `Synod ignores the export ${ignored[0]}${ignored.length > 1 ? ` and ${ignored.length - 1} more` : ''}`;
-  const remedy = `To validate calls, export ${SCHEMAS_RULE.expected}, under the name of a machine`;
+  const remedy = `To validate calls, export ${SCHEMAS_RULE.expected}, under the name of a machine (${[...machines.keys()].join(', ')})`;
   return [new BadSchemasError(`${problem}. ${remedy}. If the export has another purpose, rename it`)];
 }

@@ -34,7 +34,7 @@ export function startPostgres<Module>(
   const settings = postgresSettings(target);
   for (const name of ['dataDir', 'journalBytesMax'] as const)
     if (host[name] !== undefined)
-      throw new BadOptionError(name, host[name], 'no value, because `postgres` is set,');
+      throw new BadOptionError(name, host[name], 'no value, because `postgres` is set');
   return openMember(
     settings,
     { host, system },

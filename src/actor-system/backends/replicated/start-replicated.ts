@@ -68,7 +68,7 @@ const ANY_SETTINGS = {
 const ALL_NODES = optionsOf<ReplicateOptions>({ ...ANY_SETTINGS, nodes: required(whole(1, NODES_MAX)) });
 
 export const REPLICATE_RULE: Rule = {
-  expected: 'an object with `protocol`, and `nodes`, or `node` and `members`,',
+  expected: 'an object with `protocol`, and `nodes`, or `node` and `members`',
   accepts: ALL_NODES.accepts,
   checkInside(value, name) {
     const options = value as ReplicateOptions | ReplicateMemberOptions;
@@ -138,7 +138,7 @@ function withListenMetrics(
     throw new BadOptionError(
       'listenMetrics',
       listenMetrics,
-      'no value, because `replicate.listenMetrics` is set,',
+      'no value, because `replicate.listenMetrics` is set',
     );
   return { ...member, listenMetrics: String(listenMetrics) };
 }
@@ -162,9 +162,9 @@ function startNode(
   { dataDir, ref, ...threads }: BackendOptions['host'],
 ): Promise<Cluster> {
   if (ref !== undefined)
-    throw new BadOptionError('ref', ref, 'no value, because a cluster member runs until it is closed,');
+    throw new BadOptionError('ref', ref, 'no value, because a cluster member runs until it is closed');
   if (dataDir === undefined)
-    throw new BadOptionError('dataDir', dataDir, 'a folder, because a cluster member must persist its data,');
+    throw new BadOptionError('dataDir', dataDir, 'a folder, because a cluster member must persist its data');
   const { protocol } = member;
   return startMember({ ...threads, ...member, dataDir }, (nodes) => ({
     protocol,

@@ -7,7 +7,7 @@ import { Violation } from '../violation.ts';
 import type { ClusterState, ProtocolDefinition, RoleActor } from './definition.ts';
 
 export const INVARIANTS: Rule = {
-  expected: 'an object that maps names to functions, or a function that returns such an object,',
+  expected: 'an object that maps names to functions, or a function that returns such an object',
   accepts: (value) => object.accepts(value) && Object.values(value as object).every(callback.accepts),
   isRequired: true,
 };

@@ -139,7 +139,7 @@ export class ProgramSystem implements System {
   /** A process of a history has at most one open operation, and is retired by an unknown outcome. */
   #invoke(call: Omit<Call, 'process'>): EndCall {
     if (this.#definition.model === undefined)
-      throw new BadOptionError('model', undefined, "'register' or 'kv' if the workload calls invoke,");
+      throw new BadOptionError('model', undefined, "'register' or 'kv' if the workload calls invoke");
     this.counts.calls += 1;
     const process = this.#idleProcesses.pop() ?? this.#processes++;
     const end = this.#recorder.invoke({ ...call, process });

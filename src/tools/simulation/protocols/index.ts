@@ -39,7 +39,7 @@ export async function loadProtocol(reference: string): Promise<SimulatedProtocol
   if (name !== undefined) return SIMULATED_PROTOCOLS[name];
   const { protocol } = await importModule(reference).catch((cause: unknown) => {
     const reason = isError(cause) ? cause.message : String(cause);
-    throw new BadOptionError('protocol', reference, `${EXPECTED} that loads (${reason}),`);
+    throw new BadOptionError('protocol', reference, `${EXPECTED} that loads (${reason})`);
   });
   if (!isProtocol(protocol)) throw new BadOptionError('protocol', reference, EXPECTED);
   return protocol;

@@ -23,7 +23,7 @@ export function readKeptRuns(file: string, protocol: string): WholeSchedule[] {
   const [first = '', ...lines] = readFileSync(file, 'utf8').split('\n');
   const header = parsed(first) as Partial<Header> | undefined;
   if (header?.kept !== 'synod' || header.version !== 1)
-    throw new BadOptionError('keep', file, 'a file written by a guided search, or a new file,');
+    throw new BadOptionError('keep', file, 'a file written by a guided search, or a new file');
   if (header.protocol !== protocol)
     throw new BadOptionError(
       'keep',

@@ -42,7 +42,7 @@ export interface SmallWorldSettings extends Partial<Bounds> {
 }
 
 const PROTOCOL: Rule = {
-  expected: `one of ${SMALL_PROTOCOL_NAMES.join(', ')}, or an object that describes a protocol,`,
+  expected: `one of ${SMALL_PROTOCOL_NAMES.join(', ')}, or an object that describes a protocol`,
   accepts: (value) => Object.hasOwn(SMALL_PROTOCOLS, value as string) || object.accepts(value),
 };
 

@@ -94,7 +94,7 @@ export class RaceSearch {
     return this.#errorOf(
       `in run ${run}`,
       shrunk,
-      'The test passes without the late inputs and the crashes marked with >',
+      'The test passes without the late inputs or crashes marked with >',
     );
   }
 

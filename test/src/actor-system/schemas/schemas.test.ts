@@ -182,6 +182,15 @@ describe('schemas', () => {
       expect(warnings.join()).to.include(`ignores the export schemas.order.${fault}. `);
     });
 
+  it('name the machines in the warning about an entry for a missing one', async () => {
+    const warnings: string[] = [];
+    await using _ = await createTestSystem({
+      machines: { order, schemas: { refund: { input: pay } } },
+      onWarning: ({ message }) => warnings.push(message),
+    });
+    expect(warnings.join()).to.match(/schemas\.refund\. .* under the name of a machine \(order\)/);
+  });
+
   it('count in the id of a PostgreSQL release by their presence', () => {
     const idOf = (entry?: object) =>
       releaseOf({ machines: { order }, provide: undefined, schemas: new Map(entry && [['order', entry]]) })

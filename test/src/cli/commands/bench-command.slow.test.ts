@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { benchCommand } from '../../../../src/cli/commands/bench-command.ts';
 import { hasEtcd } from '../../../../src/tools/bench/peers/etcd.ts';
 import { usePostgres } from '../../../postgres-server.ts';
@@ -153,6 +154,21 @@ describe('synod bench', function () {
         0,
       );
     });
+  });
+
+  it('reports an unreachable database, although its cleanup fails too', async () => {
+    const url = `postgres://postgres@${await freeAddress()}/postgres`;
+    const { status, stderr } = await workplace.run([
+      'bench',
+      '--protocol',
+      'actors',
+      '--operations',
+      'postgres',
+      '--postgres',
+      url,
+    ]);
+    expect(stderr).to.include('SYNOD_POSTGRES_UNAVAILABLE');
+    expect(status).to.equal(1);
   });
 
   it('measures many durable actors', async () => {

@@ -53,7 +53,7 @@ describe('testRaces', function () {
         '   2     0 ms  order/a receives cancel from client 1 → cancelled',
         ">  3     0 ms  charge 'a' of order/a takes effect → result ignored (overtaken by 2)",
         '',
-        'The test passes without the late inputs and the crashes marked with >',
+        'The test passes without the late inputs or crashes marked with >',
       ]);
       expect(lines.at(-1)).to.equal(
         `To replay this run alone, add { replay: '${error.replay}' } to the options of testRaces`,
