@@ -62,5 +62,13 @@ export function llmsText(): string {
     );
     return `## ${title}\n\n- [${title}](${index}): The index of this manual, in reading order\n${rows.join('')}`;
   });
-  return [`# Synod\n\n> ${summary}\n`, ...sections].join('\n');
+  const optional = [
+    '## Optional\n',
+    '- [README](README.md): A first example, the limits, and a comparison with other systems',
+    '- [Changelog](CHANGELOG.md): What each release has changed',
+    ...pagesIn(filesUnder('examples')).map(
+      (page) => `- [${posix.dirname(page)}](${page}): A complete example`,
+    ),
+  ];
+  return [`# Synod\n\n> ${summary}\n`, ...sections, `${optional.join('\n')}\n`].join('\n');
 }
