@@ -1,7 +1,9 @@
-import { closeSync, lstatSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, lstatSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve, sep } from 'node:path';
 import { Command } from 'commander';
+import { makeFolder } from '../../../actors/storage/folder/files.ts';
+import { SynodError } from '../../../actors/support/errors.ts';
 import { UsageError } from '../../support/exit-status.ts';
 import { plainText, shellQuoted } from '../../support/text.ts';
 
@@ -33,13 +35,15 @@ export function initCommand(): Command {
       try {
         process.stdout.write(init(resolve(folder)));
       } catch (error) {
-        if (!(error instanceof Error && 'syscall' in error)) throw error;
-        throw new UsageError(`cannot create the project: ${error.message}. Choose another folder`);
+        // The remedies of Synod's storage errors are about data folders.
+        const cause = error instanceof SynodError && error.cause !== undefined ? error.cause : error;
+        if (!(cause instanceof Error && 'syscall' in cause)) throw error;
+        throw new UsageError(`cannot create the project: ${cause.message}. Choose another folder`);
       }
     });
 }
 
-/** Writes the project, and returns the text that tells the user how to continue. */
+/** Writes the project, and returns the instructions to print. */
 function init(folder: string): string {
   const existing = manifestIn(folder);
   const template = manifestIn(TEMPLATE)!;
@@ -86,7 +90,7 @@ function writeAll(folder: string, files: ReadonlyMap<string, string>): void {
     throw new UsageError(
       `${folder} already contains ${conflicts.join(', ')}, so nothing was written. Move what is in the way, or pass a new folder: synod init FOLDER`,
     );
-  mkdirSync(folder, { recursive: true });
+  makeFolder(folder);
   const created: string[] = [];
   try {
     for (const [name, content] of files) {

@@ -1,10 +1,19 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { ROOT } from '../../../files.ts';
 import { installPackage, packPackage } from '../../../packed-package.ts';
+import { needs } from '../../../requirements.ts';
 import { useFolderOnce, useTemporaryFolder } from '../../../temporary-folder.ts';
 import { Workplace } from '../synod-process.ts';
 
@@ -27,7 +36,12 @@ describe('synod init', () => {
   beforeEach(() => saveManifest(installer(), { dependencies: { synod: 'file:my packages/synod.tgz' } }));
 
   const init = (args: readonly string[] = [], cwd = folder()) =>
-    spawnSync(process.execPath, [main(), 'init', ...args], { cwd, encoding: 'utf8' });
+    spawnSync(process.execPath, [main(), 'init', ...args], {
+      cwd,
+      encoding: 'utf8',
+      timeout: 60_000,
+      killSignal: 'SIGKILL',
+    });
 
   /** Runs the printed commands that precede `npm install`, and returns the resulting working directory. */
   function follow(stdout: string, cwd = folder()): string {
@@ -161,6 +175,11 @@ describe('synod init', () => {
     writeFileSync(join(folder(), 'file'), '');
     expectRejection(['file'], 'Choose another folder');
     expectRejection([''], 'empty string');
+  });
+
+  it('rejects a folder in /proc, where a recursive mkdir never returns', function () {
+    needs(this, '/proc', existsSync('/proc/self'));
+    expectRejection(['/proc/shop'], 'Choose another folder');
   });
 
   it('removes its files if a write fails', () => {
