@@ -15,8 +15,9 @@ function exported<Name extends keyof typeof xstate>(name: Name): (typeof xstate)
   return value;
 }
 
+const probe = exported('createMachine')({});
 // Recognizes XState 6, which the lines below would report only as a missing export.
-checkMachinesOf(exported('createMachine')({}), INSTALLED);
+checkMachinesOf(probe, INSTALLED);
 
 export const assign: typeof xstate.assign = exported('assign');
 export const and: typeof xstate.and = exported('and');
@@ -36,7 +37,7 @@ export const spawnChild: typeof xstate.spawnChild = exported('spawnChild');
 export const toPromise: typeof xstate.toPromise = exported('toPromise');
 export const transition: typeof xstate.transition = exported('transition');
 
-checkXStateOf(createMachine({}), INSTALLED);
+checkXStateOf(probe, INSTALLED);
 
 /**
  * Checks and prepares the copy of XState that a user's machine comes from, once for each copy.
