@@ -1,19 +1,6 @@
-import { readdirSync } from 'node:fs';
 import { posix } from 'node:path';
 import { textOf } from './doc-pages.ts';
-import { ROOT } from './files.ts';
-
-const UNTRACKED = ['.git', 'node_modules', 'dist'];
-
-/** Returns the paths of the files in a folder of the repository and in its subfolders. */
-export function filesUnder(folder: string): string[] {
-  return readdirSync(new URL(`${folder}/`, ROOT), { withFileTypes: true })
-    .filter(({ name }) => !UNTRACKED.includes(name))
-    .flatMap((entry) => {
-      const path = posix.join(folder, entry.name);
-      return entry.isDirectory() ? filesUnder(path) : [path];
-    });
-}
+import { filesUnder } from './files.ts';
 
 export function pagesIn(files: readonly string[]): string[] {
   return files.filter((file) => file.endsWith('.md'));

@@ -1,18 +1,15 @@
 import { spawn } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
-import { sep } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
-import { ROOT } from './files.ts';
+import { filesUnder, ROOT } from './files.ts';
 
 /** Paths of the documentation pages. */
 export const PAGES: readonly string[] = [
   'README.md',
   'CHANGELOG.md',
   'CONTRIBUTING.md',
-  ...readdirSync(new URL('docs/', ROOT), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => `docs/${name.replaceAll(sep, '/')}`),
+  ...filesUnder('docs').filter((file) => file.endsWith('.md')),
 ];
 
 /** A fenced code block in a page. */

@@ -10,7 +10,7 @@ import { PAXOS_DEFAULTS } from '../machines/paxos/settings.ts';
 import { RAFT_DEFAULTS } from '../machines/raft/settings.ts';
 import { TWO_PHASE_COMMIT_DEFAULTS } from '../machines/two-phase-commit/settings.ts';
 import { temporaryFolder } from '../src/support/temporary-folder.ts';
-import { brokenLinks, filesUnder, hasTarget, llmsText, pagesIn } from './doc-links.ts';
+import { brokenLinks, hasTarget, llmsText, pagesIn } from './doc-links.ts';
 import {
   type Block,
   blocksOf,
@@ -23,7 +23,7 @@ import {
   withoutFigures,
   wrongSettings,
 } from './doc-pages.ts';
-import { ROOT } from './files.ts';
+import { filesUnder, ROOT } from './files.ts';
 import { packedFiles, packPackage } from './packed-package.ts';
 import { type PostgresServer, usePostgres } from './postgres-server.ts';
 

@@ -1,4 +1,5 @@
-import { extname } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { extname, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** `npm test` runs the compiled tests in dist/test. `npx mocha FILE` runs the sources through tsx. */
@@ -19,4 +20,16 @@ export function moduleBeside(path: string, besideUrl: string): URL {
 /** Returns the `node` arguments that run a module in a child process. */
 export function nodeArguments(module: URL): string[] {
   return [...(COMPILED ? [] : ['--import', 'tsx']), fileURLToPath(module)];
+}
+
+const UNTRACKED = ['.git', 'node_modules', 'dist'];
+
+/** Returns the paths of the files in a folder of the repository and in its subfolders. */
+export function filesUnder(folder: string): string[] {
+  return readdirSync(new URL(`${folder}/`, ROOT), { withFileTypes: true })
+    .filter(({ name }) => !UNTRACKED.includes(name))
+    .flatMap((entry) => {
+      const path = posix.join(folder, entry.name);
+      return entry.isDirectory() ? filesUnder(path) : [path];
+    });
 }

@@ -1,19 +1,10 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import {
-  cpSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'chai';
 import { buildSync } from 'esbuild';
-import { ROOT } from './files.ts';
+import { filesUnder, ROOT } from './files.ts';
 import { installPackage, packedFiles, packPackage } from './packed-package.ts';
 import { useFolderOnce } from './temporary-folder.ts';
 
@@ -25,9 +16,6 @@ const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'))
 const ENTRIES = Object.keys(exports)
   .filter((entry) => entry !== './package.json')
   .map((entry) => `synod${entry.slice(1)}`);
-
-const filesUnder = (folder: string): string[] =>
-  readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`);
 
 /**
  * Returns the compiled modules that the sources locate through `import.meta.url`. It reads the sources, so that it
