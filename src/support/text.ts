@@ -43,7 +43,7 @@ export function excerpt(text: string): string {
   return revealed(shortened(text, EXCERPT_MAX), escaped);
 }
 
-/** Truncates a text to a length, which includes the ellipsis. */
+/** Truncates a string to a length, which includes the ellipsis. */
 export function shortened(text: string, lengthMax: number): string {
   return text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1)}…`;
 }

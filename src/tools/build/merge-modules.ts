@@ -131,17 +131,17 @@ function importEverything(): Plugin {
 }
 
 /** Returns the literal parts of the template strings in a syntax tree. */
-function templateTextsIn(node: unknown): AstNode[] {
+function templateElementsIn(node: unknown): AstNode[] {
   if (typeof node !== 'object' || node === null) return [];
-  const isText = 'type' in node && node.type === 'TemplateElement';
-  return isText ? [node as AstNode] : Object.values(node).flatMap(templateTextsIn);
+  const isElement = 'type' in node && node.type === 'TemplateElement';
+  return isElement ? [node as AstNode] : Object.values(node).flatMap(templateElementsIn);
 }
 
 /** Restores the indentation of the sources. tsc doubles it, which would add 370 kB to the package. */
 function halveIndentation(code: string): string {
-  const texts = templateTextsIn(parseAst(code));
+  const elements = templateElementsIn(parseAst(code));
   return code.replace(/^( +)\1/gm, (whole, half: string, index: number) =>
-    texts.some(({ start, end }) => start <= index && index < end) ? whole : half,
+    elements.some(({ start, end }) => start <= index && index < end) ? whole : half,
   );
 }
 

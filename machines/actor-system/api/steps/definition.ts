@@ -15,7 +15,7 @@ export function functionOf(logic: unknown): StepsDefinition | undefined {
 }
 
 /**
- * Returns the names of a function's steps if its text proves that there are no others: it destructures `step`, and only ever
+ * Returns the names of a function's steps if its source code proves that there are no others: it destructures `step`, and only ever
  * calls it with a literal name. Otherwise, a helper or a computed name may add steps that are known only once they run.
  */
 export function stepNamesOf({ run }: StepsDefinition): string[] | undefined {
