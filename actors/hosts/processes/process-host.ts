@@ -16,7 +16,7 @@ import { memberThreadOptions } from '../members/member-threads.ts';
 import { RemoteNodes } from '../members/remote-nodes.ts';
 import { LinkTable } from '../threads/links/link-table.ts';
 import type { ThreadHostOptions } from '../threads/thread-host-options.ts';
-import { freeAddress } from './free-address.ts';
+import { freeAddress, releaseAddress } from './free-address.ts';
 import { ProcessIncarnation } from './process-incarnation.ts';
 import type { NodeCalls } from './process-messages.ts';
 
@@ -34,7 +34,7 @@ export interface ProcessHostOptions
 
 const CLUSTER = 'processes';
 const TCP = { kind: 'tcp' } as const;
-/** Another process may bind a free port before the node does, so startup is retried with new ports. */
+/** A process that asks for a reserved port by its number still gets it, so startup is retried with new ports. */
 const ADDRESS_TRIES_MAX = 5;
 const NO_HANDLERS: HostHandlers = { receive: () => {}, ended: () => {}, warn: () => {} };
 
@@ -119,7 +119,7 @@ export class ProcessHost implements Host {
     this.#removed = [...this.#removed, node];
     this.#links.forget(node);
     this.#remote.forget(node);
-    this.#addresses.delete(node);
+    this.#releaseAddresses([node]);
     await rm(join(this.#options.dataDir, node), { recursive: true, force: true });
   }
 
@@ -134,7 +134,7 @@ export class ProcessHost implements Host {
       } catch (reason) {
         const isTaken = isSynodError(reason) && reason.code === 'SYNOD_ADDRESS';
         if (!isTaken || tries === ADDRESS_TRIES_MAX) throw reason;
-        for (const name of names) this.#addresses.delete(name);
+        this.#releaseAddresses(names);
       }
     }
   }
@@ -205,12 +205,24 @@ export class ProcessHost implements Host {
     this.#isDisposed = true;
     await Promise.all(this.#members.map((node) => this.kill(node)));
     this.#remote.close();
+    this.#releaseAddresses(this.#members);
+  }
+
+  #releaseAddresses(nodes: readonly string[]): void {
+    for (const [node, address] of this.#addresses)
+      if (nodes.includes(node)) {
+        releaseAddress(address);
+        this.#addresses.delete(node);
+      }
   }
 
   async #start(names: readonly string[]): Promise<void> {
     for (const name of this.#members)
       if (!this.#addresses.has(name)) this.#addresses.set(name, await freeAddress());
-    if (this.#isDisposed) throw new ClosedError('starting nodes');
+    if (this.#isDisposed) {
+      this.#releaseAddresses(this.#members);
+      throw new ClosedError('starting nodes');
+    }
     const entries = names.map((name) => this.#launch(name));
     try {
       const running = entries.map(({ incarnation }) => incarnation.call('start', [incarnation.name]));

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
+import { freeAddress, releaseAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import type { MeasuredSystem, SystemPlan } from '../measured-system.ts';
 import { EtcdClient } from './etcd-client.ts';
 
@@ -48,7 +48,11 @@ export async function openEtcd({
     const args = Object.entries(options).map(([option, value]) => `--${option}=${value}`);
     return new EtcdProcess(args);
   });
-  const close = () => Promise.all(processes.map((process) => process.end()));
+  const close = async () => {
+    await Promise.all(processes.map((process) => process.end()));
+    for (const { clientUrl, peerUrl } of members)
+      for (const url of [clientUrl, peerUrl]) releaseAddress(new URL(url).host);
+  };
   const clients = members.map(({ clientUrl }) => new EtcdClient(clientUrl));
   try {
     const leader = await findLeader(clients, processes, signal);
