@@ -26,13 +26,18 @@ process.env.SYNOD_TARBALL = packPackage(folder.path);
 const realTime = spawn(
   process.execPath,
   [...MOCHA, '--jobs', '3', '--ignore', SIMULATIONS, 'dist/test/**/*.slow.test.js'],
-  { cwd: ROOT, stdio: ['ignore', 'inherit', 'inherit'] },
+  { cwd: ROOT, stdio: ['ignore', 'pipe', 'inherit'] },
 );
 const virtualTime = spawn(
   process.execPath,
   [...MOCHA, '--jobs', '2', '--require', './dist/test/low-priority.js', SIMULATIONS],
   { cwd: ROOT, stdio: ['ignore', 'pipe', 'inherit'] },
 );
+let firstReport = '';
+realTime.stdout.setEncoding('utf8').on('data', (part: string) => {
+  firstReport += part;
+  process.stdout.write(part);
+});
 // The second report is held back, so that the two do not interleave.
 const [report, ...exits] = await Promise.all([
   text(virtualTime.stdout),
@@ -40,4 +45,10 @@ const [report, ...exits] = await Promise.all([
   once(virtualTime, 'close'),
 ]);
 process.stdout.write(report);
+// A reader of a long log sees only its end, so the failures of the first report are repeated there.
+if (realTime.exitCode !== 0) {
+  const summary = /^.* \d+ passing\b/m.exec(firstReport);
+  const end = firstReport.slice(summary?.index ?? -2000).replace(/^ +elapsed +processor.*/ms, '');
+  console.log(`\nThe tests in real time failed (${realTime.signalCode ?? realTime.exitCode}):\n${end}`);
+}
 process.exitCode = exits.every(([status]) => status === 0) ? 0 : 1;
