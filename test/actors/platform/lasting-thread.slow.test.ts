@@ -2,8 +2,7 @@ import { expect } from 'chai';
 import { Child } from '../../child.ts';
 import { useTemporaryFolder } from '../../temporary-folder.ts';
 
-describe('LastingThread', function () {
-  this.timeout(120_000);
+describe('LastingThread', () => {
   const folder = useTemporaryFolder();
 
   it('does not abort the process if it ends while its module is being linked', async () => {
