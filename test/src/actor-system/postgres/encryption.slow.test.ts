@@ -7,7 +7,7 @@ import { reencryptSchema } from '../../../../src/actor-system/backends/postgres/
 import { postgresSettings } from '../../../../src/actor-system/backends/postgres/options.ts';
 import { inboxWriter } from '../../../../src/actor-system/backends/postgres/sql/transactions.ts';
 import { usePostgres } from '../../../postgres-server.ts';
-import { Workplace } from '../../cli/synod-process.ts';
+import { ended, Workplace } from '../../cli/synod-process.ts';
 import { codeOf, PATIENT, rejectionOf, temporaryPaths, until, untilBalanced } from '../harness.ts';
 import { Deployment, idsByShard, MACHINES, type Machines, type System } from './deployment.ts';
 
@@ -285,12 +285,18 @@ describe('encryption on PostgreSQL', () => {
     await using transaction = await server().connect();
     await transaction.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
     const { pid } = (await transaction.query('SELECT pg_backend_pid() AS pid')).rows[0];
-    const command = synod(SECOND, 'postgres', 'reencrypt');
-    await until(async () => (await sql(`SELECT FROM synod.keys WHERE state = 'retiring'`)).length > 0);
-    await transaction.query('SELECT pg_sleep(3); COMMIT');
-    const { status, stderr } = await command;
-    expect(status).to.equal(0);
-    expect(stderr).to.match(new RegExp(`waiting for open transactions .*backend pid .*${pid}`));
+    using workplace = new Workplace();
+    const words = ['postgres', 'reencrypt', '--postgres', server().url, '--schema', deployment.schema];
+    const child = workplace.start(words, '', { SYNOD_ENCRYPTION: JSON.stringify(SECOND) });
+    const command = ended(child);
+    let stderr = '';
+    child.stderr!.on('data', (text) => (stderr += text));
+    const waiting = new RegExp(`waiting for open transactions .*backend pid .*${pid}`);
+    await until(() => waiting.test(stderr) || child.stderr!.readableEnded);
+    expect(stderr).to.match(waiting);
+    expect(await sql(`SELECT FROM synod.keys WHERE state = 'retiring'`)).to.have.length(1);
+    await transaction.query('COMMIT');
+    expect((await command).status).to.equal(0);
   });
 
   it("re-encrypts although a write takes longer than the role's statement_timeout", async () => {
