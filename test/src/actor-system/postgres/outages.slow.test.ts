@@ -93,7 +93,7 @@ describe('a system whose PostgreSQL fails', () => {
   });
 
   it('closes during an outage', async () => {
-    await using deployment = new Deployment(server());
+    await using deployment = new Deployment(server(), { leaseMs: 6000 });
     const system = await deployment.open({ closeGraceMs: 100 });
     await server().stop();
     try {
@@ -103,6 +103,16 @@ describe('a system whose PostgreSQL fails', () => {
     } finally {
       await server().start();
     }
+  });
+
+  it('ends a long lease when it closes, even if the database responds after the grace period', async () => {
+    await using deployment = new Deployment(server());
+    const system = await deployment.open({ closeGraceMs: 0 });
+    const members = `${deployment.schema}.members`;
+    await using blocker = await server().connect();
+    await blocker.query(`BEGIN; LOCK ${members}`);
+    await Promise.all([system.close(), blocker.query('SELECT pg_sleep(2.5); COMMIT')]);
+    expect((await blocker.query(`SELECT id FROM ${members}`)).rows).to.deep.equal([]);
   });
 
   it('replaces connections that are cut silently', async () => {

@@ -6,7 +6,7 @@ import type { Fitness } from './fitness.ts';
 import { Newcomers } from './newcomers.ts';
 import { planOf, receiversOf } from './plan.ts';
 
-const RENEWALS_PER_LEASE = 6;
+export const RENEWALS_PER_LEASE = 6;
 /** A member considers its lease lost after this part of it, in case its clock is slower than that of the database. */
 const TRUSTED_PART = 0.9;
 /** After an outage, the other members get this many intervals to return before their shards are claimed. */

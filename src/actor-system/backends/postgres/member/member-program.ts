@@ -7,10 +7,14 @@ import type { ActorSystemProgramOptions } from '../../../../../machines/actor-sy
 import { executorOf } from '../../../../../machines/actor-system/backends/shard-program.ts';
 import { actorSettings } from '../../../../../machines/actor-system/shard/settings.ts';
 import type { Database, Release } from '../../fleet/database.ts';
+import { RENEWALS_PER_LEASE } from '../../fleet/leases/lease.ts';
 import { MEMBER, type ToShardFrame } from '../../fleet/link-messages.ts';
 import { Member, type MemberOptions } from './member.ts';
 
-/** Even without a grace period for its actors, a closing member needs time to free its shards. */
+/**
+ * Even without a grace period for its actors, a closing member needs time to free its shards. If it gives up, they
+ * wait for the rest of its lease, so a longer lease justifies a longer attempt.
+ */
 const GRACE_MS_MIN = 1000;
 
 export interface MemberActors extends Omit<ActorSystemProgramOptions, 'isDurable'> {
@@ -78,7 +82,7 @@ export async function memberProgram(
       actors: () => member.nodes.flatMap((node) => [...node.actors()]),
     },
     drain: {
-      graceMs: Math.max(actors?.settings.closeGraceMs ?? 0, GRACE_MS_MIN),
+      graceMs: Math.max(actors?.settings.closeGraceMs ?? 0, GRACE_MS_MIN, leaseMs / RENEWALS_PER_LEASE),
       begin: (done) =>
         member.close(() => {
           database.close();
