@@ -115,8 +115,14 @@ export interface Program {
   readonly hosted?: HostedActors;
   /** Stops the program's background work. Called if the node stops before its thread exits. */
   readonly stop?: () => void;
-  /** Lets the program finish its work when the host closes. The node runs until `begin` calls `done`, or for `graceMs`. */
-  readonly drain?: { readonly graceMs: number; begin(done: () => void, ready?: ReadyToStop): void };
+  /** Lets the program finish its work when the host closes. */
+  readonly drain?: {
+    /** The time in which the workers must finish and close. */
+    readonly graceMs: number;
+    /** The node runs until `begin` calls `done`, or for this long. Defaults to `graceMs`. */
+    readonly timeoutMs?: number;
+    begin(done: () => void, ready?: ReadyToStop): void;
+  };
 }
 
 /**

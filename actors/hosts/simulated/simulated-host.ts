@@ -198,7 +198,7 @@ export class SimulatedHost implements Host {
         this.#loop.reachClients();
         resolve();
       };
-      const cancel = this.clock.after(drain.graceMs, done);
+      const cancel = this.clock.after(drain.timeoutMs ?? drain.graceMs, done);
       drain.begin(done);
     });
   }

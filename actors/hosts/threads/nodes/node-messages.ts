@@ -92,7 +92,7 @@ export type NodeMessage =
   | { readonly type: 'admitted'; readonly cluster: ClusterView }
   /** The number of workers that the node is waiting for. */
   | { readonly type: 'startingWorkers'; readonly count: number }
-  /** `graceMs` is undefined if the program does not drain. */
+  /** `graceMs` is how long the host waits for a drain, or undefined if the program does not drain. */
   | { readonly type: 'loaded'; readonly graceMs: number | undefined }
   /** Asks whether a debugger has paused the thread of a worker that seems to hang. */
   | { readonly type: 'probeDebugger'; readonly threadId: number }

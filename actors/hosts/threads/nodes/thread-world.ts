@@ -4,8 +4,7 @@ import type { NodeTraffic } from '../../../core/inspection/tally.ts';
 import type { DiskName, StateChange } from '../../../core/inspection/trace.ts';
 import { Node } from '../../../core/node.ts';
 import { loadProgram, type Program } from '../../../core/program.ts';
-import type { World } from '../../../core/world.ts';
-import { type Random, seededRandom } from '../../../core/world.ts';
+import { pause, type Random, seededRandom, type World } from '../../../core/world.ts';
 import type { Admission } from '../../../network/identity/local-member.ts';
 import type { NodeNetwork } from '../../../network/node-network.ts';
 import { flushOutput } from '../../../platform/flush-output.ts';
@@ -138,7 +137,7 @@ export class ThreadWorld implements World {
     // Node.js reports an unhandled rejection after the microtasks. One that the module left must still fail the start.
     await nextTurn();
     warnOfUnhandledRejections((warning) => this.warn(warning));
-    this.sendToHost({ type: 'loaded', graceMs: loaded.drain?.graceMs });
+    this.sendToHost({ type: 'loaded', graceMs: loaded.drain?.timeoutMs ?? loaded.drain?.graceMs });
   }
 
   /** Resolves when the peers have admitted the node. A permanent rejection fails the node. */
@@ -339,10 +338,13 @@ export class ThreadWorld implements World {
 
   async #drain(): Promise<void> {
     const drain = this.#program?.drain;
+    const graceMs = drain?.graceMs ?? 0;
     const drained = new Promise<void>((done) => drain?.begin(done));
+    // Only the program may outlast the grace period. A blocked worker may not.
+    const overdue = pause(realClock, graceMs, false).then(() => drained);
     // Worker output passes through this thread, and output that is buffered in either place is lost when the
     // node stops.
-    await this.#workers.closeAfter(drained, drain?.graceMs ?? 0);
+    await Promise.race([this.#workers.closeAfter(drained, graceMs), overdue]);
     await flushOutput();
     this.sendToHost({ type: 'drained' });
   }

@@ -75,7 +75,7 @@ export class NodeWorkers {
 
   /**
    * Lets the workers clean up once the program has drained, and then closes them. Resolves when the output of all
-   * responsive workers has reached this thread. The host stops waiting after `graceMs`.
+   * responsive workers has reached this thread. The host may stop waiting after `graceMs`.
    */
   async closeAfter(drained: Promise<void>, graceMs: number): Promise<void> {
     const untilMs = realClock.now() + CLOSE_PART * graceMs;

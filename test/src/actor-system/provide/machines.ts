@@ -11,7 +11,7 @@ export interface Config {
   readonly step: number;
   /** The port to which the pool connects on first use. */
   readonly port?: number;
-  readonly fault?: 'hang' | 'throw' | 'throwOnClose' | 'uncaught' | 'uncaughtWhilePending';
+  readonly fault?: 'blockOnClose' | 'hang' | 'throw' | 'throwOnClose' | 'uncaught' | 'uncaughtWhilePending';
 }
 
 export const counter = setup({
@@ -71,6 +71,7 @@ export const provide: Provide<Machines, Config> = async ({ log, secret, step, po
     connection?.destroy();
     await new Promise(setImmediate);
     note(`closed ${step}`);
+    if (fault === 'blockOnClose') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
     if (fault === 'throwOnClose') throw new Error(`cannot log out with ${secret}`);
   });
   if (fault?.startsWith('uncaught')) void Promise.reject(new Error(`cannot log in with ${secret}`));

@@ -13,6 +13,7 @@ import {
 } from 'synod';
 import { freeAddress } from '../../../../actors/hosts/processes/free-address.ts';
 import { moduleBeside } from '../../../files.ts';
+import { usePostgres } from '../../../postgres-server.ts';
 import { type CodedError, linesOf, PATIENT, rejectionOf, temporaryPaths, until } from '../harness.ts';
 import { type Config, counters } from './machines.ts';
 
@@ -150,6 +151,17 @@ describe('config and provide', () => {
     });
     await system[Symbol.asyncDispose]();
     expect(warned('SYNOD_CLOSE_FAILED')?.message).to.include('cannot log out with [config]');
+  });
+
+  describe('on PostgreSQL', () => {
+    const server = usePostgres();
+
+    it('ends the lease and closes without waiting for a blocked closer, however long the lease is', async () => {
+      const postgres = { connectionString: server().url, shards: 1, leaseMs: 3_600_000 };
+      const system = await createActorSystem<Module>({ ...optionsWith({ fault: 'blockOnClose' }), postgres });
+      await system.close();
+      expect((await server().query('SELECT id FROM synod.members')).rows).to.deep.equal([]);
+    });
   });
 
   for (const replicate of [undefined, { protocol: 'raft', nodes: 1 } as const])

@@ -11,10 +11,7 @@ import { RENEWALS_PER_LEASE } from '../../fleet/leases/lease.ts';
 import { MEMBER, type ToShardFrame } from '../../fleet/link-messages.ts';
 import { Member, type MemberOptions } from './member.ts';
 
-/**
- * Even without a grace period for its actors, a closing member needs time to free its shards. If it gives up, they
- * wait for the rest of its lease, so a longer lease justifies a longer attempt.
- */
+/** Even without a grace period for its actors, a closing member needs time to free its shards. */
 const GRACE_MS_MIN = 1000;
 
 export interface MemberActors extends Omit<ActorSystemProgramOptions, 'isDurable'> {
@@ -74,6 +71,7 @@ export async function memberProgram(
     entry: 'takeTurn',
     on: { toShard: { actions: 'submit' }, wake: { actions: 'takeTurn' }, warn: { actions: 'warn' } },
   });
+  const graceMs = Math.max(actors?.settings.closeGraceMs ?? 0, GRACE_MS_MIN);
   return {
     roles: { [MEMBER]: machine },
     start: [{ role: MEMBER, input: undefined }],
@@ -82,7 +80,9 @@ export async function memberProgram(
       actors: () => member.nodes.flatMap((node) => [...node.actors()]),
     },
     drain: {
-      graceMs: Math.max(actors?.settings.closeGraceMs ?? 0, GRACE_MS_MIN, leaseMs / RENEWALS_PER_LEASE),
+      graceMs,
+      // If the member gives up, its shards wait for the rest of its lease, so a longer lease justifies a longer attempt.
+      timeoutMs: Math.max(graceMs, leaseMs / RENEWALS_PER_LEASE),
       begin: (done) =>
         member.close(() => {
           database.close();
