@@ -168,9 +168,7 @@ describe('the code blocks of the docs', function () {
 });
 
 // These checks run no code block. To run only them: npx mocha test/docs.slow.test.ts -g 'the pages of the docs'
-describe('the pages of the docs', function () {
-  this.timeout(60_000);
-
+describe('the pages of the docs', () => {
   it('mention no unknown CLI option', async () => {
     const unknown: string[] = [];
     for (const page of PAGES)
