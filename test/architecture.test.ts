@@ -87,6 +87,7 @@ function homeOf(file: string): string {
   return file
     .replace(/\/operations\/([\w-]+\/)?definition\.ts$/, '/messages/')
     .replace('/legacy/paused-actors.ts', '/messages/')
+    .replace(/\/legacy\/(guessed-deploys|function-text)\.ts$/, '/api/')
     .replace('/legacy/index-repair.ts', '/shard/state/')
     .replace('/legacy/inferred-declarations.ts', '/executor/reconcile/')
     .replace('/legacy/format-4-failures.ts', '/executor/activation/');

@@ -53,7 +53,7 @@ export interface WorkerProgram {
   readonly charts: Readonly<Record<string, Chart>>;
   receive(frame: Uint8Array): void;
   /** Handles an uncaught exception or an unhandled rejection. `owner` is 0 if no owner started the code. */
-  uncaught(error: unknown, owner: number): void;
+  uncaught(error: unknown, owner: number, isRejection?: boolean): void;
   /** Stops the worker's work, and resolves when it has cleaned up. Called once the node's program has drained. */
   finish?(): Promise<void>;
   /**

@@ -27,6 +27,7 @@ export type {
   StepsContext,
   StepsImplementations,
   StepsLogic,
+  StoredAnswer,
   StoredStep,
 } from './api/steps/types.ts';
 export { watch } from './api/watch.ts';

@@ -184,7 +184,7 @@ export function groupOptionsOf({
     restartsMax: restartsMax ?? RESTARTS_MAX,
     onNodeEnded: isolatedCallback('onNodeEnded', onNodeEnded ?? warnOfEnd),
     ...(onNodeRestarted && { onNodeRestarted: isolatedCallback('onNodeRestarted', onNodeRestarted) }),
-    onWarning: isolatedCallback('onWarning', onWarning ?? emitIfImportant),
+    onWarning: isolatedCallback('onWarning', withoutRepeatedDeploys(onWarning ?? emitIfImportant)),
   };
 }
 
@@ -212,9 +212,20 @@ const IMPORTANT: ReadonlySet<string> = new Set([
   'SYNOD_REJOINING',
   'SYNOD_REPLICAS_DIFFER',
   'SYNOD_SHARD_FAILED',
+  'SYNOD_STEPS_CHANGED',
   'SYNOD_UNCAUGHT',
   'SYNOD_WAITING',
 ]);
+
+/** Each shard reports the same change of a function. */
+function withoutRepeatedDeploys(warn: (warning: Error) => unknown): (warning: Error) => unknown {
+  const reported = new Set<string>();
+  return (warning) => {
+    if (reported.has(warning.message)) return undefined;
+    if (isSynodError(warning) && warning.code === 'SYNOD_STEPS_CHANGED') reported.add(warning.message);
+    return warn(warning);
+  };
+}
 
 function emitIfImportant(warning: Error): void {
   if (isSynodError(warning) && (IMPORTANT.has(warning.code) || /^SYNOD_POSTGRES_/.test(warning.code)))

@@ -118,8 +118,8 @@ export class ChannelPrograms implements ChannelProgram {
     this.#programs.delete(channel);
   }
 
-  uncaught(error: unknown, owner: number): void {
-    (this.#programs.get(ownerGroupOf(owner)) ?? this.#programOf(UNOWNED)).uncaught(error, owner);
+  uncaught(error: unknown, owner: number, isRejection?: boolean): void {
+    (this.#programs.get(ownerGroupOf(owner)) ?? this.#programOf(UNOWNED)).uncaught(error, owner, isRejection);
   }
 
   stop(): void {

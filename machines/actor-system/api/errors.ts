@@ -1,5 +1,5 @@
 import type { WorkerEnd } from '../../../actors/core/worker.ts';
-import { SynodError } from '../../../actors/support/errors.ts';
+import { isSynodError, SynodError } from '../../../actors/support/errors.ts';
 import { describeValue } from '../../../actors/support/wording.ts';
 import { NewerVersionError } from '../messages/versions.ts';
 import { describeFailure, describeThrown, redact } from './thrown.ts';
@@ -31,6 +31,7 @@ export class UnreadableActorError extends SynodError {
 }
 
 function explain(cause: unknown): string {
+  if (isSynodError(cause) && cause.code === 'SYNOD_STEPS_CHANGED') return `: ${cause.message}`;
   return cause instanceof UnsafeEditError
     ? `: ${cause.message} (docs/actors/versioning.md)`
     : ` (${describeThrown(cause)}). Export a migration for it (docs/actors/versioning.md), or restore the previous machine`;
@@ -167,6 +168,18 @@ export class UncaughtError extends SynodError {
     super(
       'SYNOD_UNCAUGHT',
       `uncaught error in code that belongs to no running actor: ${redact(describeFailure(thrown), config)}. Await or catch it`,
+    );
+  }
+}
+
+/** Fails an actor whose durable function has left a promise without a rejection handler. */
+export class UnhandledRejectionError extends SynodError {
+  constructor(cause: unknown) {
+    super(
+      'SYNOD_UNCAUGHT',
+      `unhandled rejection: ${describeFailure(cause)}. A promise rejected before anything awaited it, so no \`catch\` could run. ` +
+        'Await concurrent helpers together, as with Promise.all, or give each a handler when it starts',
+      { cause },
     );
   }
 }

@@ -4,6 +4,7 @@ import {
   callback,
   checkOption,
   checkOptions,
+  flag,
   having,
   optionsOf,
   type Rule,
@@ -40,6 +41,8 @@ export interface FromMachineOptions<
   readonly name?: string;
   /** Converts snapshots that were saved by other versions of the machine. */
   readonly migrate?: Migrate;
+  /** Strands a durable function that starts a new step or ends before it has reached all its stored steps. */
+  readonly strictDeploys?: boolean;
   /** Computes the attributes by which `list` and `count` find an actor. */
   readonly attributes?: AttributesOf<Machine, Values>;
   /** Validates the input and the events that `openActors` sends. */
@@ -81,6 +84,7 @@ const OPTIONS = required(
     module: required(text),
     name: NAME,
     migrate: callback,
+    strictDeploys: flag,
     attributes: callback,
     schemas: SCHEMAS_RULE,
     codecs: CODECS_RULE,
@@ -128,6 +132,7 @@ export function fromMachine<
     machines,
     migrations: new Map(migrate && [[name, migrate]]),
     codecs,
+    strictDeploys: options.strictDeploys,
     attributes: attributes && { [name]: attributes },
     schemas: options.schemas && { [name]: options.schemas },
     provide: provideByName,

@@ -54,13 +54,15 @@ export interface SavedMachine {
   readonly providedGuards?: readonly string[];
   /** Set for a durable function, whose context is a `StepsContext`. */
   readonly isFunction?: true;
+  /** Identifies the code that has last run the function. Earlier releases did not store it. */
+  readonly signature?: string | undefined;
   /** When each active state was entered, in the order of `activeStatesOf`. Earlier releases did not store it. */
   readonly entered?: readonly number[];
   /** What each active state declared, in the same order. See `Declaration`. */
   readonly declared?: readonly string[];
   /** The properties of the context that have changed since an active state computed a delay. */
   readonly changedContext?: readonly string[] | undefined;
-  /** The `version` of a child's machine. */
+  /** The `version` of a child's machine, or of a function. */
   readonly version?: string | undefined;
   /** The export name of a child's machine. Code without that export finds the history of `version` by it. */
   readonly exportedAs?: string | undefined;

@@ -11,6 +11,7 @@ import { isEnd } from '../messages/operations.ts';
 import type { EndOperation, EventOperation } from '../operations/event/definition.ts';
 import type { InputOperation } from '../operations/input/definition.ts';
 import { type CodecSource, DataCodec, type DataLoss, formatPath, PackError } from './codec/data-codec.ts';
+import { salvage } from './codec/salvage.ts';
 import type { PatchWriter } from './patches/patch-writer.ts';
 
 /**
@@ -21,10 +22,10 @@ export const DATA_BYTES_MAX = 15 * 1024 * 1024;
 /** The size limit for a packed error, which is stored in the same record as its actor's snapshot. */
 const ERROR_BYTES_MAX = 512 * 1024;
 const STACK_CHARACTERS_MAX = 10_000;
-/**
- * Limits the number of distinct warnings, which would otherwise be unbounded because paths may contain ids.
- */
-const WARNINGS_MAX = 100;
+/** Limits the warnings about one kind of loss in one kind of value, because paths may contain ids. */
+const WARNINGS_MAX = 10;
+/** Beyond this many kinds, warnings may be repeated. */
+const KINDS_MAX = 10_000;
 
 type Path = DataLoss['path'];
 
@@ -56,7 +57,8 @@ export const EVENT: PackOptions = { pathOf: (path) => ['event', ...path] };
 export class UserData {
   readonly #options: UserDataOptions;
   readonly #codec: DataCodec;
-  readonly #warned = new Set<string>();
+  /** The paths that have been reported, by the machine, the kind of value and the kind of loss. */
+  readonly #warned = new Map<string, Set<string>>();
 
   constructor(options: UserDataOptions) {
     this.#options = options;
@@ -106,6 +108,13 @@ export class UserData {
     return this.#codec.pack(Object.assign(new Error(describeThrown(thrown)), stack && { stack }));
   }
 
+  /** Returns a copy of as much of a thrown value as fits, and warns about the rest. Never throws. */
+  copyThrown(actor: ActorKey, thrown: unknown, subject: string, bytesMax: number): unknown {
+    return withOutgoing(this.#options.outgoing, () =>
+      salvage(thrown, this.#codec, bytesMax, (loss) => this.#warn(actor, [subject, ...loss.path], loss)),
+    );
+  }
+
   /**
    * Unpacks a value.
    * @throws UndecodableError if a codec is missing or throws. With `isLenient`, such values are returned in
@@ -132,18 +141,28 @@ export class UserData {
     return withOutgoing(this.#options.outgoing, () => endEventOf(operation, data));
   }
 
-  #report([machine, id]: ActorKey, loss: DataLoss, { pathOf, isTolerant, onLoss }: PackOptions): void {
-    const { strictData, warn } = this.#options;
-    const { what, becomes, wasAccepted } = loss;
+  #report(actor: ActorKey, loss: DataLoss, { pathOf, isTolerant, onLoss }: PackOptions): void {
     const path = pathOf(loss.path);
-    const owner = `${machine} '${id}'`;
-    if (strictData || !(wasAccepted || isTolerant))
-      throw new DataLossError(owner, formatPath(path), `is ${what}, which cannot be stored`);
+    if (this.#options.strictData || !(loss.wasAccepted || isTolerant))
+      throw new DataLossError(ownerOf(actor), formatPath(path), `is ${loss.what}, which cannot be stored`);
     onLoss?.();
-    if (this.#warned.size >= WARNINGS_MAX) return;
-    const kind = `${machine} ${path.filter((part) => typeof part === 'string').join('.')} ${what}`;
-    if (this.#warned.has(kind)) return;
-    this.#warned.add(kind);
-    warn(new DataLossError(owner, formatPath(path), `is ${what}, which comes back as ${becomes}`));
+    this.#warn(actor, path, loss);
   }
+
+  #warn(actor: ActorKey, path: Path, { what, becomes }: Pick<DataLoss, 'what' | 'becomes'>): void {
+    const kind = `${actor[0]} ${path[0]} ${what}`;
+    const paths = this.#warned.get(kind) ?? new Set();
+    if (paths.size >= WARNINGS_MAX) return;
+    const withoutIndexes = path.filter((part) => typeof part === 'string').join('.');
+    if (paths.has(withoutIndexes)) return;
+    if (this.#warned.size >= KINDS_MAX) this.#warned.clear();
+    this.#warned.set(kind, paths.add(withoutIndexes));
+    const last = paths.size < WARNINGS_MAX ? '' : ` (further such parts of ${path[0]} are not reported)`;
+    const problem = `is ${what}, which comes back as ${becomes}${last}`;
+    this.#options.warn(new DataLossError(ownerOf(actor), formatPath(path), problem));
+  }
+}
+
+function ownerOf([machine, id]: ActorKey): string {
+  return `${machine} '${id}'`;
 }

@@ -183,10 +183,10 @@ export class Executor implements WorkerProgram, ActivationHost {
     if (this.#hasCleanups) await new Promise<void>((resolve) => this.#context.whenIdle(resolve));
   }
 
-  uncaught(error: unknown, owner: number): void {
+  uncaught(error: unknown, owner: number, isRejection = false): void {
     const activation = this.#activations.get(owner);
     if (activation?.isOver === false) {
-      this.#context.runAs(owner, NO_ENTRY, () => activation.fail('failed', error));
+      this.#context.runAs(owner, NO_ENTRY, () => activation.uncaught(error, isRejection));
       return;
     }
     const warning = new UncaughtError(error, this.#config);
@@ -327,6 +327,7 @@ export class Executor implements WorkerProgram, ActivationHost {
       const hasTimers = afterTimersMs !== undefined && queue.progress === undefined;
       if (hasTimers && !this.#fireOverdue(activation, afterTimersMs, task, queue)) return false;
       if (activation.isOver) return true;
+      activation.isAcknowledged = task.isAcknowledged === true;
       return this.#inStep(activation, sequence, queue, () => this.#deliver(activation, task, queue));
     }
     if (task.kind === 'receipt') {

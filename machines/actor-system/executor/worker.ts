@@ -45,7 +45,7 @@ export const worker: LoadWorker = async (context, options) => {
   return {
     charts: executor.charts,
     receive: (frame) => executor.receive(frame),
-    uncaught: (error, owner) => executor.uncaught(error, owner),
+    uncaught: (error, owner, isRejection) => executor.uncaught(error, owner, isRejection),
     finish: () => executor.finish(),
     close(withinMs) {
       executor.stop();

@@ -2,6 +2,7 @@ import { pack, unpack } from '../../../actors/encoding/codec.ts';
 import type { InputOperation } from '../operations/input/definition.ts';
 import { PACKED_EMIT } from './emitted-events.ts';
 import {
+  type Capacity,
   type Claim,
   type Load,
   type MachineHistory,
@@ -27,7 +28,7 @@ import { DEPLOYED_VERSION, VERSION_HISTORY } from './versions.ts';
  * The version of these frames. With partitions, they pass between hosts, so raise it with every change that
  * the other side cannot ignore. A leader then leaves out the executors of other releases.
  */
-export const FRAME_VERSION = 4;
+export const FRAME_VERSION = 5;
 
 const FOR_ACTOR = { activation: PLAIN, sequence: PLAIN } as const;
 const FOR_NO_ACTOR = { unused1: { filler: 0 }, unused2: { filler: 0 } } as const;
@@ -46,6 +47,7 @@ const TASKS = listOf(
       isObserved: PLAIN,
       afterTimersMs: PLAIN,
       childFloor: PLAIN,
+      isAcknowledged: PLAIN,
     },
     index: { ...FOR_ACTOR, key: PLAIN, snapshot: PLAIN },
     stop: FOR_ACTOR,
@@ -77,6 +79,8 @@ const STATE = tupleOf<State>({
   terms: PLAIN,
   hasPromises: PLAIN,
   json: PLAIN,
+  capacity: tupleOf<Capacity>({ events: PLAIN, bytes: PLAIN, awaited: PLAIN }),
+  isFull: PLAIN,
 });
 const OF_ACTOR = { activation: PLAIN } as const;
 const WITH_STATE = { ...OF_ACTOR, state: STATE } as const;
@@ -106,6 +110,7 @@ const REPORT_FRAME = tupleOf<ReportFrame>({
       skipped: OF_ACTOR,
       stopped: OF_ACTOR,
       pinned: OF_ACTOR,
+      adapting: OF_ACTOR,
       emitted: { ...OF_ACTOR, dropped: PLAIN, events: listOf(PACKED_EMIT), wantsReceipt: PLAIN },
       started: { ...OF_ACTOR, ticket: PLAIN },
       paused: PAUSE,

@@ -57,6 +57,8 @@ export interface Load {
   /** The number of the failed activation, if this load is a supervised restart. */
   readonly previous: number | undefined;
   readonly isObserved: boolean;
+  /** Limits the events that a function has not received. */
+  readonly mailboxMax?: number;
   readonly refusal?: Refusal | undefined;
   /** Whether the states of the activation must have {@link State.hasPromises}. */
   readonly reportsPromises?: boolean;
@@ -123,6 +125,8 @@ export interface DeliverTask extends ActorTask {
   readonly afterTimersMs?: number | undefined;
   /** The children that these steps start get numbers above this one. */
   readonly childFloor?: number | undefined;
+  /** Whether it is too late to reject the event, because its caller has received a reply. */
+  readonly isAcknowledged?: boolean | undefined;
 }
 
 /** The versions of a machine that have run so far. */
@@ -208,6 +212,13 @@ export interface StateNotification {
   readonly data: Uint8Array | undefined;
 }
 
+/** How many more unreceived events a function keeps. It accepts an event of an `awaited` type beyond that. */
+export interface Capacity {
+  readonly events: number;
+  readonly bytes: number;
+  readonly awaited: readonly string[];
+}
+
 /** The state of an actor after a load or a step. */
 export interface State {
   /** Undefined if loading left the snapshot unchanged. */
@@ -232,6 +243,10 @@ export interface State {
   /** Accompanies `terms`. See `IndexedValues`. */
   readonly json?: string | undefined;
   readonly hasPromises?: boolean | undefined;
+  /** Set if the actor is a function. */
+  readonly capacity?: Capacity | undefined;
+  /** Whether that function had no room for the event of the step. */
+  readonly isFull?: boolean | undefined;
 }
 
 export interface StateReport extends ForActivation {
@@ -285,6 +300,8 @@ export type Report =
   | (ForActivation & { readonly kind: 'skipped' | 'stopped' })
   /** The actor has acquired something between steps that an eviction would lose. */
   | (ForActivation & { readonly kind: 'pinned' })
+  /** Until its next report, the actor runs code that counts as {@link ADAPTING}, also in promise jobs. */
+  | (ForActivation & { readonly kind: 'adapting' })
   /** The events of a step directly precede its {@link StateReport}, so one transaction stores both. */
   | (ForActivation & EmitBatch & { readonly kind: 'emitted' })
   /** The attempt of a {@link Claim} with a rate has started. */
@@ -292,6 +309,7 @@ export type Report =
   | PauseReport
   | FailureReport
   | IndexedReport
+  /** The actor cannot be loaded, or a function has turned out not to fit its stored steps. */
   | (ForActivation & { readonly kind: 'unreadable'; readonly error: Uint8Array })
   | (ForActivation & {
       readonly kind: 'arrived';

@@ -216,6 +216,7 @@ export function assemble(options: ShardOptions, reads: Reads, listener: ShardLis
     probation,
     clock,
     recordingFor,
+    mailboxMax,
   });
   const { loads } = activations;
   const background = new Background({ directory, records, reads, transaction, clock });

@@ -3,6 +3,7 @@ import { ALWAYS_DUE, revisionOf } from '../data/actor-record.ts';
 import { DataCodec } from '../data/codec/data-codec.ts';
 import { summaryOfStored } from '../data/stored-snapshot.ts';
 import { machineOf } from '../messages/addresses.ts';
+import type { Reply } from '../messages/client-messages.ts';
 import type { PauseReport, Report, StateReport } from '../messages/executor-messages.ts';
 import { detached, type MachineOperation } from '../messages/operations.ts';
 import type { Activations } from './activations/activations.ts';
@@ -59,6 +60,8 @@ export class Reports {
       transaction.hurry();
       runner.change(actor, 'stopped');
       runner.advance(actor);
+    } else if (report.kind === 'adapting') {
+      if (actor !== undefined) actor.isAdapting = true;
     } else if (report.kind === 'started') {
       if (actor !== undefined) this.#options.limiter.noteStarted(actor, report.ticket);
     } else if (actor?.state === 'loading' || actor?.state === 'running') {
@@ -74,6 +77,7 @@ export class Reports {
 
   #apply(actor: ManagedActor, report: ActorReport): void {
     const { directory, runner, supervisor, watchers } = this.#options;
+    actor.isAdapting = false;
     if (report.kind === 'loaded' || report.kind === 'stepped' || report.kind === 'fired') {
       this.#applyState(actor, report);
     } else if (report.kind === 'paused' || report.kind === 'resumed') {
@@ -122,6 +126,7 @@ export class Reports {
     record.dueMs = dueMs;
     actor.hasLosses = hasLosses;
     actor.hasPromises = state.hasPromises === true;
+    actor.capacity = state.capacity;
     const published = updateSnapshot(record, state, streams.formsFor(actor.name));
     const status = output === undefined ? 'active' : 'done';
     const operation = kind === 'stepped' ? (actor.mailbox.at(0)!.operation as MachineOperation) : undefined;
@@ -149,9 +154,12 @@ export class Reports {
     if (output !== undefined) streams.publishFinal(actor.name, revisionOf(record), record.snapshot!);
     if (operation !== undefined) {
       const isAsk = operation.kind === 'ask' && !operation.wantsResponse;
+      const hasCaller = actor.mailbox.at(0)!.caller !== undefined;
+      if (state.isFull && !hasCaller) runner.reject(actor, operation, 'full');
       watchers.watchForRequester(actor, operation);
       endWatch(actor, operation);
-      actor.processed = runner.complete(actor, isAsk ? snapshotReplyOf(actor) : null).sequence;
+      const reply: Reply = state.isFull ? { kind: 'full' } : isAsk ? snapshotReplyOf(actor) : null;
+      actor.processed = runner.complete(actor, reply).sequence;
     }
     if (output !== undefined) {
       actor.result = new Uint8Array(output);

@@ -90,7 +90,7 @@ export function descriptionOf(data: UserData, key: ActorKey, packed: PackedDescr
       })),
     invocations:
       isDone || saved === undefined ? [] : [...invocationsOf(stored!, packed.waiting ?? [], waits)],
-    ...(saved?.isFunction && { steps: stepsOf(saved, waits) }),
+    ...(saved?.isFunction && functionOf(saved, stored!.version, waits)),
     mailboxDepth,
   };
 }
@@ -106,17 +106,27 @@ function waitsForOf(snapshot: object, waits: Waits): { waitsFor: AwaitedActor } 
   return { waitsFor: { ...namesOf(target), ...(waits.has(address) && { result }) } };
 }
 
+function functionOf(
+  saved: SavedMachine,
+  version: string | undefined,
+  waits: Waits,
+): Pick<ActorDescription, 'steps' | 'version'> {
+  return { steps: stepsOf(saved, waits), ...(version !== undefined && { version }) };
+}
+
 function stepsOf({ context, children = {} }: SavedMachine, waits: Waits): StepDescription[] {
-  return (context as StepsContext).steps.map(({ child, order, idempotencyKey, ...step }) => {
-    const snapshot = child === undefined ? {} : (children[child]?.snapshot ?? {});
-    if (step.kind !== 'step') return { ...step, ...waitsForOf(snapshot, waits) };
-    const { retry } = snapshot as { retry?: RetryProgress };
-    return {
-      attempts: retry?.attempt ?? 1,
-      ...(retry?.lastError && { lastError: retry.lastError }),
-      ...step,
-    };
-  });
+  return (context as StepsContext).steps.map(
+    ({ child, order, insertedAtOrder, isAhead, idempotencyKey, ...step }) => {
+      const snapshot = child === undefined ? {} : (children[child]?.snapshot ?? {});
+      if (step.kind !== 'step') return { ...step, ...waitsForOf(snapshot, waits) };
+      const { retry } = snapshot as { retry?: RetryProgress };
+      return {
+        attempts: retry?.attempt ?? 1,
+        ...(retry?.lastError && { lastError: retry.lastError }),
+        ...step,
+      };
+    },
+  );
 }
 
 type NamedDelay = Pick<TimerDescription, 'delayMs' | 'schedule'>;
@@ -167,7 +177,7 @@ function* invocationsOf(
       ...waitsForOf(snapshot, waits),
       lastError,
       ...(snapshot.value !== undefined && { value: snapshot.value as StateValue, context: snapshot.context }),
-      ...(snapshot.isFunction && { steps: stepsOf(snapshot, waits) }),
+      ...(snapshot.isFunction && functionOf(snapshot, snapshot.version, waits)),
     };
   }
 }

@@ -153,6 +153,8 @@ export interface InvocationDescription {
   readonly context?: unknown;
   /** Set if the child is a durable function. */
   readonly steps?: readonly StepDescription[];
+  /** The version of that function's run, if it has one. */
+  readonly version?: string;
 }
 
 /** A step of a durable function. */
@@ -173,7 +175,10 @@ export interface ActorDescription extends ActorSummary {
   readonly output: unknown;
   /** The value that made the actor fail permanently. */
   readonly error: unknown;
-  /** The event that `retry` repeats or skips. Undefined unless an event has made the actor fail. */
+  /**
+   * The event that `retry` repeats or skips. Undefined unless an event has made the actor fail. If a function has failed
+   * after a step, it names that step, as in `{ type: 'step charge', step: 'charge' }`.
+   */
   readonly failedEvent: RecordedEvent | undefined;
   /** Whether the actor cannot be loaded or retried, because its snapshot does not fit the code. */
   readonly isStranded: boolean;
@@ -187,6 +192,8 @@ export interface ActorDescription extends ActorSummary {
   readonly invocations: readonly InvocationDescription[];
   /** Set if the actor is a durable function. In the order in which they have started. */
   readonly steps?: readonly StepDescription[];
+  /** The version of that function's run, if it has one. It is that of an entry of `previous` if the run keeps its code. */
+  readonly version?: string;
   /** The number of events and calls that the actor has not finished processing. */
   readonly mailboxDepth: number;
 }

@@ -1,27 +1,10 @@
 import { nextTurn, realClock } from '../../../actors/platform/real-time.ts';
-import { NotExportedError } from '../../../machines/actor-system/api/errors.ts';
-import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
-import type { ActorRecord } from '../../../machines/actor-system/data/actor-record.ts';
-import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
-import type { StoredSnapshot } from '../../../machines/actor-system/data/stored-snapshot.ts';
-import { type DryLoad, DryRun } from '../../../machines/actor-system/executor/activation/dry-run.ts';
-import { AttributeFunctions } from '../../../machines/actor-system/executor/module/attributes.ts';
-import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
+import type { Cause, CheckedActor, PreviousCode, Verdict } from './actor-checker.ts';
 import { type ActorGroup, ActorGroups } from './actor-groups.ts';
 import type { StoredShard } from './stored-actors.ts';
 
 /** How long the check runs before it reports its progress and lets signals be handled. */
 const SLICE_MS = 50;
-
-/** Why actors would be stranded. The state and the version are null if they are unknown or missing. */
-export interface Cause {
-  readonly machine: string;
-  readonly state: unknown;
-  readonly version: string | null;
-  readonly newVersion: string | null;
-  readonly cause: string;
-}
 
 export interface Change {
   readonly machine: string;
@@ -40,19 +23,17 @@ export interface ActorsReport {
   readonly failed: number;
   readonly causes: readonly ActorGroup<Cause>[];
   readonly changes: readonly ActorGroup<Change>[];
+  /** How many actors still need each entry of a function's `previous`. */
+  readonly previous: readonly ActorGroup<PreviousCode>[];
 }
 
 export interface CheckActorsOptions {
-  /** Returns the new code for the actors of an application. */
-  readonly codeOf: (application: string) => UserCode;
-  readonly nowMs: number;
+  check(actor: CheckedActor): Promise<Verdict>;
+  /** The entries of `previous` to report even if no actor needs them. */
+  readonly previous?: readonly PreviousCode[];
   readonly signal?: AbortSignal;
   readonly onProgress?: (checked: number, total: number) => void;
-  /** Called with each kind of problem that the `attributes` export has with a machine's actors. */
-  readonly onWarning?: (warning: Error) => void;
 }
-
-type Verdict = DryLoad | Cause;
 
 /** Determines what loading each stored actor with new code would do. It starts nothing and runs no action. */
 export async function checkActors(
@@ -78,26 +59,26 @@ export async function checkParts(
   total: number,
   options: CheckActorsOptions,
 ): Promise<ActorsReport> {
-  const { codeOf, nowMs, onWarning = () => {} } = options;
-  const functions = new Map<string, AttributeFunctions>();
   const counts = { actors: 0, unchanged: 0, changed: 0, undecided: 0, stranded: 0, failed: 0 };
   const causes = new ActorGroups<Cause>();
   const changes = new ActorGroups<Change>();
   const slices = new Slices(options);
+  const previous = new ActorGroups<PreviousCode>();
+  let part = 0;
   for await (const shard of parts) {
-    const code = codeOf(shard.application);
-    const dryRun = new DryRun(code, shard.histories(), nowMs);
-    const tryLoad = loaderOf(dryRun, code);
-    const attributes = functions.get(shard.application) ?? new AttributeFunctions(code, onWarning);
-    functions.set(shard.application, attributes);
-    attributes.check();
+    const common = { application: shard.application, part: part++, histories: shard.histories() };
     for (const key of shard.keys()) {
       const [machine, id] = key;
-      const record = shard.record(key)!;
-      const verdict = await tryLoad(key, record);
-      const hasFailed = record.error !== undefined;
-      if (record.snapshot !== undefined && (hasFailed || !('cause' in verdict)))
-        dryRun.index(key, record.snapshot.bytes, attributes);
+      const { incarnation, snapshot, error } = shard.record(key)!;
+      const hasFailed = error !== undefined;
+      // A view would take its whole buffer to another thread.
+      const bytes = snapshot && new Uint8Array(snapshot.bytes);
+      const verdict = await options.check({ ...common, key, incarnation, snapshot: bytes, hasFailed });
+      const needed = 'cause' in verdict ? [] : verdict.previous;
+      for (const code of new Map(needed.map((entry) => [JSON.stringify(entry), entry])).values()) {
+        const traits = { machine: code.name, version: code.version ?? null };
+        previous.add(id, traits, traits);
+      }
       const addChange = (change: string) =>
         changes.add(id, { machine, change }, { machine, change: 'other changes' });
       if (hasFailed) {
@@ -117,7 +98,13 @@ export async function checkParts(
       if (slices.isOver) await slices.pause(counts.actors, total);
     }
   }
-  return { ...counts, causes: causes.list(), changes: changes.list() };
+  const needed = previous.list();
+  const unused = (options.previous ?? [])
+    .filter(
+      (code) => !needed.some(({ machine, version }) => machine === code.machine && version === code.version),
+    )
+    .map((code) => ({ ...code, count: 0, examples: [] }));
+  return { ...counts, causes: causes.list(), changes: changes.list(), previous: [...needed, ...unused] };
 }
 
 /** Divides synchronous work into slices of {@link SLICE_MS}. */
@@ -139,23 +126,4 @@ class Slices {
     this.#options.signal?.throwIfAborted();
     this.#untilMs = realClock.now() + SLICE_MS;
   }
-}
-
-function loaderOf(dryRun: DryRun, code: UserCode): (key: ActorKey, record: ActorRecord) => Promise<Verdict> {
-  return async (key, { snapshot, incarnation }) => {
-    const [name] = key;
-    const machine = code.machines.get(name);
-    let stored: StoredSnapshot | undefined;
-    let state: unknown = null;
-    try {
-      if (machine === undefined) throw new NotExportedError(name);
-      if (snapshot === undefined) return { changes: [], isUndecided: false };
-      stored = dryRun.unpack(key, snapshot.bytes);
-      state = (stored.snapshot as SavedMachine).value;
-      return await dryRun.load(key, incarnation, stored);
-    } catch (error) {
-      const [version = null, newVersion = null] = [stored?.version, machine?.version];
-      return { machine: name, state, version, newVersion, cause: describeThrown(error) };
-    }
-  };
 }

@@ -13,6 +13,7 @@ export function descriptionLines(actor: JsonDescription, lastError?: Json): stri
     ['Actor', actorText(actor)],
     ['Status', actor.isStranded ? `${status}, stranded: its snapshot does not fit the code` : status],
     ['State', stateText(actor.value)],
+    ...(actor.version === undefined ? [] : [['Version', nameText(actor.version)]]),
     ['Entered', timeText(actor.enteredAt)],
     ['Mailbox', String(actor.mailboxDepth)],
     ...(failedEvent === undefined ? [] : [['Failed event', eventText(failedEvent)]]),

@@ -1,16 +1,6 @@
-import { Console } from 'node:console';
 import { Command } from 'commander';
 import { isSynodError } from '../../../actors/support/errors.ts';
-import { importModule } from '../../../actors/support/import-module.ts';
 import { moduleUrlOf } from '../../../actors/support/module-files.ts';
-import type { MachineApplication } from '../../../machines/actor-system/backends/from-machine.ts';
-import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
-import { checkMigrations } from '../../../machines/actor-system/executor/module/check-migrations.ts';
-import { type UserCode, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
-import {
-  type ProvidedCode,
-  provideCode,
-} from '../../../machines/actor-system/executor/module/provide-code.ts';
 import { type PostgresOptions, postgresSettings } from '../../actor-system/backends/postgres/options.ts';
 import { checkSchema } from '../../actor-system/backends/postgres/stored/check.ts';
 import {
@@ -25,7 +15,9 @@ import { jsonLine } from '../../tools/inspector/http.ts';
 import { addChangeCommands } from '../actors/change-commands.ts';
 import { addReadCommands } from '../actors/read-commands.ts';
 import type { Terminal } from '../actors/terminal.ts';
+import { WatchedChecker } from '../check/watched-checker.ts';
 import { nameOfInput, readInput } from '../input.ts';
+import { integer } from '../option-values.ts';
 import { actorsReport } from '../output/actors-report.ts';
 import { LoggedProgress } from '../output/progress-bar.ts';
 import { messageWithCode } from '../output/service-log.ts';
@@ -38,7 +30,11 @@ interface CheckArguments extends PostgresArguments {
   readonly config?: string;
   readonly provide: boolean;
   readonly json: boolean;
+  readonly hungMs: number;
 }
+
+/** Shorter than the default of a system, because a check has no promises to wait for, and a person waits for it. */
+const HUNG_MS = 5000;
 
 /** `synod actors`: commands for the actors of a running system or of a data folder. */
 export function actorsCommand(
@@ -62,9 +58,17 @@ export function actorsCommand(
   withPostgresOptions(checkCommand)
     .option('--config <file>', 'JSON file with the config for the provide function; - for standard input')
     .option('--no-provide', 'check the machines as exported, without calling the provide function')
+    .option(
+      '--hung-ms <ms>',
+      'count an actor as stranded if loading it takes longer',
+      integer('--hung-ms', 1, 2 ** 31 - 1),
+      HUNG_MS,
+    )
     .option('--json', 'print the result as one JSON line', false)
     .showHelpAfterError('(run synod actors check --help for usage)')
-    .action(async (options: CheckArguments) => setExitStatus(await check(options, terminal)));
+    .action(async (options: CheckArguments) =>
+      setExitStatus(await check(options, terminal).catch(asUsageError)),
+    );
   return actors;
 }
 
@@ -72,48 +76,43 @@ async function check(options: CheckArguments, { env }: Terminal): Promise<number
   const source = postgresOptionsOf(options, ['data'], env) ?? options.data;
   if (source === undefined)
     throw new UsageError('say where the actors are: use --data or --postgres (or SYNOD_POSTGRES_URL)');
-  // What the machines module logs must not mix with the result.
-  globalThis.console = new Console(process.stderr);
-  const provided = new Map<string, ProvidedCode>();
-  try {
-    const config = await readConfig(options);
-    for (const [application, code] of await loadApplications(options.machines))
-      provided.set(
-        application,
-        options.provide ? await provideCode(code, config) : { code, close: async () => {} },
-      );
-    return await interruptible(async (signal) => {
-      const report = await checkSource(source, provided, signal);
-      process.stdout.write(options.json ? jsonLine(report) : actorsReport(report));
-      return report.stranded === 0 ? EXIT_OK : EXIT_FAILED;
+  const config = await readConfig(options);
+  const task = { url: moduleUrlOf(options.machines), config, provides: options.provide, nowMs: Date.now() };
+  await using checker = new WatchedChecker(task, options.hungMs);
+  const { applications, previous } = await checker.open();
+  if (applications.length === 0)
+    throw new UsageError(`${options.machines} exports no XState machines and no fromMachine applications`);
+  return await interruptible(async (signal) => {
+    const report = await checkSource(source, applications, {
+      check: (actor) => checker.check(actor),
+      previous,
+      signal,
     });
-  } catch (error) {
-    // Status 1 is reserved for stranded actors.
-    throw isSynodError(error) ? new UsageError(messageWithCode(error)) : error;
-  } finally {
-    for (const { close } of provided.values())
-      await close().catch((error: Error) => process.stderr.write(`synod: ${error.message}\n`));
-  }
+    process.stdout.write(options.json ? jsonLine(report) : actorsReport(report));
+    return report.stranded === 0 ? EXIT_OK : EXIT_FAILED;
+  });
+}
+
+/** Status 1 is reserved for stranded actors. */
+function asUsageError(error: unknown): never {
+  throw isSynodError(error) ? new UsageError(messageWithCode(error)) : error;
 }
 
 async function checkSource(
   source: string | PostgresOptions,
-  provided: ReadonlyMap<string, ProvidedCode>,
-  signal: AbortSignal,
+  applications: readonly string[],
+  given: CheckActorsOptions & { readonly signal: AbortSignal },
 ): Promise<ActorsReport> {
   using progress = new LoggedProgress();
   const options: CheckActorsOptions = {
-    codeOf: (application) => provided.get(application)?.code ?? userCodeOf({}),
-    nowMs: Date.now(),
-    signal,
-    onWarning: (warning) => process.stderr.write(`synod: ${messageWithCode(warning)}\n`),
+    ...given,
     onProgress: (checked, total) =>
       progress.update(checked / Math.max(1, total), `${checked} of ${total} actors`),
   };
   if (typeof source !== 'string') return await checkSchema(postgresSettings(source), options);
   await using stored = await openStoredActors(source, {
-    applications: [...provided.keys()],
-    signal,
+    applications,
+    signal: given.signal,
     onProgress: (part) => progress.update(part, 'copying the folder'),
   });
   return await checkActors(stored.shards, options);
@@ -134,24 +133,4 @@ async function readConfig({ config, provide }: CheckArguments): Promise<unknown>
   const problem = roundingProblemIn(text, false);
   if (problem !== undefined) throw new UsageError(`${nameOfInput(config)}: ${problem}`);
   return value;
-}
-
-/** Returns the code of a module by application: its `fromMachine` applications, and its exported machines. */
-async function loadApplications(path: string): Promise<Map<string, UserCode>> {
-  const exported = await importModule(moduleUrlOf(path));
-  const codes = new Map<string, UserCode>();
-  const system = userCodeOf(exported);
-  if (system.machines.size > 0) {
-    codes.set(ACTORS, system);
-    for (const warning of checkMigrations(system))
-      process.stderr.write(`synod: ${messageWithCode(warning)}\n`);
-  }
-  for (const { name, code } of Object.values(exported).filter(isMachineApplication)) codes.set(name, code);
-  if (codes.size === 0)
-    throw new UsageError(`${path} exports no XState machines and no fromMachine applications`);
-  return codes;
-}
-
-function isMachineApplication(value: unknown): value is MachineApplication {
-  return (value as Partial<MachineApplication> | null | undefined)?.code?.machines instanceof Map;
 }

@@ -1,5 +1,6 @@
+import type { Cause } from '../../actor-system/stored/actor-checker.ts';
 import type { ActorGroup } from '../../actor-system/stored/actor-groups.ts';
-import type { ActorsReport, Cause } from '../../actor-system/stored/check-actors.ts';
+import type { ActorsReport } from '../../actor-system/stored/check-actors.ts';
 import { escaped, revealed } from '../../support/text.ts';
 import { actorsText } from '../actors/wording.ts';
 
@@ -7,11 +8,20 @@ const ID_LENGTH_MAX = 60;
 
 /** Formats the result of `synod actors check`. Stored text cannot control the terminal or forge a line. */
 export function actorsReport(report: ActorsReport): string {
-  const { actors, unchanged, changed, undecided, stranded, failed, causes, changes } = report;
+  const { actors, unchanged, changed, undecided, stranded, failed, causes, changes, previous } = report;
   const counts = [`${stranded} stranded`, `${changed} changed`, `${unchanged} unchanged`];
   if (undecided > 0) counts.push(`${undecided} undecided`);
   if (failed > 0) counts.push(`${failed} failed earlier`);
   const lines = [
+    ...section(
+      'Previous versions of functions:',
+      previous.flatMap((group) => {
+        const version = `version ${group.version ?? 'none'}`;
+        return group.count === 0
+          ? [`  ${group.machine}: no actor needs ${version}`]
+          : linesOf(group, '', `still needs ${version}`);
+      }),
+    ),
     ...section(
       'Would be changed:',
       changes.flatMap((group) => linesOf(group, '', group.change)),

@@ -17,6 +17,7 @@ const LOADED_BY_PATH = [
   'actors/hosts/threads/workers/worker-thread',
   'actors/storage/disk/disk-thread',
   'machines/actor-system/executor/worker',
+  'src/cli/check/check-thread',
   'src/support/frameworks/next-loader',
   'src/tools/bench/actors/postgres/replica-process',
   'src/tools/bench/actors/workload-machines',

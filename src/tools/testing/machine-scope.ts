@@ -1,5 +1,6 @@
 import { type AsyncHook, createHook, executionAsyncResource } from 'node:async_hooks';
 import { virtualDate } from '../../../actors/support/virtual-date.ts';
+import { CALL_CONTEXT } from '../../../machines/actor-system/api/steps/scope.ts';
 import { writtenSocket } from './socket-writes.ts';
 import { Task } from './task.ts';
 
@@ -31,6 +32,8 @@ interface Frame {
 
 const openScopes = new Set<Scope>();
 const owners = new WeakMap<object, Owner>();
+/** The code of a step runs in the async context of its call, but belongs to the task that starts it. */
+const callContexts = new WeakSet<object>();
 /** The tasks that have not settled, by `promiseId`. */
 const unsettled = new Map<number, Task>();
 /** The virtual counterpart of each `Date`. There is more than one if the test installs fake timers. */
@@ -43,6 +46,10 @@ let isStarting = false;
 
 const hook: AsyncHook = createHook({
   init(id, type, _trigger, resource) {
+    if (type === CALL_CONTEXT) {
+      callContexts.add(resource);
+      return;
+    }
     if (current !== undefined) owners.set(resource, current);
     if (type !== 'PROMISE') {
       for (const scope of openScopes)
@@ -60,7 +67,11 @@ const hook: AsyncHook = createHook({
     if (task !== undefined) task.isSettled = true;
     unsettled.delete(id);
   },
-  before: () => enter(owners.get(executionAsyncResource())),
+  before() {
+    const resource = executionAsyncResource();
+    if (callContexts.has(resource)) frames.push({ owner: current, isStarting, date: globalThis.Date });
+    else enter(owners.get(resource));
+  },
   after: leave,
 });
 

@@ -1,7 +1,6 @@
 import { promiseJobs } from '../../../actors/platform/real-time.ts';
-import type { Difference } from '../../../machines/actor-system/api/steps/changes.ts';
 import { labelOf } from '../../../machines/actor-system/api/steps/definition.ts';
-import { type Run, runOf } from '../../../machines/actor-system/api/steps/run.ts';
+import { type Difference, type Run, runOf } from '../../../machines/actor-system/api/steps/run.ts';
 import { scope } from '../../../machines/actor-system/api/steps/scope.ts';
 import type { Deed } from './activity.ts';
 import { runIn } from './machine-scope.ts';
@@ -25,11 +24,11 @@ export async function replayFunctions(deeds: readonly Deed[], nowMs: number): Pr
     const run = subject && runOf(subject);
     if (run === undefined) continue;
     for (const { laterMs, random } of VARIANTS) {
-      const { missing = [], added = [] } = (await replay(run, nowMs + laterMs, random)) ?? {};
-      if (missing.length + added.length === 0) continue;
+      const { missed = [], added = [] } = (await replay(run, nowMs + laterMs, random)) ?? {};
+      if (missed.length + added.length === 0) continue;
       const changes = [
-        ...missing.slice(0, 1).map((step) => `skips '${labelOf(step)}'`),
-        ...added.slice(0, 1).map(({ step }) => `runs '${labelOf(step)}'`),
+        ...missed.slice(0, 1).map((step) => `skips '${labelOf(step)}'`),
+        ...added.slice(0, 1).map((step) => `runs '${labelOf(step)}'`),
       ];
       throw new Error(
         `the path of the function ${name === undefined ? '' : `${name} of `}${actor} depends on the time, on chance or on other data or promises from outside its steps: when it runs again after a restart, it ${changes.join(' and ')}. Read such values inside a step, as in await step('now', () => Date.now())`,

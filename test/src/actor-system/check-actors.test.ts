@@ -4,8 +4,14 @@ import { newRecord } from '../../../machines/actor-system/data/actor-record.ts';
 import { DataCodec } from '../../../machines/actor-system/data/codec/data-codec.ts';
 import { SnapshotLog } from '../../../machines/actor-system/data/snapshot-log.ts';
 import { userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import { ActorChecker } from '../../../src/actor-system/stored/actor-checker.ts';
 import { checkActors } from '../../../src/actor-system/stored/check-actors.ts';
 import type { StoredShard } from '../../../src/actor-system/stored/stored-actors.ts';
+
+function check(shard: object, module: Record<string, unknown>, warnings: string[] = []) {
+  const checker = new ActorChecker(userCodeOf(module), 0, ({ message }) => warnings.push(message));
+  return checkActors([shard as StoredShard], { check: (actor) => checker.check(actor) });
+}
 
 /** Checks an actor in the state `open` against a new definition of that state, and returns why it is stranded. */
 async function causesOf(open: object): Promise<string[]> {
@@ -15,10 +21,7 @@ async function causesOf(open: object): Promise<string[]> {
     snapshot: new SnapshotLog(new DataCodec().pack([null, 'open', {}, [0, 0]])),
   };
   const shard = { keys: () => [['order', 'a']], record: () => record, histories: () => [] };
-  const report = await checkActors([shard as unknown as StoredShard], {
-    codeOf: () => userCodeOf({ order }),
-    nowMs: 0,
-  });
+  const report = await check(shard, { order });
   expect(report.unchanged).to.equal(0);
   return report.causes.map((group) => JSON.stringify(group));
 }
@@ -34,11 +37,7 @@ describe('checking the attributes of actors', () => {
     const keys = () => ['a', 'b'].map((id) => ['order', id]);
     const shard = { keys, record: () => ({ ...newRecord('first'), snapshot }), histories: () => [] };
     const warnings: string[] = [];
-    const { unchanged } = await checkActors([shard as unknown as StoredShard], {
-      codeOf: () => userCodeOf({ order, attributes: { order: fail } }),
-      nowMs: 0,
-      onWarning: ({ message }) => warnings.push(message),
-    });
+    const { unchanged } = await check(shard, { order, attributes: { order: fail } }, warnings);
     expect([unchanged, warnings.length]).to.deep.equal([2, 1]);
     expect(warnings[0]).to.match(/^order\/a: attributes\.order failed: .*broken/);
   });
@@ -55,8 +54,7 @@ describe('checking failed actors', () => {
       [{ order, migrations }, /^has failed; once retried, .*migrat/],
       [{ order }, /^has failed; once retried, is stranded: .*open/],
     ] as const) {
-      const options = { codeOf: () => userCodeOf(module), nowMs: 0 };
-      const report = await checkActors([shard as unknown as StoredShard], options);
+      const report = await check(shard, module);
       expect(report).to.include({ failed: 1, changed: 0, stranded: 0 });
       expect(report.changes[0]!.change).to.match(expected);
     }

@@ -112,7 +112,9 @@ export class OwnerTracker {
         this.#thrown = undefined;
       }
     }
-    this.#enter(ownerIn(tag), 0);
+    // Such a call within a step of its own owner is still part of that step.
+    const owner = ownerIn(tag);
+    this.#enter(owner, this.#enclosing.length > 0 && owner === this.#owner ? this.#step : 0);
   }
 
   #after(): void {

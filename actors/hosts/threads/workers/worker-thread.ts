@@ -35,7 +35,7 @@ async function start(
   const work = new PendingWork();
   let uncaught: WorkerProgram['uncaught'] | undefined;
   const passUncaughtTo = (listener: WorkerProgram['uncaught']): void => {
-    if (uncaught === undefined) reportUncaught((error, owner) => uncaught!(error, owner), owners);
+    if (uncaught === undefined) reportUncaught((...report) => uncaught!(...report), owners);
     uncaught = listener;
   };
   const program = await loadWorker(reference, {
@@ -55,7 +55,7 @@ async function start(
   // The request that read the last module is still active in this turn, and must not be part of the baseline.
   await nextTurn();
   // Installed after loading, so that an unhandled rejection while importing fails the start.
-  passUncaughtTo((error, owner) => program.uncaught(error, owner));
+  passUncaughtTo((...report) => program.uncaught(...report));
   // Frames sent so far are queued in the port until this listener is added.
   port.on('message', (message: ToWorker) => {
     if (isBinary(message)) program.receive(message);
@@ -84,6 +84,6 @@ function reportUncaught(uncaught: WorkerProgram['uncaught'], owners: OwnerTracke
   });
   process.prependListener('unhandledRejection', (error, promise) => {
     if (process.listenerCount('unhandledRejection') === 1)
-      uncaught(error, owners.ownerOfRejection(error, promise));
+      uncaught(error, owners.ownerOfRejection(error, promise), true);
   });
 }

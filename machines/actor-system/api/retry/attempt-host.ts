@@ -10,13 +10,15 @@ export type PromiseCreator = (
   args: Pick<AnyActorScope, 'self' | 'system' | 'emit'> & {
     readonly input: unknown;
     readonly signal: AbortSignal;
+    /** Returns to the trace of the attempt, for code that runs in another async context. */
+    readonly inTrace?: AttemptTrace['run'] | undefined;
   },
 ) => unknown;
 
 /** Traces one attempt. */
 export interface AttemptTrace {
   /** Runs the attempt's code in the context of its invocation, whichever step or permit has started it. */
-  run(code: () => void): void;
+  run<Result>(code: () => Result): Result;
   fail(error: unknown): void;
   /** Later calls have no effect. */
   end(): void;

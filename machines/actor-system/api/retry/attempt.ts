@@ -60,6 +60,8 @@ export interface AttemptOptions {
   readonly scope: AnyActorScope;
   readonly input: unknown;
   readonly number: number;
+  /** Converts the last error, which would otherwise fail the actor if it cannot be stored. */
+  readonly toStored?: ((error: unknown) => unknown) | undefined;
 }
 
 /** Waits for a permit, runs the promise once, and posts at most one result. */
@@ -144,7 +146,9 @@ export class Attempt {
         this.#fail(error);
       });
     const run = host.wrap?.(create) ?? create;
-    new Promise((resolve) => resolve(run({ input, self, system, emit, signal: controller.signal }))).then(
+    new Promise((resolve) =>
+      resolve(run({ input, self, system, emit, signal: controller.signal, inTrace: this.#trace?.run })),
+    ).then(
       (output) => this.#end() && this.#post({ kind: 'done', output }),
       (error) => this.#end() && this.#fail(error),
     );
@@ -181,9 +185,11 @@ export class Attempt {
     this.#trace?.end();
     // The invocation may have been stopped by an abort listener, or while `retryIf` was deciding.
     if (this.#isDisposed) return;
-    const { host, scope, number } = this.#options;
+    const { host, scope, number, toStored } = this.#options;
     const key = idempotencyKey(scope.self);
-    host.post(scope.self, { type: ATTEMPT_ENDED, key, attempt: number, result } as AttemptEnded);
+    const stored =
+      result.kind === 'error' && toStored ? { ...result, error: toStored(result.error) } : result;
+    host.post(scope.self, { type: ATTEMPT_ENDED, key, attempt: number, result: stored } as AttemptEnded);
   }
 }
 
@@ -191,8 +197,11 @@ function describeError(error: unknown): AttemptError {
   const message = describeThrown(error);
   try {
     const { name, code } = Object(error) as { readonly name?: unknown; readonly code?: unknown };
-    const hasCode = typeof code === 'string' || typeof code === 'number';
-    return { message, ...(typeof name === 'string' && { name }), ...(hasCode && { code }) };
+    return {
+      message,
+      ...(typeof name === 'string' && { name: describeThrown(name) }),
+      ...(typeof code === 'string' ? { code: describeThrown(code) } : typeof code === 'number' && { code }),
+    };
   } catch {
     return { message };
   }

@@ -10,7 +10,7 @@ import type {
 import { checkOption, type Rule } from '../../../../actors/support/options.ts';
 import { scheduleTimer } from '../../../../actors/xstate/actors.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
-import { Attempt, type AttemptEnded, type AttemptError } from './attempt.ts';
+import { Attempt, type AttemptEnded, type AttemptError, type AttemptOptions } from './attempt.ts';
 import { ATTEMPT_ENDED, type AttemptHost, type PromiseCreator } from './attempt-host.ts';
 import { PlainHost } from './plain-host.ts';
 import { backOffAfter, type RetryOptions, type RetryPolicy, retryPolicy } from './policy.ts';
@@ -97,6 +97,7 @@ export interface Retried {
   readonly create: PromiseCreator;
   readonly policy: RetryPolicy;
   readonly plainHost: PlainHost;
+  readonly toStored?: AttemptOptions['toStored'];
 }
 
 /**
@@ -114,10 +115,11 @@ export function retryingLogic(
 
   const beginAttempt = ({ input, retry }: Snapshot, scope: AnyActorScope): void =>
     resolve(scope, (retried) => {
-      const { create, policy } = retried;
+      const { create, policy, toStored } = retried;
       const attempt = new Attempt({
         create,
         policy,
+        toStored,
         host: hostOf(scope, retried),
         scope,
         input,

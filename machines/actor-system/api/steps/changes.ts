@@ -1,117 +1,106 @@
-import { isWait, labelOf } from './definition.ts';
-import { StepsChangedError } from './errors.ts';
-import { type Call, type Environment, Execution } from './execution.ts';
-import { keyOf, type StepLog } from './step-log.ts';
-import type { StoredStep } from './types.ts';
+import { guessAtDeploy } from '../../legacy/guessed-deploys.ts';
+import type { Call } from './call.ts';
+import { describeCall } from './definition.ts';
+import { type Deviation, StepsChangedError } from './errors.ts';
+import type { Execution, Standstill } from './execution.ts';
+import { isInserted } from './insertions.ts';
+import type { StepLog } from './step-log.ts';
 
-/** A probe ends after this many new steps, because a made-up result may keep a loop going. */
-const PROBED_STEPS_MAX = 100;
-/** The same for a loop without steps, such as `while (node.parent) node = node.parent`. */
-const PROBED_USES_MAX = 10_000;
+/**
+ * Applies the rule for deploys: a function must reach all its stored steps before it starts a new one or ends. Returns the
+ * pending calls that must not start yet.
+ *
+ * @throws StepsChangedError if the function breaks the rule.
+ */
+export function* checkPath(standstill: Standstill): Generator<void, readonly Call[]> {
+  const { execution, log, isStrict, isLoading, noteChange } = standstill;
+  const { ahead, end, newCalls } = execution;
+  const undeclared = newCalls.filter((call) => !isAdded(call));
+  if (undeclared.length === 0 && isRollback(standstill)) detachAnswers(execution, log);
+  const pending = [...execution.waiting.values()];
+  const aborted = pending.filter(({ key }) => log.get(key)?.status === 'aborted' && !log.isNew(key));
+  if (ahead.size === 0) {
+    if (isStrict && end === undefined && !execution.isBehind && aborted.length > 0)
+      throw new StepsChangedError(log.entry(aborted[0]!.key), { kind: 'restarts' });
+    if (isLoading && log.size > 0)
+      for (const { step } of newCalls)
+        noteChange({ kind: 'added', text: `runs the new ${describeCall(step)}` });
+    // A result that is held back may abort these calls again.
+    return execution.isBehind ? aborted : [];
+  }
 
-/** How an execution that has caught up differs from the stored steps. */
-export interface Difference {
-  /** The stored steps that it has not asked for. */
-  readonly missing: readonly StoredStep[];
-  /** The steps that it is waiting for, and that have never started. */
-  readonly added: readonly Call[];
-  /** Set if it has thrown. */
-  readonly thrown: { readonly error?: unknown } | undefined;
-}
+  const next = describeCall(log.entry(ahead.values().next().value!));
+  if (end !== undefined) {
+    if (undeclared.length === 0 && endsOnAddedStep(execution, log)) return [];
+  } else {
+    const isRunningInsertion = (call: Call): boolean =>
+      log.get(call.key)?.status === 'running' && isInserted(log.get(call.key));
+    const running = pending.filter((call) => isRunningInsertion(call) && (isStrict || isAdded(call)));
+    // A deploy that has an undeclared step is refused before its declared ones run.
+    const [added] = isLoading && undeclared.length > 0 ? running : [...running, ...newCalls.filter(isAdded)];
+    if (added !== undefined) {
+      const step = describeCall(added.step);
+      const [kind, text] =
+        undeclared.length === 0
+          ? ([
+              'undecided',
+              `runs the added ${step}, whose result decides whether it reaches the ${next}`,
+            ] as const)
+          : ([
+              'deferred',
+              `starts the ${describeCall(undeclared[0]!.step)} only once the added ${step} has led it to the ${next}`,
+            ] as const);
+      noteChange({ kind, text });
+      return [...undeclared, ...aborted];
+    }
+    if (undeclared.length === 0 && pending.some(isRunningInsertion)) {
+      noteChange({
+        kind: 'undecided',
+        text: `waits for a new step, whose result decides whether it reaches the ${next}`,
+      });
+      return aborted;
+    }
+  }
 
-export function differenceOf(execution: Execution, log: StepLog): Difference {
-  const { seen, end } = execution;
-  return {
-    missing: log.steps.filter(
-      (step) => !step.isDetached && step.status !== 'aborted' && !seen.has(keyOf(step)),
-    ),
-    added: addedBy(execution, log),
-    thrown: end?.status === 'error' ? end : undefined,
-  };
-}
-
-function addedBy({ waiting }: Execution, log: StepLog): Call[] {
-  return [...waiting.values()].filter(({ key }) => log.get(key) === undefined);
+  const deviation: Deviation =
+    end?.status === 'error'
+      ? { kind: 'throws', error: end.error }
+      : undeclared.length > 0
+        ? { kind: 'starts', step: undeclared[0]!.step }
+        : { kind: end === undefined ? 'waits' : 'ends' };
+  const missed = isStrict ? [...ahead] : yield* guessAtDeploy(standstill, deviation);
+  if (missed.length === 0) return execution.isBehind ? aborted : [];
+  // A missed answer of `patched` explains the missed steps.
+  const key = missed.find((candidate) => log.get(candidate) === undefined) ?? missed[0]!;
+  throw new StepsChangedError(log.entry(key), deviation);
 }
 
 /**
- * Decides whether a function can continue although it has not asked for some stored steps. Returns a description of the
- * change, or the error that strands the actor.
- *
- * A step that was inserted before them looks exactly like one that was renamed, and running a renamed step would repeat
- * its effect. To distinguish them, further executions get made-up results for the new steps.
+ * Deleting a call of `patched` and rolling its deploy back look the same, except that the code of a rollback has run the
+ * function before. An answer without `earlierCode` was given to a run of an earlier release, and cannot tell.
  */
-export function* judge(
-  { missing, added, thrown }: Difference,
-  environment: Environment,
-  log: StepLog,
-): Generator<void, string | StepsChangedError> {
-  const [first] = added;
-  if (first === undefined || thrown !== undefined) {
-    const awaited = missing.find(({ status }) => status === 'running');
-    return awaited
-      ? new StepsChangedError(awaited, undefined, thrown)
-      : `no longer uses '${missing[0]!.name}'`;
-  }
-  const inserted = new Set(added.map(({ key }) => key));
-  let lost = missing;
-  let [readsResult, meetsWait] = [false, false];
-  const anything = anyValue(() => {
-    readsResult = true;
-  });
-  for (const result of [undefined, anything]) {
-    if (lost.length === 0) break;
-    const probed = yield* probe(Object.assign(new Execution(environment, log), { inserted }), log, result);
-    lost = lost.filter((step) => !probed.seen.has(keyOf(step)));
-    meetsWait ||= probed.meetsWait;
-  }
-  // No made-up result passes a check such as `status === 'approved'`. The text then shows whether a step still exists.
-  const isStuck = lost.length === missing.length && !meetsWait && (readsResult || !isWait(missing[0]!.kind));
-  const text = String(environment.definition.run);
-  const isHidden = ({ kind, name, status }: StoredStep): boolean =>
-    // Missing a wait repeats no effect.
-    isWait(kind)
-      ? isStuck || (readsResult && status === 'running')
-      : isStuck && [...`'"\``].some((quote) => text.includes(quote + name + quote));
-  const blocking = lost.find((step) => !isHidden(step));
-  if (blocking !== undefined) return new StepsChangedError(blocking, first.step);
-  return `undecided: runs the new ${first.step.kind} '${labelOf(first.step)}', whose result decides whether it reaches '${missing[0]!.name}'`;
+function isRollback({ log, environment: { definition } }: Standstill): boolean {
+  const { signature } = definition;
+  return log.answers.items.some(
+    ({ isPatched, earlierCode = signature }) => !isPatched && earlierCode === signature,
+  );
 }
 
-/** Returns the keys that a function asks for if each new step has the same result, and whether a new one is a wait. */
-function* probe(
-  execution: Execution,
-  log: StepLog,
-  output: unknown,
-): Generator<void, { seen: ReadonlySet<string>; meetsWait: boolean }> {
-  let meetsWait = false;
-  yield* execution.catchUp();
-  for (let left = PROBED_STEPS_MAX; left > 0 && execution.end === undefined; left--) {
-    const added = addedBy(execution, log);
-    if (added.length === 0) break;
-    meetsWait ||= added.some(({ step }) => isWait(step.kind));
-    for (const call of added) call.settle({ status: 'done', output });
-    yield;
-    yield* execution.catchUp();
+function detachAnswers({ ahead }: Execution, log: StepLog): void {
+  for (const key of ahead) {
+    if (log.get(key) !== undefined) continue;
+    log.detach(key);
+    ahead.delete(key);
   }
-  return { seen: execution.seen, meetsWait };
 }
 
-/** Returns a truthy value that survives most uses: each of its properties and calls yields the value again. */
-function anyValue(onRead: () => void): unknown {
-  let usesLeft = PROBED_USES_MAX;
-  const use = (): unknown => {
-    if (usesLeft-- <= 0) throw new RangeError('the made-up result is used up');
-    return value;
-  };
-  const value: unknown = new Proxy(() => {}, {
-    apply: use,
-    get(_, name) {
-      if (name === 'then') return undefined;
-      onRead();
-      if (name === Symbol.toPrimitive) return () => 1;
-      return name === Symbol.iterator ? () => [value].values() : use();
-    },
-  });
-  return value;
+function isAdded({ request }: Call): boolean {
+  return request.options?.added === true;
+}
+
+/** Steps that have started after the added one show that it has not always ended the function. */
+function endsOnAddedStep({ last, ahead }: Execution, log: StepLog): boolean {
+  return (
+    last !== undefined && isAdded(last) && [...ahead].every((key) => log.indexOf(key) < log.indexOf(last.key))
+  );
 }

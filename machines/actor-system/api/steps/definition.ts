@@ -1,10 +1,23 @@
 import type { EventObject } from 'xstate';
 import type { StepKind, StepName, Steps, StepsImplementations } from './types.ts';
 
-/** A durable function, and what `provide` has supplied for it. */
-export interface StepsDefinition extends StepsImplementations {
+/** One version of a durable function. */
+export interface FunctionCode {
   readonly run: (steps: Steps) => unknown;
+  readonly version: string | undefined;
+  /** A hash of the version and the text. */
+  readonly signature: string;
 }
+
+/** A durable function, and what `provide` has supplied for it. */
+export interface StepsDefinition extends FunctionCode, StepsImplementations {
+  readonly previous: readonly FunctionCode[];
+  /** Is the same for all copies that `provide` makes, and for all versions. */
+  readonly identity: object;
+}
+
+/** What identifies a step, or a call of `patched`. */
+export type CallName = Omit<StepName, 'kind'> & { readonly kind: StepKind | 'patched' };
 
 /** All copies of this module share the symbol, because a TypeScript loader can give user machines a separate copy. */
 export const DEFINITION: unique symbol = Symbol.for('synod.steps');
@@ -14,11 +27,16 @@ export function functionOf(logic: unknown): StepsDefinition | undefined {
   return (logic as { readonly [DEFINITION]?: StepsDefinition } | undefined)?.[DEFINITION];
 }
 
+/** Returns the entry of `previous` that the runs of a version keep, if there is one. */
+export function previousOf(logic: unknown, version: string | undefined): FunctionCode | undefined {
+  return functionOf(logic)?.previous.find((code) => code.version === version);
+}
+
 /**
  * Returns the names of a function's steps if its source code proves that there are no others: it destructures `step`, and only ever
  * calls it with a literal name. Otherwise, a helper or a computed name may add steps that are known only once they run.
  */
-export function stepNamesOf({ run }: StepsDefinition): string[] | undefined {
+export function stepNamesOf({ run }: FunctionCode): string[] | undefined {
   const [, parameter, body = ''] = /^[\w\s]*\(\s*\{([\w\s,]*)\}\s*\)(.*)/s.exec(String(run)) ?? [];
   if (parameter === undefined || /\barguments\b/.test(body)) return undefined;
   const names = Array.from(
@@ -31,11 +49,22 @@ export function stepNamesOf({ run }: StepsDefinition): string[] | undefined {
 /** The event with which an actor applies what its function has asked for. It is never stored. */
 export const ADVANCE: EventObject = { type: 'synod.steps.advance' };
 
-export function isWait(kind: StepKind): boolean {
+/** The type of the event that ends the timer of a step. It is stored with the timer. */
+export const DUE = 'synod.steps.due';
+
+/** The id of the timer after which the actor fails with the error of its function. */
+export const FAILURE = 'synod.steps.failure';
+
+export function isWait(kind: CallName['kind']): boolean {
   return kind === 'sleep' || kind === 'receive';
 }
 
 /** Returns the name of a step with its id and number, as in `charge`, `ship:book` or `poll#3`. */
 export function labelOf({ name, id, number }: Omit<StepName, 'kind'>): string {
   return `${name}${id === undefined ? '' : `:${id}`}${number === undefined ? '' : `#${number}`}`;
+}
+
+/** Describes a call for a message, as in `step 'ship:book'`. */
+export function describeCall(call: CallName): string {
+  return `${call.kind === 'patched' ? 'call of patched' : call.kind} '${labelOf(call)}'`;
 }

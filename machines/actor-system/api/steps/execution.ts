@@ -1,28 +1,28 @@
-import { isWait, type StepsDefinition } from './definition.ts';
-import type { StepsHost } from './host.ts';
+import type { Call } from './call.ts';
+import type { CallName, StepsDefinition } from './definition.ts';
+import type { Change, StepsHost } from './host.ts';
+import { Insertions, isInserted } from './insertions.ts';
 import { methodsFor, type Request } from './requests.ts';
-import { BadStepError, scope } from './scope.ts';
-import { hasResult, keyOf, type StepLog } from './step-log.ts';
-import type { StepName, Steps, StoredStep } from './types.ts';
-
-/** The distance between the positions of inserted steps. Sums of it are exact. */
-const PLACE_STEP = 2 ** -20;
-
-/** A step that the function has asked for. */
-export interface Call {
-  readonly key: string;
-  readonly step: StepName;
-  readonly request: Request;
-  /** How many results the function had received before the call. */
-  readonly turn: number;
-  /** The position of the result of a new step that later results wait for. */
-  place?: number;
-  settle(result: Pick<StoredStep, 'status' | 'output' | 'error'>): void;
-}
+import { BadStepError, captureContext, scope } from './scope.ts';
+import { hasResult, keyOf, type Result, type StepLog } from './step-log.ts';
+import type { NameOptions, StepName, Steps, StoredAnswer, StoredStep } from './types.ts';
 
 /** All that an execution needs besides the stored steps. */
 export interface Environment extends Pick<Steps, 'input' | 'self' | 'actorOf'>, Pick<StepsHost, 'copy'> {
   readonly definition: StepsDefinition;
+}
+
+/** An execution that can make no further progress with the stored results. */
+export interface Standstill {
+  readonly execution: Execution;
+  readonly environment: Environment;
+  readonly log: StepLog;
+  readonly isStrict: boolean;
+  /** Whether the function has just run from its start. */
+  readonly isLoading: boolean;
+  noteChange(change: Change): void;
+  /** Must be run before code that only a deploy can make hang. */
+  adapt(): Generator<void, void>;
 }
 
 function ignore(): void {}
@@ -32,33 +32,30 @@ function ignore(): void {}
  * in the log, one at a time and in their original order. The function then makes the same choices in every execution.
  */
 export class Execution {
-  /** The calls whose promise is pending, and the keys of all calls so far. */
+  /** The calls whose promise is pending. */
   readonly waiting: Map<string, Call> = new Map();
-  readonly seen: Set<string> = new Set();
+  /** The keys of the stored entries that the function has yet to ask for. */
+  readonly ahead: Set<string>;
+  readonly insertions: Insertions;
+  /** The calls and the answers that the log has yet to take note of. */
+  calls: Call[] = [];
+  readonly answers: StoredAnswer[] = [];
+  /** How many results the function has received. */
+  turn = 0;
   /** Set once the function has returned or thrown. */
-  end: Pick<StoredStep, 'status' | 'output' | 'error'> | undefined;
-  /** The last result that the function has received. */
-  last: StoredStep | undefined;
+  end: Result | undefined;
+  /** The call whose result the function has received last. */
+  last: Call | undefined;
   /** The errors that it has received since its last call. */
   failures: StoredStep[] = [];
   /** The last error that it has followed up with a call, and that call. */
   handled: readonly [failed: StepName, later: StepName] | undefined;
-  /**
-   * A step that a deploy has inserted must not change the winner of a race, so later results wait for it. These keys are
-   * known to be inserted. So is a call that follows a result while a concurrent one is ready. Undefined: none are.
-   */
-  inserted: ReadonlySet<string> | undefined;
   readonly #environment: Environment;
   readonly #log: StepLog;
   readonly #onStray: () => void;
   readonly #counts = new Map<string, number>();
-  #calls: Call[] = [];
   /** The keys of the waiting calls that have a result. */
   readonly #ready: string[] = [];
-  /** The calls that may be inserted steps. A wait is not, because it could hold the others back forever. */
-  readonly #candidates = new Set<Call>();
-  #turn = 0;
-  #place = 0;
   #hasStarted = false;
   /** False while the function can only be waiting for its steps. */
   #isAwake = false;
@@ -68,6 +65,18 @@ export class Execution {
     this.#environment = environment;
     this.#log = log;
     this.#onStray = onStray;
+    this.ahead = log.requiredKeys();
+    this.insertions = new Insertions(log, this.ahead);
+  }
+
+  /** Whether the function has yet to ask for a stored step, or to receive a stored result. */
+  get isBehind(): boolean {
+    return this.ahead.size > 0 || this.#ready.length > 0;
+  }
+
+  /** The pending calls that have not started. */
+  get newCalls(): Call[] {
+    return [...this.waiting.values()].filter(({ key }) => this.#log.isNew(key));
   }
 
   /** Runs the function until it waits only for steps that have no result. Yields whenever promise jobs must run. */
@@ -78,23 +87,22 @@ export class Execution {
     this.#isAwake = false;
   }
 
-  /** Returns the calls since the last use of this method. */
-  takeCalls(): Call[] {
-    const calls = this.#calls;
-    this.#calls = [];
-    return calls;
-  }
-
-  /** Notes that the log has gained the result of a step. */
-  noteResult(key: string): void {
-    if (this.waiting.has(key)) this.#ready.push(key);
+  /** Stores the result of a running step, at its position among those that the function has yet to receive. */
+  store(key: string, ending: Parameters<StepLog['end']>[1]): void {
+    const call = this.waiting.get(key);
+    const order = call && this.insertions.orderFor(call, this.#ready);
+    this.#log.end(key, order === undefined ? ending : { ...ending, order });
+    if (call !== undefined) this.#ready.push(key);
   }
 
   #start(): void {
     const { definition, input, self, actorOf, copy } = this.#environment;
-    const methods = methodsFor((name, request) => this.#ask(name, request));
+    const methods = methodsFor(
+      (name, request) => this.#ask(name, request),
+      (name, options) => this.#answer(name, options),
+    );
     const steps: Steps = { ...methods, input: copy(input), services: definition.services, self, actorOf };
-    const end = (end: Execution['end']): void => {
+    const end = (end: Result): void => {
       this.#checkAwake();
       this.end = end;
     };
@@ -106,53 +114,57 @@ export class Execution {
   }
 
   #passResult(): boolean {
-    const orderOf = (key: string): number => this.#log.get(key)!.order ?? 0;
-    this.#ready.sort((one, other) => orderOf(other) - orderOf(one));
+    this.#ready.sort((one, other) => this.#orderOf(other) - this.#orderOf(one));
     while (this.#ready.length > 0 && !this.waiting.has(this.#ready.at(-1)!)) this.#ready.pop();
     const call = this.waiting.get(this.#ready.at(-1)!);
-    if (call === undefined || this.#isHeldBack(call, orderOf(call.key))) return false;
+    if (call === undefined || this.insertions.holdsBack(call)) return false;
     const { copy } = this.#environment;
-    const last = this.#log.get(this.#ready.pop()!)!;
-    this.last = last;
-    this.#turn += 1;
-    if (last.status === 'error') this.failures.push(last);
+    const stored = this.#log.get(this.#ready.pop()!)!;
+    this.last = call;
+    this.turn += 1;
+    this.insertions.notePassed(this.#orderOf(call.key));
+    if (stored.status === 'error') this.failures.push(stored);
     // The function may change its copy.
-    call.settle({ status: last.status, output: copy(last.output), error: copy(last.error) });
+    call.settle({ status: stored.status, output: copy(stored.output), error: copy(stored.error) });
     return true;
   }
 
-  #isHeldBack({ turn }: Call, order: number): boolean {
-    let isHeldBack = false;
-    for (const call of this.#candidates) {
-      const stored = this.#log.get(call.key);
-      const isNew = stored === undefined;
-      if (isNew && this.inserted !== undefined && call.turn > turn) call.place ??= this.#nextPlace();
-      const place = isNew ? call.place : stored.order;
-      if (!this.waiting.has(call.key) || (!isNew && (hasResult(stored) || place === undefined)))
-        this.#candidates.delete(call);
-      else isHeldBack ||= place !== undefined && place < order;
-    }
-    return isHeldBack;
+  #orderOf(key: string): number {
+    return this.#log.get(key)!.order ?? 0;
   }
 
-  #nextPlace(): number {
-    this.#place = Math.max(this.#place, this.last?.order ?? 0) + PLACE_STEP;
-    return this.#place;
+  /** Returns the name of a call, which is numbered if it is repeated. */
+  #nameOf<Kind extends CallName['kind']>(
+    kind: Kind,
+    name: string,
+    { id }: NameOptions = {},
+  ): CallName & { readonly kind: Kind } {
+    if (scope.getStore() === 'step') throw new BadStepError(`${kind}('${name}')`, 'nested');
+    this.#checkAwake();
+    const first = { kind, name, ...(id !== undefined && { id: String(id) }) };
+    const number = (this.#counts.get(keyOf(first)) ?? 0) + 1;
+    this.#counts.set(keyOf(first), number);
+    return number === 1 ? first : { ...first, number };
+  }
+
+  #answer(name: string, options: NameOptions | undefined): boolean {
+    const call = this.#nameOf('patched', name, options);
+    const stored = this.#log.answers.get(keyOf(call));
+    this.ahead.delete(keyOf(call));
+    const isPatched = stored?.isPatched ?? this.ahead.size === 0;
+    if (stored === undefined || stored.isDetached) this.answers.push({ ...call, isPatched });
+    return isPatched;
   }
 
   #ask(name: string, request: Request): Promise<unknown> {
-    const { kind, options: { id, signal } = {} } = request;
-    if (scope.getStore() === 'step') throw new BadStepError(`${kind}('${name}')`, 'nested');
-    this.#checkAwake();
-    const first: StepName = { kind, name, ...(id !== undefined && { id: String(id) }) };
-    const number = (this.#counts.get(keyOf(first)) ?? 0) + 1;
-    this.#counts.set(keyOf(first), number);
-    const step = number === 1 ? first : { ...first, number };
+    const { signal } = request.options ?? {};
+    const step = this.#nameOf(request.kind, name, request.options);
     const key = keyOf(step);
     if (this.failures.length > 0) [this.handled, this.failures] = [[this.failures.at(-1)!, step], []];
     const promise = new Promise((resolve, reject) => {
       const settle: Call['settle'] = ({ status, output, error }) => {
         this.waiting.delete(key);
+        this.insertions.delete(call);
         signal?.removeEventListener('abort', abort);
         if (status === 'done') resolve(output);
         else reject(error);
@@ -161,24 +173,33 @@ export class Execution {
         this.#checkAwake();
         settle({ status: 'aborted', error: signal!.reason });
       };
-      const call: Call = { key, step, request, turn: this.#turn, settle };
       const stored = this.#log.get(key);
-      if (!isWait(kind)) {
-        this.#candidates.add(call);
-        if (stored === undefined && this.inserted?.has(key)) call.place = this.#nextPlace();
-        else if (stored?.order !== undefined && stored.order % 1 > 0)
-          this.#place = Math.max(this.#place, stored.order);
-      }
-      this.seen.add(key);
+      const isFinished = hasResult(stored);
+      const message = isFinished ? undefined : this.#messageOf(request);
+      const context = isFinished || request.attempts === undefined ? undefined : captureContext();
+      const call: Call = { key, step, request, turn: this.turn, message, context, settle };
+      this.ahead.delete(key);
+      const isUnfinished = stored?.status === 'running' || this.#log.withdrawn.has(key);
+      if (stored === undefined ? this.isBehind : isUnfinished && isInserted(stored))
+        this.insertions.add(call, this.last === undefined ? 0 : this.#orderOf(this.last.key));
       this.waiting.set(key, call);
-      this.#calls.push(call);
-      if (hasResult(stored)) this.#ready.push(key);
+      this.calls.push(call);
+      if (isFinished) this.#ready.push(key);
       if (signal?.aborted) abort();
       else signal?.addEventListener('abort', abort);
     });
     // The function may await the step later, or never.
     promise.catch(ignore);
     return promise;
+  }
+
+  #messageOf({ message }: Request): unknown {
+    try {
+      return message && this.#environment.copy(message.value, message.subject);
+    } catch {
+      // Sending it fails in the same way, and reports the error as for any other sender.
+      return message!.value;
+    }
   }
 
   #checkAwake(): void {

@@ -1,4 +1,6 @@
+import { createHash } from 'node:crypto';
 import type { AnyActorScope, AnyEventObject, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import { BadOptionError } from '../../../../actors/support/errors.ts';
 import {
   callback,
   checkOption,
@@ -10,12 +12,19 @@ import {
 import { createMachine } from '../../../../actors/xstate/library.ts';
 import { acceptEveryEvent } from '../../../../actors/xstate/machines.ts';
 import { gates } from '../gated-machine.ts';
-import { DEFINITION, type StepsDefinition } from './definition.ts';
-import { Run, runOf } from './run.ts';
+import { DEFINITION, functionOf, previousOf, type StepsDefinition } from './definition.ts';
+import { codeLabelOf, type FunctionSnapshot, Run, runOf } from './run.ts';
 import { STEP_LOGIC } from './step-children.ts';
 import type { FromStepsOptions, Steps, StepsContext, StepsImplementations, StepsLogic } from './types.ts';
 
-const OPTIONS = optionsOf<FromStepsOptions>({ version: text });
+const OPTIONS = optionsOf<FromStepsOptions>({
+  version: text,
+  previous: {
+    expected: 'an array of results of fromSteps',
+    accepts: (value) => Array.isArray(value) && Array.from(value).every(functionOf),
+  },
+});
+const SIGNATURE_LENGTH = 8;
 
 /** XState accepts no logic whose event is `never`. */
 type Accepted<Event> = unknown extends Event
@@ -53,8 +62,23 @@ export function fromSteps<
   checkOption(required(callback), run, 'run');
   checkOptions(OPTIONS, options);
   const { version } = options ?? {};
+  const previous = (options?.previous ?? []).map((logic) => {
+    const { run, version, signature } = functionOf(logic)!;
+    return { run, version, signature };
+  });
+  const versions = [version, ...previous.map((code) => code.version)];
+  if (new Set(versions).size < versions.length)
+    throw new BadOptionError(
+      'previous',
+      versions.slice(1),
+      `versions that differ from each other and from the function's own (${version ?? 'none'})`,
+    );
+  const signature = createHash('sha256')
+    .update(`${version} ${run}`)
+    .digest('base64url')
+    .slice(0, SIGNATURE_LENGTH);
   const config = { id: 'steps', ...(version !== undefined && { version }) };
-  return machineOf(config, { run: run as never }) as never;
+  return machineOf(config, { run: run as never, version, signature, previous, identity: run }) as never;
 }
 
 /**
@@ -70,25 +94,28 @@ function machineOf(config: object, definition: StepsDefinition): AnyStateMachine
   return Object.assign(machine, {
     [DEFINITION]: definition,
     provide: ({ services = definition.services, steps }: StepsImplementations) =>
-      machineOf(config, { run: definition.run, services, steps: { ...definition.steps, ...steps } }),
+      machineOf(config, { ...definition, services, steps: { ...definition.steps, ...steps } }),
     getInitialSnapshot({ system }: AnyActorScope, given: unknown) {
       const input = gates.get(system)?.functions.copy(given) ?? given;
       return {
         ...blank,
         value: 'starting',
+        ...codeLabelOf(definition),
         context: { input, steps: [], events: [] } satisfies StepsContext,
       };
     },
-    restoreSnapshot(saved: AnyMachineSnapshot, scope: AnyActorScope) {
-      const { value, context } = saved;
+    restoreSnapshot(saved: FunctionSnapshot, scope: AnyActorScope) {
+      const { value, context, version, signature } = saved;
       return Object.assign(restoreSnapshot({ ...saved, value: {}, context: {} } as never, scope), {
         value,
         context,
+        ...codeLabelOf({ version, signature }),
       });
     },
     resolveState: (state: object) => ({ ...blank, ...state }),
-    start(snapshot: AnyMachineSnapshot, scope: AnyActorScope): void {
-      const run = new Run(definition, snapshot, scope);
+    start(snapshot: FunctionSnapshot, scope: AnyActorScope): void {
+      const previous = previousOf(machine, snapshot.version);
+      const run = new Run({ ...definition, ...previous }, snapshot, scope);
       start(snapshot);
       run.start();
     },

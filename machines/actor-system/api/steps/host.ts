@@ -1,24 +1,64 @@
 import type { AnyActorRef, EventObject } from 'xstate';
-import type { SynodError } from '../../../../actors/support/errors.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
+import type { Capacity } from '../../messages/executor-messages.ts';
+
+/** How many bytes an actor can still grow by. Functions subtract what they add, and each save corrects the figure. */
+export interface Space {
+  spareBytes: number;
+}
+
+/** What the user should know about a function that continues although its code has changed. */
+export interface Change {
+  /**
+   * - `added`: a new step runs.
+   * - `undecided`: it runs before stored steps, and only its result shows whether the function reaches them.
+   * - `guessed`: the same, for a step that was not declared as added.
+   * - `removed`: the function no longer reaches a completed step.
+   * - `deferred`: a new step has to wait until the function has reached its stored steps.
+   */
+  readonly kind: 'added' | 'undecided' | 'guessed' | 'removed' | 'deferred';
+  readonly text: string;
+}
+
+/** What a host can ask a running function. */
+export interface HostedRun {
+  readonly capacity: Capacity;
+  /** Set if the run keeps the code of an entry of `previous`. */
+  readonly previous: { readonly version: string | undefined } | undefined;
+}
 
 /** The services that a durable function needs, which differ between an actor system and plain XState. */
 export interface StepsHost {
   /** Set if an operator's retry has loaded the actor. */
   readonly retry: { readonly isSkipping: boolean } | undefined;
+  readonly strictDeploys: boolean;
+  readonly space: Space;
+  /** How many unreceived events a function keeps. */
+  readonly eventsMax: number;
+  /** Whether the sender of the current event has been told that it was accepted. */
+  readonly isAcknowledged: boolean;
   timeMs(actor: AnyActorRef): number;
   /**
    * Returns a value in the form that it would have after a restart.
-   * @param step The step that has just returned the value, which must be fit for storing.
+   * @param subject Names a value that is new, and must be fit for storing.
    */
-  copy(value: unknown, step?: string): unknown;
+  copy(value: unknown, subject?: string): unknown;
+  /** Returns as much of a thrown value as can be stored, and warns about the rest. Never throws. */
+  copyThrown(thrown: unknown, subject: string, bytesMax?: number): unknown;
+  /** Returns the stored size of a copy. */
+  sizeOf(value: unknown): number;
   /** Calls `run` once all promise jobs have run. In an actor system, that is still part of the current step. */
   afterJobs(run: () => void): void;
-  /** Returns the name after which the limits of the function's steps are named. */
+  /** Returns the name of the function in limits and reports. */
   nameOf(actor: AnyActorRef): string;
   deadLetter(actor: AnyActorRef, event: EventObject, reason: DeadLetterReason): void;
-  /** Reports why the function cannot continue from its stored steps. Returns false if the host cannot refuse a load. */
-  refuse(error: SynodError): boolean;
-  /** Reports how a restored function differs from its stored steps. `isUndecided`: only a new step can show if it fits. */
-  noteChange(change: string, isUndecided: boolean): void;
+  /**
+   * Announces that the rest of the step tries new code on stored results. If that hangs, the actor is stranded.
+   * Returns false, and strands it now, if such code has already hung too often.
+   */
+  beginAdapting(): boolean;
+  /** Reports why the function cannot continue from its stored steps. Returns false if the host cannot strand an actor. */
+  refuse(error: unknown): boolean;
+  noteChange(actor: AnyActorRef, change: Change): void;
+  noteRun(actor: AnyActorRef, run: HostedRun): void;
 }

@@ -7,12 +7,21 @@ function ignore(): void {}
 /** Runs functions under XState's own `createActor`, which stores nothing. */
 export const PLAIN_HOST: StepsHost = {
   retry: undefined,
+  strictDeploys: false,
+  space: { spareBytes: Number.POSITIVE_INFINITY },
+  // The default of `mailboxMax`.
+  eventsMax: 10_000,
+  isAcknowledged: false,
   timeMs: timeOf,
   copy: (value) => value,
+  copyThrown: (thrown) => thrown,
+  sizeOf: () => 0,
   // A `nextTick` callback follows the promise jobs only if one of them has scheduled it.
   afterJobs: (run) => void Promise.resolve().then(promiseJobs).then(run),
   nameOf: () => '',
   deadLetter: ignore,
+  beginAdapting: () => true,
   refuse: () => false,
   noteChange: ignore,
+  noteRun: ignore,
 };

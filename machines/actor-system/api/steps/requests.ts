@@ -5,6 +5,7 @@ import {
   callback,
   checkOption,
   checkOptions,
+  flag,
   optionsOf,
   type Rule,
   required,
@@ -15,7 +16,15 @@ import type { CronDelay } from '../cron.ts';
 import { AN_EVENT, reply, replyWithError } from '../responses.ts';
 import { RETRY_RULES, type RetryPolicy, retryPolicy } from '../retry/policy.ts';
 import { scheduleOf } from '../schedule.ts';
-import type { ReceiveOptions, StepContext, StepKind, StepOptions, Steps, WaitingOptions } from './types.ts';
+import type {
+  NameOptions,
+  ReceiveOptions,
+  StepContext,
+  StepKind,
+  StepOptions,
+  Steps,
+  WaitingOptions,
+} from './types.ts';
 
 /** What a function asks for, in terms of the parts from which all steps are built. */
 export interface Request {
@@ -23,13 +32,17 @@ export interface Request {
   readonly options: WaitingOptions | undefined;
   /** Code to run in attempts. */
   readonly attempts?: { readonly run: (context: StepContext) => unknown; readonly policy: RetryPolicy };
-  /** The input of a `fromRequest` or `fromOutput` child. */
-  readonly input?: object;
+  /** The value to send, and its name in warnings. `input` and `effect` receive a copy from the time of the call. */
+  readonly message?: { readonly subject: string; readonly value: unknown };
+  /** Returns the input of a `fromRequest` or `fromOutput` child. */
+  readonly input?: (message: unknown) => object;
   /** When the step ends by itself. */
   readonly until?: number | Date | CronDelay | undefined;
+  /** The types of event that a `receive` waits for, and its whole condition. */
+  readonly types?: readonly string[];
   readonly accepts?: (event: EventObject) => boolean;
   /** Sends something as part of the actor's step, and returns the result. */
-  readonly effect?: (self: AnyActorRef) => unknown;
+  readonly effect?: (self: AnyActorRef, message: unknown) => unknown;
 }
 
 export type Methods = Omit<Steps, 'input' | 'services' | 'self' | 'actorOf'>;
@@ -38,8 +51,9 @@ const ID: Rule = {
   expected: 'a string or a finite number',
   accepts: (value) => typeof value === 'string' || Number.isFinite(value),
 };
-const WAITING_RULES = { id: ID, signal: abortSignal };
-const NAME_OPTIONS = optionsOf({ id: ID });
+const WAITING_RULES = { id: ID, added: flag, signal: abortSignal };
+const NAME_OPTIONS = optionsOf<NameOptions>({ id: ID, added: flag });
+const PATCHED_OPTIONS = optionsOf({ id: ID });
 const WAITING_OPTIONS = optionsOf<WaitingOptions>(WAITING_RULES);
 const STEP_OPTIONS = optionsOf<StepOptions>({
   ...RETRY_RULES,
@@ -87,17 +101,28 @@ const NAME = required({
 const DEFAULT_POLICY = retryPolicy(undefined);
 
 /** Returns the methods of `Steps`. Each validates its arguments, and passes its request to `ask`. */
-export function methodsFor(ask: (name: string, request: Request) => Promise<unknown>): Methods {
+export function methodsFor(
+  ask: (name: string, request: Request) => Promise<unknown>,
+  answer: Steps['patched'],
+): Methods {
   const replying =
     (respond: typeof reply) => (name: string, event: EventObject, value: unknown, options?: object) => {
       checkOption(NAME, name, 'name');
       checkOption(AN_EVENT, event, 'request');
       checkOptions(NAME_OPTIONS, options);
-      return ask(name, { kind: 'reply', options, effect: () => respond(event, value) });
+      // The function may reuse the event, which holds the address of the caller.
+      const request = { ...event };
+      const effect: Request['effect'] = (_, copy) => respond(request, copy);
+      return ask(name, { kind: 'reply', options, message: { subject: 'reply', value }, effect });
     };
   const methods: {
-    readonly [Name in keyof Methods]: (...values: Parameters<Methods[Name]>) => Promise<unknown>;
+    readonly [Name in keyof Methods]: (...values: Parameters<Methods[Name]>) => unknown;
   } = {
+    patched(name, options) {
+      checkOption(NAME, name, 'name');
+      checkOptions(PATCHED_OPTIONS, options);
+      return answer(name, options);
+    },
     step(name, run, options) {
       checkOption(NAME, name, 'name');
       checkOption(CODE, run, 'code');
@@ -120,33 +145,39 @@ export function methodsFor(ask: (name: string, request: Request) => Promise<unkn
         checkOption(VERDICT, verdict, 'the result of where');
         return Boolean(verdict);
       };
-      return ask(name, { kind: 'receive', options, until: timeoutMs, accepts });
+      return ask(name, { kind: 'receive', options, until: timeoutMs, types: wanted, accepts });
     },
     send(name, to, event, options) {
       checkOption(NAME, name, 'name');
       checkOption(TO, to, 'to');
       checkOption(AN_EVENT, event, 'event');
       checkOptions(NAME_OPTIONS, options);
-      return ask(name, { kind: 'send', options, effect: () => to.send(event) });
+      const effect: Request['effect'] = (_, copy) => to.send(copy as typeof event);
+      return ask(name, { kind: 'send', options, message: { subject: 'event', value: event }, effect });
     },
     start(name, machine, options) {
       checkOption(NAME, name, 'name');
+      // The `id` is that of the new actor. `startActor` checks it, so that a mistake rejects the step.
+      const { added, input, ...others } = options ?? {};
+      checkOption(flag, added, 'added');
       return ask(name, {
         kind: 'start',
-        options: undefined,
-        effect: (self) => startActor(self, machine, options),
+        options: { added },
+        message: { subject: 'input', value: input },
+        effect: (self, copy) => startActor(self, machine, { ...others, input: copy }),
       });
     },
     request(name, to, event, options) {
       checkOption(NAME, name, 'name');
       checkOption(AN_EVENT, event, 'event');
       checkOptions(WAITING_OPTIONS, options);
-      return ask(name, { kind: 'request', options, input: { to, event } });
+      const input: Request['input'] = (copy) => ({ to, event: copy });
+      return ask(name, { kind: 'request', options, message: { subject: 'event', value: event }, input });
     },
     output(name, to, options) {
       checkOption(NAME, name, 'name');
       checkOptions(WAITING_OPTIONS, options);
-      return ask(name, { kind: 'output', options, input: { to } });
+      return ask(name, { kind: 'output', options, input: () => ({ to }) });
     },
     reply: replying(reply),
     replyWithError: replying(replyWithError),
@@ -156,6 +187,6 @@ export function methodsFor(ask: (name: string, request: Request) => Promise<unkn
 
 function policyOf(options: StepOptions | undefined): RetryPolicy {
   if (options === undefined) return DEFAULT_POLICY;
-  const { id, signal, key, ...retry } = options;
+  const { id, added, signal, key, ...retry } = options;
   return retryPolicy({ ...retry, key: key === undefined || typeof key === 'function' ? key : () => key });
 }

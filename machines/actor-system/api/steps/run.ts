@@ -1,32 +1,51 @@
 import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
-import { SynodError } from '../../../../actors/support/errors.ts';
-import { parentOf } from '../../../../actors/xstate/actors.ts';
+import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
 import { endingOf, isOutcome } from '../../messages/child-events.ts';
+import type { Capacity } from '../../messages/executor-messages.ts';
 import { actorOf, referenceOf } from '../addressing.ts';
 import { gates, idempotencyKey } from '../gated-machine.ts';
-import { replyWithError } from '../responses.ts';
 import type { RetryProgress } from '../retry/with-retry.ts';
-import { type Difference, differenceOf } from './changes.ts';
-import { ADVANCE, isWait, labelOf, type StepsDefinition } from './definition.ts';
-import { TooManyStepsError } from './errors.ts';
-import { type Call, type Environment, Execution } from './execution.ts';
-import type { StepsHost } from './host.ts';
+import type { Call } from './call.ts';
+import { checkPath } from './changes.ts';
+import {
+  ADVANCE,
+  DUE,
+  FAILURE,
+  type FunctionCode,
+  isWait,
+  previousOf,
+  type StepsDefinition,
+} from './definition.ts';
+import { StepsChangedError, TooManyStepsError, UnrepeatableStepError } from './errors.ts';
+import { type Environment, Execution } from './execution.ts';
+import type { HostedRun, StepsHost } from './host.ts';
 import { PLAIN_HOST } from './plain-host.ts';
-import { recover } from './recovery.ts';
+import { Room } from './room.ts';
 import { BadStepError } from './scope.ts';
-import { DUE, type DueEvent, StepChildren } from './step-children.ts';
-import { StepLog } from './step-log.ts';
-import type { Steps, StepsContext, StoredStep } from './types.ts';
+import { type DueEvent, StepChildren } from './step-children.ts';
+import { type Entry, keyOf, type Result, StepLog } from './step-log.ts';
+import type { StepName, Steps, StepsContext, StoredStep } from './types.ts';
+import { undoFailure } from './undo-failure.ts';
+import { UnreceivedEvents } from './unreceived-events.ts';
 
 /** Each load runs through all steps, and each snapshot walks them. */
 const STEPS_MAX = 10_000;
-/** Further events become dead letters while the function has not received this many. */
-const EVENTS_MAX = 1000;
-
-/** The id of the timer after which the actor fails with the error of its function. */
-const FAILURE = 'synod.steps.failure';
 
 const RUN = Symbol.for('synod.stepsRun');
+
+/** Identifies the code that has last run a function. Earlier releases stored no signature. */
+type CodeLabel = { readonly [Key in 'version' | 'signature']?: FunctionCode[Key] | undefined };
+export type FunctionSnapshot = AnyMachineSnapshot & CodeLabel;
+
+export function codeLabelOf({ version, signature }: CodeLabel): CodeLabel {
+  return { version, signature };
+}
+
+/** The stored entries that a replay has not reached, and the steps that it would start. */
+export interface Difference {
+  readonly missed: readonly Entry[];
+  readonly added: readonly StepName[];
+}
 
 /** Returns the run of an actor that has started a durable function. */
 export function runOf(actor: AnyActorRef): Run | undefined {
@@ -36,27 +55,32 @@ export function runOf(actor: AnyActorRef): Run | undefined {
 /**
  * Connects an XState actor to an execution of its function. A transition adds a result or an event to the log. The
  * function then continues in promise jobs, and a second transition starts what it has asked for. In an actor system, both
- * belong to one step, so no snapshot between them is ever stored.
+ * belong to one step, so no snapshot between them is stored, unless the actor is stranded there.
  */
-export class Run {
+export class Run implements HostedRun {
   readonly #scope: AnyActorScope;
   readonly #host: StepsHost;
   readonly #environment: Environment;
   readonly #log: StepLog;
   #execution: Execution;
   readonly #children: StepChildren;
-  #events: readonly EventObject[];
+  readonly #room: Room;
+  readonly #events: UnreceivedEvents;
+  /** The signature of the code that ran the function before this load. */
+  readonly #earlierCode: string | undefined;
+  /** Set until the function has caught up with its stored steps. */
+  #needsCheck: boolean;
   /** Set while the function is catching up. */
   #work: Generator<void, void> | undefined;
   /** An error that ends the actor, and that the function cannot catch. */
   #fatal: { readonly error: unknown } | undefined;
-  #isOver = false;
+  #status: 'active' | 'ended' | 'failed' | 'stranded' = 'active';
   /** What has woken the function. */
   #cause: 'start' | 'event' | 'result' | 'failure' = 'start';
 
-  constructor(definition: StepsDefinition, snapshot: AnyMachineSnapshot, scope: AnyActorScope) {
+  constructor(definition: StepsDefinition, snapshot: FunctionSnapshot, scope: AnyActorScope) {
     const { self, system } = scope;
-    const { input, steps, events } = snapshot.context as StepsContext;
+    const context = snapshot.context as StepsContext;
     const gate = gates.get(system);
     const host = gate?.functions ?? PLAIN_HOST;
     const reference = gate?.addressOf(self) ?? (parentOf(self) ? self : referenceOf(self));
@@ -64,26 +88,38 @@ export class Run {
     this.#host = host;
     this.#environment = {
       definition,
-      input,
+      input: context.input,
       self: reference as Steps['self'],
       actorOf: (machine, id) => actorOf(self, machine, id),
-      copy: (value, step) => host.copy(value, step),
+      copy: (value, subject) => host.copy(value, subject),
     };
-    this.#log = new StepLog(steps);
-    this.#events = events;
+    this.#log = new StepLog(context);
+    this.#room = new Room(host, this.#log, String(reference.id));
+    this.#events = new UnreceivedEvents(context.events, self, host, this.#room);
     this.#children = new StepChildren(
       snapshot.children as StepChildren['listed'],
       scope,
       host,
       this.#environment,
     );
+    this.#earlierCode = snapshot.signature;
     this.#execution = this.#newExecution();
+    this.#needsCheck = this.#execution.isBehind;
     Object.assign(self, { [RUN]: this });
+    host.noteRun(self, this);
+  }
+
+  get previous(): FunctionCode | undefined {
+    return previousOf(logicOf(this.#scope.self), this.#environment.definition.version);
+  }
+
+  get capacity(): Capacity {
+    return this.#events.capacityFor(this.#receivers);
   }
 
   /** Runs the function from its start. */
   start(): void {
-    this.#begin(this.#recover());
+    this.#begin(this.#load());
   }
 
   transition(snapshot: AnyMachineSnapshot, event: EventObject): AnyMachineSnapshot {
@@ -93,44 +129,83 @@ export class Run {
     }
     if (event.type !== ADVANCE.type) this.#accept(event);
     // A function that the event does not wake needs no second transition.
-    if (this.#work === undefined) this.#advance();
-    const { input } = this.#environment;
+    if (this.#work === undefined && !this.#isOver) this.#advance();
+    const { input, definition } = this.#environment;
+    const patches = this.#log.answers.items;
     const next = {
       ...snapshot,
-      value: this.#log.current?.name ?? snapshot.value,
-      context: { input, steps: this.#log.steps, events: this.#events },
+      ...codeLabelOf(definition),
+      value: this.#currentName ?? snapshot.value,
+      context: {
+        input,
+        steps: this.#log.steps,
+        events: this.#events.list,
+        ...(patches.length > 0 && { patches }),
+      },
       children: this.#children.listed,
     };
-    const ending = this.#isOver && { status: 'done', value: 'done', output: this.#execution.end!.output };
+    const ending = this.#status === 'ended' && {
+      status: 'done',
+      value: 'done',
+      output: this.#execution.end!.output,
+    };
     return (ending ? { ...next, ...ending } : next) as AnyMachineSnapshot;
   }
 
   /** Runs the function once more without any effect, and returns how it differs. Returns undefined while it is busy. */
   *replay(): Generator<void, Difference | undefined> {
-    if (this.#work !== undefined || this.#fatal !== undefined) return undefined;
+    if (this.#work !== undefined || this.#fatal !== undefined || this.#needsCheck) return undefined;
     const execution = new Execution(this.#environment, this.#log);
     yield* execution.catchUp();
-    return differenceOf(execution, this.#log);
+    const missed = [...execution.ahead].map((key) => this.#log.entry(key));
+    return { missed, added: execution.newCalls.map(({ step }) => step) };
   }
 
-  #newExecution(inserted?: ReadonlySet<string>): Execution {
+  /** The name of the oldest running step that the function is waiting for. */
+  get #currentName(): string | undefined {
+    const log = this.#log;
+    let [oldest, index] = ['', Number.POSITIVE_INFINITY];
+    for (const key of log.running.values())
+      if (log.indexOf(key) < index && !this.#isUnreached(key)) [oldest, index] = [key, log.indexOf(key)];
+    return log.get(oldest)?.name;
+  }
+
+  #isUnreached(key: string): boolean {
+    return this.#execution.ahead.has(key) || this.#log.get(key)!.isDetached === true;
+  }
+
+  /** The calls of `receive` that have started. */
+  get #receivers(): Call[] {
+    const isReceiving = ({ key, request }: Call) =>
+      request.accepts && this.#log.get(key)?.status === 'running';
+    return [...this.#execution.waiting.values()].filter(isReceiving);
+  }
+
+  get #isOver(): boolean {
+    return this.#status !== 'active';
+  }
+
+  get #nowMs(): number {
+    return Math.floor(this.#host.timeMs(this.#scope.self));
+  }
+
+  #newExecution(): Execution {
     const execution = new Execution(this.#environment, this.#log, () => {
       if (this.#isOver || execution !== this.#execution) return;
       this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
       this.#scope.self.send(ADVANCE);
     });
-    return Object.assign(execution, { inserted });
+    return execution;
   }
 
   #accept(event: EventObject): void {
     this.#cause = 'result';
     if (isOutcome(event)) {
-      const { status, output, error } = endingOf(event);
       // The result of a step is a copy already, and the function receives a copy of any result.
-      this.#end(
-        event.actorId,
-        status === 'done' ? { status, output } : { status: 'error', error: this.#host.copy(error) },
-      );
+      const { status, output, error } = endingOf(event);
+      const step = this.#log.get(this.#log.running.get(event.actorId) ?? '');
+      const result: Result = status === 'done' ? { status, output } : this.#failureOf(step, error);
+      if (step !== undefined) this.#end(event.actorId, this.#room.addResult(step, result));
     } else if (event.type === DUE) {
       const { child, isEarly } = event as DueEvent;
       if (child === FAILURE) this.#cause = 'failure';
@@ -138,13 +213,20 @@ export class Run {
       else this.#end(child, { status: 'done' });
     } else {
       this.#cause = 'event';
-      this.#events = [...this.#events, this.#host.copy(event) as EventObject];
+      this.#events.add(event);
     }
-    if (this.#work === undefined) this.#begin(this.#continue());
+    if (this.#work === undefined && !this.#isOver) this.#begin(this.#continue());
+  }
+
+  #failureOf(step: StepName | undefined, error: unknown): Result {
+    return {
+      status: 'error',
+      error: step && this.#host.copyThrown(error, `the error of ${step.kind} '${step.name}'`),
+    };
   }
 
   /** Stores the result of the step that has this child or timer, if it is still running. */
-  #end(child: string, result: Pick<StoredStep, 'status' | 'output' | 'error'>): void {
+  #end(child: string, result: Result): void {
     const key = this.#log.running.get(child);
     if (key === undefined) return;
     const actor = this.#children.listed[child];
@@ -155,21 +237,16 @@ export class Run {
     };
     const retried = progress !== undefined &&
       progress.attempt > 1 && { attempts: progress.attempt, lastError: progress.lastError! };
-    this.#log.end(key, { ...result, endedAt: this.#nowMs, ...retried, ...keyed });
+    this.#execution.store(key, { ...result, endedAt: this.#nowMs, ...retried, ...keyed });
     this.#children.stop(child);
-    this.#execution.noteResult(key);
-  }
-
-  get #nowMs(): number {
-    return Math.floor(this.#host.timeMs(this.#scope.self));
   }
 
   /** Drives some work, and advances the actor afterwards unless the work is finished immediately. */
   #begin(work: Generator<void, void>): void {
     this.#work = work;
     const resume = (): void => {
-      if (this.#isOver) return;
-      if (this.#resume()) this.#host.afterJobs(resume);
+      if (!this.#isOver && this.#resume()) this.#host.afterJobs(resume);
+      else if (this.#isOver) return;
       else if (this.#needsAdvance()) this.#scope.self.send(ADVANCE);
       else this.#supplyCode();
     };
@@ -179,9 +256,11 @@ export class Run {
   /** Returns whether the work has to wait for promise jobs. */
   #resume(): boolean {
     try {
-      if (!this.#work!.next().done) return true;
+      if (!this.#work!.next().done && !this.#isOver) return true;
     } catch (error) {
-      this.#fatal ??= { error };
+      const isRefusal = error instanceof StepsChangedError || error instanceof UnrepeatableStepError;
+      if (isRefusal && this.#host.refuse(error)) this.#status = 'stranded';
+      else this.#fatal ??= { error };
     }
     this.#work = undefined;
     return false;
@@ -189,145 +268,206 @@ export class Run {
 
   /** A load that changes nothing must not count as a step. */
   #needsAdvance(): boolean {
-    const { value, context } = this.#scope.self.getSnapshot();
+    const { value, context, signature } = this.#scope.self.getSnapshot();
     const log = this.#log;
     const { end, waiting } = this.#execution;
-    if (this.#fatal !== undefined || end !== undefined || log.current?.name !== value) return true;
-    if (log.steps !== context.steps || this.#events !== context.events || this.#events.length > EVENTS_MAX)
-      return true;
-    const isPending = ([child, key]: [string, string]): boolean =>
-      !waiting.has(key) || (!this.#children.has(child) && !isOpenEnded(log.get(key)!));
-    return [...log.running].some(isPending) || this.#children.ids.some((child) => !log.running.has(child));
+    if (this.#fatal !== undefined || end !== undefined || this.#currentName !== value) return true;
+    if (signature !== this.#environment.definition.signature || this.#events.hasExcess) return true;
+    const patches = log.answers.items;
+    if (log.steps !== context.steps || this.#events.list !== context.events) return true;
+    if (patches.length > 0 && patches !== context.patches) return true;
+    const isOutOfStep = ([child, key]: [string, string]): boolean =>
+      waiting.has(key) ? !this.#children.has(child) && !isOpenEnded(log.get(key)!) : !this.#isUnreached(key);
+    return [...log.running].some(isOutOfStep) || this.#children.ids.some((child) => !log.running.has(child));
   }
 
-  *#recover(): Generator<void, void> {
+  /** Brings the function up to date with the stored steps, which other code may have written. */
+  *#load(): Generator<void, void> {
+    const { self } = this.#scope;
+    const { signature } = this.#environment.definition;
     // After a failure that was not the function's, `retry({ skip: true })` has ended these children without a result.
     for (const [id, child] of Object.entries(this.#children.listed)) {
       const { status, hasResult } = child.getSnapshot();
       if (status === 'done' && !hasResult) this.#end(id, { status });
     }
-    yield* recover(this.#execution, {
-      self: this.#scope.self,
-      host: this.#host,
-      environment: this.#environment,
-      log: this.#log,
-      restart: (inserted) => {
-        this.#execution = this.#newExecution(inserted);
-        return this.#execution;
-      },
-      refuse: (error) => {
-        this.#isOver = this.#host.refuse(error);
-        throw error;
-      },
-    });
-    yield* this.#continue();
+    if (this.#earlierCode !== signature) yield* this.#adapt();
+    yield* this.#execution.catchUp();
+    const hasFailed = this.#host.retry !== undefined && this.#execution.end?.status === 'error';
+    if (hasFailed && undoFailure(this.#execution, this.#log, this.#host, self))
+      this.#execution = this.#newExecution();
+    yield* this.#continue(true);
   }
 
-  *#continue(): Generator<void, void> {
+  *#adapt(): Generator<void, void> {
+    if (!this.#host.beginAdapting()) this.#status = 'stranded';
+    // The host reports that before the code runs.
+    yield;
+  }
+
+  *#continue(isLoading = false): Generator<void, void> {
+    const execution = this.#execution;
     // One event at a time, because the winner of a race may abort another `receive`.
     do {
-      yield* this.#execution.catchUp();
-      for (const call of this.#execution.takeCalls()) this.#register(call);
-    } while (this.#execution.end === undefined && this.#passEvent());
+      yield* execution.catchUp();
+      const held = this.#needsCheck ? new Set(yield* this.#check(isLoading)) : undefined;
+      const { calls } = execution;
+      execution.calls = held === undefined ? [] : calls.filter((call) => held.has(call));
+      for (const call of calls) if (!held?.has(call)) this.#register(call);
+      for (const answer of execution.answers.splice(0)) {
+        const earlierCode = answer.isPatched ? undefined : this.#earlierCode;
+        this.#log.answers.set(keyOf(answer), { ...answer, ...(earlierCode && { earlierCode }) });
+      }
+      if (!execution.isBehind) this.#noteCaughtUp();
+    } while (execution.end === undefined && this.#passEvent());
+  }
+
+  *#check(isLoading: boolean): Generator<void, readonly Call[]> {
+    const host = this.#host;
+    return yield* checkPath({
+      execution: this.#execution,
+      environment: this.#environment,
+      log: this.#log,
+      isStrict: host.strictDeploys,
+      isLoading,
+      noteChange: (change) => host.noteChange(this.#scope.self, change),
+      adapt: () => this.#adapt(),
+    });
+  }
+
+  /** The inserted steps that still run are now steps like any other, for which no result waits. */
+  #noteCaughtUp(): void {
+    this.#execution.insertions.clear();
+    if (!this.#needsCheck) return;
+    this.#needsCheck = false;
+    for (const key of this.#log.running.values()) {
+      const { insertedAtOrder, ...step } = this.#log.get(key)!;
+      if (insertedAtOrder !== undefined) this.#log.set(key, step);
+    }
   }
 
   /** Adds a step to the log, unless the function has only asked for it again. */
-  #register({ key, step, place, request: { until } }: Call): void {
-    const log = this.#log;
+  #register(call: Call): void {
+    const { key, step, turn } = call;
+    const [log, execution] = [this.#log, this.#execution];
     const stored = log.get(key);
-    if (stored !== undefined && stored.status !== 'aborted') {
-      const { isDetached, ...attached } = stored;
-      // A deploy has added a timeout.
-      const isTimed = isOpenEnded(stored) && stored.status === 'running' && Number.isFinite(until);
-      if (isTimed) log.set(key, { ...attached, dueAt: stored.startedAt + (until as number) });
-      else if (isDetached) log.set(key, attached);
-    } else if (this.#execution.waiting.has(key)) {
-      if (stored === undefined && log.size >= STEPS_MAX) throw new TooManyStepsError(STEPS_MAX);
-      let child = step.kind === 'step' ? labelOf(step) : `${step.kind} ${labelOf(step)}`;
-      while (log.running.has(child) || this.#children.has(child)) child += "'";
-      const dueAt = until === undefined ? Number.POSITIVE_INFINITY : this.#children.dueAtOf(until);
-      log.set(key, {
-        ...step,
-        status: 'running',
-        startedAt: this.#nowMs,
-        child,
-        ...(place !== undefined && { order: place }),
-        ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
-        ...(dueAt < Number.POSITIVE_INFINITY && { dueAt }),
-      });
+    const isPending = execution.waiting.has(key);
+    if (stored !== undefined && (stored.status !== 'aborted' || !isPending)) {
+      this.#reattach(call, stored);
+      return;
     }
+    // A call that a later result has aborted must be stored, or a replay would take it for an inserted step.
+    if (!isPending && turn === execution.turn) return;
+    if (stored === undefined && log.size >= STEPS_MAX) throw new TooManyStepsError(STEPS_MAX);
+    this.#room.addStep(step);
+    const { until } = call.request;
+    const startedAt = this.#nowMs;
+    if (!isPending) {
+      log.set(key, { ...step, status: 'aborted', startedAt, endedAt: startedAt });
+      return;
+    }
+    const dueAt = until === undefined ? Number.POSITIVE_INFINITY : this.#children.dueAtOf(until);
+    log.set(key, {
+      ...step,
+      status: 'running',
+      startedAt,
+      child: this.#children.unusedIdFor(step, log.running),
+      ...(execution.isBehind && { insertedAtOrder: execution.insertions.orderAtStart }),
+      ...(stored?.idempotencyKey !== undefined && { idempotencyKey: stored.idempotencyKey }),
+      ...(dueAt < Number.POSITIVE_INFINITY && { dueAt }),
+    });
+  }
+
+  /** Updates a stored step that the function has asked for again. */
+  #reattach({ key, request: { until } }: Call, stored: StoredStep): void {
+    const gainsTimeout = isOpenEnded(stored) && stored.status === 'running' && Number.isFinite(until);
+    if (!(gainsTimeout || stored.isDetached || stored.isAhead)) return;
+    const { isDetached, isAhead, ...step } = stored;
+    this.#log.set(key, gainsTimeout ? { ...step, dueAt: stored.startedAt + (until as number) } : step);
   }
 
   /** Completes the `receive` that matches the oldest event, if any. */
   #passEvent(): boolean {
-    if (this.#events.length === 0) return false;
-    const receivers = [...this.#execution.waiting.values()].filter(({ request }) => request.accepts);
-    for (const [index, event] of this.#events.entries()) {
-      for (const { key, request } of receivers) {
-        let result: Pick<StoredStep, 'status' | 'output' | 'error'> = { status: 'done', output: event };
-        try {
-          if (!request.accepts!(event)) continue;
-        } catch (error) {
-          // If the event stayed, it would make every later attempt throw.
-          this.#host.deadLetter(this.#scope.self, event, 'threw');
-          result = { status: 'error', error: this.#host.copy(error) };
-        }
-        this.#events = this.#events.toSpliced(index, 1);
-        this.#end(this.#log.get(key)!.child!, result);
-        return true;
-      }
-    }
-    return false;
+    const taken = this.#events.list.length === 0 ? undefined : this.#events.take(this.#receivers);
+    if (taken !== undefined) this.#end(this.#log.get(taken.call.key)!.child!, taken.result);
+    return taken !== undefined;
   }
 
   /** Starts and stops children and timers, so that they match what the function is waiting for. */
   #advance(): void {
-    const log = this.#log;
     const { end, waiting } = this.#execution;
     if (end === undefined && waiting.size === 0)
       this.#fatal ??= { error: new BadStepError('the function', 'foreign') };
     if (this.#fatal !== undefined) this.#fail(this.#fatal.error);
     if (end?.status === 'error') {
-      // Failing rolls the actor's step back, so a result is stored first. An event fails immediately, as in a statechart.
-      if (this.#children.has(FAILURE)) return;
-      if (this.#cause !== 'result') this.#fail(end.error);
-      this.#children.schedule(FAILURE, this.#nowMs);
+      this.#failOnceStored(end.error);
       return;
     }
-    let hasFailure = false;
-    for (const [child, key] of log.running) {
-      const call = waiting.get(key);
-      if (call !== undefined && !this.#children.has(child) && (end === undefined || call.request.effect))
-        hasFailure = !this.#startStep(child, call) || hasFailure;
-      if (!log.running.has(child) || (end === undefined && (call !== undefined || log.get(key)!.isDetached)))
-        continue;
-      if (call?.request.effect === undefined) log.end(key, { status: 'aborted', endedAt: this.#nowMs });
-      else log.end(key, { status: 'done', endedAt: this.#nowMs });
+    const hasFailedToSend = this.#startSteps();
+    this.#endAbandonedSteps();
+    this.#events.refuseExcess();
+    if (end !== undefined) {
+      this.#close('ended');
+      return;
     }
-    for (const child of this.#children.ids) if (!log.running.has(child)) this.#children.stop(child);
-    this.#limitEvents();
-    if (end !== undefined) this.#close('ended');
-    else if (hasFailure) this.#begin(this.#continue());
-    if (end === undefined) this.#supplyCode();
+    this.#children.startSpawned();
+    if (hasFailedToSend) this.#begin(this.#continue());
+    this.#supplyCode();
   }
 
-  /** Returns false if the step has failed immediately. */
-  #startStep(child: string, call: Call): boolean {
-    const { key, request } = call;
-    const step = this.#log.get(key)!;
-    if (step.dueAt !== undefined) this.#children.schedule(child, step.dueAt);
-    else if (request.attempts ?? request.input) this.#children.spawn(child, call);
-    else if (request.effect !== undefined) {
-      try {
-        this.#log.set(key, { ...step, output: request.effect(this.#scope.self), dueAt: step.startedAt });
-      } catch (error) {
-        this.#end(child, { status: 'error', error: this.#host.copy(error) });
-        return false;
-      }
-      // The function continues in a later step. If it threw in this one, the effect would be rolled back.
-      this.#children.schedule(child, step.startedAt);
+  /** Failing rolls the actor's step back, so a result is stored first. An event fails immediately, as in a statechart. */
+  #failOnceStored(error: unknown): void {
+    if (this.#children.has(FAILURE)) return;
+    if (this.#cause !== 'result') this.#fail(error);
+    this.#children.schedule(FAILURE, this.#nowMs);
+  }
+
+  /** Starts the registered steps in the order of their calls. Returns whether a message could not be sent. */
+  #startSteps(): boolean {
+    const { end, waiting } = this.#execution;
+    let hasFailure = false;
+    for (const [child, key] of this.#log.running) {
+      const call = waiting.get(key);
+      if (call === undefined || this.#children.has(child)) continue;
+      const { dueAt } = this.#log.get(key)!;
+      const { effect, attempts, input } = call.request;
+      // A function that has returned still sends the messages that it has not awaited.
+      if (effect !== undefined && dueAt === undefined) hasFailure = !this.#send(child, call) || hasFailure;
+      else if (end !== undefined) continue;
+      else if (dueAt !== undefined) this.#children.schedule(child, dueAt);
+      else if (attempts ?? input) this.#children.spawn(child, call);
     }
+    return hasFailure;
+  }
+
+  /** Returns false if the step has failed. */
+  #send(child: string, { key, request, message }: Call): boolean {
+    const step = this.#log.get(key)!;
+    try {
+      this.#log.set(key, {
+        ...step,
+        output: request.effect!(this.#scope.self, message),
+        dueAt: step.startedAt,
+      });
+    } catch (error) {
+      this.#end(child, this.#room.addResult(step, this.#failureOf(step, error)));
+      return false;
+    }
+    // The function continues in a later step. If it threw in this one, the message would be rolled back.
+    this.#children.schedule(child, step.startedAt);
     return true;
+  }
+
+  /** Ends the steps whose signal was aborted, or all steps if the function has returned. */
+  #endAbandonedSteps(): void {
+    const log = this.#log;
+    const { end, waiting } = this.#execution;
+    for (const key of log.running.values()) {
+      const call = waiting.get(key);
+      const isNeeded = end === undefined && (call !== undefined || this.#isUnreached(key));
+      if (!isNeeded)
+        log.end(key, { status: call?.request.effect ? 'done' : 'aborted', endedAt: this.#nowMs });
+    }
+    for (const child of this.#children.ids) if (!log.running.has(child)) this.#children.stop(child);
   }
 
   #supplyCode(): void {
@@ -337,16 +477,6 @@ export class Run {
     }
   }
 
-  #limitEvents(): void {
-    if (this.#events.length <= EVENTS_MAX) return;
-    const message = `the function has ${EVENTS_MAX} events that it has not received. Send the event again later`;
-    for (const event of this.#events.slice(EVENTS_MAX)) {
-      this.#host.deadLetter(this.#scope.self, event, 'full');
-      replyWithError(event, new SynodError('SYNOD_MAILBOX_FULL', message));
-    }
-    this.#events = this.#events.slice(0, EVENTS_MAX);
-  }
-
   #fail(error: unknown): never {
     this.#close('failed');
     throw error;
@@ -354,10 +484,9 @@ export class Run {
 
   /** Leaves the promises of the function pending, so that no `catch` or `finally` runs. */
   #close(reason: 'ended' | 'failed'): void {
-    this.#isOver = true;
+    this.#status = reason;
     for (const child of this.#children.ids) this.#children.stop(child);
-    for (const event of this.#events) this.#host.deadLetter(this.#scope.self, event, reason);
-    this.#events = [];
+    this.#events.discard(reason);
   }
 }
 

@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import { SynodError } from '../../../../actors/support/errors.ts';
 
 const PROBLEMS = {
@@ -29,4 +29,14 @@ export const scope: AsyncLocalStorage<Scope> = globals[STORAGE];
 /** @throws BadStepError if the body of a durable function is running. */
 export function checkNotInBody(what: string): void {
   if (scope.getStore() === 'body') throw new BadStepError(what, 'repeated');
+}
+
+/** The stores of all `AsyncLocalStorage` instances at the time of a call. */
+export type CallContext = Pick<AsyncResource, 'runInAsyncScope'>;
+
+/** The type of the async resource that holds a {@link CallContext}. */
+export const CALL_CONTEXT = 'SynodStep';
+
+export function captureContext(): CallContext {
+  return new AsyncResource(CALL_CONTEXT, { requireManualDestroy: true });
 }

@@ -8,14 +8,13 @@ import { gates, idempotencyKey } from '../gated-machine.ts';
 import { fromOutput, fromRequest } from '../remote-invocation.ts';
 import { DELAY_MS_MAX, PlainHost } from '../retry/plain-host.ts';
 import { attemptOf, type Retried, retryingLogic } from '../retry/with-retry.ts';
-import { labelOf } from './definition.ts';
-import type { Call, Environment } from './execution.ts';
+import type { Call } from './call.ts';
+import { DUE, labelOf } from './definition.ts';
+import type { Environment } from './execution.ts';
 import type { StepsHost } from './host.ts';
 import type { Request } from './requests.ts';
 import { scope } from './scope.ts';
-
-/** The type of the event that ends the timer of a step. It is stored with the timer. */
-export const DUE = 'synod.steps.due';
+import type { StepContext, StepName } from './types.ts';
 
 export interface DueEvent extends EventObject {
   readonly child: string;
@@ -51,6 +50,7 @@ export class StepChildren {
   readonly #code = new Map<string, Retried>();
   /** A restored child has no code until the function has asked for its step again. */
   readonly #needsCode = new Map<string, (retried: Retried) => void>();
+  #unstarted: AnyActorRef[] = [];
 
   constructor(
     listed: StepChildren['listed'],
@@ -76,10 +76,26 @@ export class StepChildren {
     return Object.hasOwn(this.listed, id) || this.#timers.has(id);
   }
 
-  spawn(id: string, { step: { kind }, request: { input } }: Call): void {
+  /** Returns an id for the child or timer of a step. The labels of two steps can be equal, as for `a:1` and `a` with the id 1. */
+  unusedIdFor(step: StepName, running: ReadonlyMap<string, unknown>): string {
+    const label = step.kind === 'step' ? labelOf(step) : `${step.kind} ${labelOf(step)}`;
+    let id = label;
+    for (let namesakes = 2; running.has(id) || this.has(id); namesakes++) id = `${label} (${namesakes})`;
+    return id;
+  }
+
+  /** Creates the child of a step. A request leaves immediately, to keep its position among the function's messages. */
+  spawn(id: string, { step: { kind }, request, message }: Call): void {
+    const input = request.input?.(message);
     const child = createActor(STEP_LOGIC[kind]!, { id, parent: this.#scope.self, src: kind, input });
     this.listed = { ...this.listed, [id]: child };
-    this.#scope.defer(() => child.start());
+    if (input === undefined) this.#unstarted.push(child);
+    else child.start();
+  }
+
+  /** Starts the other children after the transition. Call it last, because a request would wait for deferred actions. */
+  startSpawned(): void {
+    for (const child of this.#unstarted.splice(0)) this.#scope.defer(() => child.start());
   }
 
   /** Returns the time at which a wait that starts now ends. */
@@ -127,7 +143,7 @@ export class StepChildren {
     else use(retried);
   }
 
-  #retriedOf({ step, request }: Call, key: string | undefined): Retried {
+  #retriedOf({ step, request, context }: Call, key: string | undefined): Retried {
     const { name, id } = step;
     const { definition, input, copy } = this.#environment;
     const { self: parent, system, emit: emitAsParent } = this.#scope;
@@ -136,12 +152,12 @@ export class StepChildren {
     const run = Object.hasOwn(steps, name) ? steps[name]! : request.attempts!.run;
     const isLimited = policy.concurrencyMax < Number.POSITIVE_INFINITY || policy.rate !== undefined;
     const limitName = policy.limitName ?? (isLimited ? `${this.#host.nameOf(parent)}.${name}` : '');
-    const hosts = plainHosts.get(definition.run) ?? new Map<string, PlainHost>();
-    if (!hosts.has(limitName)) plainHosts.set(definition.run, hosts.set(limitName, new PlainHost()));
+    const hosts = plainHosts.get(definition.identity) ?? new Map<string, PlainHost>();
+    if (!hosts.has(limitName)) plainHosts.set(definition.identity, hosts.set(limitName, new PlainHost()));
     let unstorable: unknown = NONE;
     return {
-      create: async ({ self, signal, emit }) => {
-        const result = await scope.run('step', run, {
+      create: async ({ self, signal, emit, inTrace }) => {
+        const argument: StepContext = {
           get idempotencyKey() {
             return key ?? idempotencyKey(self);
           },
@@ -153,9 +169,12 @@ export class StepChildren {
           get input() {
             return copy(input);
           },
-        });
+        };
+        // Only the user's code gets the context of the call. The executor would pass it on to other actors.
+        const call = (): unknown => scope.run('step', run, argument);
+        const result = await context!.runInAsyncScope(() => (inTrace === undefined ? call() : inTrace(call)));
         try {
-          return copy(result, `step '${labelOf(step)}'`);
+          return copy(result, `the result of step '${name}'`);
         } catch (error) {
           // The function can catch this error, and another attempt would only repeat the effect.
           unstorable = error;
@@ -171,6 +190,7 @@ export class StepChildren {
           !(isSynodError(error) && error.code === 'SYNOD_BAD_STEP') &&
           policy.retryIf(error, attempt),
       },
+      toStored: (error) => this.#host.copyThrown(error, `the error of step '${name}'`),
       plainHost: hosts.get(limitName)!,
     };
   }

@@ -1,7 +1,14 @@
-import type { StepName, StepsContext, StoredStep } from './types.ts';
+import type { CallName } from './definition.ts';
+import type { StepsContext, StoredAnswer, StoredStep } from './types.ts';
 
-/** Identifies a step within its function. */
-export function keyOf({ kind, name, id, number = 1 }: StepName): string {
+/** How a step has ended. */
+export type Result = Pick<StoredStep, 'status' | 'output' | 'error'>;
+
+/** A stored step, or a stored answer of `patched`. */
+export type Entry = CallName & Partial<Pick<StoredStep, 'status' | 'isAhead'>>;
+
+/** Identifies a call within its function. */
+export function keyOf({ kind, name, id, number = 1 }: CallName): string {
   return `${kind} ${number} ${name.length} ${name}${id === undefined ? '' : `:${id}`}`;
 }
 
@@ -13,74 +20,131 @@ const STATUSES: readonly unknown[] = ['running', 'done', 'error', 'aborted'];
 
 /** @throws Error if a migration has damaged the context of a function. */
 export function checkContext(context: unknown): void {
-  const { steps, events } = (context ?? {}) as Partial<StepsContext>;
+  const { steps, events, patches = [] } = (context ?? {}) as Partial<StepsContext>;
   const isStep = (step: StoredStep | undefined): boolean =>
     typeof step?.name === 'string' && typeof step.kind === 'string' && STATUSES.includes(step.status);
   if (!Array.isArray(events) || !Array.isArray(steps) || !steps.every(isStep))
     throw new Error('its migration must keep context.events, and context.steps as an array of stored steps');
   if (new Set(steps.map(keyOf)).size < steps.length)
     throw new Error('its migration has given two of context.steps the same name, id and number');
+  if (!Array.isArray(patches) || !patches.every((answer) => typeof answer?.name === 'string'))
+    throw new Error('its migration must keep context.patches as an array of stored answers, or remove it');
 }
 
-/** The steps of one function, by their keys. It never changes a step or an array that it has handed out. */
+/** Stored entries in their order, and by their keys. It never changes an entry or an array that it has handed out. */
+class KeyedList<Item extends CallName> {
+  readonly indexes: Map<string, number> = new Map();
+  #items: Item[];
+  #isShared = true;
+
+  constructor(items: readonly Item[]) {
+    this.#items = items as Item[];
+    // Later snapshots need not read a frozen entry again.
+    for (const [index, item] of items.entries()) this.indexes.set(keyOf(Object.freeze(item) as Item), index);
+  }
+
+  /** Returns the same array until an entry changes. */
+  get items(): readonly Item[] {
+    this.#isShared = true;
+    return this.#items;
+  }
+
+  get(key: string): Item | undefined {
+    const index = this.indexes.get(key);
+    return index === undefined ? undefined : this.#items[index];
+  }
+
+  /** Adds or replaces an entry. */
+  set(key: string, item: Item): void {
+    if (this.#isShared) this.#items = this.#items.slice();
+    this.#isShared = false;
+    const index = this.indexes.get(key) ?? this.#items.length;
+    this.#items[index] = Object.freeze(item);
+    this.indexes.set(key, index);
+  }
+}
+
+/** The stored steps of one function, and the answers that `patched` has given it. */
 export class StepLog {
   /** The keys of the running steps, by the ids of their children or timers. */
   readonly running: Map<string, string> = new Map();
-  #steps: StoredStep[];
-  #isShared = true;
-  readonly #indexes = new Map<string, number>();
-  #lastOrder = 0;
+  /** The keys of the failed steps that a retry is going to start again. */
+  readonly withdrawn: Set<string> = new Set();
+  readonly answers: KeyedList<StoredAnswer>;
+  /** The highest `order` so far. */
+  lastOrder = 0;
+  readonly #steps: KeyedList<StoredStep>;
 
-  constructor(steps: readonly StoredStep[]) {
-    this.#steps = steps as StoredStep[];
-    for (const [index, step] of steps.entries()) this.#note(keyOf(step), index, step);
+  constructor({ steps, patches = [] }: StepsContext) {
+    this.#steps = new KeyedList(steps);
+    this.answers = new KeyedList(patches);
+    for (const key of this.#steps.indexes.keys()) this.#note(key, this.get(key)!);
   }
 
   get size(): number {
-    return this.#steps.length;
+    return this.#steps.indexes.size;
   }
 
-  /** Returns the same array until a step changes. */
   get steps(): readonly StoredStep[] {
-    this.#isShared = true;
-    return this.#steps;
+    return this.#steps.items;
   }
 
-  /** The oldest running step that the function is waiting for. */
-  get current(): StoredStep | undefined {
-    let first = Number.POSITIVE_INFINITY;
-    for (const key of this.running.values())
-      if (!this.get(key)!.isDetached) first = Math.min(first, this.#indexes.get(key)!);
-    return this.#steps[first];
+  /**
+   * Returns the keys that the function must ask for when it runs from its start. An answer of `true` is not among them,
+   * because the code that is left when its call is deleted is the code that the run has followed.
+   */
+  requiredKeys(): Set<string> {
+    const keys = new Set<string>();
+    for (const key of this.#steps.indexes.keys()) if (!this.get(key)!.isDetached) keys.add(key);
+    for (const answer of this.answers.items)
+      if (!answer.isPatched && !answer.isDetached) keys.add(keyOf(answer));
+    return keys;
   }
 
   get(key: string): StoredStep | undefined {
-    const index = this.#indexes.get(key);
-    return index === undefined ? undefined : this.#steps[index];
+    return this.#steps.get(key);
+  }
+
+  entry(key: string): Entry {
+    return this.get(key) ?? this.answers.get(key)!;
+  }
+
+  /** Returns the position of a step in the order of starts, or -1 for any other key. */
+  indexOf(key: string): number {
+    return this.#steps.indexes.get(key) ?? -1;
+  }
+
+  /** Returns whether a call has yet to start for the first time, or after a retry. */
+  isNew(key: string): boolean {
+    return !this.#steps.indexes.has(key) || this.withdrawn.has(key);
   }
 
   /** Adds or replaces a step. */
   set(key: string, step: StoredStep): void {
-    if (this.#isShared) this.#steps = this.#steps.slice();
-    this.#isShared = false;
-    const index = this.#indexes.get(key) ?? this.#steps.length;
-    const child = this.#steps[index]?.child;
+    const child = this.get(key)?.child;
     if (child !== undefined && step.status !== 'running') this.running.delete(child);
-    this.#steps[index] = step;
-    this.#note(key, index, step);
+    this.#steps.set(key, step);
+    this.#note(key, step);
   }
 
+  /** Stores how a step has ended. By default, its result follows all others. */
   end(key: string, ending: Pick<StoredStep, 'status' | 'endedAt'> & Partial<StoredStep>): void {
-    const { child, order = Math.floor(this.#lastOrder) + 1, error, output, ...step } = this.get(key)!;
+    const { child, order = Math.floor(this.lastOrder) + 1, error, output, ...step } = this.get(key)!;
     const result = ending.status === 'aborted' ? {} : { order, ...(output !== undefined && { output }) };
     this.set(key, { ...step, ...result, ...ending });
   }
 
-  #note(key: string, index: number, step: StoredStep): void {
-    // Later snapshots need not read a frozen step again.
-    const { status, child, order = 0 } = Object.freeze(step);
-    this.#indexes.set(key, index);
-    this.#lastOrder = Math.max(this.#lastOrder, order);
-    if (status === 'running') this.running.set(child!, key);
+  /** Notes that the function no longer has to ask for an entry. */
+  detach(key: string): void {
+    const step = this.get(key);
+    if (step === undefined) this.answers.set(key, { ...this.answers.get(key)!, isDetached: true });
+    else this.set(key, { ...step, isDetached: true });
+  }
+
+  #note(key: string, { status, child, order = 0 }: StoredStep): void {
+    this.lastOrder = Math.max(this.lastOrder, order);
+    if (status !== 'running') return;
+    this.running.set(child!, key);
+    this.withdrawn.delete(key);
   }
 }

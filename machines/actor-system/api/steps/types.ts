@@ -1,4 +1,4 @@
-import type { AnyActorLogic, AnyEventObject, EventObject, OutputFrom } from 'xstate';
+import type { AnyActorLogic, AnyEventObject, AnyStateMachine, EventObject, OutputFrom } from 'xstate';
 import type { Statechart } from '../../../shared/statechart.ts';
 import type { StartActorOptions } from '../addressing.ts';
 import type { CronDelay } from '../cron.ts';
@@ -7,10 +7,15 @@ import type { ReplyOf, RequestsOfType } from '../reply-types.ts';
 import type { AttemptError } from '../retry/attempt.ts';
 import type { RetryOptions } from '../retry/policy.ts';
 
-/** The option of every method of {@link Steps}. */
+/** The options of every step, wait and message. */
 export interface NameOptions {
   /** Distinguishes the steps of one name that run concurrently, such as one for each item of a list. */
   readonly id?: string | number | undefined;
+  /**
+   * Declares that a deploy has inserted this call, and that runs which are already past it make it too. In a loop, they make
+   * it for every past round. The function may end on its result. To let those runs skip the call, use `patched`.
+   */
+  readonly added?: boolean | undefined;
 }
 
 /** The options of the methods that wait. */
@@ -78,6 +83,18 @@ export interface Steps<Input = unknown, Event extends EventObject = any, Service
   readonly self: RemoteActor<Event>;
   /** Returns a reference to an actor of the system, without checking that the actor exists. */
   readonly actorOf: <Target = unknown>(machine: string, id: string) => RemoteActor<Target>;
+  /**
+   * Returns `false` while stored steps lie ahead, which means that the run has passed this point under older code, and
+   * otherwise `true`. Each call gets its own answer, so in a loop the past rounds get `false`. Answers are stored, and
+   * are not steps. Deleting the call strands the runs that have received `false`.
+   *
+   * @example
+   * export const fulfil = fromSteps(async ({ step, patched }: Steps) => {
+   *   if (patched('fraud')) await step('fraud', checkFraud);
+   *   await step('charge', charge);
+   * });
+   */
+  readonly patched: (name: string, options?: Pick<NameOptions, 'id'>) => boolean;
   /**
    * Runs code with side effects, and retries it with the options and defaults of `withRetry`: up to 5 attempts,
    * with exponential back-off. Resolves with its result, or rejects with the error of its last attempt, once that
@@ -164,7 +181,7 @@ export interface Steps<Input = unknown, Event extends EventObject = any, Service
   readonly start: <Target = unknown>(
     name: string,
     machine: string,
-    options: StartActorOptions<Target>,
+    options: StartActorOptions<Target> & Pick<NameOptions, 'added'>,
   ) => Promise<RemoteActor<Target>>;
   /**
    * Sends an event exactly once, and resolves with the receiver's reply. Rejects with the error that the receiver
@@ -241,8 +258,10 @@ export interface StoredStep extends StepName {
   readonly dueAt?: number;
   /** The id of the child or the timer for which a running step waits. */
   readonly child?: string;
-  /** The position of the result among all results. A step that a deploy has inserted has a fraction from its start. */
+  /** The position of the result among all results. That of an inserted step lies between two others. */
   readonly order?: number;
+  /** Set if a deploy has inserted the step before stored ones: the highest `order` that was stored at that time. */
+  readonly insertedAtOrder?: number;
   /** The result with which the step resolves when the function runs again. */
   readonly output?: unknown;
   /** The error with which the step rejects when the function runs again. */
@@ -253,7 +272,19 @@ export interface StoredStep extends StepName {
   readonly attempts?: number;
   /** Describes the error of the last attempt that failed, if the step had several attempts. */
   readonly lastError?: AttemptError;
-  /** Set if a deploy has removed the step, or has put a new one before it, until the function asks for it again. */
+  /** Set if a deploy without `strictDeploys` has removed the step, until the function asks for it again. */
+  readonly isDetached?: true;
+  /** Set if such a deploy was accepted on the guess that the function will reach the step, until it has. */
+  readonly isAhead?: true;
+}
+
+/** An answer of `patched` in the context of a durable function. */
+export interface StoredAnswer extends Omit<StepName, 'kind'> {
+  readonly kind: 'patched';
+  readonly isPatched: boolean;
+  /** For `false`: the signature of the code that ran the function before, by which a rollback is recognized. */
+  readonly earlierCode?: string;
+  /** Set if a rollback has removed the call, until the function makes it again. */
   readonly isDetached?: true;
 }
 
@@ -264,6 +295,8 @@ export interface StepsContext<Input = unknown> {
   readonly steps: readonly StoredStep[];
   /** The events that the function has not received yet, oldest first. */
   readonly events: readonly EventObject[];
+  /** The answers of `patched`. Absent until there is one. */
+  readonly patches?: readonly StoredAnswer[];
 }
 
 /** What `provide` supplies for a durable function. */
@@ -287,6 +320,11 @@ export type StepsLogic<
 
 /** Options for `fromSteps`. */
 export interface FromStepsOptions {
-  /** The version for migrations, as in the definition of a machine. */
+  /** The version for migrations and for `previous`, as in the definition of a machine. */
   readonly version?: string | undefined;
+  /**
+   * Results of `fromSteps` with other versions, one of which may have none. The runs of such a version keep its code, and
+   * are not migrated. They share this function's `provide` and limits. The `previous` of an entry is ignored.
+   */
+  readonly previous?: readonly AnyStateMachine[] | undefined;
 }

@@ -18,6 +18,8 @@ export interface DataLoss {
 }
 
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
+/** Matches the words that name a whole value, such as `the result of step 'charge'`. */
+const SUBJECT = /^the \w+ of /;
 
 /**
  * Formats a path in JavaScript syntax, for example `context.items[3]["odd key"]`. Returns '' for an empty
@@ -27,7 +29,8 @@ export function formatPath(path: Path): string {
   return path
     .map((step, index) => {
       if (typeof step === 'number') return `[${step}]`;
-      if (!IDENTIFIER.test(step)) return `[${JSON.stringify(step)}]`;
+      if (!IDENTIFIER.test(step))
+        return index === 0 && SUBJECT.test(step) ? step : `[${JSON.stringify(step)}]`;
       return index === 0 ? step : `.${step}`;
     })
     .join('');

@@ -13,7 +13,7 @@ const BUILT_IN_ERRORS = {
 };
 
 /** The properties that are saved even if they are inherited or not enumerable. */
-const STANDARD_KEYS = ['stack', 'message', 'name', 'cause', 'errors'] as const;
+export const STANDARD_KEYS = ['stack', 'message', 'name', 'cause', 'errors', 'code'] as const;
 
 /** Describes how to encode an error. */
 interface ErrorParts {
@@ -31,6 +31,7 @@ export function partsOfError(error: Error): ErrorParts {
   const isSubclass = !isPrototypeOfBuiltIn(prototype, base);
   const hiddenKeys = STANDARD_KEYS.filter((key) => {
     if (Object.hasOwn(error, key)) return !Object.prototype.propertyIsEnumerable.call(error, key);
+    if (key === 'code') return base !== DOMException && hasCode(error);
     if (key !== 'name' && key !== 'message') return key in error;
     // The DOMException constructor restores both `name` and `message`.
     return base !== DOMException && error[key] !== base.prototype[key];
@@ -39,6 +40,15 @@ export function partsOfError(error: Error): ErrorParts {
   // register codecs for internal classes.
   if (isSubclass && isSynodError(error)) return { className: 'SynodError', isSubclass: false, hiddenKeys };
   return { className: base.name, isSubclass, hiddenKeys };
+}
+
+/** Classes often compute `code` in a getter, which may throw. */
+function hasCode(error: Error): boolean {
+  try {
+    return ['string', 'number'].includes(typeof Reflect.get(error, 'code'));
+  } catch {
+    return false;
+  }
 }
 
 function nearestBuiltIn(start: object | null): { readonly name: string; readonly prototype: Error } {

@@ -1,17 +1,22 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import type { Alarm } from '../../../../actors/core/world.ts';
-import type { SynodError } from '../../../../actors/support/errors.ts';
+import { isSynodError, type SynodError } from '../../../../actors/support/errors.ts';
 import {
   ChildLostError,
   DelayLostError,
   ListenerLostError,
+  RefusedLoadError,
   UncaughtError,
+  UnhandledRejectionError,
   UnreadableActorError,
 } from '../../api/errors.ts';
 import type { Outgoing } from '../../api/remote-actor.ts';
+import { REPLY_TO } from '../../api/responses.ts';
 import type { AttemptTrace } from '../../api/retry/attempt-host.ts';
+import { UncheckedDeployError } from '../../api/steps/errors.ts';
+import type { Space } from '../../api/steps/host.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
-import type { PackOptions } from '../../data/user-data.ts';
+import type { UserData } from '../../data/user-data.ts';
 import { type ActorKey, type ChildPath, machineOf, uniqueName } from '../../messages/addresses.ts';
 import { INIT, isOutcome } from '../../messages/child-events.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
@@ -24,6 +29,7 @@ import type { PureEvents } from '../definitions/pure-events.ts';
 import { EmitRecorder } from '../instance/emit-recorder.ts';
 import type { Delivery, Input, StepMode } from '../instance/family.ts';
 import { Instance, type InstanceOptions } from '../instance/instance.ts';
+import type { InstanceFunctions } from '../instance/instance-functions.ts';
 import type { Successors } from '../instance/successors.ts';
 import type { AttributeFunctions, TermTracker } from '../module/attributes.ts';
 import { ActivationMonitor, type MonitorHost } from '../monitoring/activation-monitor.ts';
@@ -33,8 +39,6 @@ import type { HeldEmits } from './held-emits.ts';
 import { prepareLoad, releaseAbandonedWatches } from './loading.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
 import { EMITTED, StatePacker } from './state-packer.ts';
-
-const COPIED: PackOptions = { pathOf: (path) => ['result', ...path], isTolerant: true };
 
 /** A machine that the user's module exports. */
 export interface MachineEntry {
@@ -93,10 +97,20 @@ export class Activation implements InstanceOptions {
   #isPaused = false;
   /** Set if an operator's retry has loaded the actor. */
   retry: Load['retry'];
-  /** The rest of a step in which a durable function is running. */
-  #continuation: (() => void) | undefined;
+  readonly eventsMax: number;
+  /** See `DeliverTask.isAcknowledged`. */
+  isAcknowledged = false;
+  readonly #refusal: Load['refusal'];
+  /** The rest of a step in which a durable function is running, and how that step is going to be reported. */
+  #open: { readonly kind: StateReport['kind']; readonly resume: () => void } | undefined;
+  /** Whether the current step tries new code on a function, and whether a function had no room for its event. */
+  #isAdapting = false;
+  #isFull = false;
 
-  constructor(number: number, { key, incarnation, recording, reportsPromises }: Load, host: ActivationHost) {
+  constructor(number: number, load: Load, host: ActivationHost) {
+    const { key, incarnation, recording, reportsPromises } = load;
+    this.eventsMax = load.mailboxMax ?? Number.POSITIVE_INFINITY;
+    this.#refusal = load.refusal;
     this.number = number;
     this.key = key;
     this.incarnation = incarnation;
@@ -126,7 +140,7 @@ export class Activation implements InstanceOptions {
     return this.#isOver;
   }
 
-  /** Whether the machine has reached a final state. */
+  /** Whether the actor is over although its last step has succeeded: it has reached a final state, or is stranded. */
   get hasFinished(): boolean {
     return this.#hasFinished;
   }
@@ -154,13 +168,13 @@ export class Activation implements InstanceOptions {
 
   /** Whether the current step needs {@link continueStep} once the promise jobs have run. */
   get isStepOpen(): boolean {
-    return this.#continuation !== undefined && !this.#isOver;
+    return this.#open !== undefined && !this.#isOver;
   }
 
   continueStep(): void {
-    const continuation = this.#continuation!;
-    this.#continuation = undefined;
-    continuation();
+    const { resume } = this.#open!;
+    this.#open = undefined;
+    resume();
   }
 
   /** Reports the actor's current state to an observer that has just attached. */
@@ -181,6 +195,7 @@ export class Activation implements InstanceOptions {
    * @throws Error if a codec is missing or throws.
    */
   unpack(operation: MachineOperation, origin: Origin): Delivery {
+    if (operation.kind === 'start') this.#snapshots.spareBytes -= operation.data?.byteLength ?? 0;
     return origin === 'live' ? this.#arrived!.shift()! : deliveryOf(operation, this.#host);
   }
 
@@ -256,6 +271,15 @@ export class Activation implements InstanceOptions {
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
     this.#reportPause();
+  }
+
+  /** Handles an uncaught exception or an unhandled rejection of the actor's code. */
+  uncaught(thrown: unknown, isRejection: boolean): void {
+    // The error alone would suggest that a `catch` around the later `await` has been skipped.
+    const error = isRejection && this.#instance?.functions ? new UnhandledRejectionError(thrown) : thrown;
+    if (this.#isAdapting && this.#open?.kind === 'loaded') this.#strand(error);
+    // A retry must deliver the result of the open step again.
+    else this.fail(this.#open?.kind === 'stepped' ? 'threw' : 'failed', error);
   }
 
   /** Stops the actor and reports the error. `kind` is `threw` if the error occurred during a delivery. */
@@ -356,17 +380,29 @@ export class Activation implements InstanceOptions {
     return this.#monitor.tracer.traceAttempt(child, attempt);
   }
 
-  copy(value: unknown, step?: string): unknown {
-    const { data } = this.#host;
-    const options =
-      step === undefined
-        ? COPIED
-        : { pathOf: (path: readonly string[]) => [`the result of ${step}`, ...path] };
-    return data.unpack(data.pack(this.key, value, options as PackOptions));
+  get data(): UserData {
+    return this.#host.data;
+  }
+
+  get space(): Space {
+    return this.#snapshots;
+  }
+
+  get strictDeploys(): boolean {
+    return this.#host.code.strictDeploys === true;
+  }
+
+  beginAdapting(): Error | undefined {
+    if (this.#refusal !== undefined) return new RefusedLoadError(this.#refusal);
+    if (!this.#isAdapting) this.#host.report({ kind: 'adapting', activation: this.number });
+    this.#isAdapting = true;
+    return undefined;
   }
 
   deadLetter(path: ChildPath, event: EventObject, reason: DeadLetterReason): void {
-    this.#host.dropped(this.key, path, event, reason);
+    // The shard rejects the call, or else records the dead letter. A request is rejected by its response.
+    if (reason === 'full' && path.length === 0 && !(REPLY_TO in event)) this.#isFull = true;
+    else this.#host.dropped(this.key, path, event, reason);
   }
 
   arrived(input: Input): void {
@@ -486,10 +522,15 @@ export class Activation implements InstanceOptions {
     this.#host.report({ kind, activation: this.number, claims, mayUnload });
   }
 
-  #reportUnreadable(stored: StoredSnapshot, cause: unknown): void {
+  #reportUnreadable(stored: Pick<StoredSnapshot, 'snapshot' | 'version'>, cause: unknown): void {
     this.#refuseLoad(
       new UnreadableActorError(this.key.join('/'), stored, this.#entry?.machine.version, cause),
     );
+  }
+
+  /** Strands an actor that is in memory. */
+  #strand(cause: unknown): void {
+    this.#reportUnreadable({ snapshot: this.#instance!.snapshot, version: this.#snapshots.version }, cause);
   }
 
   #refuseLoad(error: SynodError): void {
@@ -509,22 +550,24 @@ export class Activation implements InstanceOptions {
   #reportState(kind: StateReport['kind'], hasChanged: boolean, load?: Loading): void {
     const instance = this.#instance!;
     if (instance.isStepOpen) {
-      this.#continuation = () => {
+      const resume = (): void => {
         this.#monitor.tracer.inStep(() => instance.continueStep());
         this.#reportState(kind, hasChanged || instance.hasChanged, load);
       };
+      this.#open = { kind, resume };
       return;
     }
     const refusal = instance.functions?.refusal;
     const fail = (error: unknown): void => {
       // This keeps the original failure.
-      if (refusal?.code === 'SYNOD_CANNOT_RETRY') this.#refuseLoad(refusal);
+      if (isSynodError(error) && error.code === 'SYNOD_CANNOT_RETRY' && refusal) this.#refuseLoad(error);
       else if (load !== undefined && (load.isAdapted || refusal)) this.#reportUnreadable(load.stored, error);
       else this.fail(kind === 'stepped' ? 'threw' : 'failed', error);
     };
     const { status, error, value } = instance.snapshot;
-    if (refusal !== undefined || status === 'error') {
-      fail(refusal ?? error);
+    // A step that strands the actor is stored, because its result has led there.
+    if ((refusal !== undefined && load !== undefined) || status === 'error') {
+      fail(refusal === undefined ? error : refusal.error);
       return;
     }
     let state: State;
@@ -539,7 +582,13 @@ export class Activation implements InstanceOptions {
     const attributes = this.#changedTerms?.(instance.snapshot);
     if (attributes !== undefined) state = { ...state, ...attributes };
     if (this.#reportsPromises) state = { ...state, hasPromises: instance.hasRunningPromises };
+    const capacity = instance.functions?.root?.capacity;
+    if (capacity !== undefined) state = { ...state, capacity, isFull: this.#isFull };
     if (kind !== 'loaded') instance.endStep();
+    this.#isAdapting = false;
+    this.#isFull = false;
+    this.isAcknowledged = false;
+    if (instance.functions !== undefined && refusal === undefined) this.#warnOfChanges(instance.functions);
     this.retry = undefined;
     this.#firing = undefined;
     this.#monitor.end(value);
@@ -549,6 +598,17 @@ export class Activation implements InstanceOptions {
     if (emitted !== undefined) this.#host.report({ kind: 'emitted', activation: this.number, ...emitted });
     this.#host.report({ kind, activation: this.number, state });
     this.#instance?.postQueued();
+    if (refusal === undefined || this.#isOver) return;
+    this.#hasFinished = true;
+    this.#strand(refusal.error);
+  }
+
+  #warnOfChanges({ changes }: InstanceFunctions): void {
+    for (const { kind, name, text } of changes.splice(0)) {
+      if (kind === 'added' || kind === 'undecided') continue;
+      const topic = `${kind === 'deferred' ? kind : 'unchecked'} ${name}`;
+      this.#warnOnce(topic, () => new UncheckedDeployError(name, kind, text));
+    }
   }
 
   /** Returns whether evicting the actor would lose a part of it. If so, warns that a restart will lose that part. */

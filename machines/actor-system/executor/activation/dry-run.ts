@@ -1,14 +1,18 @@
-import type { AnyActorRef, InspectionEvent } from 'xstate';
+import type { AnyActorRef, AnyStateMachine, InspectionEvent } from 'xstate';
 import { promiseJobs } from '../../../../actors/platform/real-time.ts';
 import { interceptActions, logicOf } from '../../../../actors/xstate/actors.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
+import { RefusedLoadError } from '../../api/errors.ts';
+import type { Change } from '../../api/steps/host.ts';
 import type { StoredSnapshot } from '../../data/stored-snapshot.ts';
 import { UserData } from '../../data/user-data.ts';
 import type { ActorKey } from '../../messages/addresses.ts';
 import { machineOf } from '../../messages/addresses.ts';
+import type { Refusal } from '../../messages/executor-messages.ts';
 import { DeployedVersions } from '../definitions/deployed-versions.ts';
 import { LogicLocator } from '../definitions/logic-locator.ts';
 import { Instance } from '../instance/instance.ts';
+import type { InstanceFunctions } from '../instance/instance-functions.ts';
 import type { AttributeFunctions } from '../module/attributes.ts';
 import type { UserCode } from '../module/machines-module.ts';
 import { type SnapshotServices, Snapshots } from './snapshots.ts';
@@ -32,6 +36,8 @@ export interface DryLoad {
   readonly changes: readonly string[];
   /** Whether only the result of a new step can show that a durable function still reaches its stored steps. */
   readonly isUndecided: boolean;
+  /** The functions that keep the code of an entry of their `previous`. */
+  readonly previous: InstanceFunctions['previous'];
 }
 
 /** Loads stored actors as an executor would, but without side effects. */
@@ -61,28 +67,54 @@ export class DryRun {
    * built-in actions, and durable functions without their steps. Timers never fire, and nothing is sent.
    * @throws The error that would strand the actor.
    */
-  async load(key: ActorKey, incarnation: string, stored: StoredSnapshot): Promise<DryLoad> {
-    const { code, logic, data, timeMs } = this.#services;
+  async load(
+    key: ActorKey,
+    incarnation: string,
+    stored: StoredSnapshot,
+    refusal?: Refusal,
+  ): Promise<DryLoad> {
+    const { code, logic, data, versions, timeMs } = this.#services;
     const snapshots = new Snapshots(key, this.#services);
-    const { saved, changes, hasFunctions } = snapshots.reconcile(stored);
-    if (changes.length === 0 && !hasFunctions) return { changes, isUndecided: false };
+    const beginAdapting = (): Error | undefined => refusal && new RefusedLoadError(refusal);
+    const beforeAdapting = (): void => {
+      if (refusal !== undefined) throw beginAdapting();
+    };
+    const { saved, changes, hasFunctions } = snapshots.reconcile(stored, { beforeAdapting });
+    if (changes.length === 0 && !hasFunctions) return { changes, isUndecided: false, previous: [] };
     const machine = code.machines.get(machineOf(key))!;
-    const copy = (value: unknown): unknown => data.unpack(data.tryPack(value));
+    const functions = {
+      data,
+      beginAdapting,
+      strictDeploys: code.strictDeploys === true,
+      exportNameOf: (child: AnyStateMachine) => versions.nameOf(child),
+    };
     const instance = new Instance(
-      { ...WITHOUT_EFFECTS, key, incarnation, machine, logic, timeMs, copy },
+      { ...WITHOUT_EFFECTS, ...functions, key, incarnation, machine, logic, timeMs },
       { saved },
     );
     while (instance.isStepOpen) {
       await Promise.resolve().then(promiseJobs);
       instance.continueStep();
     }
-    const { refusal, changes: ofFunctions = [], isUndecided = false } = instance.functions ?? {};
+    const { refusal: refused, changes: ofFunctions = [], previous = [] } = instance.functions ?? {};
     const { status, error } = instance.snapshot;
-    if (refusal !== undefined || status === 'error') throw refusal ?? error;
+    if (refused !== undefined || status === 'error') throw refused === undefined ? error : refused.error;
     // A migration or the step may have added a value that cannot be stored.
     snapshots.pack(instance.save());
-    return { changes: [...changes, ...ofFunctions], isUndecided };
+    const texts = ofFunctions.map(({ kind, name, isRoot, text }) => {
+      const subject = isRoot ? '' : `the function '${name}' `;
+      return `${isUndecided(kind) ? 'undecided: ' : ''}${subject}${text}`;
+    });
+    return {
+      changes: [...changes, ...texts],
+      isUndecided: ofFunctions.some(({ kind }) => isUndecided(kind)),
+      previous,
+    };
   }
+}
+
+function isUndecided(kind: Change['kind']): boolean {
+  return kind !== 'added' && kind !== 'removed';
 }
 
 /** XState announces each actor before it computes the actor's initial snapshot. */

@@ -1,4 +1,4 @@
-import { NotExportedError } from '../../api/errors.ts';
+import type { Space } from '../../api/steps/host.ts';
 import { PATCHED_BYTES_MIN } from '../../data/patches/patch.ts';
 import { PatchWriter } from '../../data/patches/patch-writer.ts';
 import type { SavedInstance } from '../../data/saved-machine.ts';
@@ -23,7 +23,9 @@ export interface SnapshotServices
 }
 
 /** Converts the snapshots of one actor between their stored form and the form that its current machine needs. */
-export class Snapshots {
+export class Snapshots implements Space {
+  spareBytes: number;
+  readonly #bytesMax: number;
   readonly #key: ActorKey;
   readonly #services: SnapshotServices;
   /**
@@ -39,7 +41,14 @@ export class Snapshots {
   constructor(key: ActorKey, services: SnapshotServices) {
     this.#key = key;
     this.#services = services;
+    this.#bytesMax = services.isDurable ? DATA_BYTES_MAX : IN_MEMORY_BYTES_MAX;
+    this.spareBytes = this.#bytesMax;
     this.#version = services.code.machines.get(machineOf(key))?.version;
+  }
+
+  /** The version with which the actor is saved. */
+  get version(): string | undefined {
+    return this.#version;
   }
 
   /** Whether the last packed snapshot lacks values that the actor has in memory. */
@@ -55,6 +64,7 @@ export class Snapshots {
   /** @throws Error if a codec is missing or throws. */
   unpack(bytes: Uint8Array): StoredSnapshot {
     const value = this.#unpacked ?? fromStored(this.#services.data.unpack(bytes));
+    this.spareBytes = this.#bytesMax - bytes.byteLength;
     // A view would keep the whole frame in memory.
     if (bytes.byteLength >= PATCHED_BYTES_MIN)
       this.#patches = new PatchWriter({ bytes: new Uint8Array(bytes), value });
@@ -68,10 +78,17 @@ export class Snapshots {
   ): Reconciled {
     const [name] = this.#key;
     const { code, versions, logic, timeMs, deployedMs } = this.#services;
-    const machine = code.machines.get(name);
-    if (machine === undefined) throw new NotExportedError(name);
-    if (versions.ageOf(name, stored.version, machine.version) === 'newer') this.#version = stored.version;
-    return reconcile(stored, { name, code, versions, logic, nowMs: timeMs(), deployedMs, ...options });
+    const reconciled = reconcile(stored, {
+      name,
+      code,
+      versions,
+      logic,
+      nowMs: timeMs(),
+      deployedMs,
+      ...options,
+    });
+    this.#version = reconciled.version;
+    return reconciled;
   }
 
   /**
@@ -91,14 +108,16 @@ export class Snapshots {
       {
         pathOf: snapshotPath,
         isTolerant: !isDurable || !isLast,
-        bytesMax: isDurable ? DATA_BYTES_MAX : IN_MEMORY_BYTES_MAX,
+        bytesMax: this.#bytesMax,
         onLoss: () => {
           hasLosses = true;
         },
         patches,
       },
     );
-    if ((patches?.size ?? bytes.byteLength) >= PATCHED_BYTES_MIN) {
+    const size = patches?.size ?? bytes.byteLength;
+    if (isLast) this.spareBytes = this.#bytesMax - size;
+    if (size >= PATCHED_BYTES_MIN) {
       this.#patches = patches ?? new PatchWriter();
       // Only a snapshot with a table of shapes can be patched.
       if (patches === undefined) return this.pack(saved, isLast);

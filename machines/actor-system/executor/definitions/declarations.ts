@@ -117,7 +117,8 @@ export function declarationOf(state: AnyStateNode): Declaration {
 /**
  * Returns a hash of everything that decides how a machine's stored actors are reconciled: the version, states,
  * delays, invocations and eventless transitions of the machine and of the machines that it names or invokes,
- * with their provided implementations. A durable function counts by its text.
+ * with their provided implementations. A durable function counts by its text, and by the versions and texts in
+ * its `previous`.
  */
 export function fingerprintOf(machine: AnyStateMachine): string {
   const machines = new Set([machine]);
@@ -130,7 +131,9 @@ export function fingerprintOf(machine: AnyStateMachine): string {
       if (child !== undefined) machines.add(providedLogicOf(machine, child));
     }
     parts.push(version);
-    if (functionOf(root.machine)) parts.push(signatureOf(root.machine));
+    const definition = functionOf(root.machine);
+    if (definition)
+      parts.push(signatureOf(root.machine), ...definition.previous.map(({ signature }) => signature));
     for (const state of states)
       parts.push(state.id, state.path, state.type, hasOnDone(state), encodedDeclarationOf(state, false));
   }

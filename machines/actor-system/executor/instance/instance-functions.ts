@@ -1,36 +1,53 @@
 import type { AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
-import type { SynodError } from '../../../../actors/support/errors.ts';
-import { logicOf } from '../../../../actors/xstate/actors.ts';
-import type { StepsHost } from '../../api/steps/host.ts';
-import type { ChildPath } from '../../messages/addresses.ts';
+import { logicOf, parentOf } from '../../../../actors/xstate/actors.ts';
+import type { Change, HostedRun, Space, StepsHost } from '../../api/steps/host.ts';
+import { HEADROOM_BYTES } from '../../api/steps/room.ts';
+import { DATA_BYTES_MAX, type PackOptions, type UserData } from '../../data/user-data.ts';
+import type { ActorKey, ChildPath } from '../../messages/addresses.ts';
 import type { DeadLetterReason } from '../../messages/dead-letters.ts';
 import type { LogicLocator } from '../definitions/logic-locator.ts';
 import type { Addresses } from './addresses.ts';
 
-export interface InstanceFunctionsOptions {
+const COPIED: PackOptions = { pathOf: (path) => ['result', ...path], isTolerant: true };
+/** A result must fit into the event that carries it. */
+const RESULT_BYTES_MAX = DATA_BYTES_MAX - HEADROOM_BYTES;
+/** No value other than a string, a bigint or an object is larger. */
+const SCALAR_BYTES = 9;
+
+export interface InstanceFunctionsOptions
+  extends Partial<Pick<StepsHost, 'retry' | 'eventsMax' | 'isAcknowledged'>> {
+  readonly key: ActorKey;
   readonly logic: LogicLocator;
   readonly timeMs: () => number;
+  /** These are absent where no value is stored. */
+  readonly data?: UserData;
+  readonly space?: Space;
+  readonly strictDeploys?: boolean;
   exportNameOf?(machine: AnyStateMachine): string | undefined;
-  readonly retry?: StepsHost['retry'];
-  /** Packs and unpacks a value. */
-  copy?: StepsHost['copy'];
   deadLetter?(path: ChildPath, event: EventObject, reason: DeadLetterReason): void;
+  /** See {@link StepsHost.beginAdapting}. Returns the reason if the code must not run. */
+  beginAdapting?(): Error | undefined;
 }
 
 /** Hosts the durable functions of an instance, and keeps what they report until the end of the step. */
 export class InstanceFunctions implements StepsHost {
   /** The rest of the current step, which must wait for promise jobs. */
   readonly pending: (() => void)[] = [];
-  /** Why a restored function cannot continue. */
-  refusal: SynodError | undefined;
-  readonly changes: string[] = [];
-  isUndecided = false;
+  /** Why a function cannot continue. */
+  refusal: { readonly error: unknown } | undefined;
+  /** What the functions have reported, each with its name. */
+  readonly changes: (Change & { readonly name: string; readonly isRoot: boolean })[] = [];
+  readonly previous: { readonly name: string; readonly version: string | undefined }[] = [];
+  /** Set if the actor itself is a function. */
+  root: HostedRun | undefined;
+  readonly space: Space;
   readonly #options: InstanceFunctionsOptions;
   readonly #addresses: Addresses;
 
   constructor(options: InstanceFunctionsOptions, addresses: Addresses) {
     this.#options = options;
     this.#addresses = addresses;
+    this.space = options.space ?? { spareBytes: Number.POSITIVE_INFINITY };
   }
 
   timeMs(): number {
@@ -41,9 +58,35 @@ export class InstanceFunctions implements StepsHost {
     return this.#options.retry;
   }
 
-  copy(value: unknown, step?: string): unknown {
-    const isSettled = step === undefined && Object(value) !== value;
-    return isSettled || this.#options.copy === undefined ? value : this.#options.copy(value, step);
+  get strictDeploys(): boolean {
+    return this.#options.strictDeploys === true;
+  }
+
+  get eventsMax(): number {
+    return this.#options.eventsMax ?? Number.POSITIVE_INFINITY;
+  }
+
+  get isAcknowledged(): boolean {
+    return this.#options.isAcknowledged === true;
+  }
+
+  copy(value: unknown, subject?: string): unknown {
+    const { data, key } = this.#options;
+    if (data === undefined || (subject === undefined && Object(value) !== value)) return value;
+    const options: PackOptions =
+      subject === undefined ? COPIED : { pathOf: (path) => [subject, ...path], bytesMax: RESULT_BYTES_MAX };
+    return data.unpack(data.pack(key, value, options));
+  }
+
+  copyThrown(thrown: unknown, subject: string, bytesMax: number = RESULT_BYTES_MAX): unknown {
+    const { data, key } = this.#options;
+    return data === undefined ? thrown : data.copyThrown(key, thrown, subject, bytesMax);
+  }
+
+  sizeOf(value: unknown): number {
+    if (typeof value === 'string') return Buffer.byteLength(value) + SCALAR_BYTES;
+    if (typeof value !== 'object' && typeof value !== 'bigint') return SCALAR_BYTES;
+    return this.#options.data?.tryPack(value, Number.POSITIVE_INFINITY)?.byteLength ?? 0;
   }
 
   afterJobs(run: () => void): void {
@@ -60,13 +103,23 @@ export class InstanceFunctions implements StepsHost {
     this.#options.deadLetter?.(this.#addresses.pathOf(actor), event, reason);
   }
 
-  refuse(error: SynodError): boolean {
-    this.refusal ??= error;
+  beginAdapting(): boolean {
+    const error = this.#options.beginAdapting?.();
+    return error === undefined || !this.refuse(error);
+  }
+
+  refuse(error: unknown): boolean {
+    this.refusal ??= { error };
     return true;
   }
 
-  noteChange(change: string, isUndecided: boolean): void {
-    this.changes.push(change);
-    this.isUndecided ||= isUndecided;
+  noteChange(actor: AnyActorRef, change: Change): void {
+    this.changes.push({ ...change, name: this.nameOf(actor), isRoot: parentOf(actor) === undefined });
+  }
+
+  noteRun(actor: AnyActorRef, run: HostedRun): void {
+    if (parentOf(actor) === undefined) this.root = run;
+    if (run.previous !== undefined)
+      this.previous.push({ name: this.nameOf(actor), version: run.previous.version });
   }
 }

@@ -9,6 +9,7 @@ import {
 import { enteredStatesOf, isMachine, statesOf } from '../../../../actors/xstate/machines.ts';
 import { objectsIn } from '../../api/references.ts';
 import { functionOf } from '../../api/steps/definition.ts';
+import type { FunctionSnapshot } from '../../api/steps/run.ts';
 import { fixed } from '../../data/patches/shadow.ts';
 import {
   type ChildAlias,
@@ -96,7 +97,7 @@ export function saveActor(
     childInfo.entriesOf(actor, snapshot),
     order && { order },
     guards && { providedGuards: guards },
-    functionOf(machine) && { isFunction: true },
+    functionOf(machine) && { isFunction: true, signature: (snapshot as FunctionSnapshot).signature },
     !isEmpty(wrapper) && { wrapper },
   ) as SavedMachine;
 }

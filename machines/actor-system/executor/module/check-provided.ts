@@ -54,7 +54,11 @@ export function checkProvided(
       const { steps = {} } = Object.fromEntries(entriesOf(kinds, machine, 'key', ['services', 'steps']));
       if (!isPlainObject(steps))
         throw wrongType(steps, `${machine}.steps`, 'an object with a function for each step');
-      const names = stepNamesOf(definition) ?? Object.keys(steps);
+      const names = [
+        ...new Set(
+          [definition, ...definition.previous].flatMap((code) => stepNamesOf(code) ?? Object.keys(steps)),
+        ),
+      ];
       for (const [name, value] of entriesOf(steps, `${machine}.steps`, 'step', names))
         if (!callback.accepts(value)) throw wrongType(value, `${machine}.steps.${name}`, callback.expected);
       continue;

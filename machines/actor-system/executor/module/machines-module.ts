@@ -1,6 +1,6 @@
 import type { AnyStateMachine } from 'xstate';
 import { BadOptionError } from '../../../../actors/support/errors.ts';
-import { checkOption } from '../../../../actors/support/options.ts';
+import { checkOption, flag } from '../../../../actors/support/options.ts';
 import { checkXStateOf } from '../../../../actors/xstate/library.ts';
 import { isMachine } from '../../../../actors/xstate/machines.ts';
 import type { AnyProvide } from '../../api/provide.ts';
@@ -34,6 +34,8 @@ export interface UserCode {
   /** Migrations, keyed by machine name. */
   readonly migrations: ReadonlyMap<string, Migrate>;
   readonly codecs: Codecs | undefined;
+  /** Whether a durable function must reach all its stored steps before it starts a new one or ends. */
+  readonly strictDeploys?: boolean | undefined;
   /** The export of this name, which may be unrelated. See `AttributeFunctions`. */
   readonly attributes?: unknown;
   /** The export of this name, which may be unrelated. See `schemasOf`. */
@@ -46,13 +48,17 @@ export interface UserCode {
 
 /**
  * Extracts the machines, migrations, codecs, attributes, schemas and `provide` function from the exports of a module.
- * @throws BadOptionError if the codecs or `provide` are invalid.
+ * @throws BadOptionError if the codecs, `provide` or `strictDeploys` are invalid.
  */
 export function userCodeOf(exported: ModuleExports): UserCode {
-  // A module may also export a machine named `migrations`, `codecs` or `provide`.
-  const [migrations, codecs, provide] = [exported.migrations, exported.codecs, exported.provide].map(
-    (value) => (isMachine(value) ? undefined : value),
-  );
+  // A module may also export a machine under one of these names.
+  const [migrations, codecs, provide, strictDeploys] = [
+    'migrations',
+    'codecs',
+    'provide',
+    'strictDeploys',
+  ].map((name) => (isMachine(exported[name]) ? undefined : exported[name]));
+  checkOption(flag, strictDeploys, 'strictDeploys');
   checkOption(CODECS_RULE, codecs, 'codecs');
   if (provide !== undefined && typeof provide !== 'function') {
     const message = `provide: expected a function that returns implementations by machine name; received ${describeType(provide)}`;
@@ -62,6 +68,7 @@ export function userCodeOf(exported: ModuleExports): UserCode {
     machines: new Map(Object.entries(machinesOf(exported))),
     migrations: new Map(Object.entries(migrations ?? {})),
     codecs: codecs as Codecs | undefined,
+    strictDeploys: strictDeploys === true,
     attributes: exported.attributes,
     schemas: exported.schemas,
     provide: provide as AnyProvide | undefined,

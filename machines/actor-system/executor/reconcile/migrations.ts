@@ -1,6 +1,7 @@
 import { inspect, isDeepStrictEqual, types } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
 import { describeValue } from '../../../../actors/support/wording.ts';
+import { previousOf } from '../../api/steps/definition.ts';
 import type { SavedChild, SavedMachine, VersionLabel } from '../../data/saved-machine.ts';
 import { compareNumbers } from '../../messages/versions.ts';
 import type { DeployedVersions } from '../definitions/deployed-versions.ts';
@@ -71,6 +72,15 @@ function copyOf(saved: SavedMachine, past: SavedMachine): SavedMachine {
   return { ...saved, value: JSON.parse(JSON.stringify(saved.value)), children };
 }
 
+/** Returns whether a function lists the version of a stored run in `previous`. Such a run is not migrated. */
+export function keepsCode(
+  machine: AnyStateMachine,
+  past: SavedMachine,
+  version: string | undefined,
+): boolean {
+  return past.isFunction === true && previousOf(machine, version) !== undefined;
+}
+
 interface ChildVersioning {
   readonly migrate: Migrate | undefined;
   /** The version with which the child is saved from now on. */
@@ -92,7 +102,7 @@ export function childVersioningOf(
   const label = { version, exportedAs: name };
   const kept = { migrate: undefined, label: { version: past.version, exportedAs: past.exportedAs ?? name } };
   const isVersionKnown = past.entered !== undefined;
-  if (isVersionKnown && past.version === version) return kept;
+  if (isVersionKnown && (past.version === version || keepsCode(machine, past, past.version))) return kept;
   const context = contexts.get(past);
   const isMigratedByParent =
     !isDeepStrictEqual(saved.value, past.value) ||

@@ -25,7 +25,7 @@ import { providedLogicOf } from '../module/provided-children.ts';
 import { reconcileDelays } from './delays.ts';
 import { fitHistory } from './history.ts';
 import { reconcileInvocations } from './invocations.ts';
-import { applyMigration, childVersioningOf, markedChildrenOf, originOf } from './migrations.ts';
+import { applyMigration, childVersioningOf, keepsCode, markedChildrenOf, originOf } from './migrations.ts';
 import { enteredMsOf, pastStatesOf } from './past-states.ts';
 import { type CatchUp, type Comparison, Plan } from './plan.ts';
 import { continueAfterSkip } from './repeating-delays.ts';
@@ -50,6 +50,8 @@ export interface ReconcileOptions {
 export interface Reconciled {
   /** The state from which an `Instance` resumes, and the steps that it runs first. */
   readonly saved: StoredSnapshot & { readonly catchUps: readonly CatchUp[] };
+  /** The version with which the actor is saved from now on. */
+  readonly version: string | undefined;
   /** Describes each change, as in "starts the delay 200 of 'pastDue'". */
   readonly changes: readonly string[];
   /** The events of cancelled timers of an earlier release, whose successors may or may not have fired. */
@@ -80,8 +82,8 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
   const { version } = stored;
   const past = stored.snapshot as SavedMachine;
   const isNewVersion = version !== machine.version;
-  const migrate =
-    versions.ageOf(name, version, machine.version) === 'older' ? code.migrations.get(name) : undefined;
+  const age = keepsCode(machine, past, version) ? 'current' : versions.ageOf(name, version, machine.version);
+  const migrate = age === 'older' ? code.migrations.get(name) : undefined;
   const plan = new Plan(stored, nowMs, deployedMs);
   const snapshot = reconcileMachine(
     { machine, path: [], past, saved: past, isNewVersion, migrate, version },
@@ -91,8 +93,17 @@ export function reconcile(stored: StoredSnapshot, options: ReconcileOptions): Re
   const { timers, lastTimer, lastChild, catchUps, changes, lostDelays } = plan;
   // Storing a snapshot under a new version would keep a migration that is added later from running.
   const isLegacy = plan.isLegacy && !isNewVersion;
+  const savedVersion = age === 'older' ? machine.version : version;
   return {
-    saved: { ...stored, snapshot, timers, lastTimer, lastChild, catchUps },
+    version: savedVersion,
+    saved: {
+      ...stored,
+      snapshot: past.isFunction ? { ...snapshot, version: savedVersion } : snapshot,
+      timers,
+      lastTimer,
+      lastChild,
+      catchUps,
+    },
     changes,
     lostDelays,
     isLegacy,

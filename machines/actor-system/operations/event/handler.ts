@@ -1,12 +1,16 @@
+import { eventTypeOf } from '../../data/event-type.ts';
 import type { Caller } from '../../messages/addresses.ts';
 import { callerAt, keyAddressAt } from '../../messages/addresses.ts';
 import type { Result } from '../../messages/client-messages.ts';
-import { isEvent } from '../../messages/operations.ts';
+import { bytesOf, isEvent } from '../../messages/operations.ts';
 import type { IntakeParts } from '../../shard/delivery/intake.ts';
 import { isRejected } from '../../shard/delivery/stored-operations.ts';
 import type { ManagedActor } from '../../shard/state/managed-actor.ts';
 import type { Handler } from '../handler.ts';
 import type { EndOperation, EventOperation } from './definition.ts';
+
+/** A new actor may turn out to be a function, which cannot keep any amount of events. */
+const UNCHECKED_BYTES_MAX = 1024 * 1024;
 
 export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
   needs: { actor: true, inbox: 'ifMissing', key: ({ path }) => keyAddressAt(path)?.hash },
@@ -30,9 +34,11 @@ export const event: Handler<'send' | 'ask' | 'post' | 'done' | 'error'> = {
     const { record, stops } = actor!;
     const state = stops === 0 ? actor!.state : undefined;
     // An actor that is not loaded yet may turn out to be unreadable or done, so the reply has to wait.
-    const isUnknown = (state === 'evicted' || state === 'loading') && record?.snapshot !== undefined;
-    const needsReply =
-      kind === 'ask' || isUnknown || (parts.durability.waitsForStep && !(stops === 0 && actor!.isBlocked));
+    const isUnknown =
+      (state === 'evicted' || state === 'loading') &&
+      (record?.snapshot !== undefined || actor!.bytes + bytesOf(operation) > UNCHECKED_BYTES_MAX);
+    const waitsForStep = parts.durability.waitsForStep || actor!.exceedsCapacity(operation);
+    const needsReply = kind === 'ask' || isUnknown || (waitsForStep && !(stops === 0 && actor!.isBlocked));
     const waiting = needsReply && (kind === 'send' || kind === 'ask') ? caller : undefined;
     return parts.intake.enqueue(actor!, operation, waiting, undefined, caller !== undefined);
   },
@@ -61,7 +67,13 @@ export function rejectEvent(
   const isProcessing = state === 'running' && head !== undefined && head.sequence <= executors.durable;
   const queued = actor.events - (isProcessing && isEvent(head.operation) ? 1 : 0);
   const parked = waiting === undefined || state === 'paused' ? (actor.parked?.length ?? 0) : 0;
-  if (caller !== undefined && queued + parked >= mailboxMax)
+  if (caller !== undefined && (queued + parked >= mailboxMax || isFullFunction(actor, operation)))
     return waiting === undefined ? intake.reject(actor, operation, 'full') : 'full';
   return undefined;
+}
+
+/** A function that is waiting for such an event may receive it at once, which only its step shows. */
+function isFullFunction(actor: ManagedActor, operation: EventOperation | EndOperation): boolean {
+  if (!actor.exceedsCapacity(operation) || operation.path.length > 0) return false;
+  return !actor.capacity!.awaited.includes(eventTypeOf(operation));
 }

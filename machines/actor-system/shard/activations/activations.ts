@@ -28,6 +28,7 @@ interface ActivationsOptions {
   readonly probation: Probation | undefined;
   readonly clock: ShardClock;
   readonly recordingFor: RecordingFor | undefined;
+  readonly mailboxMax: number;
 }
 
 /** Loads actors on executors, passes them their mailbox entries, and unloads them. */
@@ -66,6 +67,7 @@ export class Activations {
     actor.loadMs = this.#options.clock.timeMs();
     actor.dispatched = 0;
     actor.executorPause = undefined;
+    actor.isAdapting = false;
     this.loads.add(actor);
     const isObserved = streams.isObserved(name);
     const refusal = this.hazards.refusalFor(actor);
@@ -79,6 +81,7 @@ export class Activations {
       ...retryPartsOf(actor),
       previous,
       isObserved,
+      mailboxMax: this.#options.mailboxMax,
       ...(refusal && { refusal }),
       ...(probation?.isActive && { reportsPromises: true }),
       ...(recordingFor && { recording: recordingFor(actor) }),
@@ -152,6 +155,7 @@ export class Activations {
         operation: sent,
         origin,
         isObserved: streams.isObserved(name),
+        isAcknowledged: operation.kind === 'send' && entry.caller === undefined,
       };
       executors.assign(
         key,

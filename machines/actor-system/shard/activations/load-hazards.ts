@@ -1,7 +1,6 @@
 import type { WorkerEnd } from '../../../../actors/core/worker.ts';
-import { idOf, machineOf } from '../../messages/addresses.ts';
+import { type ActorKey, idOf, machineOf } from '../../messages/addresses.ts';
 import type { Refusal } from '../../messages/executor-messages.ts';
-import type { ManagedActor } from '../state/managed-actor.ts';
 
 /**
  * After this many actors of a machine have ended their thread, the fault probably lies in the code and not in
@@ -9,6 +8,11 @@ import type { ManagedActor } from '../state/managed-actor.ts';
  * snapshot is decoded.
  */
 const CULPRITS_MAX = 3;
+
+interface Actor {
+  readonly key: ActorKey;
+  readonly record: { readonly incarnation: string } | undefined;
+}
 
 /**
  * Remembers the actors that hung or crashed their thread while they were adapted to changed code, and keeps that
@@ -18,13 +22,13 @@ export class LoadHazards {
   /** For each machine, how each culprit ended its thread, by id and incarnation. */
   readonly #culprits = new Map<string, Map<string, WorkerEnd['reason']>>();
 
-  add(actor: ManagedActor, reason: WorkerEnd['reason']): void {
+  add(actor: Actor, reason: WorkerEnd['reason']): void {
     const [machine] = actor.key;
     this.#culprits.set(machine, (this.#culprits.get(machine) ?? new Map()).set(identityOf(actor), reason));
   }
 
   /** Returns what the executor must leave out when it loads an actor, if anything. */
-  refusalFor(actor: ManagedActor): Refusal | undefined {
+  refusalFor(actor: Actor): Refusal | undefined {
     const culprits = this.#culprits.get(machineOf(actor.key));
     if (culprits === undefined) return undefined;
     const reason = culprits.get(identityOf(actor));
@@ -35,6 +39,6 @@ export class LoadHazards {
   }
 }
 
-function identityOf({ key, record }: ManagedActor): string {
+function identityOf({ key, record }: Actor): string {
   return `${idOf(key)}@${record!.incarnation}`;
 }

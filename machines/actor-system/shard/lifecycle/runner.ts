@@ -106,6 +106,7 @@ export class Runner {
   complete(actor: ManagedActor, reply: Reply, entry: Entry = actor.mailbox.at(0)!): Entry {
     if (entry === actor.mailbox.at(0)) actor.shift();
     else actor.rearrange((entries) => entries.filter((other) => other !== entry));
+    if (actor.mailbox.length === 0) this.busy.delete(actor);
     this.#options.mailboxes.finish(entry, reply);
     // A poisoned entry was never delivered, so the instance is still running.
     if (entry.poison !== undefined) this.#options.activations.deactivate(actor);
@@ -244,6 +245,10 @@ export class Runner {
         if (durability.evicts || (actor.state !== 'failed' && actor.state !== 'paused'))
           activations.deactivate(actor);
         return;
+      case 'confirmEntries':
+        // No step will follow to store the tentative ones.
+        mailboxes.confirm();
+        return;
       case 'settlePause':
         actor.result = undefined;
         // A failure since the pause has set a due time, and an earlier release may have changed the index.
@@ -252,7 +257,7 @@ export class Runner {
         this.releaseCallers(actor);
         return;
       case 'acknowledgeLoaded':
-        if (!durability.waitsForStep) mailboxes.acknowledgeSends(actor);
+        if (!durability.waitsForStep && !actor.exceedsCapacity()) mailboxes.acknowledgeSends(actor);
         return;
       case 'acknowledgeSends':
         mailboxes.acknowledgeSends(actor);
@@ -276,6 +281,7 @@ export class Runner {
         watchers.announceRemoval(actor);
         streams.publish(actor.name, { kind: 'stopped' });
         monitor.noteStopped(actor);
+        actor.capacity = undefined;
         directory.remove(actor);
         return;
       default:

@@ -1,6 +1,7 @@
 import type { JournalView } from '../../../../actors/storage/journal.ts';
 import type { ActorRecord } from '../../data/actor-record.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
+import { withStepEvent } from '../../data/step-event.ts';
 import { summaryOfStored } from '../../data/stored-snapshot.ts';
 import { type ActorKey, isInvocationPath, type Revision } from '../../messages/addresses.ts';
 import { detailsOf } from '../../messages/history.ts';
@@ -100,7 +101,8 @@ export function describeRecord(
   record: ActorRecord,
   { nowMs, summary = summaryOfStored(record, nowMs), isStranded, mailboxDepth, waiting }: DescriptionParts,
 ): PackedDescription {
-  const { snapshot, error, failedOperation: failed, restartMs } = record;
+  const { snapshot, error, failedOperation, restartMs } = record;
+  const failed = failedOperation && withStepEvent(failedOperation, snapshot);
   // The snapshot of an invocation names its target, but only its link says whether it awaits the output. A watcher is
   // undefined until its record has been loaded, and the inquiry is repeated then.
   const waits = record.watchers

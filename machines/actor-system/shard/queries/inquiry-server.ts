@@ -103,7 +103,7 @@ export class InquiryServer {
     if (after === 0) return true;
     if (directory.unloaded.size > 0) return false;
     const isBehind = (actor: ManagedActor | undefined): boolean =>
-      actor !== undefined && runner.busy.has(actor) && actor.mailbox.at(0)!.sequence <= after;
+      actor !== undefined && runner.busy.has(actor) && (actor.mailbox.at(0)?.sequence ?? Infinity) <= after;
     if (inquiry.kind === 'describe' || inquiry.kind === 'history')
       return !isBehind(directory.inMemory(inquiry.actor));
     waiting.busy ??= [...runner.busy];

@@ -26,6 +26,7 @@ export type LifecycleAction =
   | 'deactivate'
   | 'acknowledgeLoaded'
   | 'acknowledgeSends'
+  | 'confirmEntries'
   | 'settlePause'
   | 'scheduleRestart'
   | 'cancelRestart'
@@ -82,6 +83,7 @@ export const actorLifecycle: Statechart<
     running: {
       entry: 'acknowledgeLoaded',
       on: {
+        unreadable: { target: 'unreadable', actions: 'confirmEntries' },
         finished: 'done',
         backOff: 'backingOff',
         fail: FAIL,

@@ -11,7 +11,8 @@ import {
   WATCHER,
   type Watcher,
 } from '../../messages/addresses.ts';
-import { isEvent, OPERATION, type Operation, roleOf } from '../../messages/operations.ts';
+import type { Capacity } from '../../messages/executor-messages.ts';
+import { bytesOf, isEvent, OPERATION, type Operation, roleOf } from '../../messages/operations.ts';
 import type { Summary } from '../../messages/summary.ts';
 import type { LifecycleState } from './actor-lifecycle.ts';
 import type { Entry } from './mailbox-entries.ts';
@@ -43,6 +44,12 @@ export class ManagedActor {
   events = 0;
   stops = 0;
   controls = 0;
+  /** The size of all entries in the mailbox. */
+  bytes = 0;
+  /** Set if the actor is a function, once it has been loaded. */
+  capacity: Capacity | undefined;
+  /** Whether the executor has reported that it is trying new code on the actor. */
+  isAdapting = false;
   /** Whether the current activation was instructed to start no attempts, and whether it has responded. */
   executorPause: 'requested' | 'confirmed' | undefined;
   /** The sequence number of the last entry that changed the record. */
@@ -104,6 +111,16 @@ export class ManagedActor {
 
   get hasSnapshot(): boolean {
     return this.record?.snapshot !== undefined;
+  }
+
+  /** Returns whether the actor is a function that may have no room for the events in its mailbox, and a further one. */
+  exceedsCapacity(further?: Operation): boolean {
+    const { capacity } = this;
+    if (capacity === undefined || this.stops > 0) return false;
+    const events = this.events + (this.parked?.length ?? 0) + (further === undefined ? 0 : 1);
+    return (
+      events > capacity.events || this.bytes + (further === undefined ? 0 : bytesOf(further)) > capacity.bytes
+    );
   }
 
   push(entry: Entry): void {
@@ -213,6 +230,7 @@ export class ManagedActor {
   }
 
   #count({ operation }: Entry, change: number): void {
+    this.bytes += change * bytesOf(operation);
     if (operation.kind === 'stop') this.stops += change;
     else if (isEvent(operation)) this.events += change;
     else if (roleOf(operation) === 'control') this.controls += change;

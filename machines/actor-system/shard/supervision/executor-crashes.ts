@@ -54,6 +54,7 @@ export class ExecutorCrashes {
   interrupt(partitions: ReadonlySet<Partition>, end?: WorkerEnd): ManagedActor[] {
     const { directory, executors, activations, runner, supervisor, transaction } = this.#options;
     const suspect = end && activations.actorOf(end.owner);
+    const step = suspect?.isAdapting ? ADAPTING : end?.step;
     const affected = [...directory.all].filter(
       ({ state, key }) =>
         (state === 'loading' || state === 'running' || state === 'stopping') &&
@@ -70,9 +71,8 @@ export class ExecutorCrashes {
         continue;
       }
       runner.change(actor, 'executorEnded');
-      if (actor === suspect) this.#blame(actor, end!.reason, end!.step);
-      if (actor.mailbox.length > 0 || (actor === suspect && end!.step === ADAPTING))
-        supervisor.advance(actor);
+      if (actor === suspect) this.#blame(actor, end!.reason, step!);
+      if (actor.mailbox.length > 0 || (actor === suspect && step === ADAPTING)) supervisor.advance(actor);
       else if (actor.record!.dueMs !== undefined) others.push(actor);
     }
     return others;

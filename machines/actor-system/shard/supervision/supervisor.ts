@@ -2,9 +2,10 @@ import { PoisonousEventError, type Symptom } from '../../api/errors.ts';
 import { isResponse } from '../../api/responses.ts';
 import { DataCodec } from '../../data/codec/data-codec.ts';
 import { eventTypeOf } from '../../data/event-type.ts';
+import { withStepEvent } from '../../data/step-event.ts';
 import { machineOf } from '../../messages/addresses.ts';
 import { EVENT_CAUSE } from '../../messages/executor-messages.ts';
-import { isEnd, type MachineOperation } from '../../messages/operations.ts';
+import { isEnd, isForMachine, type MachineOperation } from '../../messages/operations.ts';
 import type { InputOperation } from '../../operations/input/definition.ts';
 import type { Monitor } from '../lifecycle/monitor.ts';
 import type { Runner } from '../lifecycle/runner.ts';
@@ -81,7 +82,11 @@ export class Supervisor {
         kind === 'ask' || isRetry ? { kind: 'failed', error } : null,
       );
       // A restart reruns timers and invocations, so their events are not dead letters.
-      if (!(restarts && (kind === 'timer' || kind === 'outcome'))) notices.deadLetter(operation, 'threw');
+      if (!(restarts && (kind === 'timer' || kind === 'outcome')))
+        notices.deadLetter(
+          isForMachine(operation) ? withStepEvent(operation, record.snapshot) : operation,
+          'threw',
+        );
       // A retried request was rejected when it first failed.
       if (!isRetry) watchers.rejectRequest(operation, 'failed', error);
     }
@@ -132,10 +137,10 @@ export class Supervisor {
     });
   }
 
-  /** Handles an actor that its executor could not load. */
+  /** Handles an actor that its executor could not load, or whose function has left the path of its stored steps. */
   strand(actor: ManagedActor, error: Uint8Array): void {
     const { directory, runner, streams, stranded } = this.#options;
-    if (actor.mailbox.at(0)?.retry !== undefined) {
+    if (actor.mailbox.at(0)?.retry !== undefined && actor.state === 'loading') {
       undoRetry(directory, actor);
       runner.complete(actor, { kind: 'failed', error });
       runner.change(actor, 'fail');

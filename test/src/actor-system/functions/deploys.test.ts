@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createMachine } from 'xstate';
 import { fromSteps, type StepsContext } from '../../../../machines/actor-system/index.ts';
-import { errorOf, idsOf } from '../operating/systems.ts';
+import { errorOf } from '../operating/systems.ts';
 import { type Body, fails, recorder, started } from './harness.ts';
 
 /** Starts a function that runs `reserve` and `charge`, and then waits for an event. */
@@ -23,13 +23,7 @@ async function waiting() {
     await run.actor.send({ type: 'go' });
     return run.output();
   };
-  const whyStranded = async (): Promise<string> => {
-    expect(await idsOf(run.system.list({ isStranded: true }))).to.deep.equal(['1']);
-    const error = await errorOf(run.actor.send({ type: 'go' }));
-    expect(error.code).to.equal('SYNOD_ACTOR_UNREADABLE');
-    return error.message;
-  };
-  return { ...run, ran, does, sequence, finish, whyStranded };
+  return { ...run, ran, does, sequence, finish };
 }
 
 const editing = (edit: (steps: StepsContext['steps']) => unknown) => ({
@@ -76,7 +70,7 @@ describe('a deploy that changes a durable function', () => {
     const { deploy, sequence, finish, ran, whyStranded } = await waiting();
     await deploy(sequence('reserve', 'bill', 'wait', 'ship'));
     expect(await whyStranded()).to.contain(
-      "meets the new step 'bill', while the completed step 'charge' has vanished",
+      "would start the step 'bill' before it has reached the stored step 'charge' (done)",
     );
     await deploy(sequence('reserve', 'charge', 'wait'));
     expect([await finish(), ran]).to.deep.equal([['reserve 4', 'charge 4'], []]);
@@ -105,7 +99,7 @@ describe('a deploy that changes a durable function', () => {
     it(`strands a run that no longer reaches its wait, but ends with ${names.at(-1)}`, async () => {
       const { deploy, sequence, ran, whyStranded } = await waiting();
       await deploy(sequence(...names));
-      expect(await whyStranded()).to.contain("no longer reaches the receive 'wait'");
+      expect(await whyStranded()).to.contain("reached the stored receive 'wait' (running)");
       expect(ran).to.deep.equal([]);
     });
 
@@ -260,7 +254,7 @@ describe('a deploy that changes a durable function', () => {
     await system.start('parent', { id: 'p' });
     await system.deploy({ machines: { parent: parent('bill'), run: fromSteps(() => 1) } });
     expect((await errorOf(system.get('parent', 'p').send({ type: 'go' }))).message).to.contain(
-      "'charge' has vanished",
+      "reached the stored step 'charge'",
     );
   });
 });

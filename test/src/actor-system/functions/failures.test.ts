@@ -1,6 +1,8 @@
 import { expect } from 'chai';
+import { createMachine } from 'xstate';
+import { fromSteps } from '../../../../machines/actor-system/index.ts';
 import { errorOf } from '../operating/systems.ts';
-import { fails, recorder, started } from './harness.ts';
+import { type Body, fails, recorder, started } from './harness.ts';
 
 describe('a failed durable function', () => {
   const flaky = (world: { isBroken: boolean }) => () => {
@@ -94,6 +96,24 @@ describe('a failed durable function', () => {
       expect(await output()).to.equal('Ann');
       expect(letters).to.deep.include({ event: { type: 'login' }, reason: 'threw' });
     });
+
+  const causes: Record<string, Body> = {
+    'step ship:1': ({ step }) => step('ship', fails('down'), { id: 1, attemptsMax: 1 }),
+    'sleep rest': ({ sleep }) => sleep('rest', 0).then(fails('bug')),
+    'output result': ({ output, actorOf }) => output('result', actorOf('run', 'missing')),
+    // The limit on the size fails the step in which the result arrives.
+    'step large': ({ step }) => step('large', () => 'r'.repeat(8 * 1024 * 1024)),
+  };
+  for (const [type, body] of Object.entries(causes))
+    for (const isInvoked of [false, true].slice(0, type === 'step large' ? 1 : 2))
+      it(`names the ${type}${isInvoked ? ' of an invoked function' : ''} as the failed event`, async () => {
+        const machines = isInvoked ? { run: createMachine({ invoke: { src: fromSteps(body) } }) } : {};
+        const { system, actor, letters } = await started(body, { machines });
+        await system.advance(0);
+        const event = { type, step: /\w+ (\w+)/.exec(type)![1] };
+        expect((await actor.describe()).failedEvent).to.deep.equal(event);
+        expect(letters).to.deep.equal([{ event, reason: 'threw' }]);
+      });
 
   it('can catch a result that cannot be stored, which is not retried', async () => {
     const { ran, does } = recorder();

@@ -1,5 +1,7 @@
+import { expect } from 'chai';
 import { fromSteps, type Steps } from '../../../../machines/actor-system/index.ts';
 import { createTestSystem } from '../../../../src/tools/testing/index.ts';
+import { errorOf } from '../operating/systems.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: the tests read results of many shapes
 type Any = any;
@@ -36,13 +38,20 @@ export function recorder() {
 /** Starts a function as the actor `run/1` of a new test system. */
 export async function started(body: Body, { machines, input, ...options }: Any = {}) {
   const failures: Any[] = [];
-  let deploys = 0;
+  const warnings: Any[] = [];
+  // The tests create different functions from the same text.
+  const texts = new Map<Body, string>();
+  const logicOf = (code: Body, version?: string) => {
+    if (!texts.has(code)) texts.set(code, `code ${texts.size}`);
+    const run = Object.assign((steps: Steps) => code(steps), { toString: () => texts.get(code)! });
+    return fromSteps(run, { version });
+  };
   const letters: Any[] = [];
   const system: Any = await createTestSystem({
-    machines: { run: fromSteps(body), ...machines },
+    machines: { run: logicOf(body), ...machines },
     onActorFailed: (_, error) => void failures.push(error),
     onDeadLetter: (_, event, reason) => void letters.push({ event, reason }),
-    onWarning: () => {},
+    onWarning: (warning) => void warnings.push(warning),
     ...options,
   });
   const actor = await system.start('run', { id: '1', input });
@@ -52,13 +61,17 @@ export async function started(body: Body, { machines, input, ...options }: Any =
     actor,
     failures,
     letters,
+    warnings,
+    whyStranded: async (): Promise<string> => {
+      expect((await actor.describe()).isStranded, 'isStranded').to.equal(true);
+      const error = await errorOf(actor.send({ type: 'go' }));
+      expect(error.code).to.equal('SYNOD_ACTOR_UNREADABLE');
+      return error.message;
+    },
     value: async (): Promise<string> => (await actor.getSnapshot()).value,
     output: async (): Promise<Any> => (await actor.waitFor(({ status }: Any) => status === 'done')).output,
     deploy: async (next: Body, version?: string, exported: object = {}): Promise<void> => {
-      // The tests create different functions from the same text.
-      const text = `deploy ${++deploys}`;
-      const run = Object.assign((steps: Steps) => next(steps), { toString: () => text });
-      await system.deploy({ machines: { run: fromSteps(run, { version }), ...machines, ...exported } });
+      await system.deploy({ machines: { run: logicOf(next, version), ...machines, ...exported } });
       await system.advance(0);
     },
   };

@@ -1,5 +1,6 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect } from 'chai';
-import { assign, setup } from 'xstate';
+import { assign, createMachine, setup } from 'xstate';
 import { cron, fromSteps, reply, startActor } from '../../../../machines/actor-system/index.ts';
 import { testCrashes } from '../../../../src/tools/testing/index.ts';
 import { errorOf } from '../operating/systems.ts';
@@ -84,13 +85,11 @@ describe('`receive`', () => {
     const { actor, system, letters, output } = await started(({ receive }) =>
       receive('end', { type: 'end' }),
     );
-    await Promise.all(Array.from({ length: 1001 }, (_, index) => actor.send({ type: 'noise', index })));
-    await system.advance(0);
-    expect(letters.map(({ reason, event }) => [reason, event.index])).to.deep.equal([['full', 1000]]);
+    await actor.send({ type: 'noise' });
     await actor.send({ type: 'end' });
     await output();
     await system.advance(0);
-    expect(letters.filter(({ reason }) => reason === 'ended')).to.have.length(1000);
+    expect(letters).to.deep.equal([{ event: { type: 'noise' }, reason: 'ended' }]);
   });
 
   it('processes nothing while the actor is paused', async () => {
@@ -175,5 +174,62 @@ describe('the messages of a durable function', () => {
     );
     await actor.send({ type: 'ask' });
     expect(await output()).to.deep.equal(Array(3).fill('SYNOD_BAD_STEP'));
+  });
+});
+
+describe('a call of a durable function', () => {
+  const inbox = createMachine({
+    context: ({ input }) => ({ seen: [input.number] }),
+    on: {
+      '*': {
+        actions: [
+          assign({ seen: ({ context, event }) => [...context.seen, event.number] }),
+          ({ event }) => reply(event, 'ok'),
+        ],
+      },
+    },
+  });
+
+  it('sends the value from the time of the call, in the order of the calls', async () => {
+    const { system, output } = await started(
+      ({ start, send, request, step, actorOf }) => {
+        const event = { type: 'note', number: 0 };
+        const to = actorOf('inbox', 'i');
+        const calls = [step('first', () => {}), start('open', 'inbox', { id: 'i', input: event })];
+        for (const method of [request, send, request, request, send]) {
+          event.number += 1;
+          calls.push(method('note', to, event));
+        }
+        return Promise.all(calls);
+      },
+      { machines: { inbox } },
+    );
+    await output();
+    expect((await system.get('inbox', 'i').getSnapshot()).context.seen).to.deep.equal([0, 1, 2, 3, 4, 5]);
+  });
+
+  it('replies with the value from the time of the call', async () => {
+    const { actor } = await started(async ({ receive, reply }) => {
+      const value = { cents: 1 };
+      const replied = reply('price', await receive('ask', { type: 'ask' }), value);
+      value.cents = 2;
+      await replied;
+    });
+    expect(await actor.request({ type: 'ask' })).to.deep.equal({ cents: 1 });
+  });
+
+  it('runs each attempt of a step in the async context of the call, and leaves no context to others', async () => {
+    const tenant = new AsyncLocalStorage<string>();
+    const outside: unknown[] = [];
+    const { system, output } = await started(({ step }) => {
+      outside.push(tenant.getStore());
+      const read = ({ attempt }) => (attempt === 1 ? Promise.reject(new Error('busy')) : tenant.getStore());
+      return Promise.all(['north', 'south'].map((id) => tenant.run(id, () => step('read', read, { id }))));
+    });
+    await system.crash();
+    expect([await output(), outside]).to.deep.equal([
+      ['north', 'south'],
+      [undefined, undefined],
+    ]);
   });
 });

@@ -37,7 +37,7 @@ describe('operating durable functions', () => {
     const { status, stdout } = await workplace.run(['actors', 'check', ...options]);
     expect(stdout)
       .to.match(/undecided: runs the new step 'screen'.*\n.*"inserted"/)
-      .and.match(/the completed step 'charge' has vanished.*\n.*"renamed"/)
+      .and.match(/before it has reached the stored step 'charge'.*\n.*"renamed"/)
       .and.include('3 actors checked: 1 stranded, 0 changed, 1 unchanged, 1 undecided');
     expect(status).to.equal(1);
   });

@@ -2,25 +2,30 @@
 import type { Random } from '../../../../actors/core/world.ts';
 import type { Steps } from '../../../../machines/actor-system/index.ts';
 
-export type Program =
-  | {
-      readonly kind: 'step' | 'sleep' | 'receive' | 'send' | 'throw';
-      readonly name: string;
-      readonly size: number;
-    }
-  | {
-      readonly kind:
-        | 'sequence'
-        | 'all'
-        | 'allSettled'
-        | 'race'
-        | 'any'
-        | 'branch'
-        | 'loop'
-        | 'try'
-        | 'background';
-      readonly parts: readonly Program[];
-    };
+export interface Leaf {
+  readonly kind: 'step' | 'sleep' | 'receive' | 'send' | 'throw';
+  readonly name: string;
+  readonly size: number;
+  /** The type of event that a `receive` waits for. */
+  readonly type: string;
+  // The remaining properties come from edits.
+  /** Identifies what the leaf does, whatever its kind, name and id are now. */
+  readonly effect?: string;
+  readonly id?: string;
+  readonly added?: boolean;
+  /** Makes the function read a part that only the results of the new code have. */
+  readonly readsReceipt?: boolean;
+}
+
+export interface Node {
+  /** `patched` runs its first part for old runs, and its second for new ones. */
+  readonly kind: (typeof NODES)[number] | 'patched';
+  readonly parts: readonly Program[];
+  /** Changes the condition of a branch or a loop. */
+  readonly offset?: number;
+}
+
+export type Program = Leaf | Node;
 
 const LEAVES = ['step', 'step', 'step', 'step', 'step', 'sleep', 'receive', 'receive', 'send'] as const;
 const NODES = [
@@ -45,7 +50,8 @@ export function programOf(random: Random, depth = 0): Program {
   if (depth > 0 && random.next() < depth / 3.5) {
     const kind = random.next() < 0.03 ? 'throw' : pick(random, LEAVES);
     // Few names, so that they repeat.
-    return { kind, name: pick(random, EVENT_TYPES), size: random.integer(0, 5) };
+    const name = pick(random, EVENT_TYPES);
+    return { kind, name, type: name, size: random.integer(0, 5) };
   }
   const parts = Array.from({ length: random.integer(2, 3) }, () => programOf(random, depth + 1));
   return { kind: depth === 0 ? 'sequence' : pick(random, NODES), parts };
@@ -59,38 +65,43 @@ export interface Observation {
 }
 
 /** Performs a leaf of a program. */
-export type Perform = (
-  leaf: Extract<Program, { name: string }>,
-  call: Observation,
-  signal?: AbortSignal,
-) => Promise<unknown>;
+export type Perform = (leaf: Leaf, call: Observation, signal?: AbortSignal) => Promise<unknown>;
 
 /** Runs a program as nested async helpers that share a variable, and appends what happens to `trace`. */
-export async function interpret(program: Program, perform: Perform, trace: Observation[]): Promise<unknown> {
+export async function interpret(
+  program: Program,
+  perform: Perform,
+  trace: Observation[],
+  patched?: Steps['patched'],
+): Promise<unknown> {
   let state = 1;
   const counts = new Map<string, number>();
-  const run = async (part: Program, signal?: AbortSignal): Promise<unknown> => {
+  // Choosing adds no promise job, which could decide a race.
+  const run = (part: Program, signal?: AbortSignal): Promise<unknown> =>
+    runChosen(part.kind === 'patched' ? part.parts[Number(patched!('edit'))]! : part, signal);
+  const runChosen = async (part: Program, signal?: AbortSignal): Promise<unknown> => {
     if ('name' in part) {
       if (part.kind === 'throw') throw new Error('thrown');
-      const name = `${part.kind} ${part.name}`;
+      const name = part.effect ?? `${part.kind} ${part.name}`;
       counts.set(name, (counts.get(name) ?? 0) + 1);
       const label = `${name} ${counts.get(name)}`;
       const note = (isError: boolean, value: unknown): void => {
-        for (const letter of `${label}${JSON.stringify(value)}`)
+        for (const letter of part.added ? '' : `${label}${JSON.stringify(value)}`)
           state = (state * 31 + letter.charCodeAt(0)) % 1_000_003;
         trace.push({ label, state, result: { isError, value } });
       };
       trace.push({ label, state });
+      let value: unknown;
       try {
-        const value = await perform(part, { label, state }, signal);
-        note(false, value);
-        return value;
+        value = await perform(part, { label, state }, signal);
       } catch (error) {
         note(true, (error as Error).message);
         throw error;
       }
+      note(false, value);
+      return part.readsReceipt ? (value as { receipt: { id: number } }).receipt.id : value;
     }
-    const { kind, parts } = part;
+    const { kind, parts, offset = 0 } = part;
     const [first, second, third] = parts as [Program, Program, Program?];
     const results: unknown[] = [];
     switch (kind) {
@@ -98,11 +109,11 @@ export async function interpret(program: Program, perform: Perform, trace: Obser
         for (const inner of parts) results.push(await run(inner, signal));
         return results;
       case 'loop':
-        for (let left = 3; left > 0 && (left === 3 || state % 3 > 0); left--)
+        for (let left = 3; left > 0 && (left === 3 || (state + offset) % 3 > 0); left--)
           results.push(await run(first, signal));
         return results;
       case 'branch':
-        return run(parts[state % parts.length]!, signal);
+        return run(parts[(state + offset) % parts.length]!, signal);
       case 'background':
         run(first, signal).catch(() => {});
         return run(second, signal);
@@ -140,14 +151,15 @@ export function performerOf(
   steps: Steps,
   attempt: (call: Observation, context: never) => Promise<unknown>,
 ): Perform {
-  return ({ kind, name, size }, call, signal) => {
-    if (kind === 'sleep') return steps.sleep(name, size * 400, { signal });
+  return ({ kind, name, size, type, id, added }, call, signal) => {
+    const options = { id, added, signal };
+    if (kind === 'sleep') return steps.sleep(name, size * 400, options);
     if (kind === 'receive')
-      return steps.receive(name, { type: name, signal, timeoutMs: size < 3 ? size * 700 : undefined });
-    if (kind === 'send')
-      return steps.send(name, steps.actorOf('sink', '1'), { type: 'note', label: call.label });
+      return steps.receive(name, { ...options, type, timeoutMs: size < 3 ? size * 700 : undefined });
+    const note = { type: 'note', label: call.label, from: steps.self.id };
+    if (kind === 'send') return steps.send(name, steps.actorOf('sink', '1'), note, { id, added });
     return steps.step(name, (context) => attempt(call, context as never), {
-      signal,
+      ...options,
       attemptsMax: 1 + (size % 2),
       backOffMs: 300,
     });

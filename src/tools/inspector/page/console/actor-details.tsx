@@ -21,6 +21,12 @@ export function ActorDetails({ actor }: { readonly actor: JsonDescription }) {
         <dl class="facts">
           <dt>State</dt>
           <dd>{stateText(value)}</dd>
+          {actor.version === undefined ? null : (
+            <>
+              <dt>Version</dt>
+              <dd>{actor.version}</dd>
+            </>
+          )}
           <dt>Since</dt>
           <dd>
             <Time at={enteredAt} />

@@ -1,0 +1,113 @@
+import type { Call } from './call.ts';
+import { isWait } from './definition.ts';
+import type { StepLog } from './step-log.ts';
+import type { StoredStep } from './types.ts';
+
+/** An inserted result uses this share of the gap before the next one. The rest is left for further insertions. */
+const GAP_SHARE = 2 ** -10;
+
+/** Returns whether a step was started before the function had caught up with its stored steps. */
+export function isInserted(step: StoredStep | undefined): boolean {
+  return step?.insertedAtOrder !== undefined || isInsertedByEarlierRelease(step);
+}
+
+/** Earlier releases chose the `order` of an inserted step when it started. */
+function isInsertedByEarlierRelease(step: StoredStep | undefined): boolean {
+  return step?.status === 'running' && step.order !== undefined;
+}
+
+/**
+ * Fits the steps that a deploy has inserted into the order of the stored results. An inserted step takes time that the
+ * original run did not spend, which must not change the winner of a race. Later results therefore wait for it.
+ */
+export class Insertions {
+  /** The highest order that was stored when the execution began. */
+  readonly orderAtStart: number;
+  readonly #log: StepLog;
+  readonly #ahead: ReadonlySet<string>;
+  /** The pending calls that are inserted, each with the order that its result must exceed. */
+  readonly #pending = new Map<Call, number>();
+  /** The keys of the results that lay ahead when this was first needed, latest first. */
+  #byOrder: string[] | undefined;
+
+  /** @param ahead The stored entries that the function has yet to ask for. */
+  constructor(log: StepLog, ahead: ReadonlySet<string>) {
+    this.#log = log;
+    this.#ahead = ahead;
+    this.orderAtStart = log.lastOrder;
+  }
+
+  /** @param lastOrder The order of the result that has led to the call. */
+  add(call: Call, lastOrder: number): void {
+    this.#pending.set(call, lastOrder);
+  }
+
+  delete(call: Call): void {
+    this.#pending.delete(call);
+  }
+
+  /** Notes that the function has caught up, so that the pending calls are steps like any other. */
+  clear(): void {
+    this.#pending.clear();
+  }
+
+  /** Notes that the function has received a result, which the pending calls can no longer precede. */
+  notePassed(order: number): void {
+    for (const [call, lastOrder] of this.#pending) if (order > lastOrder) this.#pending.set(call, order);
+  }
+
+  /** Returns whether the result of a call has to wait for an inserted step. */
+  holdsBack(ready: Call): boolean {
+    const result = this.#log.get(ready.key)!;
+    const order = result.order ?? 0;
+    for (const call of this.#pending.keys()) {
+      // A wait could hold the others back forever.
+      if (isWait(call.step.kind) || !this.#canStart(call)) continue;
+      const stored = this.#log.get(call.key);
+      if (isInsertedByEarlierRelease(stored)) {
+        if (stored!.order! < order) return true;
+      } else if (order > (stored?.insertedAtOrder ?? this.orderAtStart)) {
+        // The result has arrived since the deploy, so it follows the whole history.
+        if (this.#ahead.size > 0 && !isInserted(result)) return true;
+      } else if (call.turn > ready.turn || this.#firstOrderAhead < order) {
+        // The step belongs to a branch that was ahead of this one, or it hides an earlier result.
+        return true;
+      }
+    }
+    return false;
+  }
+
+  /**
+   * Returns the order for the result of an inserted step, which lies before the results that the function has yet to
+   * receive. Returns undefined if there are none, or if the step is not inserted.
+   */
+  orderFor(call: Call, ready: readonly string[]): number | undefined {
+    const lastOrder = this.#pending.get(call);
+    this.#pending.delete(call);
+    if (lastOrder === undefined || isInsertedByEarlierRelease(this.#log.get(call.key))) return undefined;
+    const orders = [...ready, ...this.#ahead].map((key) => this.#orderOf(key));
+    const next = orders.reduce(
+      (least, order) => (order > lastOrder ? Math.min(least, order) : least),
+      Infinity,
+    );
+    return Number.isFinite(next) ? lastOrder + (next - lastOrder) * GAP_SHARE : undefined;
+  }
+
+  /** A call that is not declared as added waits for the inserted steps that are running, so they cannot wait for it. */
+  #canStart({ key, request }: Call): boolean {
+    if (request.options?.added || !this.#log.isNew(key)) return true;
+    return ![...this.#log.running.values()].some((running) => isInserted(this.#log.get(running)));
+  }
+
+  get #firstOrderAhead(): number {
+    this.#byOrder ??= [...this.#ahead]
+      .filter((key) => Number.isFinite(this.#orderOf(key)))
+      .sort((one, other) => this.#orderOf(other) - this.#orderOf(one));
+    while (this.#byOrder.length > 0 && !this.#ahead.has(this.#byOrder.at(-1)!)) this.#byOrder.pop();
+    return this.#orderOf(this.#byOrder.at(-1) ?? '');
+  }
+
+  #orderOf(key: string): number {
+    return this.#log.get(key)?.order ?? Number.POSITIVE_INFINITY;
+  }
+}

@@ -1,0 +1,76 @@
+import { describeCall, labelOf } from './definition.ts';
+import { FunctionTooLargeError } from './errors.ts';
+import type { StepsHost } from './host.ts';
+import type { Result, StepLog } from './step-log.ts';
+import type { StepName } from './types.ts';
+
+/** Results leave this much of an actor's size limit free, so that the steps of a compensation can still run. */
+export const HEADROOM_BYTES: number = 256 * 1024;
+/** Steps leave this much free, for what the estimates miss. */
+const MARGIN_BYTES = 16 * 1024;
+/** The size of a short result or error, which each running step reserves. */
+const SHORT_BYTES = 384;
+/** The approximate size of a stored step and of its child, without their names. */
+const STEP_BYTES = 256;
+/** How often the stored step, its child and its timer repeat the label. */
+const LABEL_COPIES = 5;
+
+/** Keeps a function within the size limit of its actor, by refusing a result, an event or a step in time. */
+export class Room {
+  readonly #host: StepsHost;
+  readonly #log: StepLog;
+  readonly #reservedBytes: number;
+
+  /** @param actorId Is part of the idempotency key that a failed step stores. */
+  constructor(host: StepsHost, log: StepLog, actorId: string) {
+    this.#host = host;
+    this.#log = log;
+    this.#reservedBytes = SHORT_BYTES + Buffer.byteLength(actorId);
+  }
+
+  /** How large a result can be. */
+  get resultBytes(): number {
+    return this.#freeBytes - HEADROOM_BYTES;
+  }
+
+  /** How large an event can be that the function does not receive yet. Such events leave room for results. */
+  get eventBytes(): number {
+    return this.resultBytes - HEADROOM_BYTES;
+  }
+
+  /** Notes that the function has grown, or shrunk if `bytes` is negative. */
+  use(bytes: number): void {
+    this.#host.space.spareBytes -= bytes;
+  }
+
+  /** @throws FunctionTooLargeError unless a new step and its rejection fit. */
+  addStep(step: StepName): void {
+    this.use(STEP_BYTES + LABEL_COPIES * Buffer.byteLength(labelOf(step)));
+    if (this.#freeBytes - this.#reservedBytes < MARGIN_BYTES)
+      throw new FunctionTooLargeError(`the ${describeCall(step)} was not started`);
+  }
+
+  /** Returns a result that fits: the given one, a part of its error, or a rejection. */
+  addResult({ kind, name }: StepName, result: Result): Result {
+    const host = this.#host;
+    const bytesMax = Math.max(SHORT_BYTES, this.resultBytes);
+    const bytes = host.sizeOf(result.status === 'error' ? result.error : result.output);
+    if (bytes <= bytesMax) {
+      this.use(bytes);
+      return result;
+    }
+    let { error } = result;
+    if (result.status !== 'error') {
+      error = new FunctionTooLargeError(`a result of ${bytes} bytes was discarded`);
+      // It shows only Synod's own code, and may not fit.
+      Reflect.deleteProperty(error as Error, 'stack');
+    }
+    error = host.copyThrown(error, `the error of ${kind} '${name}'`, bytesMax);
+    this.use(host.sizeOf(error));
+    return { status: 'error', error, output: undefined };
+  }
+
+  get #freeBytes(): number {
+    return this.#host.space.spareBytes - this.#log.running.size * this.#reservedBytes;
+  }
+}

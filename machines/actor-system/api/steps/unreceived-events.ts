@@ -1,0 +1,95 @@
+import type { AnyActorRef, EventObject } from 'xstate';
+import { SynodError } from '../../../../actors/support/errors.ts';
+import type { DeadLetterReason } from '../../messages/dead-letters.ts';
+import type { Capacity } from '../../messages/executor-messages.ts';
+import { replyWithError } from '../responses.ts';
+import type { Call } from './call.ts';
+import type { StepsHost } from './host.ts';
+import type { Room } from './room.ts';
+import type { Result } from './step-log.ts';
+
+/** The events that a function has not received yet. */
+export class UnreceivedEvents {
+  /** Oldest first. The array is replaced when it changes. */
+  list: readonly EventObject[];
+  readonly #self: AnyActorRef;
+  readonly #host: StepsHost;
+  readonly #room: Room;
+  /** The events of the current step that are beyond a limit. They are refused unless the function is waiting for them. */
+  readonly #excess = new Set<EventObject>();
+
+  constructor(list: readonly EventObject[], self: AnyActorRef, host: StepsHost, room: Room) {
+    this.list = list;
+    this.#self = self;
+    this.#host = host;
+    this.#room = room;
+  }
+
+  /** Returns how many more events the function keeps, and the types that it would receive regardless. */
+  capacityFor(receivers: readonly Call[]): Capacity {
+    const awaited = [...new Set(receivers.flatMap(({ request }) => request.types!))];
+    return { events: this.#host.eventsMax - this.list.length, bytes: this.#room.eventBytes, awaited };
+  }
+
+  add(given: EventObject): void {
+    const [host, room] = [this.#host, this.#room];
+    const event = host.copy(given) as EventObject;
+    const bytes = host.sizeOf(event);
+    if (bytes > room.resultBytes) {
+      this.#refuse(event);
+      return;
+    }
+    const isExcess = this.list.length >= host.eventsMax || bytes > room.eventBytes;
+    if (isExcess && !host.isAcknowledged) this.#excess.add(event);
+    room.use(bytes);
+    this.list = [...this.list, event];
+  }
+
+  /** Removes the oldest event that one of the calls accepts, and returns the result for that call. */
+  take(receivers: readonly Call[]): { readonly call: Call; readonly result: Result } | undefined {
+    for (const [index, event] of receivers.length === 0 ? [] : this.list.entries()) {
+      for (const call of receivers) {
+        let result: Result = { status: 'done', output: event };
+        try {
+          if (!call.request.accepts!(event)) continue;
+        } catch (error) {
+          // If the event stayed, it would make every later attempt throw.
+          this.#host.deadLetter(this.#self, event, 'threw');
+          result = {
+            status: 'error',
+            error: this.#host.copyThrown(error, `the error of receive '${call.step.name}'`),
+          };
+        }
+        this.list = this.list.toSpliced(index, 1);
+        this.#excess.delete(event);
+        return { call, result };
+      }
+    }
+    return undefined;
+  }
+
+  refuseExcess(): void {
+    if (this.#excess.size === 0) return;
+    this.list = this.list.filter((event) => !this.#excess.has(event));
+    for (const event of this.#excess) this.#refuse(event);
+    this.#excess.clear();
+  }
+
+  get hasExcess(): boolean {
+    return this.#excess.size > 0;
+  }
+
+  /** Turns all events into dead letters. */
+  discard(reason: DeadLetterReason): void {
+    for (const event of this.list) this.#host.deadLetter(this.#self, event, reason);
+    this.list = [];
+    this.#excess.clear();
+  }
+
+  #refuse(event: EventObject): void {
+    this.#host.deadLetter(this.#self, event, 'full');
+    const message =
+      'the function has mailboxMax events that it has not received, or no room for this one. Send the event again later';
+    replyWithError(event, new SynodError('SYNOD_MAILBOX_FULL', message));
+  }
+}

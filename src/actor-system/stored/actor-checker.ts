@@ -1,0 +1,94 @@
+import { NotExportedError, RefusedLoadError } from '../../../machines/actor-system/api/errors.ts';
+import { functionOf } from '../../../machines/actor-system/api/steps/definition.ts';
+import { describeThrown } from '../../../machines/actor-system/api/thrown.ts';
+import type { SavedMachine } from '../../../machines/actor-system/data/saved-machine.ts';
+import type { StoredSnapshot } from '../../../machines/actor-system/data/stored-snapshot.ts';
+import { type DryLoad, DryRun } from '../../../machines/actor-system/executor/activation/dry-run.ts';
+import { AttributeFunctions } from '../../../machines/actor-system/executor/module/attributes.ts';
+import type { UserCode } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import type { ActorKey } from '../../../machines/actor-system/messages/addresses.ts';
+import type { MachineHistory, Refusal } from '../../../machines/actor-system/messages/executor-messages.ts';
+
+/** A stored actor, as plain data. */
+export interface CheckedActor {
+  readonly application: string;
+  /** Numbers the shards, or their parts. The actors of each are checked in a row. */
+  readonly part: number;
+  readonly histories: readonly MachineHistory[];
+  readonly key: ActorKey;
+  readonly incarnation: string;
+  readonly snapshot: Uint8Array | undefined;
+  readonly hasFailed: boolean;
+  /** Set if loading the actor would probably end the thread. */
+  readonly refusal?: Refusal | undefined;
+}
+
+/** Why actors would be stranded. The state and the version are null if they are unknown or missing. */
+export interface Cause {
+  readonly machine: string;
+  readonly state: unknown;
+  readonly version: string | null;
+  readonly newVersion: string | null;
+  readonly cause: string;
+}
+
+export type Verdict = DryLoad | Cause;
+
+/** An entry of a function's `previous`. */
+export interface PreviousCode {
+  /** The export name of the function, or else its location in the module. */
+  readonly machine: string;
+  readonly version: string | null;
+}
+
+/** Determines what loading a stored actor with new code would do. It starts nothing and runs no action. */
+export class ActorChecker {
+  readonly #code: UserCode;
+  readonly #nowMs: number;
+  readonly #attributes: AttributeFunctions;
+  #current: { readonly part: number; readonly dryRun: DryRun } | undefined;
+
+  /** @param onWarning Called with each kind of problem that the `attributes` export has with a machine's actors. */
+  constructor(code: UserCode, nowMs: number, onWarning: (warning: Error) => void) {
+    this.#code = code;
+    this.#nowMs = nowMs;
+    this.#attributes = new AttributeFunctions(code, onWarning);
+    this.#attributes.check();
+  }
+
+  /** The entries of `previous` in the exported functions. */
+  get previous(): PreviousCode[] {
+    return [...this.#code.machines].flatMap(([machine, logic]) =>
+      (functionOf(logic)?.previous ?? []).map(({ version = null }) => ({ machine, version })),
+    );
+  }
+
+  async check(actor: CheckedActor): Promise<Verdict> {
+    const { part, histories, key, snapshot, hasFailed, refusal } = actor;
+    if (this.#current?.part !== part)
+      this.#current = { part, dryRun: new DryRun(this.#code, histories, this.#nowMs) };
+    const { dryRun } = this.#current;
+    const verdict = await this.#load(dryRun, actor);
+    if (snapshot !== undefined && refusal === undefined && (hasFailed || !('cause' in verdict)))
+      dryRun.index(key, snapshot, this.#attributes);
+    return verdict;
+  }
+
+  async #load(dryRun: DryRun, { key, incarnation, snapshot, refusal }: CheckedActor): Promise<Verdict> {
+    const [name] = key;
+    const machine = this.#code.machines.get(name);
+    let stored: StoredSnapshot | undefined;
+    let state: unknown = null;
+    try {
+      if (machine === undefined) throw new NotExportedError(name);
+      if (snapshot === undefined) return { changes: [], isUndecided: false, previous: [] };
+      if (refusal?.of === 'decoding') throw new RefusedLoadError(refusal);
+      stored = dryRun.unpack(key, snapshot);
+      state = (stored.snapshot as SavedMachine).value;
+      return await dryRun.load(key, incarnation, stored, refusal);
+    } catch (error) {
+      const [version = null, newVersion = null] = [stored?.version, machine?.version];
+      return { machine: name, state, version, newVersion, cause: describeThrown(error) };
+    }
+  }
+}

@@ -1,0 +1,117 @@
+// The tasks of the thread on which `synod actors check` runs the user's code.
+import { Console } from 'node:console';
+import { flushOutput } from '../../../actors/platform/flush-output.ts';
+import { nextTurn } from '../../../actors/platform/real-time.ts';
+import { messageOf, type PackedError, packError } from '../../../actors/platform/thread-errors.ts';
+import { importModule } from '../../../actors/support/import-module.ts';
+import { UnhandledRejectionError } from '../../../machines/actor-system/api/errors.ts';
+import { functionOf } from '../../../machines/actor-system/api/steps/definition.ts';
+import { scope } from '../../../machines/actor-system/api/steps/scope.ts';
+import type { MachineApplication } from '../../../machines/actor-system/backends/from-machine.ts';
+import { ACTORS } from '../../../machines/actor-system/backends/replicated.ts';
+import { checkMigrations } from '../../../machines/actor-system/executor/module/check-migrations.ts';
+import { type UserCode, userCodeOf } from '../../../machines/actor-system/executor/module/machines-module.ts';
+import {
+  type ProvidedCode,
+  provideCode,
+} from '../../../machines/actor-system/executor/module/provide-code.ts';
+import {
+  ActorChecker,
+  type CheckedActor,
+  type PreviousCode,
+  type Verdict,
+} from '../../actor-system/stored/actor-checker.ts';
+import { messageWithCode } from '../output/service-log.ts';
+
+export interface OpenTask {
+  readonly url: string;
+  readonly config: unknown;
+  readonly provides: boolean;
+  readonly nowMs: number;
+}
+
+export interface Opened {
+  readonly applications: readonly string[];
+  readonly previous: readonly PreviousCode[];
+}
+
+const NEEDS_SERVICES =
+  'undecided: its function uses `services` outside a step, and --no-provide supplies none. Check it with provide';
+
+const checkers = new Map<string, ActorChecker>();
+const provided: ProvidedCode[] = [];
+let hasReadServices = false;
+let rejection: Error | undefined;
+
+function warn(warning: Error): void {
+  process.stderr.write(`synod: ${messageWithCode(warning)}\n`);
+}
+
+/** Returns its error, which would lose its code if it were thrown. */
+export async function open({ url, config, provides, nowMs }: OpenTask): Promise<Opened | PackedError> {
+  // What the machines module logs must not mix with the result.
+  globalThis.console = new Console(process.stderr);
+  try {
+    for (const [application, code] of applicationsOf(await importModule(url))) {
+      provided.push(await (provides ? provideCode(code, config) : withoutServices(code)));
+      checkers.set(application, new ActorChecker(provided.at(-1)!.code, nowMs, warn));
+    }
+  } catch (error) {
+    return packError(error);
+  }
+  process.on('unhandledRejection', (reason) => {
+    rejection ??= new UnhandledRejectionError(reason);
+  });
+  return {
+    applications: [...checkers.keys()],
+    previous: [...checkers.values()].flatMap(({ previous }) => previous),
+  };
+}
+
+export async function check(actor: CheckedActor): Promise<Verdict> {
+  hasReadServices = false;
+  rejection = undefined;
+  if (!checkers.has(actor.application))
+    checkers.set(actor.application, new ActorChecker(userCodeOf({}), 0, warn));
+  const verdict = await checkers.get(actor.application)!.check(actor);
+  // Node.js reports a rejection only after all promise jobs.
+  await nextTurn();
+  if (hasReadServices) return { changes: [NEEDS_SERVICES], isUndecided: true, previous: [] };
+  if (rejection === undefined || 'cause' in verdict) return verdict;
+  return { machine: actor.key[0], state: null, version: null, newVersion: null, cause: messageOf(rejection) };
+}
+
+export async function close(): Promise<void> {
+  for (const { close } of provided)
+    await close().catch((error) => process.stderr.write(`synod: ${messageOf(error)}\n`));
+  await flushOutput();
+}
+
+/** Gives each function services that only note their use, so that the code is not blamed for what follows from it. */
+function withoutServices(code: UserCode): Promise<ProvidedCode> {
+  const use = (): undefined => {
+    if (scope.getStore() !== 'body') return undefined;
+    hasReadServices = true;
+    throw new Error('there are no services');
+  };
+  const services = new Proxy({}, { get: use, has: () => !!use(), ownKeys: () => use() ?? [] });
+  const functions = [...code.machines].filter(([, machine]) => functionOf(machine));
+  const standIns = Object.fromEntries(functions.map(([name]) => [name, { services }]));
+  return provideCode(code, undefined, code.provide && (() => standIns));
+}
+
+/** Returns the code of a module by application: its `fromMachine` applications, and its exported machines. */
+function applicationsOf(exported: Record<string, unknown>): Map<string, UserCode> {
+  const codes = new Map<string, UserCode>();
+  const system = userCodeOf(exported);
+  if (system.machines.size > 0) {
+    codes.set(ACTORS, system);
+    checkMigrations(system).forEach(warn);
+  }
+  for (const { name, code } of Object.values(exported).filter(isMachineApplication)) codes.set(name, code);
+  return codes;
+}
+
+function isMachineApplication(value: unknown): value is MachineApplication {
+  return (value as Partial<MachineApplication> | null | undefined)?.code?.machines instanceof Map;
+}

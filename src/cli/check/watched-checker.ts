@@ -1,0 +1,59 @@
+import { Piscina } from 'piscina';
+import type { WorkerEnd } from '../../../actors/core/worker.ts';
+import { unpackError } from '../../../actors/platform/thread-errors.ts';
+import { poolOptions, threadFile } from '../../../actors/platform/worker-threads.ts';
+import { LoadHazards } from '../../../machines/actor-system/shard/activations/load-hazards.ts';
+import type { CheckedActor, Verdict } from '../../actor-system/stored/actor-checker.ts';
+import type { Opened, OpenTask } from './check-thread.ts';
+
+/** Checks actors on a thread of their own. As in a system, code that hangs or ends the thread strands its actor. */
+export class WatchedChecker implements AsyncDisposable {
+  readonly #task: OpenTask;
+  readonly #hungMs: number;
+  readonly #hazards = new LoadHazards();
+  #pool: Piscina | undefined;
+
+  constructor(task: OpenTask, hungMs: number) {
+    this.#task = task;
+    this.#hungMs = hungMs;
+  }
+
+  /** Loads the machines module on a new thread, and calls its `provide`. */
+  async open(): Promise<Opened> {
+    const options = poolOptions(threadFile('check-thread', import.meta.url));
+    // With atomics, the connections that `provide` has opened would stand still between tasks.
+    this.#pool = new Piscina({ ...options, minThreads: 1, maxThreads: 1, atomics: 'disabled' });
+    // An uncaught error between tasks also rejects the next one.
+    this.#pool.on('error', () => {});
+    const opened = await this.#pool.run(this.#task, { name: 'open' });
+    if ('message' in opened) throw unpackError(opened);
+    return opened;
+  }
+
+  async check(actor: CheckedActor): Promise<Verdict> {
+    const identity = { key: actor.key, record: actor };
+    const refusal = this.#hazards.refusalFor(identity);
+    const controller = new AbortController();
+    const timer = setTimeout(() => controller.abort(), this.#hungMs);
+    try {
+      return await this.#pool!.run({ ...actor, refusal }, { name: 'check', signal: controller.signal });
+    } catch (error) {
+      if (refusal?.of === 'decoding') throw error;
+      this.#hazards.add(identity, controller.signal.aborted ? 'hung' : reasonOf(error));
+    } finally {
+      clearTimeout(timer);
+    }
+    await this.#pool!.destroy();
+    await this.open();
+    return this.check(actor);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#pool?.run(undefined, { name: 'close' }).catch(() => {});
+    await this.#pool?.destroy();
+  }
+}
+
+function reasonOf(error: unknown): WorkerEnd['reason'] {
+  return Object(error).code === 'ERR_WORKER_OUT_OF_MEMORY' ? 'outOfMemory' : 'exited';
+}
