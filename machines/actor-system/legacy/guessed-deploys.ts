@@ -8,7 +8,7 @@ import { describeCall, isWait } from '../api/steps/definition.ts';
 import type { Deviation } from '../api/steps/errors.ts';
 import { Execution, type Standstill } from '../api/steps/execution.ts';
 import { isInserted } from '../api/steps/insertions.ts';
-import type { Entry } from '../api/steps/step-log.ts';
+import { type Entry, keyOf } from '../api/steps/step-log.ts';
 import type { StepName } from '../api/steps/types.ts';
 import { FunctionText } from './function-text.ts';
 
@@ -52,6 +52,9 @@ function isRemovable({ status, isAhead }: Entry): boolean {
 /** Returns the keys that the function reaches neither with made-up results nor, judging by its text, with real ones. */
 function* missedInTrials(standstill: Standstill, required: string[]): Generator<void, string[]> {
   const { execution, environment, log } = standstill;
+  // A loop repeats the step that was accepted in its first round. A trial for each round would take quadratic time.
+  const isRepeated = ({ step }: Call): boolean => isInserted(log.get(keyOf({ ...step, number: 1 })));
+  if (required.some((key) => log.entry(key).isAhead) && execution.newCalls.every(isRepeated)) return [];
   yield* standstill.adapt();
   const first = yield* trial(standstill, anyValue());
   let missed = required.filter((key) => first.ahead.has(key));

@@ -125,7 +125,7 @@ export interface DeliverTask extends ActorTask {
   readonly afterTimersMs?: number | undefined;
   /** The children that these steps start get numbers above this one. */
   readonly childFloor?: number | undefined;
-  /** Whether it is too late to reject the event, because its caller has received a reply. */
+  /** Whether it is too late to reject the event, because its caller has received a reply or its key is stored. */
   readonly isAcknowledged?: boolean | undefined;
 }
 

@@ -3,8 +3,10 @@ import type { Call } from './call.ts';
 import { describeCall } from './definition.ts';
 import { type Deviation, StepsChangedError } from './errors.ts';
 import type { Execution, Standstill } from './execution.ts';
+import type { Change } from './host.ts';
 import { isInserted } from './insertions.ts';
-import type { StepLog } from './step-log.ts';
+import type { Entry, Result, StepLog } from './step-log.ts';
+import type { StoredStep } from './types.ts';
 
 /**
  * Applies the rule for deploys: a function must reach all its stored steps before it starts a new one or ends. Returns the
@@ -17,62 +19,65 @@ export function* checkPath(standstill: Standstill): Generator<void, readonly Cal
   const { ahead, end, newCalls } = execution;
   const undeclared = newCalls.filter((call) => !isAdded(call));
   if (undeclared.length === 0 && isRollback(standstill)) detachAnswers(execution, log);
-  const pending = [...execution.waiting.values()];
-  const aborted = pending.filter(({ key }) => log.get(key)?.status === 'aborted' && !log.isNew(key));
+  // The results that the function has yet to receive may abort these calls again.
+  const aborted = pendingCalls(standstill, ({ status }) => status === 'aborted');
   if (ahead.size === 0) {
     if (isStrict && end === undefined && !execution.isBehind && aborted.length > 0)
       throw new StepsChangedError(log.entry(aborted[0]!.key), { kind: 'restarts' });
     if (isLoading && log.size > 0)
       for (const { step } of newCalls)
         noteChange({ kind: 'added', text: `runs the new ${describeCall(step)}` });
-    // A result that is held back may abort these calls again.
     return execution.isBehind ? aborted : [];
   }
-
-  const next = describeCall(log.entry(ahead.values().next().value!));
-  if (end !== undefined) {
-    if (undeclared.length === 0 && endsOnAddedStep(execution, log)) return [];
-  } else {
-    const isRunningInsertion = (call: Call): boolean =>
-      log.get(call.key)?.status === 'running' && isInserted(log.get(call.key));
-    const running = pending.filter((call) => isRunningInsertion(call) && (isStrict || isAdded(call)));
-    // A deploy that has an undeclared step is refused before its declared ones run.
-    const [added] = isLoading && undeclared.length > 0 ? running : [...running, ...newCalls.filter(isAdded)];
-    if (added !== undefined) {
-      const step = describeCall(added.step);
-      const [kind, text] =
-        undeclared.length === 0
-          ? ([
-              'undecided',
-              `runs the added ${step}, whose result decides whether it reaches the ${next}`,
-            ] as const)
-          : ([
-              'deferred',
-              `starts the ${describeCall(undeclared[0]!.step)} only once the added ${step} has led it to the ${next}`,
-            ] as const);
-      noteChange({ kind, text });
-      return [...undeclared, ...aborted];
-    }
-    if (undeclared.length === 0 && pending.some(isRunningInsertion)) {
-      noteChange({
-        kind: 'undecided',
-        text: `waits for a new step, whose result decides whether it reaches the ${next}`,
-      });
-      return aborted;
-    }
+  if (end !== undefined && undeclared.length === 0 && endsOnAddedStep(execution, log)) return [];
+  const awaited = end === undefined ? awaitedInsertion(standstill, undeclared) : undefined;
+  if (awaited !== undefined) {
+    noteChange(waitingFor(awaited, undeclared[0], log.entry(ahead.values().next().value!)));
+    return [...undeclared, ...aborted];
   }
-
-  const deviation: Deviation =
-    end?.status === 'error'
-      ? { kind: 'throws', error: end.error }
-      : undeclared.length > 0
-        ? { kind: 'starts', step: undeclared[0]!.step }
-        : { kind: end === undefined ? 'waits' : 'ends' };
+  const deviation = deviationOf(end, undeclared[0]);
   const missed = isStrict ? [...ahead] : yield* guessAtDeploy(standstill, deviation);
   if (missed.length === 0) return execution.isBehind ? aborted : [];
-  // A missed answer of `patched` explains the missed steps.
-  const key = missed.find((candidate) => log.get(candidate) === undefined) ?? missed[0]!;
-  throw new StepsChangedError(log.entry(key), deviation);
+  const entries = missed.map((key) => log.entry(key));
+  throw new StepsChangedError(
+    entries[0]!,
+    deviation,
+    entries.find(({ kind }) => kind === 'patched'),
+  );
+}
+
+/** Returns the pending calls that have started, and whose stored steps satisfy a condition. */
+function pendingCalls({ execution, log }: Standstill, isWanted: (step: StoredStep) => boolean): Call[] {
+  return [...execution.waiting.values()].filter(({ key }) => !log.isNew(key) && isWanted(log.get(key)!));
+}
+
+/** Returns an inserted step whose result may still lead to the stored steps, and for which the undeclared ones can wait. */
+function awaitedInsertion(standstill: Standstill, undeclared: readonly Call[]): Call | undefined {
+  const { execution, isStrict, isLoading } = standstill;
+  const running = pendingCalls(standstill, (step) => step.status === 'running' && isInserted(step));
+  const added = execution.newCalls.filter(isAdded);
+  if (undeclared.length === 0) return running[0] ?? added[0];
+  // A guess about one undeclared step says nothing about the next.
+  const declared = running.find((call) => isStrict || isAdded(call));
+  // A deploy that has an undeclared step is refused before its declared ones run.
+  return declared ?? (isLoading ? undefined : added[0]);
+}
+
+function waitingFor({ step }: Call, deferred: Call | undefined, next: Entry): Change {
+  const [inserted, stored] = [describeCall(step), describeCall(next)];
+  if (deferred === undefined)
+    return {
+      kind: 'undecided',
+      text: `runs the new ${inserted}, whose result decides whether it reaches the ${stored}`,
+    };
+  const text = `starts the ${describeCall(deferred.step)} only once the added ${inserted} has led it to the ${stored}`;
+  return { kind: 'deferred', text };
+}
+
+function deviationOf(end: Result | undefined, undeclared: Call | undefined): Deviation {
+  if (end?.status === 'error') return { kind: 'throws', error: end.error };
+  if (undeclared !== undefined) return { kind: 'starts', step: undeclared.step };
+  return { kind: end === undefined ? 'waits' : 'ends' };
 }
 
 /**

@@ -32,11 +32,18 @@ export type Deviation =
 
 /** The function does not reach a stored step. Whether the step was renamed, removed or only preceded is unknown. */
 export class StepsChangedError extends SynodError {
-  constructor(missed: Entry, deviation: Deviation) {
-    const stored = `the stored ${describeCall(missed)}${missed.status === undefined ? ', which returned false' : ` (${missed.status})`}`;
+  /** @param answer An answer of `patched` that the function has not asked for either. */
+  constructor(missed: Entry, deviation: Deviation, answer?: Entry) {
+    const stored = `the stored ${describeCall(missed)} (${missed.status ?? 'false'})`;
+    const remedies = [
+      answer && `This run has received false from patched(${JSON.stringify(answer.name)}), so keep that call`,
+      missed !== answer && remedyFor(missed, deviation),
+      'To keep the old code for this run, raise the version and list the old function in `previous`',
+      'If the code has not changed, its path depends on something outside its steps',
+    ];
     super(
       'SYNOD_STEPS_CHANGED',
-      `the function ${problemOf(deviation, stored)}. ${remedyFor(missed, deviation)} To keep the old code for this run, raise the version and list the old function in \`previous\`. If the code has not changed, its path depends on something outside its steps`,
+      `the function ${problemOf(deviation, stored)}. ${remedies.filter(Boolean).join('. ')}`,
       deviation.kind === 'throws' ? { cause: deviation.error } : undefined,
     );
   }
@@ -57,10 +64,9 @@ function problemOf(deviation: Deviation, stored: string): string {
 
 function remedyFor({ kind, name, id }: Entry, deviation: Deviation): string {
   const old = JSON.stringify(name);
-  if (kind === 'patched') return `Keep the call patched(${old}) until such runs have ended.`;
   const migration = 'raise the version, and let a migration set context.steps to';
   const drop = `steps.filter((s) => s.name !== ${old})`;
-  if (deviation.kind !== 'starts') return `To forget the stored step, ${migration} ${drop}.`;
+  if (deviation.kind !== 'starts') return `To forget the stored step, ${migration} ${drop}`;
   const { step } = deviation;
   const now = JSON.stringify(step.name);
   const renaming = step.id === id ? `name: ${now}` : `name: ${now}, id: ${JSON.stringify(step.id)}`;
@@ -69,7 +75,7 @@ function remedyFor({ kind, name, id }: Entry, deviation: Deviation): string {
     step.kind === kind
       ? `renamed or removed, ${migration} ${rename} or ${drop}`
       : `removed, ${migration} ${drop}`;
-  return `If the new step was inserted, pass it { added: true } to run it now, or skip it with if (patched(${now})). If the stored step was ${migrations}.`;
+  return `If the new step was inserted, pass it { added: true } to run it now, or skip it with if (patched(${now})). If the stored step was ${migrations}`;
 }
 
 /** Warns that a function continues after a deploy that `strictDeploys` would refuse, or that it has to wait. */

@@ -58,11 +58,14 @@ export class Insertions {
 
   /** Returns whether the result of a call has to wait for an inserted step. */
   holdsBack(ready: Call): boolean {
+    if (this.#pending.size === 0) return false;
     const result = this.#log.get(ready.key)!;
     const order = result.order ?? 0;
+    const isInserting = [...this.#log.running.values()].some((key) => isInserted(this.#log.get(key)));
     for (const call of this.#pending.keys()) {
-      // A wait could hold the others back forever.
-      if (isWait(call.step.kind) || !this.#canStart(call)) continue;
+      // A wait could hold the others back forever, and so could a step that itself waits for an inserted one.
+      const isDeferred = isInserting && this.#log.isNew(call.key) && !call.request.options?.added;
+      if (isWait(call.step.kind) || isDeferred) continue;
       const stored = this.#log.get(call.key);
       if (isInsertedByEarlierRelease(stored)) {
         if (stored!.order! < order) return true;
@@ -91,12 +94,6 @@ export class Insertions {
       Infinity,
     );
     return Number.isFinite(next) ? lastOrder + (next - lastOrder) * GAP_SHARE : undefined;
-  }
-
-  /** A call that is not declared as added waits for the inserted steps that are running, so they cannot wait for it. */
-  #canStart({ key, request }: Call): boolean {
-    if (request.options?.added || !this.#log.isNew(key)) return true;
-    return ![...this.#log.running.values()].some((running) => isInserted(this.#log.get(running)));
   }
 
   get #firstOrderAhead(): number {

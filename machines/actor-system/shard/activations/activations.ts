@@ -155,7 +155,7 @@ export class Activations {
         operation: sent,
         origin,
         isObserved: streams.isObserved(name),
-        isAcknowledged: operation.kind === 'send' && entry.caller === undefined,
+        isAcknowledged: (operation.kind === 'send' || operation.kind === 'ask') && entry.caller === undefined,
       };
       executors.assign(
         key,

@@ -135,6 +135,8 @@ export class ManagedActor {
     const entry = this.mailbox.shift()!;
     if (this.dispatched > 0) this.dispatched -= 1;
     this.#count(entry, -1);
+    // A retry may have replaced the operation of an entry.
+    if (this.mailbox.length === 0) this.bytes = 0;
     return entry;
   }
 

@@ -185,7 +185,7 @@ for (const isStrict of [true, false])
         const later = await system.start('run', { id: '2' });
         await system.advance(0);
         await deploy(newer);
-        expect(await whyStranded()).to.contain("call of patched 'vat', which returned false");
+        expect(await whyStranded()).to.contain('received false from patched("vat")');
         await Promise.all([later.send(GO), later.send(GO)]);
         expect(await later.output()).to.equal(21);
       });

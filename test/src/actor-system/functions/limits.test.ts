@@ -92,6 +92,24 @@ describe('the error of a step', () => {
   });
 });
 
+describe('the warnings about a noisy result', () => {
+  it('end after ten, say so, and silence none about another result', async () => {
+    class Price {}
+    const prices = (count: number) =>
+      Object.fromEntries(Array.from({ length: count }, (_, index) => [`p${index}`, new Price()]));
+    const { output, warnings } = await started(async ({ step }) => {
+      await step('catalog', () => prices(300));
+      await step('offer', () => prices(1));
+    });
+    await output();
+    expect(warnings).to.have.length(11);
+    expect(warnings[9].message).to.contain(
+      "further such parts of the result of step 'catalog' are not reported",
+    );
+    expect(warnings[10].message).to.contain("the result of step 'offer'.p0");
+  });
+});
+
 describe('a function at the size limit of its actor', () => {
   it('gets a rejection for a result that does not fit, and can compensate', async () => {
     const { output } = await started(async ({ step }) => {
